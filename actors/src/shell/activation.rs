@@ -18,6 +18,10 @@ use stakehold_raft::reached;
 use super::wire::Failure;
 use crate::api::ApiError;
 
+/// So many actors may stay with whom they have worked for. Beyond that a few that are used again and again are
+/// quicker than thousands that wait for their time, and have left the processor's caches when it comes.
+const CROWD: usize = 32;
+
 /// Counts what was sent to an actor and is not finished; notes when it last had something to do.
 #[derive(Clone, Default)]
 pub(super) struct Busy(Arc<(AtomicUsize, AtomicU64)>);
@@ -47,11 +51,13 @@ pub(super) struct Activations<K, A: Actor> {
     active: BTreeMap<K, Process<A>>,
     /// Since the last [`passivate`](Self::passivate).
     spare: Vec<Process<A>>,
+    /// When so many are active, the idle ones are passivated before another is started.
+    crowd: usize,
 }
 
 impl<K, A: Actor> Default for Activations<K, A> {
     fn default() -> Self {
-        Self { active: BTreeMap::new(), spare: Vec::new() }
+        Self { active: BTreeMap::new(), spare: Vec::new(), crowd: CROWD }
     }
 }
 
@@ -67,6 +73,9 @@ impl<K: Ord, A: Actor> Activations<K, A> {
         start: impl FnOnce() -> (A, A::Arguments),
         message: impl FnOnce(Busy) -> A::Msg,
     ) -> Result<(), Failure> {
+        if self.active.len() >= self.crowd {
+            self.free(u64::MAX);
+        }
         let spare = &mut self.spare;
         let activate = || {
             spare.pop().unwrap_or_else(|| {
@@ -97,8 +106,14 @@ impl<K: Ord, A: Actor> Activations<K, A> {
     /// since the last time.
     pub(super) fn passivate(&mut self, before: u64) {
         stop(self.spare.drain(..));
+        self.free(before);
+    }
+
+    fn free(&mut self, before: u64) {
         let is_idle = |_: &K, process: &mut Process<A>| process.busy.idle_since().is_some_and(|since| since <= before);
         self.spare.extend(self.active.extract_if(.., is_idle).map(|(_, process)| process));
+        // However many are busy, each activation pays for a look at no more than two.
+        self.crowd = CROWD.max(2 * self.active.len());
         reached!("actor.passivated", !self.spare.is_empty());
     }
 
@@ -161,6 +176,19 @@ mod tests {
         assert_eq!(actors.len(), 1);
         assert_eq!(ask(&mut actors, 3).await.1, first);
         assert_eq!(actors.len(), 2);
+    }
+
+    #[tokio::test]
+    async fn a_few_actors_serve_a_crowd_and_a_busy_one_stays_with_its_own() {
+        let mut actors = Activations::default();
+        let (_, first) = ask(&mut actors, 0).await;
+        for key in 1..=200 {
+            let (busy, actor) = ask(&mut actors, key).await;
+            assert_ne!(actor, first, "it has not finished");
+            busy.end(7);
+        }
+        assert_eq!(actors.len() + actors.spare.len(), CROWD);
+        assert_eq!(ask(&mut actors, 0).await.1, first);
     }
 
     #[tokio::test]

@@ -27,7 +27,8 @@ pub struct Limits {
     /// for money from another full of orders that wait. For an operator's word there is an eighth more.
     pub calls_per_cell: usize,
     /// An actor that nobody has needed for this long is passivated, in milliseconds, and stopped when nobody else
-    /// needs it for as long again. Short: an idle actor costs 7 KB.
+    /// needs it for as long again. Short: an idle actor costs 7 KB. Where many are active, an idle one is the next one's
+    /// sooner.
     pub idle_ms: u64,
     /// How long a caller without a deadline of its own waits, in milliseconds.
     pub deadline_ms: u64,
