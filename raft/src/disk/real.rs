@@ -459,7 +459,11 @@ impl Worker {
                 synced = at;
             }
         }
-        self.sync_all(file)
+        self.sync_all(file)?;
+        // Linux may cache the zeros in pieces as large as they were written, and then looks through a whole piece
+        // for each block that is written over and synced. A file system that does not heed this loses nothing.
+        let _ = fadvise(file, from, None, Advice::DontNeed);
+        Ok(())
     }
 }
 
