@@ -12,6 +12,7 @@ use stakehold_raft::machine::Stamp;
 
 use super::{
     command::{Admission, Instruction},
+    entered::Entered,
     references::Key,
     types::{AccountId, Minor},
 };
@@ -40,7 +41,7 @@ pub struct Funding {
     /// Rise with cancel-all and heartbeat expiry; 0 where absent.
     cancel_epochs: BTreeMap<AccountId, u64>,
     /// Accounts that money or a refusal has come from: told when the market is final.
-    entered: BTreeSet<AccountId>,
+    entered: Entered,
     held: i128,
 }
 
@@ -90,11 +91,11 @@ impl Funding {
     }
 
     pub fn forget(&mut self, account: AccountId) {
-        self.entered.remove(&account);
+        self.entered.remove(account);
     }
 
     /// Everyone who ever entered; they are forgotten.
     pub fn leave(&mut self) -> BTreeSet<AccountId> {
-        std::mem::take(&mut self.entered)
+        std::mem::take(&mut self.entered).into_set()
     }
 }

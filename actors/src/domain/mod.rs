@@ -6,7 +6,8 @@
 //!   [`filed_orders`] what stays of a market, [`funding`] a market's side of the money protocol, [`references`] what
 //!   was answered, [`content`] whether a call is the same as before, [`deadlines`] what comes due, [`ledger`] the books.
 //! - [`format`](mod@format): how what is written and done may change while a cluster is upgraded.
-//! - [`buckets`]: the copy-on-write map under wallets and references; [`packed`]: what is seldom read, as bytes.
+//! - [`buckets`]: the copy-on-write map under wallets and references; [`packed`]: what is seldom read, as bytes;
+//!   `entered`: a set that is often added to, and read once.
 //!
 //! Everything here is deterministic: no clock (time comes with the command), no I/O, no
 //! randomness, no floating point, no iteration over a randomly seeded map.
@@ -17,6 +18,7 @@ pub mod cell;
 pub mod command;
 pub mod content;
 pub mod deadlines;
+mod entered;
 pub mod filed_orders;
 pub mod format;
 pub mod funding;

@@ -1,76 +1,86 @@
-//! A growing list in shared chunks: cloning it costs one pointer a chunk, and the first change of
-//! a chunk after that copies only that chunk. A market's orders, fills and accounts are kept so,
-//! because a cell clones its markets for every snapshot while bets go on.
+//! A growing list in shared chunks: cloning it costs one pointer a chunk and a copy of the last, and
+//! the first change of a chunk after that copies only that chunk. A market's orders, fills and accounts are
+//! kept so, because a cell clones its markets for every snapshot while bets go on.
 
-use std::{ops::Index, sync::Arc};
+use std::{mem, ops::Index, sync::Arc};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// Small enough that copying one is nothing, large enough that a million entries clone in no time.
 const CHUNK: usize = 64;
 
-/// Every chunk but the last is full.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Chunks<T> {
-    chunks: Vec<Arc<Vec<T>>>,
+    full: Vec<Arc<Vec<T>>>,
+    /// The last chunk, empty only if the list is. It is not shared: most that happens, happens here, and each pointer
+    /// on the way is a wait for the memory.
+    newest: Vec<T>,
 }
 
 impl<T> Default for Chunks<T> {
     fn default() -> Self {
-        Self { chunks: Vec::new() }
+        Self { full: Vec::new(), newest: Vec::new() }
     }
 }
 
 impl<T> Chunks<T> {
+    /// The place of the newest chunk's first entry.
+    fn older(&self) -> usize {
+        self.full.len() * CHUNK
+    }
+
     pub fn len(&self) -> usize {
-        self.chunks.last().map_or(0, |last| (self.chunks.len() - 1) * CHUNK + last.len())
+        self.older() + self.newest.len()
     }
 
     pub fn last(&self) -> Option<&T> {
-        self.chunks.last()?.last()
+        self.newest.last()
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &T> {
-        self.chunks.iter().flat_map(|chunk| chunk.iter())
+        self.full.iter().flat_map(|chunk| chunk.iter()).chain(&self.newest)
     }
 
     /// Where `key` is in a list that is sorted by it.
     pub fn find_sorted<K: Ord>(&self, key: &K, by: impl Fn(&T) -> K) -> Option<usize> {
-        let chunk = self.chunks.partition_point(|chunk| chunk.first().is_some_and(|first| by(first) <= *key));
-        let chunk = chunk.checked_sub(1)?;
-        let within = self.chunks[chunk].binary_search_by_key(key, by).ok()?;
-        Some(chunk * CHUNK + within)
+        let before = self.full.partition_point(|chunk| by(&chunk[CHUNK - 1]) < *key);
+        let chunk = self.full.get(before).map_or(&self.newest, Arc::as_ref);
+        Some(before * CHUNK + chunk.binary_search_by_key(key, by).ok()?)
     }
 }
 
 impl<T: Clone> Chunks<T> {
     pub fn push(&mut self, value: T) {
-        match self.chunks.last_mut() {
-            Some(last) if last.len() < CHUNK => Arc::make_mut(last).push(value),
+        if self.newest.len() == CHUNK {
             // A list that has filled one chunk will fill another.
-            Some(_) => {
-                let mut next = Vec::with_capacity(CHUNK);
-                next.push(value);
-                self.chunks.push(Arc::new(next));
-            }
-            None => self.chunks.push(Arc::new(vec![value])),
+            let mut full = mem::replace(&mut self.newest, Vec::with_capacity(CHUNK));
+            // A clone's may have grown beyond that.
+            full.shrink_to_fit();
+            self.full.push(Arc::new(full));
         }
+        self.newest.push(value);
     }
 
     /// Panics when there is no such entry, as indexing does.
     pub fn at_mut(&mut self, at: usize) -> &mut T {
-        &mut Arc::make_mut(&mut self.chunks[at / CHUNK])[at % CHUNK]
+        match at.checked_sub(self.older()) {
+            Some(within) => &mut self.newest[within],
+            None => &mut Arc::make_mut(&mut self.full[at / CHUNK])[at % CHUNK],
+        }
     }
 
     pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut T> {
-        self.chunks.iter_mut().flat_map(|chunk| Arc::make_mut(chunk).iter_mut())
+        self.full.iter_mut().flat_map(|chunk| Arc::make_mut(chunk).iter_mut()).chain(&mut self.newest)
     }
 }
 
 impl<T> Index<usize> for Chunks<T> {
     type Output = T;
     fn index(&self, at: usize) -> &T {
-        &self.chunks[at / CHUNK][at % CHUNK]
+        match at.checked_sub(self.older()) {
+            Some(within) => &self.newest[within],
+            None => &self.full[at / CHUNK][at % CHUNK],
+        }
     }
 }
 
@@ -112,7 +122,7 @@ mod tests {
         list.push(200);
         assert_eq!((list[70], before[70], list.len(), before.len()), (7, 70, 201, 200));
         assert_eq!(list.iter_mut().map(|n| *n).sum::<usize>(), (0..=200).sum::<usize>() - 63);
-        assert!(Arc::ptr_eq(&Chunks::clone(&list).chunks[0], &list.chunks[0]));
+        assert!(Arc::ptr_eq(&Chunks::clone(&list).full[0], &list.full[0]));
     }
 
     #[test]

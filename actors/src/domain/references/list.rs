@@ -1,5 +1,5 @@
 //! All answers in the order in which they were given, packed into pages of bytes that are just what a
-//! snapshot has of them. A clone costs one pointer a page; a page that is full is copied no more.
+//! snapshot has of them. A clone costs one pointer for each full page, and a copy of the last.
 //!
 //! ```text
 //! an answer: length u16 of what follows | account u64 | hash u128 | content u64 | verdict
@@ -23,8 +23,9 @@ const CONTENT: usize = 8;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct List {
-    /// All but the last are full.
-    pages: Vec<Arc<Page>>,
+    full: Vec<Arc<Page>>,
+    /// Where the next answer goes. Not shared: each pointer on the way there is a wait for the memory.
+    open: Page,
     len: usize,
 }
 
@@ -32,7 +33,7 @@ pub(super) struct List {
 struct Page {
     bytes: Vec<u8>,
     /// Where each answer begins, behind its length.
-    starts: Vec<u32>,
+    starts: [u32; PAGE],
 }
 
 impl Page {
@@ -49,7 +50,7 @@ impl List {
     }
 
     fn answer(&self, number: u32) -> &[u8] {
-        self.pages[number as usize / PAGE].answer(number as usize % PAGE)
+        self.full.get(number as usize / PAGE).map_or(&self.open, Arc::as_ref).answer(number as usize % PAGE)
     }
 
     pub fn key(&self, number: u32) -> Key {
@@ -83,26 +84,25 @@ impl List {
     }
 
     fn append(&mut self, write: impl FnOnce(&mut Vec<u8>)) -> u32 {
-        if self.len.is_multiple_of(PAGE) {
-            self.pages.push(Arc::default());
-        }
-        let Page { bytes, starts } = Arc::make_mut(self.pages.last_mut().expect("there is one"));
+        let Page { bytes, starts } = &mut self.open;
         let start = bytes.len() + LENGTH;
         bytes.extend_from_slice(&[0; LENGTH]);
         write(bytes);
         let length = u16::try_from(bytes.len() - start).expect("verdicts are short");
         bytes[start - LENGTH..start].copy_from_slice(&length.to_le_bytes());
-        starts.push(start as u32);
-        if starts.len() == PAGE {
-            bytes.shrink_to_fit();
-        }
+        starts[self.len % PAGE] = start as u32;
         self.len += 1;
+        if self.len.is_multiple_of(PAGE) {
+            // The copy has no room to spare, and the next page need not grow again.
+            self.full.push(Arc::new(self.open.clone()));
+            self.open.bytes.clear();
+        }
         (self.len - 1) as u32
     }
 
     /// What was given in advance has its call.
     pub fn bind(&mut self, number: u32, content: u64) {
-        let page = Arc::make_mut(&mut self.pages[number as usize / PAGE]);
+        let page = self.full.get_mut(number as usize / PAGE).map_or(&mut self.open, Arc::make_mut);
         let start = page.starts[number as usize % PAGE] as usize + KEY;
         page.bytes[start..start + CONTENT].copy_from_slice(&content.to_le_bytes());
     }
@@ -113,7 +113,8 @@ impl List {
 
     /// As bytes.
     pub fn pages(&self) -> impl Iterator<Item = Vec<u8>> + Send {
-        self.pages.iter().map(|page| page.bytes.clone())
+        let pages = self.full.iter().map(Arc::as_ref).chain([&self.open]);
+        pages.map(|page| page.bytes.clone()).filter(|bytes| !bytes.is_empty())
     }
 
     /// Takes so many answers off the front of what [`pages`](Self::pages) gave.

@@ -1,0 +1,93 @@
+//! The accounts that have entered a market: a set that every funded bet adds to, and that is read when the market is
+//! final. In snapshots it looks like any ordered set.
+//!
+//! To put one account into a tree is to wait for the memory at each level. So they are noted one behind the other, and
+//! put there many at a time.
+//!
+//! What must never be seen from outside: which of them are in the tree already. Replicas differ in that.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::types::AccountId;
+
+/// So many are put into the tree together.
+const TOGETHER: usize = 64;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Entered {
+    sorted: BTreeSet<AccountId>,
+    latest: Vec<AccountId>,
+}
+
+impl Entered {
+    pub fn insert(&mut self, account: AccountId) {
+        self.latest.push(account);
+        if self.latest.len() == TOGETHER {
+            self.sort();
+        }
+    }
+
+    pub fn remove(&mut self, account: AccountId) {
+        self.sort();
+        self.sorted.remove(&account);
+    }
+
+    pub fn into_set(mut self) -> BTreeSet<AccountId> {
+        self.sort();
+        self.sorted
+    }
+
+    fn sort(&mut self) {
+        self.sorted.extend(self.latest.drain(..));
+    }
+
+    fn in_order(&self) -> Vec<AccountId> {
+        self.sorted.union(&self.latest.iter().copied().collect()).copied().collect()
+    }
+}
+
+impl PartialEq for Entered {
+    fn eq(&self, other: &Self) -> bool {
+        self.in_order() == other.in_order()
+    }
+}
+
+impl Eq for Entered {}
+
+impl Serialize for Entered {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.in_order().serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Entered {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(Self { sorted: BTreeSet::deserialize(deserializer)?, latest: Vec::new() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn it_is_a_plain_set_to_whoever_looks() {
+        let (mut entered, mut plain) = (Entered::default(), BTreeSet::new());
+        for n in 1..500 {
+            let account = AccountId(n * n % 211);
+            entered.insert(account);
+            plain.insert(account);
+            if n % 150 == 0 {
+                entered.remove(account);
+                plain.remove(&account);
+            }
+            let bytes = postcard::to_stdvec(&entered).unwrap();
+            assert_eq!(bytes, postcard::to_stdvec(&plain).unwrap());
+            assert_eq!(postcard::from_bytes::<Entered>(&bytes).unwrap(), entered);
+            assert_eq!(entered.clone().into_set(), plain);
+            assert!(entered.latest.len() < TOGETHER);
+        }
+    }
+}
