@@ -234,6 +234,8 @@ fn host_config(config: &Config, founding: &Founding, found: bool) -> HostConfig 
     host.replicas = usize::from(founding.replicas);
     host.found = found;
     host.format = config.format;
+    // Of every format there are programs that cannot read what was carried forward.
+    host.carry_forward = !config.format_held;
     host.identity = founding.cluster.bytes();
     host.segment_bytes = config.wal.segment_bytes;
     host.reserve_bytes = config.wal.reserve_bytes;

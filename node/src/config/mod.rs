@@ -69,6 +69,8 @@ pub struct Config {
     pub wal: Wal,
     /// The newest format of what cells write and do that this node says it knows.
     pub format: u16,
+    /// `format` was set, and not left to its default: whoever did so may want to go back to an older program.
+    pub format_held: bool,
     /// How long the result of a settled market can be corrected, in milliseconds; none: until somebody makes it final.
     pub final_after_ms: Option<u64>,
     pub drain: Duration,
@@ -235,10 +237,11 @@ impl Config {
         let raw: Raw = Value::Table(merged)
             .try_into()
             .map_err(|e: toml::de::Error| ConfigError::Syntax { path: origin.into(), error: e.to_string() })?;
-        Self::check(raw, base)
+        let format_held = given.contains_key("format") || overrides.iter().any(|o| o.key == "format");
+        Self::check(raw, base, format_held)
     }
 
-    fn check(raw: Raw, base: &Path) -> Result<Self, ConfigError> {
+    fn check(raw: Raw, base: &Path, format_held: bool) -> Result<Self, ConfigError> {
         let wrong = |key: &str, value: String, expected: &str| ConfigError::Conflict {
             key: key.into(),
             value,
@@ -295,6 +298,7 @@ impl Config {
             snapshot: raw.snapshot,
             wal: raw.wal,
             format: raw.format,
+            format_held,
             final_after_ms: (raw.final_after_days > 0).then_some(raw.final_after_days * 24 * 3_600_000),
             drain: Duration::from_millis(raw.drain_ms),
             log: raw.log,

@@ -11,6 +11,14 @@ fn parse(text: &str, overrides: &[(&str, &str)]) -> Result<Config, String> {
 }
 
 #[test]
+fn a_format_is_held_by_whoever_names_it_and_not_by_what_init_writes() {
+    let held = |text: &str, flags: &[(&str, &str)]| parse(text, flags).unwrap().format_held;
+    assert!(held("node = 1\nformat = 6", &[]) && held("node = 1", &[("format", "5")]));
+    assert!(!held("node = 1\nlog.format = \"json\"", &[("log.format", "text")]));
+    assert!(!held(&annotated(&BTreeMap::from([("node", "1".into())])), &[]));
+}
+
+#[test]
 fn defaults_then_file_then_environment_then_flags() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("node.toml");
@@ -142,6 +150,6 @@ fn the_annotated_file_says_what_was_decided_and_nothing_else() {
         .collect();
     assert_eq!(
         parse(&uncommented, &[]).unwrap(),
-        Config { peers: [(NodeId(2), "10.0.0.2:9080".into())].into(), ..config }
+        Config { peers: [(NodeId(2), "10.0.0.2:9080".into())].into(), format_held: true, ..config }
     );
 }

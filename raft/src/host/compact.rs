@@ -65,7 +65,7 @@ pub(super) async fn compact<M: Machine>(host: Weak<Host<M>>) {
         let urgent = log.full || log.segments > (kept * FOR_FOLLOWERS) as u64;
         let pinning = host.wal.pinning(kept);
         let segment = host.config.segment_bytes;
-        let carries = !pinning.is_empty() && may_carry(host.held_bytes(), &log, segment);
+        let carries = host.config.carry_forward && !pinning.is_empty() && may_carry(host.held_bytes(), &log, segment);
         for group in pinning.iter().filter(|_| !mistake!("log.never_compacted")) {
             let cell = CellId(*group);
             if let Some(engine) = host.can_compact(cell) {

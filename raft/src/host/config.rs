@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// The settings of one node's host. The same on every node, except [`found`](Self::found) and, while a
-/// cluster is upgraded, [`format`](Self::format).
+/// cluster is upgraded, [`format`](Self::format) and [`carry_forward`](Self::carry_forward).
 #[derive(Clone, Debug)]
 pub struct HostConfig {
     pub cells: Cells,
@@ -27,6 +27,9 @@ pub struct HostConfig {
     /// The newest format of what cells write and do that this node's program knows: told to the other
     /// nodes, so that none is used which one of them cannot read. What it means is the machine's.
     pub format: u16,
+    /// Whether entries that a cell cannot let go may be written once more at the log's end. Older programs refuse a
+    /// log with such a record; without it the log grows for as long as the cell stands still.
+    pub carry_forward: bool,
     /// The cluster's id: a log of another cluster is refused.
     pub identity: [u8; 32],
     /// Directory of the log, inside the node's data directory.
@@ -83,6 +86,7 @@ impl HostConfig {
             replicas: 3,
             found: true,
             format: super::formats::FIRST,
+            carry_forward: true,
             identity: [0; 32],
             log_dir: "wal".into(),
             segment_bytes: 16 << 20,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use stakehold_raft::{CellId, NodeId};
+use stakehold_raft::{CellId, NodeId, host::Halted};
 
 use crate::{
     CELL,
@@ -47,12 +47,16 @@ pub async fn fill(cluster: &Cluster, cell: CellId, references: std::ops::Range<u
     tokio::time::sleep(Duration::from_secs(20)).await;
 }
 
+async fn halt(cluster: &Cluster) -> Option<Halted> {
+    let group = cluster.group(cluster.leader(CELL).await, CELL);
+    assert!(group.propose(Command::Poison).expect("it is a command like any other").await.is_err());
+    group.status().halted
+}
+
 /// Halts the cell. However much another one writes in so many lives of the nodes, no more than `most` segments stay, and
 /// the halted one keeps all up to there.
 async fn halt_and_shrink(cluster: &mut Cluster, lives: u64, most: u64) {
-    let group = cluster.group(cluster.leader(CELL).await, CELL);
-    assert!(group.propose(Command::Poison).expect("it is a command like any other").await.is_err());
-    let halted = group.status().halted;
+    let halted = halt(cluster).await;
     for life in 0..lives {
         fill(cluster, CellId(1), life * 1_000..(life + 1) * 1_000).await;
         for host in cluster.hosts.values() {
@@ -93,6 +97,21 @@ async fn a_cell_that_has_halted_with_more_than_a_segment_holds_does_not_either()
         }
     }
     halt_and_shrink(&mut cluster, 2, 10).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_log_that_an_older_program_may_have_to_read_grows_rather_than_carry_entries_forward() {
+    let mut config = Cluster::config(2, 3);
+    (config.segment_bytes, config.reserve_bytes) = (256 << 10, 256 << 10);
+    config.carry_forward = false;
+    let cluster = Cluster::start(config).await;
+    cluster.commit(CELL, Command::Add { reference: 1, n: 7 }).await;
+    halt(&cluster).await;
+    fill(&cluster, CellId(1), 0..1_000).await;
+    for host in cluster.hosts.values() {
+        let log = host.status().log;
+        assert!(log.segments > 5, "the halted cell's entries stay where they are: {log:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
