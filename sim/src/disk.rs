@@ -116,6 +116,12 @@ mod tests {
         assert_ne!(episode(7), episode(8));
     }
 
+    /// The log's only batch is its third and cannot be read, and the mark still tells of the first.
+    #[test]
+    fn an_old_mark_does_not_say_whose_an_unreadable_beginning_was() {
+        episode(107_889_944_476_830).unwrap_or_else(|failure| panic!("{failure}"));
+    }
+
     #[test]
     fn everything_happens_and_nothing_is_lost() {
         let mut counts = Counts::new();

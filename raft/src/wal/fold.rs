@@ -334,7 +334,7 @@ impl<'a> Fold<'a> {
             format!("{} ({which})", places.collect::<Vec<_>>().join("; "))
         };
         let named: Vec<_> = owners.range(first..=last).collect();
-        if named.len() as u64 == last - first + 1 {
+        if named.len() as u64 == last - first + 1 && !self.numbers_are_guessed() {
             let groups: BTreeSet<Group> = named.into_iter().flat_map(|(_, groups)| groups).copied().collect();
             for group in groups {
                 self.damage(group, sentence.clone());
@@ -342,6 +342,13 @@ impl<'a> Fold<'a> {
         } else {
             self.lose(sentence);
         }
+    }
+
+    /// Whether older segments are gone, and what is left begins with something that has no number. It may be any
+    /// batch then, and a mark that is old tells of another one.
+    fn numbers_are_guessed(&self) -> bool {
+        self.expected.is_none()
+            && self.pending.first().is_some_and(|(segment, bad)| *segment > 1 && bad.batch.is_none())
     }
 
     fn lose(&mut self, sentence: String) {
