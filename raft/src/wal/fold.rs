@@ -344,11 +344,10 @@ impl<'a> Fold<'a> {
         }
     }
 
-    /// Whether older segments are gone, and what is left begins with something that has no number. It may be any
-    /// batch then, and a mark that is old tells of another one.
+    /// Whether nothing at all is left, or older segments are gone and what is left begins with something that has no
+    /// number. Any batch may be missing then, and a mark that is old tells of another one.
     fn numbers_are_guessed(&self) -> bool {
-        self.expected.is_none()
-            && self.pending.first().is_some_and(|(segment, bad)| *segment > 1 && bad.batch.is_none())
+        self.expected.is_none() && self.pending.first().is_none_or(|(segment, bad)| *segment > 1 && bad.batch.is_none())
     }
 
     fn lose(&mut self, sentence: String) {

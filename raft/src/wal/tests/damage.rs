@@ -252,6 +252,22 @@ fn the_mark_proves_the_last_batch_even_when_nothing_is_left_of_it() {
 }
 
 #[test]
+fn an_old_mark_does_not_answer_for_a_log_of_which_nothing_is_left() {
+    run(async {
+        let disk = MemDisk::new(1);
+        let (wal, _) = open(&disk, roomy()).await;
+        put(&wal, 1, vote("marked")).await.unwrap();
+        tokio::time::sleep(Duration::from_millis(50)).await;
+        put(&wal, 2, vote("not marked")).await.unwrap();
+        disk.kill();
+        drop(wal);
+        disk.cut(SEGMENT, 0);
+        let (_, found) = open(&disk, roomy()).await;
+        assert!(is_missed(&found, 1) && is_missed(&found, 2), "{found:?}");
+    });
+}
+
+#[test]
 fn a_damaged_mark_harms_nothing() {
     run(async {
         let disk = MemDisk::new(1);
