@@ -49,15 +49,17 @@ struct Process<A: Actor> {
 /// Those that work for somebody, by whom, and those that are free.
 pub(super) struct Activations<K, A: Actor> {
     active: BTreeMap<K, Process<A>>,
-    /// Since the last [`passivate`](Self::passivate).
+    /// The last one is the next to be taken.
     spare: Vec<Process<A>>,
+    /// So many of the first of them nobody has needed since the last [`passivate`](Self::passivate).
+    unneeded: usize,
     /// When so many are active, the idle ones are passivated before another is started.
     crowd: usize,
 }
 
 impl<K, A: Actor> Default for Activations<K, A> {
     fn default() -> Self {
-        Self { active: BTreeMap::new(), spare: Vec::new(), crowd: CROWD }
+        Self { active: BTreeMap::new(), spare: Vec::new(), unneeded: 0, crowd: CROWD }
     }
 }
 
@@ -98,6 +100,7 @@ impl<K: Ord, A: Actor> Activations<K, A> {
                 process
             }
         };
+        self.unneeded = self.unneeded.min(self.spare.len());
         busy.begin();
         actor.send_message(message(busy.clone())).map_err(|_| Failure::Api(ApiError::Unavailable))
     }
@@ -105,8 +108,12 @@ impl<K: Ord, A: Actor> Activations<K, A> {
     /// Passivates the actors that have had nothing to do since `before`, and stops those that nobody has needed
     /// since the last time.
     pub(super) fn passivate(&mut self, before: u64) {
-        stop(self.spare.drain(..));
+        stop(self.spare.drain(..self.unneeded));
+        let crowd = self.crowd;
         self.free(before);
+        // Those that are left need not be busy: they are no reason to start more.
+        self.crowd = self.crowd.min(crowd);
+        self.unneeded = self.spare.len();
     }
 
     fn free(&mut self, before: u64) {
@@ -120,6 +127,7 @@ impl<K: Ord, A: Actor> Activations<K, A> {
     /// Stops all of them, whatever is in their mailboxes: it is another node's to carry out.
     pub(super) fn stop(&mut self) {
         reached!("actor.let_go_with_its_cell", !self.active.is_empty());
+        self.unneeded = 0;
         stop(self.spare.drain(..).chain(std::mem::take(&mut self.active).into_values()));
     }
 }
@@ -189,6 +197,20 @@ mod tests {
         }
         assert_eq!(actors.len() + actors.spare.len(), CROWD);
         assert_eq!(ask(&mut actors, 0).await.1, first);
+    }
+
+    #[tokio::test]
+    async fn no_actor_is_stopped_and_started_again_while_the_crowd_lasts() {
+        let (mut actors, mut seen) = (Activations::default(), std::collections::BTreeSet::new());
+        for key in 1..=250 {
+            let (busy, actor) = ask(&mut actors, key).await;
+            busy.end(7);
+            seen.insert(actor);
+            if key % 50 == 0 {
+                actors.passivate(0);
+            }
+        }
+        assert_eq!(seen.len(), CROWD);
     }
 
     #[tokio::test]
