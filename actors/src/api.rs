@@ -7,6 +7,7 @@
 use std::fmt::{self, Write as _};
 
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 use stakehold_raft::CellId;
 
 use crate::domain::{
@@ -436,9 +437,12 @@ pub struct MarketDelta {
     pub status: MarketStatus,
     pub in_play: bool,
     /// New totals of the levels that changed; size 0 removes the level.
-    pub levels: Vec<LevelChange>,
-    pub trades: Vec<Trade>,
+    pub levels: Few<LevelChange>,
+    pub trades: Few<Trade>,
 }
+
+/// A list of any length that asks for no memory while it is as short as most bets make it.
+pub type Few<T> = SmallVec<[T; 3]>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LevelChange {

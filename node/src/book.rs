@@ -98,7 +98,15 @@ mod tests {
     }
 
     fn delta(sequence: u64, levels: Vec<LevelChange>, trades: Vec<Trade>) -> MarketDelta {
-        MarketDelta { market: MarketId(1), sequence, at: 0, status: MarketStatus::Open, in_play: false, levels, trades }
+        MarketDelta {
+            market: MarketId(1),
+            sequence,
+            at: 0,
+            status: MarketStatus::Open,
+            in_play: false,
+            levels: levels.into(),
+            trades: trades.into(),
+        }
     }
 
     #[test]

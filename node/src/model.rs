@@ -106,8 +106,8 @@ impl Inner {
                 at: 0,
                 status: served.market.status(),
                 in_play: served.market.in_play(),
-                levels,
-                trades: changes.trades.clone(),
+                levels: levels.into(),
+                trades: changes.trades.clone().into(),
             };
             if self.misbehaviour.gaps.is_none_or(|every| !served.published.is_multiple_of(every)) {
                 served.feeds.retain(|feed| feed.unbounded_send(Ok(FeedEvent::Delta(delta.clone()))).is_ok());

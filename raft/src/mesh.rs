@@ -119,6 +119,9 @@ pub(crate) struct ReplyTo {
     id: u64,
 }
 
+/// Bytes that most frames fit in, to ask for memory once.
+const USUAL_FRAME: usize = 512;
+
 #[derive(Default)]
 struct Buffer {
     bytes: Vec<u8>,
@@ -316,6 +319,9 @@ impl Mesh {
 
 /// Writes a message; true if the buffer should go out now.
 fn append(buffer: &mut Buffer, header: Header, write: impl FnOnce(&mut Vec<u8>)) -> bool {
+    if buffer.bytes.is_empty() {
+        buffer.bytes.reserve(USUAL_FRAME);
+    }
     header.write(&mut buffer.bytes, write);
     buffer.messages += 1;
     buffer.bytes.len() >= FULL_FRAME

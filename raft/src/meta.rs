@@ -7,6 +7,8 @@
 use std::{collections::BTreeMap, iter};
 
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
+use smol_str::SmolStr;
 
 use crate::{
     history::History,
@@ -77,7 +79,14 @@ pub enum MetaVerdict {
 pub struct Meta {
     founding: Option<Founding>,
     changes: u64,
-    records: BTreeMap<(String, Vec<u8>), Record>,
+    records: BTreeMap<Name, Record>,
+}
+
+/// A record's space and key. One is made for each request that shows a token: a hash fits without an allocation.
+type Name = (SmolStr, SmallVec<[u8; 32]>);
+
+fn name(space: &str, key: &[u8]) -> Name {
+    (space.into(), SmallVec::from_slice(key))
 }
 
 impl Meta {
@@ -86,13 +95,13 @@ impl Meta {
     }
 
     pub fn record(&self, space: &str, key: &[u8]) -> Option<&Record> {
-        self.records.get(&(space.to_owned(), key.to_owned()))
+        self.records.get(&name(space, key))
     }
 
     /// All records of a space, in key order.
     pub fn records<'a>(&'a self, space: &'a str) -> impl Iterator<Item = (&'a [u8], &'a Record)> {
         self.records
-            .range((space.to_owned(), Vec::new())..)
+            .range(name(space, &[])..)
             .take_while(move |((s, _), _)| s == space)
             .map(|((_, key), record)| (key.as_slice(), record))
     }
@@ -124,16 +133,16 @@ impl Meta {
                 MetaVerdict::Done(self.changes + 1)
             }
             MetaCommand::Put { space, key, value, expect } => {
-                let there = self.records.get(&(space.clone(), key.clone())).map_or(0, |r| r.version);
+                let there = self.record(&space, &key).map_or(0, |r| r.version);
                 if expect.is_some_and(|expected| expected != there) && !mistake!("meta.written_over") {
                     return MetaVerdict::Conflict(there);
                 }
                 let version = if there > 0 && mistake!("meta.version_stays") { there } else { there + 1 };
-                self.records.insert((space, key), Record { version, value });
+                self.records.insert(name(&space, &key), Record { version, value });
                 MetaVerdict::Done(version)
             }
             MetaCommand::Remove { space, key } => {
-                self.records.remove(&(space, key));
+                self.records.remove(&name(&space, &key));
                 MetaVerdict::Done(0)
             }
         };

@@ -9,8 +9,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use bytes::Bytes;
-use serde::{Deserialize, Serialize};
+use bytes::{Bytes, BytesMut};
+use serde::{Deserialize, Deserializer, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::{
@@ -23,9 +23,11 @@ use crate::{
 /// Unacknowledged messages to one cell above which [`Out::congested`] names it: new funding is
 /// refused then, while credits and collections still go out (architecture, section 2.6).
 pub const CONGESTED_AT: usize = 8_192;
-/// Bytes of most messages between cells, to ask for memory once.
+/// Bytes of most messages between cells.
 const USUAL_MESSAGE: usize = 128;
-/// Effects of most commands and messages, for the same reason.
+/// An outbox asks for so many bytes at a time.
+const OUTBOX_ROOM: usize = 16 * USUAL_MESSAGE;
+/// Effects of most commands and messages, to ask for memory once.
 const USUAL_EFFECTS: usize = 2;
 
 /// One log entry: everything that had gathered for the cell.
@@ -74,7 +76,15 @@ pub struct Delivery {
     pub first: u64,
     /// The sender's rolling hash after the last message.
     pub hash: u64,
+    #[serde(deserialize_with = "in_one_piece")]
     pub messages: Vec<Bytes>,
+}
+
+/// Reads messages so that they share one allocation.
+fn in_one_piece<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Bytes>, D::Error> {
+    let messages = Vec::<&[u8]>::deserialize(deserializer)?;
+    let mut all = Bytes::from(messages.concat());
+    Ok(messages.iter().map(|message| all.split_to(message.len())).collect())
 }
 
 /// "I have committed everything from you up to `through`, and then my rolling hash was `hash`."
@@ -121,6 +131,9 @@ struct Outbox {
     last: u64,
     hash: u64,
     waiting: VecDeque<Waiting>,
+    /// Empty, and where the next bodies go: those that leave together share their memory.
+    #[serde(skip)]
+    room: BytesMut,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -140,10 +153,14 @@ impl Outbox {
         self.last - self.waiting.len() as u64
     }
 
-    fn push(&mut self, body: Bytes) {
+    fn push(&mut self, body: &[u8]) {
         self.last += 1;
-        self.hash = roll(self.hash, &body);
-        self.waiting.push_back(Waiting { hash: self.hash, body });
+        self.hash = roll(self.hash, body);
+        if self.room.capacity() < body.len() {
+            self.room = BytesMut::with_capacity(body.len().max(OUTBOX_ROOM));
+        }
+        self.room.extend_from_slice(body);
+        self.waiting.push_back(Waiting { hash: self.hash, body: self.room.split().freeze() });
     }
 
     fn trim(&mut self, id: CellId, ack: Ack) {
@@ -257,6 +274,7 @@ impl<M: Machine> Replica<M> {
         // As the entry found it: an entry adds far less to a stream than the bound leaves.
         let mut out = Out::new(self.congested());
         out.effects.reserve(USUAL_EFFECTS * batch.items.iter().map(Item::parts).sum::<usize>());
+        let mut body = Vec::with_capacity(USUAL_MESSAGE);
         for item in batch.items {
             // A deadline ≤ the stamp comes before the command, whatever the order in the log.
             if self.machine.next_deadline().is_some_and(|due| due <= self.stamp) {
@@ -272,8 +290,9 @@ impl<M: Machine> Replica<M> {
             };
             for (to, message) in out.messages.drain(..) {
                 assert_ne!(to, self.id, "a cell applies inline what it would send to itself");
-                let body = plain::write(&message, Vec::with_capacity(USUAL_MESSAGE));
-                self.out.entry(to).or_default().push(body.into());
+                body.clear();
+                body = plain::write(&message, body);
+                self.out.entry(to).or_default().push(&body);
                 applied.sent_to.insert(to);
             }
             applied.outcomes.push(outcome);

@@ -486,7 +486,7 @@ async fn requests_reach_the_layer_above_on_another_node() {
     });
     let ask = |body: &'static [u8]| {
         let deadline = tokio::time::Instant::now() + Duration::from_secs(1);
-        cluster.host(1).request(NodeId(2), body.into(), deadline)
+        cluster.host(1).request(NodeId(2), move |frame| frame.extend_from_slice(body.as_ref()), deadline)
     };
     assert_eq!(ask(b"who").await.unwrap(), "n1".as_bytes());
     assert_eq!(ask(b"what").await, Err(RequestError::Refused(NodeId(2))));

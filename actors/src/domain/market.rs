@@ -27,6 +27,7 @@ mod orders;
 mod place;
 mod removal;
 mod settle;
+mod unmatched;
 mod views;
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 //! the account has touched, never the number of its bets.
 
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 use stakehold_raft::mistake;
 
 use super::types::{Minor, Side};
@@ -89,7 +90,7 @@ impl Position {
 
 /// An account's positions, by the runner's number in the market; only those it has touched.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Positions(Vec<(u16, Position)>);
+pub struct Positions(SmallVec<[(u16, Position); 1]>);
 
 impl Positions {
     pub fn get(&self, runner: u16) -> Position {

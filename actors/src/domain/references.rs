@@ -89,7 +89,7 @@ pub enum Stored {
         placed: u64,
     },
     /// An order that met something, or an instruction whose view the call cannot give back.
-    Accepted(Box<OrderView>),
+    Accepted(OrderView),
     Refused(Refusal),
     /// A wallet call, with what was available right after it.
     Wallet {
@@ -107,7 +107,7 @@ impl Stored {
             (Ok(view), Instruction::Place(order)) if *view == rested(order, view.order, view.placed) => {
                 Stored::Rested { order: view.order, placed: view.placed }
             }
-            (Ok(view), _) => Stored::Accepted(Box::new(view.clone())),
+            (Ok(view), _) => Stored::Accepted(view.clone()),
         }
     }
 
@@ -115,7 +115,7 @@ impl Stored {
     pub fn outcome(&self, instruction: &Instruction) -> Result<OrderView, Refusal> {
         match (self, instruction) {
             (Stored::Rested { order, placed }, Instruction::Place(request)) => Ok(rested(request, *order, *placed)),
-            (Stored::Accepted(view), _) => Ok(OrderView::clone(view)),
+            (Stored::Accepted(view), _) => Ok(view.clone()),
             (Stored::Refused(refusal), _) => Err(*refusal),
             _ => Err(Refusal::ReferenceReused),
         }

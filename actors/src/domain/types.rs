@@ -1,12 +1,13 @@
 //! The words of the exchange: newtypes for everything that could be confused, and the requests,
 //! refusals and results that markets and wallets speak in. No behaviour beyond arithmetic.
 
-use std::{fmt, iter::Sum, ops, sync::Arc};
+use std::{fmt, iter::Sum, ops};
 
 use serde::{
     Deserialize, Deserializer, Serialize, Serializer,
     de::{self, Visitor},
 };
+use smol_str::SmolStr;
 
 /// Money: an integer count of the currency's minor unit (pence, cents). Overflow is a bug, because
 /// every amount that comes in is bounded by [`Minor::MAX_AMOUNT`]: release builds check for it too.
@@ -145,9 +146,9 @@ impl OrderId {
 /// The caller's name for a call, remembered for good with its verdict: the same reference gives
 /// the first call's answer again. 1 to 64 visible ASCII characters.
 ///
-/// It goes wherever the order goes, so a clone is the same text.
+/// It goes wherever the order goes, so a clone asks for no memory, and one of up to 23 characters never does.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Reference(Arc<str>);
+pub struct Reference(SmolStr);
 
 impl Reference {
     pub const MAX_LEN: usize = 64;

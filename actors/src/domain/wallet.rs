@@ -4,9 +4,8 @@
 //! is owed: every credit pays the debt first. A collection always applies: what is available pays,
 //! the debt takes the rest.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 use stakehold_raft::{machine::Stamp, mistake};
 
 use super::{
@@ -37,8 +36,8 @@ pub struct Wallet {
     pub discount_bp: u32,
     pub heartbeat: Option<Heartbeat>,
     /// Markets the account has entered and not yet left for good, and how much of its money is
-    /// there or on its way there or back.
-    markets: BTreeMap<MarketId, Minor>,
+    /// there or on its way there or back. By their numbers.
+    markets: SmallVec<[(MarketId, Minor); 4]>,
     statement: Statement,
 }
 
@@ -64,7 +63,7 @@ impl Wallet {
             cap: None,
             discount_bp: 0,
             heartbeat: None,
-            markets: BTreeMap::new(),
+            markets: SmallVec::new(),
             statement: Statement::default(),
         }
     }
@@ -79,12 +78,12 @@ impl Wallet {
 
     /// Markets the account has entered and not left.
     pub fn markets(&self) -> impl Iterator<Item = MarketId> + '_ {
-        self.markets.keys().copied()
+        self.markets.iter().map(|(market, _)| *market)
     }
 
     /// Money that left for markets and has not come back.
     pub fn in_markets(&self) -> Minor {
-        self.markets.values().copied().sum()
+        self.markets.iter().map(|(_, money)| *money).sum()
     }
 
     /// Money comes in: the debt is paid first.
@@ -120,14 +119,24 @@ impl Wallet {
 
     /// The account has (`change` more or less) money in the market.
     pub fn moved(&mut self, market: MarketId, change: Minor) {
-        *self.markets.entry(market).or_default() += change;
+        match self.place_of(market) {
+            Ok(at) => self.markets[at].1 += change,
+            Err(at) => self.markets.insert(at, (market, change)),
+        }
+    }
+
+    /// Where the market is among the account's, or where it would be.
+    fn place_of(&self, market: MarketId) -> Result<usize, usize> {
+        self.markets.binary_search_by_key(&market, |(market, _)| *market)
     }
 
     /// The market has nothing of the account any more. If money is just on its way there, the
     /// market stays in mind: it will say so again when it has sent that back.
     pub fn left(&mut self, market: MarketId) {
-        if self.markets.get(&market) == Some(&Minor::ZERO) {
-            self.markets.remove(&market);
+        if let Ok(at) = self.place_of(market)
+            && self.markets[at].1 == Minor::ZERO
+        {
+            self.markets.remove(at);
         }
     }
 

@@ -1,7 +1,10 @@
 //! The books, summed at a consistent cut while bets flow: markers travel through every stream
 //! between cells, so that each penny is counted exactly once, at rest or on its way.
 
-use std::sync::{Arc, atomic::Ordering};
+use std::{
+    pin::pin,
+    sync::{Arc, atomic::Ordering},
+};
 
 use stakehold_raft::{CellId, NodeId, mistake};
 
@@ -39,7 +42,7 @@ impl Exchange {
             let leader = self.host.leader_of(cell);
             let answer = match leader {
                 Some(node) if node == self.world.node => {
-                    in_time(self.world.clock.now_ms(), good_until, self.audit_here(cell, audit, begin)).await
+                    in_time(self.world.clock.now_ms(), good_until, pin!(self.audit_here(cell, audit, begin))).await
                 }
                 Some(node) => match self.ask(node, &Ask::Audit { cell, audit, begin }, good_until).await {
                     Ok(Answer::Audit(part)) => Ok(part),

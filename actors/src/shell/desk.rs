@@ -11,6 +11,7 @@ use std::{
 };
 
 use futures::FutureExt;
+use smallvec::{SmallVec, smallvec};
 use stakehold_raft::{
     CellId, Machine, NodeId,
     host::{EffectsError, Group, Host, Leadership, Proposal, ProposeError, ReadError},
@@ -52,12 +53,22 @@ const FINALISED_TOGETHER: usize = 16;
 /// A newer format that was proposed.
 type Raising = Proposal<<ExchangeMachine as Machine>::Verdict>;
 
+/// A command that was handed to the cell.
+pub(super) struct Enqueued {
+    /// By the clock that only goes on.
+    at_ns: u64,
+    proposal: Result<Proposal<<ExchangeMachine as Machine>::Verdict>, ProposeError>,
+}
+
 /// What became of an instruction that was sent to be funded.
 #[derive(Clone, Debug)]
 pub(super) enum Decision {
     Decided(Result<OrderView, Refusal>),
     Pending { short: Minor, attempt: u8 },
 }
+
+/// A list that asks for no memory until it has a second item.
+pub(super) type MostlyOne<T> = SmallVec<[T; 1]>;
 
 /// An instruction's verdict, or why there is none.
 pub(super) type Landing = Result<Result<OrderView, Refusal>, Failure>;
@@ -69,7 +80,7 @@ type Waiting = (u64, oneshot::Sender<Decision>);
 struct Flight {
     instruction: Instruction,
     /// The first caller and everyone who repeated the reference meanwhile.
-    replies: Vec<OrderReply>,
+    replies: MostlyOne<OrderReply>,
 }
 
 impl Flight {
@@ -131,7 +142,7 @@ pub(super) struct Desk {
     outbox_at: AtomicU64,
     outbox_since: AtomicU64,
     /// By reference, with the content that the caller sent under it.
-    waiting: Mutex<BTreeMap<OrderKey, Vec<Waiting>>>,
+    waiting: Mutex<BTreeMap<OrderKey, MostlyOne<Waiting>>>,
     flights: Mutex<BTreeMap<OrderKey, Flight>>,
     led: Mutex<Option<Led>>,
     markets: Mutex<Activations<MarketId, MarketActor>>,
@@ -184,13 +195,21 @@ impl Desk {
         self.group().read_index().await.map_err(unreadable)
     }
 
-    /// Proposes a command and waits for its verdict. `Busy` of the cell is a failure here: nothing
-    /// happened, and nothing is remembered.
-    pub(super) async fn propose(&self, command: Command) -> Result<Verdict, Failure> {
-        let begun = self.world.clock.monotonic_ns();
-        let proposal = self.group().propose(MetaOr::Cell(command)).map_err(failure)?;
+    /// Proposes a command at once; what is returned waits for its [verdict](Self::verdict).
+    pub(super) fn propose(&self, command: Command) -> impl Future<Output = Result<Verdict, Failure>> {
+        self.verdict(self.enqueue(command))
+    }
+
+    /// Puts a command into the cell's queue, if that takes it.
+    pub(super) fn enqueue(&self, command: Command) -> Enqueued {
+        Enqueued { at_ns: self.world.clock.monotonic_ns(), proposal: self.group().propose(MetaOr::Cell(command)) }
+    }
+
+    /// What comes of a command. `Busy` of the cell is a failure here: nothing happened, and nothing is remembered.
+    pub(super) async fn verdict(&self, command: Enqueued) -> Result<Verdict, Failure> {
+        let proposal = command.proposal.map_err(failure)?;
         let verdict = proposal.await.map_err(failure)?;
-        self.latency.note(self.world.clock.monotonic_ns().saturating_sub(begun));
+        self.latency.note(self.world.clock.monotonic_ns().saturating_sub(command.at_ns));
         match verdict {
             MetaOr::Cell(Verdict::Busy) => Err(Failure::Api(ApiError::Busy { retry_after_ms: 20 })),
             MetaOr::Cell(verdict) => Ok(verdict),
@@ -212,13 +231,15 @@ impl Desk {
     /// A verdict for `content` (0: for whatever was sent) under a reference.
     fn decide(&self, key: &OrderKey, content: u64, decision: impl Fn() -> Decision) {
         let mut waiting = lock(&self.waiting);
-        let Some(queue) = waiting.get_mut(key) else { return };
-        for (_, sender) in queue.extract_if(.., |(sent, _)| content == 0 || *sent == content) {
+        let Some(queue) = waiting.remove(key) else { return };
+        let (told, others): (MostlyOne<_>, _) =
+            queue.into_iter().partition(|(sent, _)| content == 0 || *sent == content);
+        for (_, sender) in told {
             // Whoever stopped waiting asks again with the same reference.
             let _ = sender.send(decision());
         }
-        if queue.is_empty() {
-            waiting.remove(key);
+        if !others.is_empty() {
+            waiting.insert(key.clone(), others);
         }
     }
 
@@ -252,7 +273,7 @@ impl Desk {
                 false
             }
             None => {
-                let flight = Flight { instruction: instruction.clone(), replies: vec![reply] };
+                let flight = Flight { instruction: instruction.clone(), replies: smallvec![reply] };
                 flights.insert(instruction.key(), flight);
                 true
             }
@@ -508,7 +529,7 @@ mod tests {
         let (account, market, reference) = (AccountId(1), MarketId(1), Reference::new("r-1").unwrap());
         let replacement = Replacement { account, market, order: OrderId(1), price: 200, reference };
         let (reply, stays) = oneshot::channel();
-        let mut flight = Flight { instruction: Instruction::Replace(replacement), replies: vec![reply] };
+        let mut flight = Flight { instruction: Instruction::Replace(replacement), replies: smallvec![reply] };
         flight.replies.extend((0..3).map(|_| oneshot::channel().0));
         flight.forget_who_left();
         assert_eq!(flight.replies.len(), 1);

@@ -14,14 +14,14 @@ use tokio::sync::{Semaphore, oneshot};
 
 use super::{
     admission::{Limits, Urgency},
-    desk::{Desk, ExchangeMachine, Landing},
+    desk::{Desk, ExchangeMachine, Landing, MostlyOne},
     feed::{MarketFeed, OUT_OF_TOUCH},
     market::MarketMessage,
     order::Line,
     relay::Relay,
     rights::permitted,
     wallet::WalletMessage,
-    wire::Failure,
+    wire::{Failure, encode},
 };
 use crate::{
     api::{ApiError, Call, CancelReport, PlaceReport, Request, Response},
@@ -74,7 +74,10 @@ impl Exchange {
         exchange.host.serve(move |_, body, replier| {
             if let Some(exchange) = serving.upgrade() {
                 // In a box: what is spawned is moved several times, and this is large.
-                tokio::spawn(Box::pin(async move { replier.reply(&exchange.answer(&body).await) }));
+                tokio::spawn(Box::pin(async move {
+                    let answer = exchange.answer(&body).await;
+                    replier.reply_with(|frame| encode(&answer, frame));
+                }));
             }
         });
         exchange
@@ -86,27 +89,28 @@ impl Exchange {
     /// A refusal of the rules, or why there is no answer: see [`ApiError`].
     pub async fn call(self: &Arc<Self>, call: Call) -> Result<Response, ApiError> {
         permitted(call.principal, &call.request)?;
+        // What is rare is in a box, or every bet would take the room for it.
         match &call.request {
-            Request::ListMarkets => self.list_markets(&call).await,
+            Request::ListMarkets => Box::pin(self.list_markets(&call)).await,
             Request::ListOrders { account, market: None } => {
                 let of = |market| Some(Request::ListOrders { account: *account, market: Some(market) });
-                self.orders_everywhere(&call, *account, of).await.map(Response::Orders)
+                Box::pin(self.orders_everywhere(&call, *account, of)).await.map(Response::Orders)
             }
             Request::PageOrders { account, market: None, page } => {
                 let of = |market| {
                     let request = Request::PageOrders { account: *account, market: Some(market), page: *page };
                     may_have_after(market, page.after).then_some(request)
                 };
-                let mut orders = self.orders_everywhere(&call, *account, of).await?;
+                let mut orders = Box::pin(self.orders_everywhere(&call, *account, of)).await?;
                 if !mistake!("orders.page_of_one_market_after_the_other") {
                     orders.sort_unstable_by_key(|order| order.order);
                 }
                 orders.truncate(page.limit as usize);
                 Ok(Response::Orders(orders))
             }
-            Request::ListAccounts { after, limit } => self.list_accounts(&call, *after, *limit).await,
-            Request::Status => self.status().await,
-            Request::Audit => self.audit(call.good_until).await,
+            Request::ListAccounts { after, limit } => Box::pin(self.list_accounts(&call, *after, *limit)).await,
+            Request::Status => Box::pin(self.status()).await,
+            Request::Audit => Box::pin(self.audit(call.good_until)).await,
             _ => {
                 let cell = self.cell_of(&call.request)?;
                 self.at_leader(cell, call).await
@@ -141,12 +145,12 @@ impl Exchange {
         self.desks.get(&cell).filter(|desk| !desk.group().is_halted()).ok_or(Failure::NotLeader(None))
     }
 
-    pub(super) async fn serve(self: &Arc<Self>, cell: CellId, call: Call) -> Result<Response, Failure> {
+    pub(super) async fn serve(self: &Arc<Self>, cell: CellId, call: &Call) -> Result<Response, Failure> {
         let desk = self.desk(cell)?;
         let stamps = (call.request_id, call.good_until);
         match call.request {
-            Request::Place { account, market, reference, orders } => {
-                let instructions = orders.into_iter().zip(0..).map(|(order, index)| {
+            Request::Place { account, market, ref reference, ref orders } => {
+                let instructions = orders.iter().zip(0..).map(|(order, index)| {
                     Instruction::Place(OrderRequest {
                         account,
                         market,
@@ -163,27 +167,37 @@ impl Exchange {
                     })
                 });
                 let replies = self.execute(desk, market, instructions.collect(), stamps)?;
-                // A reply that nobody gives: no actor ever took the order out of its mailbox.
-                let landed = |reply: Result<Landing, _>| reply.unwrap_or(Err(Failure::NotLeader(None)));
-                let landings: Vec<Landing> = futures::future::join_all(replies).await.into_iter().map(landed).collect();
-                let outcomes = if mistake!("place.part_is_nothing") {
+                let mut landings = Vec::with_capacity(replies.len());
+                for (reply, index) in replies.into_iter().zip(0..) {
+                    // A reply that nobody gives: no actor ever took the order out of its mailbox.
+                    let landing = reply.await.unwrap_or(Err(Failure::NotLeader(None)));
+                    landings.push(landing.map(|outcome| PlaceReport { index, outcome }));
+                }
+                let reports = if mistake!("place.part_is_nothing") {
                     landings.into_iter().collect::<Result<Vec<_>, _>>()?
                 } else {
                     all_or_unknown(landings)?
                 };
-                let report = |(outcome, index)| PlaceReport { index, outcome };
-                let reports = outcomes.into_iter().zip(0..).map(report).collect();
-                Ok(Response::Placed { market, reference, reports })
+                Ok(Response::Placed { market, reference: reference.clone(), reports })
             }
-            Request::Replace { account, market, order, price, reference } => {
+            Request::Replace { account, market, order, price, ref reference } => {
+                let reference = reference.clone();
                 let instruction = Instruction::Replace(Replacement { account, market, order, price, reference });
-                let replies = self.execute(desk, market, vec![instruction], stamps)?;
+                let replies = self.execute(desk, market, [instruction].into(), stamps)?;
                 let mut outcome = Err(Failure::NotLeader(None));
                 for reply in replies {
                     outcome = reply.await.map_err(|_| Failure::NotLeader(None))?;
                 }
                 outcome?.map(Response::Order).map_err(refused)
             }
+            // In a box, or every bet would take the room for it.
+            ref request => Box::pin(self.serve_other(desk, request.clone())).await,
+        }
+    }
+
+    /// Serves what is neither a new order nor a new price for one.
+    async fn serve_other(self: &Arc<Self>, desk: &Arc<Desk>, request: Request) -> Result<Response, Failure> {
+        match request {
             Request::Cancel { account, market, orders } => self.cancel(desk, account, market, orders).await,
             Request::CancelAll { account, market: Some(market) } => {
                 match self.market_command(desk, market, Command::CancelAll { account, market }).await? {
@@ -203,7 +217,7 @@ impl Exchange {
                     plain_or_view(self.market_command(desk, market, command).await?, desk, Some(market))
                 }
                 Some((Owner::Wallet(account), command @ Command::CancelEverywhere { .. })) => {
-                    plain(self.wallet_command(desk, account, command).await?)?;
+                    plain(self.wallet_command(desk, account, command)?.await?)?;
                     // Each market cancels when the word reaches it. Who is answered and bets again would have that
                     // cancelled, too, where the word comes later than the bet.
                     let others = self.cells.all().filter(|cell| *cell != desk.id);
@@ -214,7 +228,7 @@ impl Exchange {
                     Ok(Response::Cancelled { reports: Vec::new(), funds_pending: entered })
                 }
                 Some((Owner::Wallet(account), command)) => {
-                    let verdict = self.wallet_command(desk, account, command).await?;
+                    let verdict = self.wallet_command(desk, account, command)?.await?;
                     let shows_account = matches!(
                         (&verdict, &request),
                         (Verdict::Done, Request::CreateAccount { .. })
@@ -286,16 +300,16 @@ impl Exchange {
         self: &Arc<Self>,
         desk: &Arc<Desk>,
         market: MarketId,
-        instructions: Vec<Instruction>,
+        instructions: MostlyOne<Instruction>,
         (request_id, good_until): (u64, u64),
-    ) -> Result<Vec<oneshot::Receiver<Landing>>, Failure> {
+    ) -> Result<MostlyOne<oneshot::Receiver<Landing>>, Failure> {
         if !desk.group().is_leader() {
             return Err(Failure::NotLeader(self.host.leader_of(desk.id).map(|NodeId(n)| n)));
         }
         self.room_for_orders()?;
         // Room for all of them, or for none: of a call that is refused for want of room nothing is done.
         let room = || desk.admission.enter(Urgency::NewOrder);
-        let permits = std::iter::repeat_with(room).take(instructions.len()).collect::<Result<Vec<_>, _>>()?;
+        let permits = std::iter::repeat_with(room).take(instructions.len()).collect::<Result<MostlyOne<_>, _>>()?;
         let line = Line::form(instructions.len());
         let sent = instructions.into_iter().zip(line).zip(permits).map(|((instruction, line), permit)| {
             let (reply, receiver) = oneshot::channel();
@@ -330,12 +344,13 @@ impl Exchange {
         receiver.await.map_err(|_| Failure::NotLeader(None))?
     }
 
-    pub(super) async fn wallet_command(
+    /// Hands a command to the wallet's actor at once; what is returned waits for its verdict.
+    pub(super) fn wallet_command(
         &self,
         desk: &Arc<Desk>,
         account: AccountId,
         command: Command,
-    ) -> Result<Verdict, Failure> {
+    ) -> Result<impl Future<Output = Result<Verdict, Failure>> + use<>, Failure> {
         let urgency = Urgency::of(&command);
         if urgency == Urgency::Funding {
             self.room_for_orders()?;
@@ -343,7 +358,7 @@ impl Exchange {
         let permit = desk.admission.enter(urgency)?;
         let (reply, receiver) = oneshot::channel();
         desk.to_wallet(account, |busy| WalletMessage { command, reply, permit, busy })?;
-        receiver.await.map_err(|_| Failure::NotLeader(None))?
+        Ok(async { receiver.await.map_err(|_| Failure::NotLeader(None))? })
     }
 
     async fn cancel(

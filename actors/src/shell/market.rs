@@ -55,7 +55,7 @@ impl Actor for MarketActor {
             MarketMessage::Execute { exchange, request_id, instruction, good_until, line, reply, mut permit, busy } => {
                 if desk.take_off(&instruction, reply) {
                     let desk = desk.clone();
-                    let run = Run::begin(&desk, request_id, instruction, good_until, line);
+                    let mut run = Run::begin(&desk, request_id, instruction, good_until, line);
                     // In a box: what is spawned is moved several times, and this is large.
                     tokio::spawn(Box::pin(async move {
                         run.fly(&desk, &exchange, &mut permit).await;

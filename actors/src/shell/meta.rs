@@ -1,7 +1,7 @@
 //! The meta cell from an exchange's side: whose token is whose, and changes of its records through
 //! whichever node leads it.
 
-use std::{sync::Arc, time::Duration};
+use std::{pin::pin, sync::Arc, time::Duration};
 
 use stakehold_raft::{
     CellId,
@@ -79,7 +79,7 @@ impl Exchange {
         loop {
             let failure = match self.host.leader_of(CellId::META) {
                 Some(node) if node == self.world.node => {
-                    match in_time(self.world.clock.now_ms(), good_until, self.meta_here(&ask)).await {
+                    match in_time(self.world.clock.now_ms(), good_until, pin!(self.meta_here(&ask))).await {
                         Ok(version) => return Ok(version),
                         Err(failure) => failure,
                     }

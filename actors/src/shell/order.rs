@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 
 use super::{
     admission::Permit,
-    desk::{Decision, Desk},
+    desk::{Decision, Desk, MostlyOne},
     exchange::Exchange,
     wire::Failure,
 };
@@ -44,8 +44,8 @@ pub(super) struct Line {
 
 impl Line {
     /// Places for so many orders.
-    pub(super) fn form(count: usize) -> Vec<Line> {
-        let mut line: Vec<Line> = std::iter::repeat_with(Line::default).take(count).collect();
+    pub(super) fn form(count: usize) -> MostlyOne<Line> {
+        let mut line: MostlyOne<Line> = std::iter::repeat_with(Line::default).take(count).collect();
         for second in 1..count {
             let ((sent, is_sent), (passed, has_passed)) = (oneshot::channel(), oneshot::channel());
             (line[second - 1].sent, line[second - 1].passed) = (Some(sent), Some(passed));
@@ -109,7 +109,7 @@ impl Run {
         Self { request_id, instruction, key, admission, delay: Duration::from_millis(delay_ms), line }
     }
 
-    pub(super) async fn fly(mut self, desk: &Desk, exchange: &Arc<Exchange>, permit: &mut Permit) {
+    pub(super) async fn fly(&mut self, desk: &Desk, exchange: &Arc<Exchange>, permit: &mut Permit) {
         let result = self.decide(desk, exchange, permit).await;
         let (request_id, result_ok) = (RequestId(self.request_id), result.as_ref().map(Result::is_ok));
         tracing::debug!(%request_id, cell = %desk.id, result = ?result_ok, "landed");
@@ -201,7 +201,7 @@ impl Run {
             self.line.sent();
             // What it was given before may decide it yet.
             exchange
-                .fund(fund, self.request_id)
+                .fund(&fund, self.request_id)
                 .await
                 .map_err(|why| why.if_open(attempt > 1 && !mistake!("order.nothing_done_although_short")))?;
             tracing::debug!(request_id = %RequestId(self.request_id), cell = %desk.id, attempt, "funded");

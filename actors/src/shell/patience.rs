@@ -1,6 +1,14 @@
 //! How long anybody waits: for a leader that may be dead, and for a cell that may have no quorum.
+//!
+//! What is waited for is pinned where it was made. Passed by value, it would be copied into each future around it and
+//! take its room twice there, for every bet.
 
-use std::{future::Future, sync::Arc, time::Duration};
+use std::{
+    future::Future,
+    pin::{Pin, pin},
+    sync::Arc,
+    time::Duration,
+};
 
 use stakehold_raft::{CellId, NodeId, host::Host, mistake, reached, timer};
 use tokio::time::Instant;
@@ -42,7 +50,7 @@ pub(super) fn answered_by(call: &Call) -> u64 {
 pub(super) async fn in_time<T>(
     now: u64,
     until: u64,
-    work: impl Future<Output = Result<T, Failure>>,
+    work: Pin<&mut impl Future<Output = Result<T, Failure>>>,
 ) -> Result<T, Failure> {
     let left = Duration::from_millis(until.saturating_sub(now));
     timer::timeout(left, work).await.unwrap_or(Err(Failure::Api(ApiError::Unknown)))
@@ -101,7 +109,7 @@ impl Exchange {
 
     /// Serves a call as the leader, and gives up when nothing can be promised any more: without a
     /// quorum a proposal waits until there is one.
-    pub(super) async fn serve_in_time(self: &Arc<Self>, cell: CellId, call: Call) -> Result<Response, Failure> {
+    pub(super) async fn serve_in_time(self: &Arc<Self>, cell: CellId, call: &Call) -> Result<Response, Failure> {
         let delay_ms = match delayed_in(&call.request) {
             Some(market) if !mistake!("bet_delay.not_waited_for_here") => {
                 self.desk(cell)?.read(|cell| cell.market(market).map_or(0, Market::bet_delay_ms))
@@ -113,7 +121,7 @@ impl Exchange {
             // By this node's clock, which decides here: nothing of it may take effect any more.
             return Err(Failure::Api(ApiError::Unavailable));
         }
-        let answer = timer::timeout(Duration::from_millis(left), self.serve(cell, call)).await;
+        let answer = timer::timeout(Duration::from_millis(left), pin!(self.serve(cell, call))).await;
         answer.unwrap_or(Err(Failure::Api(ApiError::Unknown)))
     }
 
@@ -124,7 +132,7 @@ impl Exchange {
         &self,
         cell: CellId,
         node: NodeId,
-        answer: impl Future<Output = Result<Answer, Failure>>,
+        answer: Pin<&mut impl Future<Output = Result<Answer, Failure>>>,
     ) -> Result<Answer, Failure> {
         let before = self.host.leader_of(cell);
         let mut moves = self.host.moves();

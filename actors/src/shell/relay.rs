@@ -317,8 +317,8 @@ mod tests {
             at: 0,
             status: MarketStatus::Open,
             in_play: false,
-            levels: Vec::new(),
-            trades: Vec::new(),
+            levels: Default::default(),
+            trades: Default::default(),
         }
     }
 

@@ -1,7 +1,7 @@
 //! Finding the leader of what a call is about and asking it, again if leadership moves, until the
 //! caller's deadline; and answering other nodes that ask here.
 
-use std::{sync::Arc, time::Duration};
+use std::{pin::pin, sync::Arc, time::Duration};
 
 use stakehold_raft::{CellId, NodeId, host::RequestError, ids::kind, mistake, reached, seldom, timer};
 
@@ -81,13 +81,13 @@ impl Exchange {
             let mut clueless = None;
             let leader = hint.take().or_else(|| self.host.leader_of(cell));
             let failure = match leader {
-                Some(node) if node == self.world.node => match self.serve_in_time(cell, call.clone()).await {
+                Some(node) if node == self.world.node => match self.serve_in_time(cell, &call).await {
                     Ok(response) => return Ok(response),
                     Err(failure) => failure,
                 },
                 Some(node) => {
                     let ask = Ask::Call { cell, call: call.clone() };
-                    let asked = self.ask(node, &ask, answered_by(&call));
+                    let asked = pin!(self.ask(node, &ask, answered_by(&call)));
                     let answer = if repeatable { self.while_leading(cell, node, asked).await } else { asked.await };
                     match answer {
                         Ok(Answer::Response(_)) if repeatable && seldom!("gateway.answer_lost") => {
@@ -153,7 +153,7 @@ impl Exchange {
     pub(super) async fn ask(&self, node: NodeId, ask: &Ask, good_until: u64) -> Result<Answer, Failure> {
         let left = good_until.saturating_sub(self.world.clock.now_ms());
         let deadline = tokio::time::Instant::now() + Duration::from_millis(left);
-        match self.host.request(node, encode(ask), deadline).await {
+        match self.host.request(node, |frame| encode(ask, frame), deadline).await {
             Ok(body) => decode(&body).ok_or(Failure::Api(ApiError::Unavailable)),
             Err(RequestError::NotConnected(_) | RequestError::Refused(_)) => Err(Failure::Api(ApiError::Unavailable)),
             Err(RequestError::Busy(_)) => Err(Failure::Api(ApiError::Busy { retry_after_ms: 20 })),
@@ -167,30 +167,26 @@ impl Exchange {
         }
     }
 
-    /// Answers another node.
-    pub(super) async fn answer(self: &Arc<Self>, body: &[u8]) -> bytes::Bytes {
-        let answer = match decode(body) {
-            Some(Ask::Call { cell, call }) => {
-                self.serve_in_time(cell, call).await.map_or_else(Answer::Failed, Answer::Response)
-            }
-            Some(Ask::Fund { cell, fund, request_id }) => {
-                self.fund_here(cell, fund, request_id).await.map_or_else(Answer::Failed, |()| Answer::Funding)
-            }
-            Some(ask @ (Ask::Meta(_) | Ask::Revoke { .. })) => {
-                self.meta_here(&ask).await.map_or_else(Answer::Failed, Answer::Meta)
-            }
-            Some(Ask::Audit { cell, audit, begin }) => {
-                self.audit_here(cell, audit, begin).await.map_or_else(Answer::Failed, Answer::Audit)
-            }
-            Some(Ask::Status) => Answer::Status(self.report()),
-            Some(Ask::Follow { cell, after }) => self.tell(cell, after).await.map_or_else(Answer::Failed, Answer::Told),
-            None => Answer::Failed(Failure::Api(ApiError::Invalid("this node does not know that question".into()))),
+    /// Answers another node. What is rare is in a box, or every bet would take the room for it.
+    pub(super) async fn answer(self: &Arc<Self>, body: &[u8]) -> Answer {
+        let Some(ask) = &decode(body) else {
+            return Answer::Failed(Failure::Api(ApiError::Invalid("this node does not know that question".into())));
         };
-        encode(&answer)
+        let answer = match *ask {
+            Ask::Call { cell, ref call } => self.serve_in_time(cell, call).await.map(Answer::Response),
+            Ask::Fund { cell, ref fund, request_id } => {
+                self.fund_here(cell, fund, request_id).await.map(|()| Answer::Funding)
+            }
+            Ask::Meta(_) | Ask::Revoke { .. } => Box::pin(self.meta_here(ask)).await.map(Answer::Meta),
+            Ask::Audit { cell, audit, begin } => Box::pin(self.audit_here(cell, audit, begin)).await.map(Answer::Audit),
+            Ask::Status => Ok(Answer::Status(self.report())),
+            Ask::Follow { cell, after } => Box::pin(self.tell(cell, after)).await.map(Answer::Told),
+        };
+        answer.unwrap_or_else(Answer::Failed)
     }
 
     /// Has the wallet's cell send money and order to the market's cell.
-    pub(super) async fn fund(self: &Arc<Self>, fund: Fund, request_id: u64) -> Result<(), Failure> {
+    pub(super) async fn fund(self: &Arc<Self>, fund: &Fund, request_id: u64) -> Result<(), Failure> {
         let cell = self.wallet_cell(fund.instruction.account());
         let good_until = fund.admission.good_until;
         // What was asked before may have been carried out.
@@ -203,14 +199,14 @@ impl Exchange {
             let failure = match leader {
                 Some(node) if node == self.world.node => {
                     let (now, until) = (self.world.clock.now_ms(), good_until.saturating_add(VERDICT_GRACE_MS));
-                    match in_time(now, until, self.fund_here(cell, fund.clone(), request_id)).await {
+                    match in_time(now, until, pin!(self.fund_here(cell, fund, request_id))).await {
                         Ok(()) => return Ok(()),
                         Err(failure) => failure,
                     }
                 }
                 Some(node) => {
                     let ask = Ask::Fund { cell, fund: fund.clone(), request_id };
-                    match self.while_leading(cell, node, self.ask(node, &ask, good_until)).await {
+                    match self.while_leading(cell, node, pin!(self.ask(node, &ask, good_until))).await {
                         Ok(Answer::Funding) if seldom!("fund.answer_lost") => Failure::Api(ApiError::Unknown),
                         Ok(Answer::Funding) => return Ok(()),
                         Ok(Answer::Failed(failure)) => failure,
@@ -242,11 +238,12 @@ impl Exchange {
         }
     }
 
-    async fn fund_here(&self, cell: CellId, fund: Fund, request_id: u64) -> Result<(), Failure> {
+    async fn fund_here(&self, cell: CellId, fund: &Fund, request_id: u64) -> Result<(), Failure> {
         let desk = self.desk(cell)?;
-        let OrderKey { account, market, reference, index } = fund.instruction.key();
-        match self.wallet_command(desk, account, Command::Fund(fund)).await? {
+        let verdict = self.wallet_command(desk, fund.instruction.account(), Command::Fund(fund.clone()))?;
+        match verdict.await? {
             Verdict::Funding => {
+                let OrderKey { account, market, reference, index } = fund.instruction.key();
                 let request_id = RequestId(request_id);
                 tracing::debug!(%request_id, %cell, %account, %market, %reference, index, "fund committed");
                 Ok(())

@@ -36,15 +36,12 @@ impl Actor for WalletActor {
         desk: &mut Arc<Desk>,
     ) -> Result<(), ActorProcessingErr> {
         let WalletMessage { command, reply, permit, busy } = *message;
-        let desk = desk.clone();
+        let hasty = matches!(command, Command::Heartbeat { .. }) && mistake!("heartbeat.answered_before_commit");
+        // Here and not in the task, which would carry the command around.
+        let (enqueued, desk) = (desk.enqueue(command), desk.clone());
         tokio::spawn(async move {
             // The caller may have gone; the verdict stands all the same.
-            if matches!(command, Command::Heartbeat { .. }) && mistake!("heartbeat.answered_before_commit") {
-                let _ = reply.send(Ok(Verdict::Done));
-                let _ = desk.propose(command).await;
-            } else {
-                let _ = reply.send(desk.propose(command).await);
-            }
+            let _ = reply.send(if hasty { Ok(Verdict::Done) } else { desk.verdict(enqueued).await });
             busy.end(desk.world.clock.now_ms());
             drop(permit);
         });

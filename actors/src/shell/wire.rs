@@ -77,8 +77,9 @@ pub(super) struct CellReport {
     pub outbox: Vec<(CellId, u64)>,
 }
 
-pub(super) fn encode<T: Serialize>(message: &T) -> bytes::Bytes {
-    plain::write(message, Vec::with_capacity(256)).into()
+/// Writes a message behind what is in the frame.
+pub(super) fn encode<T: Serialize>(message: &T, frame: &mut Vec<u8>) {
+    *frame = plain::write(message, std::mem::take(frame));
 }
 
 pub(super) fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Option<T> {

@@ -291,8 +291,8 @@ fn a_response_is_what_it_ever_was() {
                 at: 1_700_000_000_000,
                 status: MarketStatus::Open,
                 in_play: true,
-                levels: vec![LevelChange { runner: RUNNER, side: Side::Lay, price: 350, size: Minor(1_100) }],
-                trades: vec![Trade { runner: RUNNER, price: 355, size: Minor(900) }],
+                levels: vec![LevelChange { runner: RUNNER, side: Side::Lay, price: 350, size: Minor(1_100) }].into(),
+                trades: vec![Trade { runner: RUNNER, price: 355, size: Minor(900) }].into(),
             },
         );
     });

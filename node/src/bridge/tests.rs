@@ -327,8 +327,8 @@ async fn a_market_is_followed_and_let_go() {
         at: 0,
         status: MarketStatus::Suspended,
         in_play: false,
-        levels: vec![],
-        trades: vec![],
+        levels: Default::default(),
+        trades: Default::default(),
     };
     bridged.fake().push(delta(11));
     assert_eq!(raw.hear().await, FromServer::Delta { id: 3, delta: delta(11) });

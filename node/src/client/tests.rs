@@ -239,8 +239,8 @@ fn delta(sequence: u64) -> MarketDelta {
         at: sequence,
         status: MarketStatus::Open,
         in_play: sequence.is_multiple_of(2),
-        levels: vec![],
-        trades: vec![],
+        levels: Default::default(),
+        trades: Default::default(),
     }
 }
 

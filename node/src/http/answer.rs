@@ -10,6 +10,7 @@ use hyper::{
     body::{Body as _, Incoming},
     header::{self, HeaderMap, HeaderValue},
 };
+use smallvec::SmallVec;
 use stakehold_actors::{
     api::{self, ApiError, Call, Principal},
     domain::types::Reference,
@@ -336,7 +337,7 @@ impl Api {
     /// Room is taken for what has come, not for what was announced: who sends nothing takes none from others.
     async fn gather(&self, body: &mut Incoming) -> Result<Upload<'_>, Problem> {
         let max = self.limits.body_bytes_max;
-        let (mut parts, mut size, mut room) = (Vec::new(), 0, Vec::new());
+        let (mut parts, mut size, mut room) = (SmallVec::<[_; 1]>::new(), 0, SmallVec::new());
         while let Some(frame) = body.frame().await {
             let frame = frame.map_err(|_| Problem::invalid("The body broke off before its end."))?;
             let Ok(part) = frame.into_data() else { continue };
@@ -362,7 +363,7 @@ pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
 #[derive(Default)]
 struct Upload<'a> {
     bytes: Bytes,
-    _room: Vec<Permit<'a>>,
+    _room: SmallVec<[Permit<'a>; 1]>,
 }
 
 fn too_large(max: usize) -> Problem {

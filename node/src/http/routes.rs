@@ -490,6 +490,10 @@ enum Match {
 }
 
 fn matches(template: &'static str, path: &str) -> Match {
+    // Most routes are told apart by how they end, without taking the path apart.
+    if !template.ends_with('}') && template.as_bytes().last_chunk::<2>() != path.as_bytes().last_chunk() {
+        return Match::No;
+    }
     let (mut wanted, mut given) = (template.split('/'), path.split('/'));
     let mut values = Vec::new();
     let mut not_a_number = None;

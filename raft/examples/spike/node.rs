@@ -97,7 +97,7 @@ impl Client {
                 body.put_u16_le(from.0);
                 let body = postcard::to_extend(&begin, body).expect("plain data");
                 let deadline = tokio::time::Instant::now() + Duration::from_secs(2);
-                self.host.request(leader, body.into(), deadline).await.is_ok()
+                self.host.request(leader, |frame| frame.extend(body), deadline).await.is_ok()
             }
             None => false,
         };
@@ -149,7 +149,7 @@ impl Client {
                     }
                     for (node, body) in far {
                         let deadline = tokio::time::Instant::now() + Duration::from_secs(2);
-                        tokio::spawn(this.host.request(NodeId(node), body.into(), deadline));
+                        tokio::spawn(this.host.request(NodeId(node), |frame| frame.extend(body), deadline));
                     }
                 }
             });

@@ -79,17 +79,18 @@ impl<M: Machine> Host<M> {
         assert!(self.requests.0.set(Box::new(handler)).is_ok(), "requests are served by one handler");
     }
 
-    /// Asks another node. Requests to one node that are made in the same turn travel in one frame.
+    /// Asks another node what `write` puts behind the outgoing frame.
+    /// Requests to one node that are made in the same turn travel in one frame.
     ///
     /// # Errors
     /// NotConnected, Busy and Refused: it was not carried out. NoAnswer: it may have been. TooLarge: it was.
-    pub fn request(
+    pub fn request<W: FnOnce(&mut Vec<u8>)>(
         &self,
         to: NodeId,
-        body: Bytes,
+        write: W,
         deadline: Instant,
-    ) -> impl Future<Output = Result<Bytes, RequestError>> + Send + use<M> {
-        let call = self.mesh.call(to, Kind::Request, 0, |frame| frame.extend_from_slice(&body));
+    ) -> impl Future<Output = Result<Bytes, RequestError>> + Send + use<M, W> {
+        let call = self.mesh.call(to, Kind::Request, 0, write);
         async move {
             match timer::timeout_at(deadline, call).await {
                 Ok(Ok(mut answer)) if answer.first() == Some(&ANSWERED) => Ok(answer.split_off(1)),

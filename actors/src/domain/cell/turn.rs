@@ -7,7 +7,7 @@ use stakehold_raft::{CellId, Out, machine::Stamp, mistake, reached};
 
 use super::Cell;
 use crate::{
-    api::MarketDelta,
+    api::{Few, MarketDelta},
     domain::{
         command::{CollectKind, CollectLine, CreditKind, CreditLine, Effect, Message},
         funding::Funding,
@@ -262,8 +262,8 @@ impl Cell {
                 at: turn.stamp,
                 status: market.status(),
                 in_play: market.in_play(),
-                levels: std::mem::take(&mut changes.levels),
-                trades: std::mem::take(&mut changes.trades),
+                levels: Few::from_slice(&changes.levels),
+                trades: Few::from_slice(&changes.trades),
             }));
         }
         self.absorb(turn, id, names, &changes);

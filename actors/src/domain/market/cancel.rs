@@ -61,7 +61,7 @@ impl Market {
         self.begin(out);
         let resting = self.account(account).map(|account| account.resting.clone()).unwrap_or_default();
         let cancelled = resting
-            .into_iter()
+            .iter()
             .map(|number| {
                 let order = self.order_ref(number);
                 let cancelled = (order.id, order.remaining());

@@ -88,7 +88,7 @@ impl Market {
         }
         let book = &mut self.runners[usize::from(order.runner)].book;
         order.slot = Some(book.rest(number, order.side, order.tick, left));
-        self.accounts.at_mut(order.account as usize).resting.insert(number);
+        self.accounts.at_mut(order.account as usize).resting.push(number);
         out.touched.levels.push((order.runner, order.side, order.tick));
     }
 
@@ -112,7 +112,7 @@ impl Market {
     /// Withdraws all resting orders that `which` gives a way to leave, account by account, latest first.
     pub(super) fn withdraw_all(&mut self, out: &mut Changes, which: impl Fn(&Order) -> Option<Left>) {
         for account in 0..self.accounts.len() {
-            for number in self.accounts[account].resting.clone().into_iter().rev() {
+            for number in self.accounts[account].resting.clone().iter().rev() {
                 if let Some(how) = which(self.order_ref(number)) {
                     self.withdraw_rest(number, how, out);
                 }
@@ -126,7 +126,7 @@ impl Market {
         let Some(slot) = order.slot else { return };
         if self.runners[usize::from(order.runner)].book.reduce(slot, amount) {
             order.slot = None;
-            let was_there = self.accounts.at_mut(order.account as usize).resting.remove(&number);
+            let was_there = self.accounts.at_mut(order.account as usize).resting.remove(number);
             assert!(was_there, "an order in the book is among its account's");
         }
         out.touched.levels.push((order.runner, order.side, order.tick));

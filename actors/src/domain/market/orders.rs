@@ -1,11 +1,9 @@
 //! The market's records: orders, fills, accounts and runners, numbered so that they can point at
 //! each other in four bytes. Kept compact, because all of them stay until the market is final.
 
-use std::collections::BTreeSet;
-
 use serde::{Deserialize, Serialize};
 
-use super::chunks::Chunks;
+use super::{chunks::Chunks, unmatched::Unmatched};
 use crate::domain::{
     book::{Book, OrderNo, Slot},
     ladder::Tick,
@@ -80,7 +78,7 @@ pub(super) struct Fill {
     pub price: u32,
 }
 
-const _: () = assert!(size_of::<Fill>() <= 32 && size_of::<Order>() <= 104);
+const _: () = assert!(size_of::<Fill>() <= 32 && size_of::<Order>() <= 112);
 
 /// What an account has in the market.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,8 +88,7 @@ pub(super) struct Account {
     pub positions: Positions,
     /// Its latest order; each knows the one before it.
     pub latest: Option<OrderNo>,
-    /// Those that rest, oldest first. There may be a million, and any of them is taken at any time.
-    pub resting: BTreeSet<OrderNo>,
+    pub resting: Unmatched,
     /// What the latest settlement gave it.
     pub settled: Settled,
     /// Off the commission it pays, in basis points of that.
@@ -105,7 +102,7 @@ impl Account {
             margin: Minor::ZERO,
             positions: Positions::default(),
             latest: None,
-            resting: BTreeSet::new(),
+            resting: Unmatched::default(),
             settled: Settled::default(),
             discount_bp: 0,
         }

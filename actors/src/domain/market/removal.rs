@@ -94,7 +94,7 @@ impl Market {
     fn cover(&mut self, out: &mut Changes) {
         for number in 0..self.accounts.len() {
             if self.shortfall(number).is_positive() && !mistake!("removal.short_account_keeps_its_orders") {
-                for order in self.accounts[number].resting.clone() {
+                for order in self.accounts[number].resting.clone().iter() {
                     self.withdraw_rest(order, Left::Cancelled, out);
                 }
             }

@@ -147,7 +147,7 @@ impl Market {
         let after = page.after.filter(|_| !mistake!("orders.page_begins_anew"));
         let later = |number: &OrderNo| after.is_none_or(|after| self.order_ref(*number).id > after);
         let mut numbers: Vec<OrderNo> = if page.open {
-            account.resting.iter().copied().filter(later).collect()
+            account.resting.iter().filter(later).collect()
         } else {
             // From the newest back.
             let mut numbers: Vec<OrderNo> = self.orders_of_account(account).take_while(later).collect();

@@ -6,7 +6,7 @@
 //!
 //! What must never be: an order in it that anybody can see.
 
-use std::sync::Arc;
+use std::{iter, sync::Arc};
 
 use stakehold_raft::{mistake, reached};
 
@@ -33,7 +33,7 @@ struct Page {
 
 impl Page {
     fn of(slots: usize) -> Self {
-        Self { slots: vec![0; slots].into(), filled: 0 }
+        Self { slots: iter::repeat_n(0, slots).collect(), filled: 0 }
     }
 
     /// With room for about so many answers, and some more: a page that grows puts all of them in their places again.

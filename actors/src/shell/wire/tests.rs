@@ -67,8 +67,8 @@ fn told() -> Told {
         at: 1_700_000_000_000,
         status: MarketStatus::Suspended,
         in_play: true,
-        levels: vec![],
-        trades: vec![],
+        levels: Default::default(),
+        trades: Default::default(),
     };
     Told { through: 1_000, gap: true, deltas: vec![delta] }
 }
