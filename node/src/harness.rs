@@ -7,7 +7,8 @@
 use std::{
     fs,
     io::{self, Read as _, Write as _},
-    net::{SocketAddr, TcpListener, TcpStream},
+    net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, UdpSocket},
+    ops::Range,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     time::Duration,
@@ -26,6 +27,8 @@ const DRAIN_PATIENCE: Duration = Duration::from_secs(20);
 const USER_HZ: u64 = 100;
 /// What the names of the settings are prefixed with in the environment.
 const PREFIX: &str = "STAKEHOLD_";
+/// Below those that the system hands out by itself, as it might while a node is starting or dead.
+const PORTS: Range<u16> = 23_000..25_000;
 
 #[derive(Debug, thiserror::Error)]
 pub enum HarnessError {
@@ -90,6 +93,7 @@ pub struct Node {
     pub http: SocketAddr,
     pub quic: SocketAddr,
     child: Option<Child>,
+    _claim: UdpSocket,
 }
 
 impl Node {
@@ -156,6 +160,8 @@ impl Cluster {
             .prefix("stakehold-")
             .tempdir()
             .map_err(io_error("no directory for the cluster could be made"))?;
+        let ports = (0..nodes).map(|_| Ports::claim()).collect::<io::Result<Vec<_>>>();
+        let ports = ports.map_err(io_error("no free ports could be had"))?;
         let founded = directory.path().join("cluster");
         let mut init = Command::new(program);
         init.args(["init", "--json", "--dir"]).arg(&founded).arg("--nodes").arg(nodes.to_string());
@@ -175,14 +181,16 @@ impl Cluster {
             status: format!("an answer that is not as agreed ({error})"),
             output: String::from_utf8_lossy(&output.stdout).into_owned(),
         })?;
-        let ports = free_ports(2 * nodes).map_err(io_error("no free ports could be had"))?;
-        let nodes = (0..nodes)
-            .map(|n| Node {
+        let nodes = ports
+            .into_iter()
+            .enumerate()
+            .map(|(n, Ports { http, quic, claim })| Node {
                 config: made.nodes.get(n).map(|node| node.config.clone()).unwrap_or_default(),
                 log: directory.path().join(format!("node{}.log", n + 1)),
-                http: ports[2 * n],
-                quic: ports[2 * n + 1],
+                http,
+                quic,
                 child: None,
+                _claim: claim,
             })
             .collect();
         let settings = settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
@@ -358,11 +366,27 @@ impl Drop for Cluster {
     }
 }
 
-/// Ports that nobody listens on now, all different. Between this and their use somebody else could
-/// take one; the node that finds it taken says so.
-fn free_ports(count: usize) -> io::Result<Vec<SocketAddr>> {
-    let held: Vec<TcpListener> = (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<io::Result<_>>()?;
-    held.iter().map(TcpListener::local_addr).collect()
+/// A node's addresses, kept from the other clusters on this machine whether it runs or not.
+struct Ports {
+    http: SocketAddr,
+    quic: SocketAddr,
+    /// The UDP port with the number of the HTTP one: no node needs it, and who has it has the other two.
+    claim: UdpSocket,
+}
+
+impl Ports {
+    fn claim() -> io::Result<Self> {
+        let taken = |tried: &io::Result<Self>| tried.as_ref().is_err_and(|e| e.kind() == io::ErrorKind::AddrInUse);
+        PORTS.step_by(2).map(Self::at).find(|tried| !taken(tried)).unwrap_or(Err(io::ErrorKind::AddrInUse.into()))
+    }
+
+    fn at(port: u16) -> io::Result<Self> {
+        let [http, quic] = [port, port + 1].map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
+        let claim = UdpSocket::bind(http)?;
+        // Other programs know nothing of claims.
+        drop((TcpListener::bind(http)?, UdpSocket::bind(quic)?));
+        Ok(Self { http, quic, claim })
+    }
 }
 
 #[cfg(test)]
@@ -378,6 +402,12 @@ mod tests {
         assert_eq!(Usage::parse(stat), Some(Usage { cpu_us: 3_000_000, rss_bytes: 7 * page }));
         assert_eq!(Usage::parse("garbage"), None);
         assert!(Usage::of(std::process::id()).is_some_and(|usage| usage.rss_bytes > 0));
+    }
+
+    #[test]
+    fn ports_are_nobody_elses_although_no_node_listens_there() {
+        let (first, second) = (Ports::claim().unwrap(), Ports::claim().unwrap());
+        assert!(first.http != second.http && first.quic != second.quic);
     }
 
     /// A stand-in for the program: `init` makes the directory, `serve` does what the script says.
