@@ -213,6 +213,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A message that was refused once is never sent again, nor what follows it." },
 
     // -- what the corpus remembers --
+    Exhibit { name: "log.purge_asked_for_ever", layer: "log", level: Plan, oracle: "L1", also: &[], needs: &[],
+        what: "A purge that consensus has put off and forgotten is asked for again and again, and no newer snapshot is taken." },
     Exhibit { name: "lead.unknown_is_refused", layer: "consensus", level: Plan, oracle: "Gateway", also: &["I8", "I4"], needs: &[],
         what: "Of what was proposed when leadership was lost it is said that nothing has happened." },
     Exhibit { name: "log.truncation_not_awaited", layer: "consensus", level: Plan, oracle: "Raft", also: &[], needs: &[],
