@@ -93,6 +93,7 @@ pub struct Node {
     pub http: SocketAddr,
     pub quic: SocketAddr,
     child: Option<Child>,
+    /// Keeps both addresses from other clusters: see [`Ports`].
     _claim: UdpSocket,
 }
 

@@ -1,7 +1,7 @@
 //! Plain data kept as the bytes it is written as: what is seldom read and must not take much room. In
 //! snapshots it looks as if it had never been packed.
 //!
-//! Of each bet a wallet keeps lines. With a reference a line is two allocations and more than a hundred bytes;
+//! Of each bet a wallet keeps lines. With a reference a line is about a hundred bytes or more;
 //! packed it is a few dozen behind the others, and a snapshot copies it out as it is.
 
 use std::{fmt, marker::PhantomData};

@@ -146,7 +146,7 @@ impl OrderId {
 /// The caller's name for a call, remembered for good with its verdict: the same reference gives
 /// the first call's answer again. 1 to 64 visible ASCII characters.
 ///
-/// It goes wherever the order goes, so a clone asks for no memory, and one of up to 23 characters never does.
+/// It goes wherever the order goes, so a clone allocates nothing: up to 23 characters are inline, more are shared.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Reference(SmolStr);
 

@@ -51,7 +51,7 @@ pub(super) struct Activations<K, A: Actor> {
     active: BTreeMap<K, Process<A>>,
     /// The last one is the next to be taken.
     spare: Vec<Process<A>>,
-    /// So many of the first of them nobody has needed since the last [`passivate`](Self::passivate).
+    /// How many at the front of `spare` nobody has needed since the last [`passivate`](Self::passivate).
     unneeded: usize,
     /// When so many are active, the idle ones are passivated before another is started.
     crowd: usize,

@@ -79,7 +79,7 @@ impl<M: Machine> Host<M> {
         assert!(self.requests.0.set(Box::new(handler)).is_ok(), "requests are served by one handler");
     }
 
-    /// Asks another node what `write` puts behind the outgoing frame.
+    /// Asks another node. `write` appends the request to the outgoing frame, under the mesh's lock: it must not send.
     /// Requests to one node that are made in the same turn travel in one frame.
     ///
     /// # Errors
