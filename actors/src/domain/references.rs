@@ -10,7 +10,7 @@
 mod index;
 mod list;
 
-use std::{collections::BTreeMap, iter};
+use std::{collections::BTreeMap, iter, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{mistake, reached};
@@ -66,8 +66,7 @@ impl Key {
 }
 
 impl Key {
-    /// Where it is looked for in an index. Two accounts may choose one hash, and one account many that are alike: then
-    /// one page of the index is slow, and whose keys are in another does not notice.
+    /// Where it is looked for in an index. Anybody can work that out, and choose many that are alike.
     fn place(&self) -> u32 {
         let mixed = (self.hash as u64 ^ self.account.0).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         (mixed >> 32) as u32
@@ -173,6 +172,8 @@ pub enum Known {
 pub struct References {
     list: List,
     index: Index,
+    /// What the index did not take. A tree is slower, but no choice of keys makes it worse.
+    alike: Option<Arc<BTreeMap<Key, u32>>>,
 }
 
 impl References {
@@ -208,11 +209,18 @@ impl References {
     pub fn remember(&mut self, key: Key, content: u64, verdict: &Stored) {
         assert!(self.number(&key).is_none(), "I4: a second verdict under one reference");
         let number = self.list.push(&key, content, verdict);
-        self.index.insert(key.place(), number);
+        self.enter(key, number);
+    }
+
+    fn enter(&mut self, key: Key, number: u32) {
+        if !self.index.insert(key.place(), number) {
+            Arc::make_mut(self.alike.get_or_insert_default()).insert(key, number);
+        }
     }
 
     fn number(&self, key: &Key) -> Option<u32> {
-        self.index.find(key.place(), |number| self.list.key(number) == *key)
+        let found = self.index.find(key.place(), |number| self.list.key(number) == *key);
+        found.or_else(|| self.alike.as_ref()?.get(key).copied())
     }
 
     pub fn count(&self) -> u64 {
@@ -242,13 +250,13 @@ impl References {
     pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
         let (count, rest) = postcard::take_from_bytes::<u64>(bytes)?;
         *bytes = rest;
-        let mut read = Self { list: List::read(bytes, count)?, index: Index::default() };
+        let mut read = Self { list: List::read(bytes, count)?, ..Self::default() };
         for number in 0..read.list.len() as u32 {
             let key = read.list.key(number);
             if read.number(&key).is_some() {
                 return Err(postcard::Error::DeserializeBadEncoding);
             }
-            read.index.insert(key.place(), number);
+            read.enter(key, number);
         }
         Ok(read)
     }
@@ -404,5 +412,23 @@ mod tests {
         let a = Reference::new("a").unwrap();
         assert_ne!(Key::wallet(AccountId(1), &a), key(1, "a", 0));
         assert_ne!(Key::wallet(AccountId(1), &a), Key::operator(&a));
+    }
+
+    #[test]
+    fn keys_that_were_chosen_to_be_alike_are_all_remembered() {
+        let alike = |number: u64| Key { account: AccountId(1), hash: u128::from(number) << 64 };
+        let keys: Vec<Key> = (0..2_000).flat_map(|number| [alike(number), key(2, &format!("r{number}"), 0)]).collect();
+        let verdict = |number: usize| Stored::MarketCreated(MarketId(number as u64));
+        let mut references = References::default();
+        for (number, key) in keys.iter().enumerate() {
+            assert_eq!(references.known(*key, 5), Known::New);
+            references.remember(*key, 5, &verdict(number));
+        }
+        for references in [References::read(&mut &bytes(&references)[..]).unwrap(), references] {
+            assert!(references.alike.as_ref().is_some_and(|alike| alike.len() > 1_800));
+            for (number, key) in keys.iter().enumerate() {
+                assert_eq!(references.known(*key, 5), Known::Same(verdict(number)));
+            }
+        }
     }
 }

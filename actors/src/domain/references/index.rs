@@ -12,6 +12,8 @@ use stakehold_raft::{mistake, reached};
 
 /// A page is split when there are more answers than this for each page there is.
 const ANSWERS_A_PAGE: usize = 32;
+/// A page takes no more: a search may go through all of it. Only hashes that were chosen for it come to that.
+const ANSWERS_A_PAGE_MAX: usize = 4 * ANSWERS_A_PAGE;
 /// Slots that a page has at least.
 const LEAST_SLOTS: usize = 8;
 /// Bits of a hash from here on say where in its page a search begins; those below say in which.
@@ -23,7 +25,6 @@ pub(super) struct Index {
     count: usize,
 }
 
-/// A page has an own size, so that nobody who chooses keys of one hash can fill it.
 #[derive(Clone, Debug)]
 struct Page {
     /// 0, or the hash and, below it, the number plus one. Of slots there is always one that is 0.
@@ -78,8 +79,12 @@ impl Index {
         None
     }
 
-    /// A further number, under a hash that others may have too.
-    pub fn insert(&mut self, hash: u32, number: u32) {
+    /// A further number, under a hash that others may have too. False if too many have one like it: it is not taken.
+    #[must_use]
+    pub fn insert(&mut self, hash: u32, number: u32) -> bool {
+        if page(hash, self.pages.len()).is_some_and(|page| self.pages[page].filled >= ANSWERS_A_PAGE_MAX) {
+            return false;
+        }
         self.count += 1;
         if self.count > self.pages.len() * ANSWERS_A_PAGE {
             self.split();
@@ -87,6 +92,7 @@ impl Index {
         let pages = self.pages.len();
         let page = page(hash, pages).expect("there is a page");
         self.pages[page].put(u64::from(hash) << 32 | u64::from(number + 1));
+        true
     }
 
     /// One page more: half of what is in an older one belongs there.
@@ -134,7 +140,7 @@ mod tests {
         assert_eq!(index.find(7, |_| true), None);
         let mut clones = vec![];
         for number in 0..20_000 {
-            index.insert(mixed(number), number);
+            assert!(index.insert(mixed(number), number));
             if number % 3_000 == 0 {
                 clones.push((number, index.clone()));
             }
@@ -153,13 +159,13 @@ mod tests {
     }
 
     #[test]
-    fn keys_of_one_hash_are_told_apart() {
+    fn keys_of_one_hash_are_told_apart_until_their_page_is_full() {
         let mut index = Index::default();
         for number in 0..1_000 {
-            index.insert(u32::MAX, number);
+            assert_eq!(index.insert(u32::MAX, number), number < 128);
         }
         for number in 0..1_000 {
-            assert_eq!(index.find(u32::MAX, |found| found == number), Some(number));
+            assert_eq!(index.find(u32::MAX, |found| found == number), (number < 128).then_some(number));
         }
         assert_eq!(index.find(u32::MAX, |_| false), None);
     }
