@@ -243,6 +243,16 @@ impl Book {
         })
     }
 
+    /// The same level by level: their side, their price, and how much rests there.
+    pub fn levels_against(&self, taker: Side, limit: Tick) -> impl Iterator<Item = (Side, Tick, Minor)> {
+        let side = opposite(taker);
+        let ticks = successors(self.best(side), move |&tick| match side {
+            Side::Back => self.backs.next_above(tick),
+            Side::Lay => self.lays.next_below(tick),
+        });
+        ticks.take_while(move |&tick| accepts(taker, limit, tick)).map(move |tick| (side, tick, self.total(side, tick)))
+    }
+
     /// The price that the other side takes first: the highest lay, the lowest back.
     pub fn best(&self, side: Side) -> Option<Tick> {
         match side {

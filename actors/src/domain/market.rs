@@ -22,6 +22,7 @@ mod check;
 mod chunks;
 mod life;
 mod limits;
+mod lookups;
 mod matching;
 mod orders;
 mod place;
@@ -35,7 +36,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use stakehold_raft::mistake;
 
 pub use self::{
@@ -46,6 +47,7 @@ pub use self::{
 use self::{
     chunks::Chunks,
     limits::{BASIS_POINTS, RUNNER_ID_MAX},
+    lookups::Lookups,
     orders::{Account, Order, Runner},
     settle::Settlement,
 };
@@ -55,7 +57,7 @@ use super::{
     types::{AccountId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, Refusal, RunnerId},
 };
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Market {
     id: MarketId,
     definition: MarketDefinition,
@@ -79,6 +81,40 @@ pub struct Market {
     matched: Minor,
     resting: Minor,
     settlement: Settlement,
+    #[serde(skip)]
+    lookups: Lookups,
+}
+
+/// The same fields in the same order, to be read before the lookups are made.
+#[derive(Deserialize)]
+#[serde(remote = "Market")]
+struct Written {
+    id: MarketId,
+    definition: MarketDefinition,
+    status: MarketStatus,
+    in_play: bool,
+    epoch: u64,
+    sequence: u64,
+    runners: Vec<Runner>,
+    by_runner_id: Vec<(RunnerId, u16)>,
+    live: u16,
+    accounts: Chunks<Account>,
+    by_account_id: BTreeMap<AccountId, u32>,
+    orders: Chunks<Order>,
+    margins: i128,
+    matched: Minor,
+    resting: Minor,
+    settlement: Settlement,
+    #[serde(skip)]
+    lookups: Lookups,
+}
+
+impl<'de> Deserialize<'de> for Market {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut market = Written::deserialize(deserializer)?;
+        market.make_lookups();
+        Ok(market)
+    }
 }
 
 impl Market {
@@ -119,6 +155,7 @@ impl Market {
             matched: Minor::ZERO,
             resting: Minor::ZERO,
             settlement: Settlement::default(),
+            lookups: Lookups::default(),
             definition,
         })
     }
@@ -176,7 +213,12 @@ impl Market {
 
     /// All orders of an account, latest first.
     fn orders_of_account(&self, account: &Account) -> impl Iterator<Item = OrderNo> {
-        std::iter::successors(account.latest, |&number| self.order_ref(number).earlier)
+        self.orders_back_from(account.latest)
+    }
+
+    /// An order, and those that its account had before it.
+    fn orders_back_from(&self, order: Option<OrderNo>) -> impl Iterator<Item = OrderNo> {
+        std::iter::successors(order, |&number| self.order_ref(number).earlier)
     }
 
     fn outcomes(&self) -> Outcomes {

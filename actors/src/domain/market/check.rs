@@ -239,10 +239,8 @@ impl Market {
     fn can_fill(&self, order: &OrderRequest, runner: u16, limit: Tick, least: Minor) -> bool {
         let own = self.account_number(order.account).filter(|_| !mistake!("fill_or_kill.counts_own_orders"));
         let mut on_offer = Minor::ZERO;
-        self.runners[usize::from(runner)].book.against(order.side, limit).any(|resting| {
-            if Some(self.order_ref(resting.order).account) != own {
-                on_offer += resting.size;
-            }
+        self.offered_to(own, runner, order.side, limit).any(|(_, size)| {
+            on_offer += size;
             on_offer >= least
         })
     }

@@ -41,11 +41,16 @@ impl<T> Chunks<T> {
         self.full.iter().flat_map(|chunk| chunk.iter()).chain(&self.newest)
     }
 
+    /// How many are `before`, in a list that has all of those first.
+    pub fn partition_point(&self, before: impl Fn(&T) -> bool) -> usize {
+        let chunks = self.full.partition_point(|chunk| before(&chunk[CHUNK - 1]));
+        chunks * CHUNK + self.full.get(chunks).map_or(&self.newest, Arc::as_ref).partition_point(before)
+    }
+
     /// Where `key` is in a list that is sorted by it.
     pub fn find_sorted<K: Ord>(&self, key: &K, by: impl Fn(&T) -> K) -> Option<usize> {
-        let before = self.full.partition_point(|chunk| by(&chunk[CHUNK - 1]) < *key);
-        let chunk = self.full.get(before).map_or(&self.newest, Arc::as_ref);
-        Some(before * CHUNK + chunk.binary_search_by_key(key, by).ok()?)
+        let at = self.partition_point(|entry| by(entry) < *key);
+        (at < self.len() && by(&self[at]) == *key).then_some(at)
     }
 }
 

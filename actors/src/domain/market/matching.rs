@@ -88,8 +88,9 @@ impl Market {
         }
         let book = &mut self.runners[usize::from(order.runner)].book;
         order.slot = Some(book.rest(number, order.side, order.tick, left));
-        self.accounts.at_mut(order.account as usize).resting.push(number);
+        self.accounts.at_mut(order.account as usize).resting.insert(number);
         out.touched.levels.push((order.runner, order.side, order.tick));
+        self.note_offered(number, left);
     }
 
     /// Takes `amount` of what is unmatched out of an order, wherever it is.
@@ -130,6 +131,7 @@ impl Market {
             assert!(was_there, "an order in the book is among its account's");
         }
         out.touched.levels.push((order.runner, order.side, order.tick));
+        self.note_offered(number, -amount);
     }
 
     /// Changes an order's amounts, and with them what its unmatched rest can cost.

@@ -88,6 +88,9 @@ pub(super) struct Account {
     pub positions: Positions,
     /// Its latest order; each knows the one before it.
     pub latest: Option<OrderNo>,
+    /// How many there are, for the [lookups](super::lookups).
+    #[serde(skip)]
+    pub orders: u32,
     pub resting: Unmatched,
     /// What the latest settlement gave it.
     pub settled: Settled,
@@ -102,6 +105,7 @@ impl Account {
             margin: Minor::ZERO,
             positions: Positions::default(),
             latest: None,
+            orders: 0,
             resting: Unmatched::default(),
             settled: Settled::default(),
             discount_bp: 0,

@@ -172,6 +172,7 @@ impl Market {
         owner.positions.get_mut(checked.runner).reopen(order.side, Minor::ZERO, order.open_cost());
         self.resting += order.size;
         self.orders.push(order);
+        self.note_taken(number);
         out.touched.accounts.push(new.account);
         out.touched.orders.push(number);
         number

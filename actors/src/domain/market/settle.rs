@@ -11,6 +11,7 @@ use stakehold_raft::mistake;
 use super::{
     Changes, Market, MarketAccount, Posting,
     chunks::Chunks,
+    lookups::Lookups,
     matching::Left,
     orders::{Account, Settled},
 };
@@ -164,6 +165,7 @@ impl Market {
             self.orders = Chunks::default();
             self.accounts = Chunks::default();
             self.by_account_id.clear();
+            self.lookups = Lookups::default();
             for runner in &mut self.runners {
                 runner.fills = Chunks::default();
                 runner.book = Book::default();

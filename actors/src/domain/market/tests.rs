@@ -3,6 +3,7 @@
 
 mod caps_and_checks;
 mod life;
+mod many_orders;
 mod naive;
 mod orders;
 mod random;

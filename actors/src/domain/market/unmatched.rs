@@ -18,14 +18,17 @@ pub(super) struct Unmatched {
 
 impl Unmatched {
     /// # Panics
-    /// When it is not younger than the oldest: an order rests when it is new, or never.
-    pub fn push(&mut self, order: OrderNo) {
-        assert!(self.oldest < Some(order), "an order comes to rest behind the others");
-        if self.oldest.is_none() {
-            self.oldest = Some(order);
-        } else {
-            self.later.insert(order);
+    /// When it is there already.
+    pub fn insert(&mut self, order: OrderNo) {
+        if let Some(oldest) = self.oldest.replace(order) {
+            self.oldest = Some(oldest.min(order));
+            let is_new = order != oldest && self.later.insert(oldest.max(order));
+            assert!(is_new, "an order rests once");
         }
+    }
+
+    pub fn len(&self) -> usize {
+        usize::from(self.oldest.is_some()) + self.later.len()
     }
 
     /// Whether it was there.
@@ -40,6 +43,11 @@ impl Unmatched {
     /// Oldest first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = OrderNo> {
         self.oldest.iter().chain(&self.later).copied()
+    }
+
+    /// The same without those before `first`.
+    pub fn since(&self, first: OrderNo) -> impl Iterator<Item = OrderNo> {
+        self.oldest.filter(|oldest| *oldest >= first).into_iter().chain(self.later.range(first..).copied())
     }
 }
 
@@ -64,16 +72,17 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_an_ordered_set_and_is_written_as_one(leaving in prop::collection::vec(prop::option::of(0..8_u32), 0..24)) {
-            let (mut orders, mut naive, mut next) = (Unmatched::default(), BTreeSet::new(), 0);
-            for leaves in leaving {
-                if let Some(order) = leaves.map(OrderNo) {
+        fn it_is_an_ordered_set_and_is_written_as_one(steps in prop::collection::vec((any::<bool>(), 0..8_u32), 0..24)) {
+            let (mut orders, mut naive) = (Unmatched::default(), BTreeSet::new());
+            for (leaves, order) in steps {
+                let order = OrderNo(order);
+                if leaves {
                     prop_assert_eq!(orders.remove(order), naive.remove(&order));
-                } else {
-                    orders.push(OrderNo(next));
-                    naive.insert(OrderNo(next));
-                    next += 1;
+                } else if naive.insert(order) {
+                    orders.insert(order);
                 }
+                prop_assert_eq!(orders.len(), naive.len());
+                prop_assert!(orders.since(order).eq(naive.range(order..).copied()));
                 let bytes = postcard::to_stdvec(&naive).unwrap();
                 prop_assert_eq!(&postcard::to_stdvec(&orders).unwrap(), &bytes);
                 prop_assert_eq!(&postcard::from_bytes::<Unmatched>(&bytes).unwrap(), &orders);

@@ -141,16 +141,14 @@ impl Market {
         orders
     }
 
-    /// Some of them. Those that rest are known without a look at the others.
+    /// Some of them, at the cost of those, however many others there are.
     pub fn orders_on(&self, account: AccountId, page: OrdersPage) -> Vec<OrderView> {
-        let Some(account) = self.account(account) else { return Vec::new() };
-        let after = page.after.filter(|_| !mistake!("orders.page_begins_anew"));
-        let later = |number: &OrderNo| after.is_none_or(|after| self.order_ref(*number).id > after);
+        let Some(account) = self.account_number(account) else { return Vec::new() };
+        let first = self.first_after(page.after.filter(|_| !mistake!("orders.page_begins_anew")));
         let mut numbers: Vec<OrderNo> = if page.open {
-            account.resting.iter().filter(later).collect()
+            self.accounts[account as usize].resting.since(first).take(page.limit as usize).collect()
         } else {
-            // From the newest back.
-            let mut numbers: Vec<OrderNo> = self.orders_of_account(account).take_while(later).collect();
+            let mut numbers: Vec<OrderNo> = self.orders_down_to(account, first, page.limit).collect();
             numbers.reverse();
             numbers
         };
