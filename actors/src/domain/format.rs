@@ -40,5 +40,9 @@ pub const STAYS_POST_ONLY: u16 = 5;
 /// place one of its size, unless fills have left it so small.
 pub const NO_GAIN_BY_ROUNDING: u16 = 6;
 
+/// What a reduction leaves of a lay is judged so, too; and the layer's own backs, which are cancelled and not taken, do
+/// not hide the price that he takes.
+pub const NO_WAY_AROUND_ROUNDING: u16 = 7;
+
 /// The newest that this program knows.
-pub const NEWEST: u16 = 6;
+pub const NEWEST: u16 = 7;

@@ -27,6 +27,7 @@ mod matching;
 mod orders;
 mod place;
 mod removal;
+mod rounding;
 mod settle;
 mod unmatched;
 mod views;

@@ -13,7 +13,7 @@ fn parse(text: &str, overrides: &[(&str, &str)]) -> Result<Config, String> {
 #[test]
 fn a_format_is_held_by_whoever_names_it_and_not_by_what_init_writes() {
     let held = |text: &str, flags: &[(&str, &str)]| parse(text, flags).unwrap().format_held;
-    assert!(held("node = 1\nformat = 6", &[]) && held("node = 1", &[("format", "5")]));
+    assert!(held("node = 1\nformat = 7", &[]) && held("node = 1", &[("format", "5")]));
     assert!(!held("node = 1\nlog.format = \"json\"", &[("log.format", "text")]));
     assert!(!held(&annotated(&BTreeMap::from([("node", "1".into())])), &[]));
 }

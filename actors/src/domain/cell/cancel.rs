@@ -78,6 +78,9 @@ impl Cell {
         order: OrderId,
         reduction: Option<Minor>,
     ) -> Result<Verdict, Refusal> {
+        if let (Some(by), Some(market)) = (reduction, self.market(market)) {
+            market.check_rounding_of_rest(account, order, by, self.format)?;
+        }
         let (cancelled, released) = self
             .on_market(turn, market, TRADING, |market, changes| {
                 let cancelled = market.cancel(account, order, reduction, changes);

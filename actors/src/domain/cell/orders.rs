@@ -212,12 +212,9 @@ impl Cell {
 
     /// See [`Market::check_rounding`].
     pub(super) fn check_rounding(&self, market: &Market, instruction: &Instruction) -> Result<(), Refusal> {
-        if self.format < format::NO_GAIN_BY_ROUNDING || mistake!("order.judged_at_its_limit") {
-            return Ok(());
-        }
         match instruction {
-            Instruction::Place(order) => market.check_rounding(order),
-            Instruction::Replace(replacement) => market.check_rounding_of_move(&replacement.into()),
+            Instruction::Place(order) => market.check_rounding(order, self.format),
+            Instruction::Replace(replacement) => market.check_rounding_of_move(&replacement.into(), self.format),
         }
     }
 

@@ -444,11 +444,11 @@ fn a_cell_is_raised_to_a_newer_format_once_and_its_snapshots_say_so() {
     let restored = alone().restore(&bytes(&cell)).unwrap();
     assert_eq!((restored.format(), restored.digest()), (cell.format(), cell.digest()));
     let refused = old(&cell).unwrap_err();
-    assert!(refused.contains("has format 6") && refused.contains("up to 1: run the newer program"), "{refused}");
+    assert!(refused.contains("has format 7") && refused.contains("up to 1: run the newer program"), "{refused}");
 }
 
 #[test]
-#[should_panic(expected = "has format 7, and this node knows formats up to 6")]
+#[should_panic(expected = "has format 8, and this node knows formats up to 7")]
 fn a_format_that_is_not_known_halts_the_replica() {
     run(&mut alone(), Command::Raise { format: format::NEWEST + 1 });
 }
@@ -523,5 +523,37 @@ fn what_was_answered_before_a_raise_stays_answered_and_replicas_agree_whatever_t
     assert_eq!(cell.digest(), other.digest());
     for (command, answer) in answers {
         assert_eq!(outcome(&told(&mut cell, NOW, command).2), answer);
+    }
+}
+
+#[test]
+fn neither_a_reduction_nor_an_own_order_lets_a_lay_live_on_rounding() {
+    for (format, refuses) in [(format::NO_GAIN_BY_ROUNDING, false), (format::NO_WAY_AROUND_ROUNDING, true)] {
+        let mut cell = alone();
+        run(&mut cell, Command::Raise { format });
+        let (u, v) = (account(&mut cell, 1, 10_000), account(&mut cell, 2, 10_000));
+        let market = market(&mut cell, "m", MarketDefinition { min_stake: Minor(100), ..definition(1) });
+        let mut place = |account, side, price, size| {
+            let Instruction::Place(order) = order(account, market, side, size, price) else { unreachable!() };
+            let instruction = Instruction::Place(OrderRequest { price, ..order });
+            let funded = fund(&cell, instruction.clone(), 2_000);
+            run(&mut cell, funded);
+            let views::Needed::Verdict(outcome) = cell.needed(&instruction) else { panic!("no verdict") };
+            outcome
+        };
+        // At 2.00 it would put up what it owes. But that back is its own, and at 2.98 it is 1 for 1.98.
+        place(v, Side::Back, 298, 100).unwrap();
+        place(u, Side::Back, 200, 100).unwrap();
+        assert_eq!(place(u, Side::Lay, 100_000, 1).err(), refuses.then_some(Refusal::InvalidProfitRatio));
+
+        let lay = place(u, Side::Lay, 101, 300).unwrap().order;
+        let mut is_refused = |by| {
+            let (which, reduction) = (crate::api::WhichOrder::Id(lay), Some(Minor(by)));
+            let verdict = run(&mut cell, Command::Cancel { account: u, market, which, reduction, in_funding: false });
+            !matches!(verdict, Verdict::Cancelled { .. })
+        };
+        assert!(!is_refused(100), "2 for 2.00");
+        assert_eq!(is_refused(1), refuses, "1 for 1.99");
+        assert!(!is_refused(200), "all of it can always be cancelled");
     }
 }

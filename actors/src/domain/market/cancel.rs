@@ -96,7 +96,7 @@ impl Market {
     }
 
     /// Orders may be taken back until the market closes, also while it is suspended.
-    fn allows_changes(&self) -> Result<(), Refusal> {
+    pub(super) fn allows_changes(&self) -> Result<(), Refusal> {
         if self.status == MarketStatus::Closed { Err(Refusal::MarketClosed) } else { Ok(()) }
     }
 }

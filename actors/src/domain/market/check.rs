@@ -6,7 +6,7 @@ use stakehold_raft::mistake;
 
 use super::{
     Market, PlaceError, ReplaceRequest,
-    limits::{ENTRANCE, ROUNDING_TAKES, SMALL_STAKE_PAYS, VOLUME_MAX},
+    limits::{ENTRANCE, SMALL_STAKE_PAYS, VOLUME_MAX},
     orders::{Flags, Order},
 };
 use crate::domain::{
@@ -90,52 +90,6 @@ impl Market {
         Ok((number, Checked { runner: old.runner, tick }))
     }
 
-    /// What [`place`](Self::place) leaves out: a lay must not live on rounding, neither at its limit nor at the
-    /// lowest price that it takes. Whoever repeats that wins stakes and risks next to nothing for them. Cells ask
-    /// this first, from [a format](crate::domain::format::NO_GAIN_BY_ROUNDING) on.
-    ///
-    /// # Errors
-    /// `INVALID_PROFIT_RATIO`, unless the order breaks a rule that comes before.
-    pub fn check_rounding(&self, order: &OrderRequest) -> Result<(), Refusal> {
-        match (self.runner_number(order.runner), Tick::of_price(order.price)) {
-            (Some(runner), Some(tick))
-                if self.is_size_of_new_order(order.size, tick)
-                    && self.rounds_away(runner, order.side, tick, order.size) =>
-            {
-                self.check(order)?;
-                Err(Refusal::InvalidProfitRatio)
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// The same for an order that is to move.
-    ///
-    /// # Errors
-    /// As for [`check_rounding`](Self::check_rounding).
-    pub fn check_rounding_of_move(&self, request: &ReplaceRequest) -> Result<(), Refusal> {
-        let old = self.own_resting(request.account, request.order).map(|number| self.order_ref(number));
-        match (old, Tick::of_price(request.price)) {
-            (Ok(old), Some(tick)) if self.rounds_away(old.runner, old.side, tick, old.remaining()) => {
-                self.check_replacement(request)?;
-                Err(Refusal::InvalidProfitRatio)
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// Whether rounding would spare a layer too much of what he owes. Where a stake of one unit is taken, as
-    /// replays do it, that is all of it.
-    fn rounds_away(&self, runner: u16, side: Side, limit: Tick, size: Minor) -> bool {
-        let most = if self.definition.min_stake > Minor(1) { ROUNDING_TAKES } else { 1 };
-        let spared = |tick: Tick| {
-            let exact = i128::from(size.0) * i128::from(tick.price() - 100);
-            exact % 100 * most >= exact
-        };
-        let met = || self.runners[usize::from(runner)].book.first_against(side, limit);
-        side == Side::Lay && (spared(limit) || met().is_some_and(|met| spared(met.tick)))
-    }
-
     /// An order that does not raise the exposure, which is what the margin was, passes every cap.
     pub(super) fn check_caps(&self, before: Minor, after: Minor, elsewhere: Minor) -> Result<(), Refusal> {
         let above = |cap: Option<Minor>, exposure: i128| cap.is_some_and(|cap| exposure > i128::from(cap.0));
@@ -181,7 +135,7 @@ impl Market {
 
     /// Whether a new order could have this size: nothing above the maximum, and nothing below the
     /// minimum unless it stands to pay enough.
-    fn is_size_of_new_order(&self, size: Minor, tick: Tick) -> bool {
+    pub(super) fn is_size_of_new_order(&self, size: Minor, tick: Tick) -> bool {
         let d = &self.definition;
         size.is_positive()
             && size <= d.max_stake

@@ -36,6 +36,8 @@ pub(super) const ASKS_FOR_LESS: u16 = 4;
 pub(super) const STAYS_POST_ONLY: u16 = 5;
 /// From this format on no order is taken that lives on rounding.
 pub(super) const NO_GAIN_BY_ROUNDING: u16 = 6;
+/// From this format on none is reduced to that either, and a layer's own backs are not what he takes.
+pub(super) const NO_WAY_AROUND_ROUNDING: u16 = 7;
 /// The longest bet delay, in seconds.
 pub(super) const BET_DELAY_MAX_S: u16 = 30;
 const RUNNER_ID_MAX: u64 = (1 << 31) - 1;

@@ -9,6 +9,7 @@ use stakehold_actors::domain::types::{
 
 use super::{
     cell::BET_DELAY_MAX_S,
+    cell::NO_WAY_AROUND_ROUNDING,
     market::Market,
     rules::{Ratio, commission, fits, reduced},
 };
@@ -255,7 +256,13 @@ impl Market {
     // -- what an account does with its orders --
 
     /// How much was cancelled.
-    pub fn reduce(&mut self, account: AccountId, id: OrderId, reduction: Option<i64>) -> Result<i64, Refusal> {
+    pub fn reduce(
+        &mut self,
+        account: AccountId,
+        id: OrderId,
+        reduction: Option<i64>,
+        format: u16,
+    ) -> Result<i64, Refusal> {
         if self.status == MarketStatus::Closed {
             return Err(Refusal::MarketClosed);
         }
@@ -267,7 +274,8 @@ impl Market {
         }
         let left = remaining - amount;
         let fits = left == 0 || self.may_be_new(left, price) && super::rules::liability(left, price) > 0;
-        if !fits {
+        let is_judged = format >= NO_WAY_AROUND_ROUNDING && self.orders[at].side == Side::Lay && left > 0;
+        if !fits || is_judged && self.pays_too_little(left, price) {
             return Err(Refusal::InvalidReduction);
         }
         Ok(self.cancel(at, amount))

@@ -14,6 +14,7 @@ use stakehold_actors::{
 use stakehold_raft::machine::Stamp;
 
 use super::{
+    cell::{NO_GAIN_BY_ROUNDING, NO_WAY_AROUND_ROUNDING},
     market::{Fill, Market, Order},
     rules::{cost, liability, on_ladder},
 };
@@ -51,8 +52,8 @@ pub struct With {
     pub elsewhere: i64,
     /// Whether an order that is placed post-only stays so when it is moved.
     pub stays_post_only: bool,
-    /// Whether orders that live on rounding are refused.
-    pub no_gain_by_rounding: bool,
+    /// The cell's: it says which orders that live on rounding are refused.
+    pub format: u16,
 }
 
 impl Market {
@@ -149,21 +150,26 @@ impl Market {
         if self.orders[at].remaining() == 0 { Err(Refusal::OrderDone) } else { Ok(at) }
     }
 
-    /// Whether a lay would pay a fifth less than it owes, or less than that, at its limit or at the lowest price it
-    /// meets; nothing at all where the smallest stakes are taken.
-    fn rounds_away(&self, runner: RunnerId, side: Side, limit: u32, size: i64) -> bool {
-        let lowest = self.met(runner, side, limit).map(|at| self.orders[at].price).min();
-        let pays_too_little = |price: u32| {
-            let (pays, owes) = (i128::from(liability(size, price)) * 100, i128::from(size) * i128::from(price - 100));
-            if self.definition.min_stake == Minor(1) { pays == 0 } else { pays * 5 <= owes * 4 }
-        };
-        side == Side::Lay && lowest.into_iter().chain([limit]).any(pays_too_little)
+    /// Whether a layer would pay a fifth less than he owes, or less than that; nothing at all where the smallest stakes
+    /// are taken.
+    pub fn pays_too_little(&self, size: i64, price: u32) -> bool {
+        let (pays, owes) = (i128::from(liability(size, price)) * 100, i128::from(size) * i128::from(price - 100));
+        if self.definition.min_stake == Minor(1) { pays == 0 } else { pays * 5 <= owes * 4 }
+    }
+
+    /// Whether he would at his limit, or at the lowest price he meets, and that is forbidden.
+    fn rounds_away(&self, layer: AccountId, runner: RunnerId, limit: u32, size: i64, format: u16) -> bool {
+        let met = self.met(runner, Side::Lay, limit).map(|at| &self.orders[at]);
+        let lowest =
+            met.filter(|back| back.account != layer || format < NO_WAY_AROUND_ROUNDING).map(|back| back.price).min();
+        format >= NO_GAIN_BY_ROUNDING
+            && lowest.into_iter().chain([limit]).any(|price| self.pays_too_little(size, price))
     }
 
     /// What the account must have put up once this order rests.
-    pub fn after_placing(&self, order: &OrderRequest, no_gain_by_rounding: bool) -> Result<i64, Refusal> {
+    pub fn after_placing(&self, order: &OrderRequest, format: u16) -> Result<i64, Refusal> {
         self.check(order)?;
-        if no_gain_by_rounding && self.rounds_away(order.runner, order.side, order.price, order.size.0) {
+        if order.side == Side::Lay && self.rounds_away(order.account, order.runner, order.price, order.size.0, format) {
             return Err(Refusal::InvalidProfitRatio);
         }
         let cost = cost(order.side, order.size.0, order.price);
@@ -171,11 +177,7 @@ impl Market {
     }
 
     /// The place of the order that is replaced, and what the account must have put up then.
-    pub fn after_replacing(
-        &self,
-        replacement: &Replacement,
-        no_gain_by_rounding: bool,
-    ) -> Result<(usize, i64), Refusal> {
+    pub fn after_replacing(&self, replacement: &Replacement, format: u16) -> Result<(usize, i64), Refusal> {
         self.takes_orders()?;
         let at = self.own_open(replacement.account, replacement.order)?;
         let old = &self.orders[at];
@@ -189,7 +191,7 @@ impl Market {
         if old.post_only && self.met(old.runner, old.side, price).next().is_some() {
             return Err(Refusal::WouldMatch);
         }
-        if no_gain_by_rounding && self.rounds_away(old.runner, old.side, price, size) {
+        if old.side == Side::Lay && self.rounds_away(old.account, old.runner, price, size, format) {
             return Err(Refusal::InvalidProfitRatio);
         }
         let cost = cost(old.side, size, price);
@@ -200,7 +202,7 @@ impl Market {
 
     /// The order as it is right after its own matching. `trades`: those it made.
     pub fn place(&mut self, order: &OrderRequest, with: With, trades: &mut Vec<Trade>) -> Result<OrderView, No> {
-        let after = self.after_placing(order, with.no_gain_by_rounding).map_err(No::Refused)?;
+        let after = self.after_placing(order, with.format).map_err(No::Refused)?;
         if self.volume + order.size.0 > VOLUME_MAX {
             return Err(No::Refused(Refusal::MarketCap));
         }
@@ -224,7 +226,7 @@ impl Market {
     }
 
     pub fn replace(&mut self, replacement: &Replacement, with: With, trades: &mut Vec<Trade>) -> Result<OrderView, No> {
-        let (at, after) = self.after_replacing(replacement, with.no_gain_by_rounding).map_err(No::Refused)?;
+        let (at, after) = self.after_replacing(replacement, with.format).map_err(No::Refused)?;
         let old = self.orders[at].clone();
         self.check_money(old.account, after, with)?;
         self.cancel(at, i64::MAX);

@@ -14,7 +14,7 @@ use stakehold_actors::{
 use stakehold_raft::CellId;
 
 use super::{
-    cell::{ASKS_FOR_LESS, CANCELS_EVERYWHERE, Cell, Due, NO_GAIN_BY_ROUNDING, Outcome, STAYS_POST_ONLY, Sent, Told},
+    cell::{ASKS_FOR_LESS, CANCELS_EVERYWHERE, Cell, Due, Outcome, STAYS_POST_ONLY, Sent, Told},
     life::Moves,
     market::{Held, Market},
     matching::{No, With},
@@ -126,10 +126,11 @@ impl Cell {
                 false => Needed::Verdict(Err(Refusal::ReferenceReused)),
             };
         }
-        let strict = self.format >= NO_GAIN_BY_ROUNDING;
         let after = match instruction {
-            Instruction::Place(order) => market.after_placing(order, strict),
-            Instruction::Replace(replacement) => market.after_replacing(replacement, strict).map(|(_, after)| after),
+            Instruction::Place(order) => market.after_placing(order, self.format),
+            Instruction::Replace(replacement) => {
+                market.after_replacing(replacement, self.format).map(|(_, after)| after)
+            }
         };
         let least = market.entrance(key.account);
         Needed::Funds(Minor(after.map_or(0, |after| (after.max(least) - market.margin(key.account)).max(0))))
@@ -260,7 +261,7 @@ impl Cell {
             money,
             elsewhere,
             stays_post_only: self.format >= STAYS_POST_ONLY,
-            no_gain_by_rounding: self.format >= NO_GAIN_BY_ROUNDING,
+            format: self.format,
         };
         let mut trades = vec![];
         let market = self.market(id).map_err(No::Refused)?;
@@ -321,8 +322,9 @@ impl Cell {
                 }
             }
         };
+        let format = self.format;
         let market = self.market(id)?;
-        let cancelled = market.reduce(account, order, reduction)?;
+        let cancelled = market.reduce(account, order, reduction, format)?;
         let moves = market.released(&[account]);
         let released = moves.credits.iter().map(|(_, amount, _)| *amount).sum();
         self.moved(id, &moves, CreditKind::Release, CollectKind::NonRunner);

@@ -1,6 +1,7 @@
 //! The order of the checks, caps, and what a definition must be.
 
 use super::*;
+use crate::domain::format::NEWEST;
 
 #[test]
 fn the_first_rule_that_is_broken_is_the_verdict() {
@@ -65,20 +66,32 @@ fn nobody_wins_by_repeating_what_rounds_in_his_favour() {
     // Taken by their limits; at 1.10 they would put up 0 for 0.90, 1 for 1.90 and 2 for 2.50.
     for (price, size) in [(12_000, 9), (12_000, 19), (5_000, 25)] {
         assert!(desk.market.exposure_with(&lay(price, size)).is_ok());
-        assert_eq!(desk.market.check_rounding(&lay(price, size)), Err(Refusal::InvalidProfitRatio), "{size} @ {price}");
+        assert_eq!(
+            desk.market.check_rounding(&lay(price, size), NEWEST),
+            Err(Refusal::InvalidProfitRatio),
+            "{size} @ {price}"
+        );
     }
     for (price, size) in [(12_000, 10), (12_000, 24), (5_000, 59), (120, 100)] {
-        assert_eq!(desk.market.check_rounding(&lay(price, size)), Ok(()), "{size} @ {price}");
+        assert_eq!(desk.market.check_rounding(&lay(price, size), NEWEST), Ok(()), "{size} @ {price}");
     }
     // At its own limit, whether or not it takes anything: 1 for 1.99.
-    assert_eq!(desk.market.check_rounding(&lay(101, 199)), Err(Refusal::InvalidProfitRatio));
-    assert_eq!(desk.market.check_rounding(&request(U, A, Side::Back, 101, 199)), Ok(()), "that is the backer's loss");
+    assert_eq!(desk.market.check_rounding(&lay(101, 199), NEWEST), Err(Refusal::InvalidProfitRatio));
+    assert_eq!(
+        desk.market.check_rounding(&request(U, A, Side::Back, 101, 199), NEWEST),
+        Ok(()),
+        "that is the backer's loss"
+    );
     let removed = OrderRequest { runner: RunnerId(99), ..lay(12_000, 9) };
-    assert_eq!(desk.market.check_rounding(&removed), Ok(()), "that is said by others");
+    assert_eq!(desk.market.check_rounding(&removed, NEWEST), Ok(()), "that is said by others");
     let post_only = OrderRequest { post_only: true, ..lay(12_000, 9) };
-    assert_eq!(desk.market.check_rounding(&post_only), Err(Refusal::WouldMatch), "what comes first is said first");
+    assert_eq!(
+        desk.market.check_rounding(&post_only, NEWEST),
+        Err(Refusal::WouldMatch),
+        "what comes first is said first"
+    );
     for size in [i64::MIN, -5, 0, i64::MAX] {
-        assert_eq!(desk.market.check_rounding(&lay(12_000, size)), Ok(()), "no size at all is said by others");
+        assert_eq!(desk.market.check_rounding(&lay(12_000, size), NEWEST), Ok(()), "no size at all is said by others");
     }
 }
 
@@ -91,23 +104,27 @@ fn what_fills_have_left_goes_anywhere_but_to_where_it_lives_on_rounding() {
     };
     let rest = desk.lay(U, B, 200, 119);
     desk.back(V, B, 200, 100);
-    assert_eq!(desk.market.check_rounding_of_move(&moved(&rest, 300)), Ok(()));
-    assert_eq!(desk.market.check_rounding_of_move(&moved(&rest, 110)), Err(Refusal::InvalidProfitRatio));
-    assert_eq!(desk.market.check_rounding_of_move(&moved(&rest, 301)), Ok(()), "that is said by others");
+    assert_eq!(desk.market.check_rounding_of_move(&moved(&rest, 300), NEWEST), Ok(()));
+    assert_eq!(desk.market.check_rounding_of_move(&moved(&rest, 110), NEWEST), Err(Refusal::InvalidProfitRatio));
+    assert_eq!(desk.market.check_rounding_of_move(&moved(&rest, 301), NEWEST), Ok(()), "that is said by others");
 
     let rest = desk.lay(U, A, 105, 109);
     desk.back(V, A, 105, 100);
-    assert_eq!(desk.market.check_rounding_of_move(&moved(&rest, 300)), Ok(()));
+    assert_eq!(desk.market.check_rounding_of_move(&moved(&rest, 300), NEWEST), Ok(()));
     desk.back(V, A, 110, 100);
-    assert_eq!(desk.market.check_rounding_of_move(&moved(&rest, 300)), Err(Refusal::InvalidProfitRatio), "9 @ 1.10");
+    assert_eq!(
+        desk.market.check_rounding_of_move(&moved(&rest, 300), NEWEST),
+        Err(Refusal::InvalidProfitRatio),
+        "9 @ 1.10"
+    );
 }
 
 #[test]
 fn a_market_that_takes_single_units_takes_what_rounding_does_to_them() {
     let desk = Desk::new(MarketDefinition { min_stake: Minor(1), ..definition(2) });
     let lay = |size| request(U, A, Side::Lay, 101, size);
-    assert_eq!(desk.market.check_rounding(&lay(199)), Ok(()));
-    assert_eq!(desk.market.check_rounding(&lay(99)), Err(Refusal::InvalidProfitRatio));
+    assert_eq!(desk.market.check_rounding(&lay(199), NEWEST), Ok(()));
+    assert_eq!(desk.market.check_rounding(&lay(99), NEWEST), Err(Refusal::InvalidProfitRatio));
 }
 
 #[test]
