@@ -255,6 +255,7 @@ fn http_limits(config: &Config) -> http::limits::Limits {
         in_flight_max: config.limits.in_flight,
         account_rate: config.limits.account_rate,
         account_burst: config.limits.account_burst,
+        account_feeds: config.limits.account_feeds,
         drain_time: config.drain,
         ..http::limits::Limits::default()
     }

@@ -16,7 +16,7 @@ use std::{
 };
 
 use futures::{
-    FutureExt as _, StreamExt as _,
+    FutureExt as _, Stream, StreamExt as _,
     future::BoxFuture,
     stream::{self, BoxStream, FuturesUnordered, SelectAll},
 };
@@ -26,7 +26,10 @@ use stakehold_actors::{
     domain::types::{AccountId, MarketId},
 };
 use tokio::sync::mpsc;
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use tokio_util::{
+    sync::{CancellationToken, DropGuard},
+    task::TaskTracker,
+};
 
 use self::protocol::{FRAME_MAX, FrameReader, FrameWriter, FromClient, FromServer, HELLO_MAX};
 use crate::{
@@ -34,7 +37,7 @@ use crate::{
     http::{
         answer::Api,
         feed::{Event, Subscription},
-        limits::cost,
+        limits::{Share, cost},
         unread::{PIECE, Room, UNREAD_TIME},
     },
 };
@@ -189,7 +192,8 @@ struct Session {
     /// What the answers that are being sent take of the memory for those that nobody reads.
     rooms: Vec<Room>,
     feeds: SelectAll<BoxStream<'static, FromServer>>,
-    followed: BTreeMap<u64, CancellationToken>,
+    /// A feed ends, and gives its place back, when it is taken out of here.
+    followed: BTreeMap<u64, (DropGuard, Option<Share>)>,
 }
 
 impl Session {
@@ -289,9 +293,7 @@ impl Session {
                 Err(error) => writer.push(&FromServer::Ended { id, error }),
             },
             FromClient::Unfollow { id } => {
-                if let Some(token) = self.followed.remove(&id) {
-                    token.cancel();
-                }
+                self.followed.remove(&id);
             }
             FromClient::Hello { .. } => {}
         }
@@ -319,52 +321,34 @@ impl Session {
     }
 
     fn follow(&mut self, id: u64, market: MarketId) -> Result<(), ApiError> {
-        if let Some(before) = self.followed.remove(&id) {
-            before.cancel();
-        }
+        self.followed.remove(&id);
         if self.followed.len() >= FOLLOWED_MAX {
             return Err(ApiError::Invalid(format!("Follow at most {FOLLOWED_MAX} markets on one connection.")));
         }
-        let (api, token) = (Arc::clone(&self.api), CancellationToken::new());
-        let state = Some((None, token.clone()));
-        let messages = stream::unfold(state, move |state| {
-            let api = Arc::clone(&api);
-            async move {
-                let (subscription, token) = state?;
-                let next = tokio::select! {
-                    biased;
-                    () = token.cancelled() => return None,
-                    next = next_of(&api, market, subscription) => next,
-                };
-                Some(match next {
-                    Ok((Event::Image(book), subscription)) => {
-                        (FromServer::Image { id, book }, Some((Some(subscription), token)))
-                    }
-                    Ok((Event::Delta(change), subscription)) => {
-                        (FromServer::Delta { id, delta: change.delta.clone() }, Some((Some(subscription), token)))
-                    }
-                    Err(error) => (FromServer::Ended { id, error }, None),
-                })
-            }
-        });
-        self.feeds.push(messages.boxed());
-        self.followed.insert(id, token);
+        let place = self.api.enter_feed(self.who).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })?;
+        let (api, end) = (Arc::clone(&self.api), CancellationToken::new());
+        // In a task of its own: feeds stand still while the client does not read, and to find out whether there is
+        // such a market holds memory until it is done.
+        let subscribe = async move { api.feeds.subscribe(market, None).await };
+        let subscribed = tokio::spawn(end.clone().run_until_cancelled_owned(subscribe));
+        let feed = subscribed.map(move |found| feed(id, found.ok().flatten().unwrap_or(Err(ApiError::Unavailable))));
+        self.feeds.push(feed.flatten_stream().take_until(end.clone().cancelled_owned()).boxed());
+        self.followed.insert(id, (end.drop_guard(), place));
         Ok(())
     }
 }
 
-/// The next event of a subscription, which begins with the first.
-async fn next_of(
-    api: &Api,
-    market: MarketId,
-    subscription: Option<Subscription>,
-) -> Result<(Event, Subscription), ApiError> {
-    let mut subscription = match subscription {
-        Some(subscription) => subscription,
-        None => api.feeds.subscribe(market, None).await?,
-    };
-    let event = subscription.next().await.ok_or(ApiError::Unavailable)?;
-    Ok((event, subscription))
+/// The events of a subscription, and last why there are no more.
+fn feed(id: u64, subscription: Result<Subscription, ApiError>) -> impl Stream<Item = FromServer> {
+    let error = subscription.as_ref().err().cloned().unwrap_or(ApiError::Unavailable);
+    let events = stream::unfold(subscription.ok(), move |mut subscription| async move {
+        let message = match subscription.as_mut()?.next().await? {
+            Event::Image(book) => FromServer::Image { id, book },
+            Event::Delta(change) => FromServer::Delta { id, delta: change.delta.clone() },
+        };
+        Some((message, subscription))
+    });
+    events.chain(stream::iter([FromServer::Ended { id, error }]))
 }
 
 async fn call(api: Arc<Api>, who: Principal, id: u64, request: Request) -> Done {

@@ -375,3 +375,20 @@ async fn a_drain_finishes_what_is_in_flight_and_refuses_the_rest_in_words() {
     assert_eq!(bridged.served.api.in_flight.now(), 0);
     assert!(bridged.fake().ready.load(Ordering::Relaxed));
 }
+
+#[tokio::test]
+async fn an_accounts_feeds_are_counted_over_all_its_connections() {
+    let bridged = bridged(Limits { account_feeds: 1, ..Limits::default() }).await;
+    let follow = |id| FromClient::Follow { id, market: MARKET };
+    let (mut one, mut other) = (Raw::hello(&bridged, ADA_TOKEN).await, Raw::hello(&bridged, ADA_TOKEN).await);
+    one.hear().await;
+    other.hear().await;
+    one.say(&[FromClient::Follow { id: 0, market: MarketId(5) }]).await;
+    assert!(matches!(one.hear().await, FromServer::Ended { id: 0, .. }));
+    one.say(&[follow(1)]).await;
+    assert!(matches!(one.hear().await, FromServer::Image { id: 1, .. }));
+    other.say(&[follow(2)]).await;
+    assert!(matches!(other.hear().await, FromServer::Ended { id: 2, error: ApiError::Busy { .. } }));
+    one.say(&[FromClient::Unfollow { id: 1 }, follow(3)]).await;
+    assert!(matches!(one.hear().await, FromServer::Image { id: 3, .. }));
+}

@@ -69,6 +69,7 @@ pub const KEYS: &[Key] = &[
     count("limits.in_flight_per_connection", "1024", "Requests being worked on at a time on one connection"),
     count("limits.account_rate", "2000", "Requests and orders per second of one account in the long run; more get 429"),
     count("limits.account_burst", "4000", "The same at once"),
+    count("limits.account_feeds", "4096", "Feeds that one account has open at a time; more get 429"),
     bytes("mesh.frame_bytes", "16777216", "Largest message between nodes; the same on all of them"),
     bytes("mesh.raft_queue_bytes", "67108864", "Replication traffic queued per peer"),
     bytes("mesh.request_queue_bytes", "16777216", "Forwarded requests queued per peer"),

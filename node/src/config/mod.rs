@@ -93,6 +93,7 @@ pub struct Limits {
     pub in_flight_per_connection: u32,
     pub account_rate: u32,
     pub account_burst: u32,
+    pub account_feeds: usize,
 }
 
 /// Timing of replication, milliseconds.

@@ -4,13 +4,11 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use http_body_util::BodyExt as _;
 use hyper::{
     Method, Request, Response, StatusCode,
     body::{Body as _, Incoming},
     header::{self, HeaderMap, HeaderValue},
 };
-use smallvec::SmallVec;
 use stakehold_actors::{
     api::{self, ApiError, Call, Principal},
     domain::types::Reference,
@@ -31,6 +29,7 @@ use super::{
     request_id::{Identity, Ids, REQUEST_ID},
     routes::{self, Access, Act, Answer, Found, ROUTES},
     unread::Unread,
+    upload::{Upload, Uploads, discard},
 };
 use crate::{
     auth::{self, TokenHash},
@@ -54,7 +53,9 @@ pub struct Api {
     shares: Arc<Shares>,
     /// What each account has of the native clients' connections.
     pub connections: Arc<Shares>,
-    body_bytes: InFlight,
+    /// The feeds that each account has open.
+    following: Arc<Shares>,
+    pub(super) uploads: Uploads,
     pub unread: Unread,
     pub buckets: Buckets,
     /// Ends feeds when the node drains.
@@ -114,7 +115,8 @@ impl Api {
             in_flight: InFlight::new(limits.in_flight_max),
             shares: Shares::new(limits.in_flight_max * 3 / 4),
             connections: Shares::new(limits.connections_max / 4),
-            body_bytes: InFlight::new(limits.body_bytes_in_flight_max),
+            following: Shares::new(limits.account_feeds),
+            uploads: Uploads::new(&limits),
             unread: Unread::new(limits.unread_bytes_max),
             buckets: Buckets::new(limits.account_rate, limits.account_burst),
             ids: Ids::new(entropy.next_u64()),
@@ -143,6 +145,17 @@ impl Api {
             Principal::Operator => None,
         };
         Ok((self.in_flight.enter(1).ok_or(busy)?, share))
+    }
+
+    /// A place among an account's feeds, until it is dropped. The operator's are not counted.
+    ///
+    /// # Errors
+    /// The milliseconds after which to try again, when it has as many as it may.
+    pub fn enter_feed(&self, who: Principal) -> Result<Option<Share>, u64> {
+        match who {
+            Principal::Account(account) => self.following.enter(account, 1).map(Some).ok_or(1_000),
+            Principal::Operator => Ok(None),
+        }
     }
 
     /// Makes a call, within what a backend may take at most.
@@ -191,8 +204,7 @@ impl Api {
     pub async fn answer(self: Arc<Self>, request: Request<Incoming>, end: CancellationToken) -> Response<Body> {
         let started = self.clock.monotonic_ns();
         let identity = Identity::new(request.headers(), self.ids.next());
-        let (head, body) = request.into_parts();
-        let mut body = Some(body);
+        let (head, mut body) = request.into_parts();
         let found = routes::find(&head.method, head.uri.path());
         let at = if let Found::Route(at, _) = &found { Some(*at) } else { None };
         let result = match found {
@@ -220,7 +232,7 @@ impl Api {
             Ok(reply) => finish(reply, &identity),
             Err(problem) => {
                 tracing::debug!(request_id = %identity.logged(), code = %problem.code, "refused");
-                if let Some(body) = body.filter(|body| !body.is_end_stream()) {
+                if !body.is_end_stream() {
                     tokio::spawn(discard(body));
                 }
                 refuse(&problem, &identity)
@@ -238,7 +250,7 @@ impl Api {
         path: Vec<(&'static str, u64)>,
         headers: &HeaderMap,
         query: Option<&str>,
-        body: &mut Option<Incoming>,
+        body: &mut Incoming,
         identity: &Identity,
     ) -> Result<(Principal, Reply), Problem> {
         let route = &ROUTES[at];
@@ -256,7 +268,7 @@ impl Api {
             (None, Upload::default())
         } else {
             self.charge(who, 1)?;
-            (Some(self.enter(who)?), self.read(body).await?)
+            (Some(self.enter(who)?), self.uploads.read(who, body).await?)
         };
         let query = Query::new(query, route.query)?;
         let mut input = Input { who, path, query, body: &body.bytes, fresh: identity.fresh, single: false };
@@ -316,78 +328,12 @@ impl Api {
             _ => Ok(()),
         }
     }
-
-    /// Takes the body only if it will be read to its end.
-    async fn read(&self, body: &mut Option<Incoming>) -> Result<Upload<'_>, Problem> {
-        let max = self.limits.body_bytes_max;
-        let size = body.as_ref().map(|body| body.size_hint()).unwrap_or_default();
-        if size.exact() == Some(0) {
-            return Ok(Upload::default());
-        }
-        if size.lower() > max as u64 {
-            return Err(too_large(max));
-        }
-        let Some(body) = body else { return Ok(Upload::default()) };
-        tokio::time::timeout(self.limits.body_time, self.gather(body)).await.unwrap_or_else(|_| {
-            let message = "The body did not arrive in time; send the request again.";
-            Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "BODY_TOO_SLOW", message))
-        })
-    }
-
-    /// Room is taken for what has come, not for what was announced: who sends nothing takes none from others.
-    async fn gather(&self, body: &mut Incoming) -> Result<Upload<'_>, Problem> {
-        let max = self.limits.body_bytes_max;
-        let (mut parts, mut size, mut room) = (SmallVec::<[_; 1]>::new(), 0, SmallVec::new());
-        while let Some(frame) = body.frame().await {
-            let frame = frame.map_err(|_| Problem::invalid("The body broke off before its end."))?;
-            let Ok(part) = frame.into_data() else { continue };
-            size += part.len();
-            if size > max {
-                return Err(too_large(max));
-            }
-            room.push(self.body_bytes.enter(part.len()).ok_or_else(|| Problem::busy(100))?);
-            parts.push(part);
-        }
-        let bytes = if parts.len() == 1 { parts.swap_remove(0) } else { parts.concat().into() };
-        Ok(Upload { bytes, _room: room })
-    }
 }
 
 /// The token that a request shows.
 pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then_some(token.trim())
-}
-
-/// A request's body, and its part of [`Limits::body_bytes_in_flight_max`].
-#[derive(Default)]
-struct Upload<'a> {
-    bytes: Bytes,
-    _room: SmallVec<[Permit<'a>; 1]>,
-}
-
-fn too_large(max: usize) -> Problem {
-    let message = format!("The body is larger than {max} bytes; send less in one request.");
-    Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "BODY_TOO_LARGE", message)
-}
-
-/// How long, and how much, to go on taking what a client still sends after its refusal. Closing at
-/// once would reset the connection, and many clients would never see the answer.
-const LINGER: Duration = Duration::from_secs(1);
-const LINGER_BYTES: usize = 128 << 20;
-
-async fn discard(mut body: Incoming) {
-    let all = async {
-        let mut left = LINGER_BYTES;
-        while let Some(Ok(frame)) = body.frame().await {
-            let size = frame.data_ref().map_or(0, Bytes::len);
-            match left.checked_sub(size) {
-                Some(rest) => left = rest,
-                None => return,
-            }
-        }
-    };
-    let _ = tokio::time::timeout(LINGER, all).await;
 }
 
 /// The reference under which a call is remembered.

@@ -27,13 +27,15 @@ pub struct Limits {
     /// its rate allows in a bet delay of five seconds.
     pub in_flight_max: usize,
     /// Bytes of all bodies that are being read or answered; without a bound in_flight_max bodies of
-    /// the largest size would fill the memory.
+    /// the largest size would fill the memory. One account may have a quarter of them; the operator has as many again.
     pub body_bytes_in_flight_max: usize,
     /// Bytes of all large answers that accounts have asked for and not taken yet; of one account a quarter of them.
     pub unread_bytes_max: usize,
     /// Requests per second of one account in the long run, and at once. Some count as several: see [`cost`].
     pub account_rate: u32,
     pub account_burst: u32,
+    /// Feeds of one account, over all its connections: each that it does not read holds a book.
+    pub account_feeds: usize,
     /// What a call may take by itself; a bet delay comes on top.
     pub deadline: Duration,
     /// When to stop waiting for a backend that does not keep its deadline.
@@ -57,6 +59,7 @@ impl Default for Limits {
             unread_bytes_max: 256 << 20,
             account_rate: 2_000,
             account_burst: 4_000,
+            account_feeds: 4_096,
             deadline: Duration::from_secs(10),
             answer_time_max: Duration::from_secs(90),
             feed_heartbeat: Duration::from_secs(15),

@@ -6,7 +6,8 @@
 //! - [`input`], [`json`], [`problem`]: what comes in, what goes out, what goes wrong. [`request_id`]:
 //!   what a request is called, outside and in the log.
 //! - [`feed`]: one shared view per followed market. [`limits`]: every limit of the
-//!   node, [`bounds`]: of a request, [`unread`]: of answers that nobody takes. [`server`]: sockets.
+//!   node, [`bounds`]: of a request, [`upload`]: of bodies, [`unread`]: of answers that nobody takes.
+//!   [`server`]: sockets.
 //!
 //! What never lives here: rules of the exchange, where anything is placed, storage.
 
@@ -24,6 +25,7 @@ pub mod routes;
 pub mod server;
 mod special;
 pub mod unread;
+mod upload;
 
 #[cfg(test)]
 pub(crate) mod tests;

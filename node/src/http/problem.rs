@@ -119,13 +119,24 @@ impl Problem {
         ErrorBody {
             error: ErrorDetail {
                 code: self.code.clone().into_owned(),
-                message: self.message.clone().into_owned(),
+                message: shortened(&self.message),
                 request_id: request_id.into(),
                 reference: self.reference.as_ref().map(|r| r.as_str().into()),
                 retry_after_ms: self.retry_after_ms,
             },
         }
     }
+}
+
+/// Without its middle, if it is long. A sentence may quote what a client has sent, and a refusal is kept until he reads
+/// it, without taking any of [his room](super::unread).
+fn shortened(sentence: &str) -> String {
+    const END_BYTES: usize = 256;
+    if sentence.len() <= 2 * END_BYTES {
+        return sentence.into();
+    }
+    let (from, to) = (sentence.floor_char_boundary(END_BYTES), sentence.ceil_char_boundary(sentence.len() - END_BYTES));
+    format!("{}…{}", &sentence[..from], &sentence[to..])
 }
 
 /// A refusal's name as clients see it, which is the one that is stored.

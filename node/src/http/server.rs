@@ -147,11 +147,15 @@ where
     };
     let mut idle = std::pin::pin!(idle);
     let mut leaving = false;
+    // Counts from when it is asked to leave. By then all is answered: what is left is a feed, or is not being read.
+    let mut overstayed =
+        std::pin::pin!(async { tokio::time::sleep(api.limits.body_time + api.limits.answer_time_max).await });
     let ended = loop {
         tokio::select! {
             biased;
             ended = connection.as_mut() => break ended,
             () = end.cancelled() => return tracing::debug!("a client did not take what it had asked for"),
+            () = overstayed.as_mut(), if leaving => return tracing::debug!("a client did not leave"),
             () = api.stop.cancelled(), if !leaving => {}
             new = idle.as_mut(), if !leaving => if new {
                 return tracing::debug!("a connection asked for nothing");

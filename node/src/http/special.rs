@@ -92,7 +92,7 @@ impl Api {
                 let request = api::Request::TurnInPlay { market, bet_delay_s };
                 self.called(answer, input.who, identity.id, request, false).await
             }
-            Special::Feed => self.follow(input.market()?, headers).await,
+            Special::Feed => self.follow(input.who, input.market()?, headers).await,
             Special::Live => Ok(health(if self.backend.live() {
                 Ok(())
             } else {
@@ -194,19 +194,23 @@ impl Api {
         })
     }
 
-    async fn follow(&self, market: MarketId, headers: &HeaderMap) -> Result<Reply, Problem> {
+    async fn follow(&self, who: Principal, market: MarketId, headers: &HeaderMap) -> Result<Reply, Problem> {
+        let place = self.enter_feed(who).map_err(|retry_after_ms| {
+            let message = format!("This account has {} feeds open here; close one first.", self.limits.account_feeds);
+            Problem { message: message.into(), ..Problem::too_often(retry_after_ms) }
+        })?;
         let last = headers.get("last-event-id").and_then(|id| id.to_str().ok()?.parse().ok());
         let subscription = self.feeds.subscribe(market, last).await?;
         let heartbeat = self.limits.feed_heartbeat;
         let stop = self.stop.clone();
-        let events = stream::unfold((subscription, stop), move |(mut subscription, stop)| async move {
+        let events = stream::unfold((subscription, stop, place), move |(mut subscription, stop, place)| async move {
             let chunk = tokio::select! {
                 biased;
                 () = stop.cancelled() => return None,
                 event = subscription.next() => gather(event?, &mut subscription),
                 () = tokio::time::sleep(heartbeat) => bytes::Bytes::from_static(b": heartbeat\n\n"),
             };
-            Some((chunk, (subscription, stop)))
+            Some((chunk, (subscription, stop, place)))
         });
         // Proxies and browsers show the connection as open once something was written.
         let greeting = stream::once(std::future::ready(bytes::Bytes::from_static(b"retry: 1000\n\n")));

@@ -2,10 +2,12 @@
 //!
 //! - [`raw`]: a client that sends exactly the bytes a test wants. `bad_input`: each refusal.
 //!   `contract`: every route against the OpenAPI document. `feeds`: books rebuilt from events.
+//!   `greed`: what one client cannot take from the others.
 
 mod bad_input;
 mod contract;
 mod feeds;
+mod greed;
 mod raw;
 
 use std::{sync::Arc, time::Duration};
