@@ -229,14 +229,18 @@ impl Backend for Fake {
 
 /// A clock that a test sets.
 #[derive(Debug, Default)]
-pub struct Hand(pub AtomicU64);
+pub struct Hand {
+    pub passed_ms: AtomicU64,
+    /// The time of day before any had passed.
+    pub set_to_ms: AtomicU64,
+}
 
 impl Clock for Hand {
     fn now_ms(&self) -> u64 {
-        self.0.load(Ordering::Relaxed)
+        self.set_to_ms.load(Ordering::Relaxed) + self.passed_ms.load(Ordering::Relaxed)
     }
     fn monotonic_ns(&self) -> u64 {
-        self.now_ms() * 1_000_000
+        self.passed_ms.load(Ordering::Relaxed) * 1_000_000
     }
 }
 

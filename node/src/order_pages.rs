@@ -63,6 +63,11 @@ impl Orders {
         Ok(())
     }
 
+    /// Whether some have come.
+    pub fn has_begun(&self) -> bool {
+        !self.came.is_empty()
+    }
+
     /// By their numbers.
     pub fn all(self) -> Vec<OrderView> {
         self.came

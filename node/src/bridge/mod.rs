@@ -40,6 +40,7 @@ use crate::{
         limits::{Share, cost},
         unread::{PIECE, Room, UNREAD_TIME},
     },
+    order_pages::Orders,
 };
 
 /// How long a new connection may take to say who it is.
@@ -315,9 +316,7 @@ impl Session {
         if self.api.backend.principal(&self.token) != Some(self.who) {
             return Err(ApiError::Invalid("This token has ended; ask the operator for another one.".into()));
         }
-        let Principal::Account(account) = self.who else { return Ok(()) };
-        let taken = self.api.buckets.take(account, cost, self.api.clock.now_ms());
-        taken.map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })
+        self.api.pay(self.who, cost).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })
     }
 
     fn follow(&mut self, id: u64, market: MarketId) -> Result<(), ApiError> {
@@ -352,8 +351,15 @@ fn feed(id: u64, subscription: Result<Subscription, ApiError>) -> impl Stream<It
 }
 
 async fn call(api: Arc<Api>, who: Principal, id: u64, request: Request) -> Done {
-    let outcome = match api.enter(who) {
-        Ok(_place) => api.call(who, api.new_id(), request).await,
+    let paid = api.has_paid(who, &request).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms });
+    let outcome = match paid.and_then(|()| api.enter(who)) {
+        Ok(_place) => match request {
+            Request::ListOrders { account, market } if who != Principal::Operator => {
+                // In a box, or every bet would take the room for it.
+                Box::pin(api.orders(who, api.new_id(), Orders::of(account, market, false))).await
+            }
+            request => api.call(who, api.new_id(), request).await,
+        },
         Err(error) => Err(error),
     };
     let outcome = outcome.and_then(|response| Ok((api.unread.room(who, bytes_of_list(&response))?, response)));

@@ -392,3 +392,14 @@ async fn an_accounts_feeds_are_counted_over_all_its_connections() {
     one.say(&[FromClient::Unfollow { id: 1 }, follow(3)]).await;
     assert!(matches!(one.hear().await, FromServer::Image { id: 3, .. }));
 }
+
+#[tokio::test]
+async fn all_of_an_accounts_orders_are_fetched_by_the_page() {
+    let bridged = bridged(Limits::default()).await;
+    bridged.fake().answer_next(Ok(Response::Orders(vec![crate::fake::order_view(); 1_000])));
+    let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
+    raw.hear().await;
+    raw.say(&[FromClient::Call { id: 1, request: Request::ListOrders { account: ADA, market: Some(MARKET) } }]).await;
+    let FromServer::Answer { outcome: Ok(Response::Orders(orders)), .. } = raw.hear().await else { panic!() };
+    assert_eq!((orders.len(), bridged.fake().asked()), (1_001, 2));
+}

@@ -4,6 +4,7 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use hyper::{
     Method, Request, Response, StatusCode,
     body::{Body as _, Incoming},
@@ -21,6 +22,7 @@ use super::{
     backend::Backend,
     body::Body,
     bounds,
+    effort::Efforts,
     feed::Feeds,
     input::{Input, Query},
     json,
@@ -57,7 +59,8 @@ pub struct Api {
     following: Arc<Shares>,
     pub(super) uploads: Uploads,
     pub unread: Unread,
-    pub buckets: Buckets,
+    buckets: Buckets,
+    pub(super) efforts: Efforts,
     /// Ends feeds when the node drains.
     pub stop: CancellationToken,
     pub(super) openapi: Bytes,
@@ -119,6 +122,7 @@ impl Api {
             uploads: Uploads::new(&limits),
             unread: Unread::new(limits.unread_bytes_max),
             buckets: Buckets::new(limits.account_rate, limits.account_burst),
+            efforts: Efforts::new(&limits),
             ids: Ids::new(entropy.next_u64()),
             openapi,
             stop,
@@ -171,8 +175,28 @@ impl Api {
         permitted(who, &request)?;
         bounds::check(&request).map_err(ApiError::Invalid)?;
         let good_until = self.clock.now_ms() + u64::try_from(self.limits.deadline.as_millis()).unwrap_or(10_000);
-        let call = self.backend.call(Call { principal: who, request_id, good_until, request });
+        let ask = move |request| self.backend.call(Call { principal: who, request_id, good_until, request });
+        let call: BoxFuture<'_, _> = match self.efforts.of(who, &request) {
+            Some(effort) => Box::pin(self.on_credit(effort, request, ask)),
+            None => ask(request),
+        };
         tokio::time::timeout(self.limits.answer_time_max, call).await.unwrap_or(Err(ApiError::Unknown))
+    }
+
+    /// Takes so many of the requests that an account has.
+    ///
+    /// # Errors
+    /// The milliseconds until it has enough.
+    pub fn pay(&self, who: Principal, cost: u32) -> Result<(), u64> {
+        match who {
+            Principal::Account(account) if cost > 0 => self.buckets.take(account, cost, self.steady_ms()),
+            _ => Ok(()),
+        }
+    }
+
+    /// The time that fills buckets. Not that of the day: set back an hour, it would fill none for an hour.
+    pub(super) fn steady_ms(&self) -> u64 {
+        self.clock.monotonic_ns() / 1_000_000
     }
 
     /// Whom a token speaks for, if anybody. A node that has just come back waits until it can tell.
@@ -276,6 +300,7 @@ impl Api {
             Act::Call(read) => {
                 let request = read(&mut input)?;
                 let single = input.single;
+                self.has_paid(who, &request).map_err(Problem::too_often)?;
                 // One was taken before its body was read.
                 let most = self.limits.account_burst.saturating_sub(1);
                 self.charge(who, (cost(&request) - 1).min(most))?;
@@ -320,13 +345,8 @@ impl Api {
         who.ok_or_else(|| Problem::unauthorized("This token is not valid here; check it, or ask the operator for one."))
     }
 
-    pub(super) fn charge(&self, who: Principal, cost: u32) -> Result<(), Problem> {
-        match who {
-            Principal::Account(account) if cost > 0 => {
-                self.buckets.take(account, cost, self.clock.now_ms()).map_err(Problem::too_often)
-            }
-            _ => Ok(()),
-        }
+    fn charge(&self, who: Principal, cost: u32) -> Result<(), Problem> {
+        self.pay(who, cost).map_err(Problem::too_often)
     }
 }
 

@@ -27,11 +27,12 @@ pub struct Limits {
     /// its rate allows in a bet delay of five seconds.
     pub in_flight_max: usize,
     /// Bytes of all bodies that are being read or answered; without a bound in_flight_max bodies of
-    /// the largest size would fill the memory. One account may have a quarter of them; the operator has as many again.
+    /// the largest size would fill the memory. One account may have a quarter of them; the operator's are counted apart.
     pub body_bytes_in_flight_max: usize,
     /// Bytes of all large answers that accounts have asked for and not taken yet; of one account a quarter of them.
     pub unread_bytes_max: usize,
-    /// Requests per second of one account in the long run, and at once. Some count as several: see [`cost`].
+    /// Requests per second of one account in the long run, and at once. Some count as several: see [`cost`], and
+    /// [`effort`](super::effort) for what is counted apart.
     pub account_rate: u32,
     pub account_burst: u32,
     /// Feeds of one account, over all its connections: each that it does not read holds a book.
@@ -172,7 +173,7 @@ impl Drop for Share {
 #[derive(Debug)]
 pub struct Buckets {
     rate: u64,
-    burst: u64,
+    burst: i64,
     by_account: Mutex<Accounts>,
 }
 
@@ -185,8 +186,8 @@ struct Accounts {
 
 #[derive(Clone, Copy, Debug)]
 struct Bucket {
-    /// In thousandths of a request.
-    level: u64,
+    /// In thousandths of a request; below zero while the account owes some.
+    level: i64,
     /// When it was last filled, in milliseconds.
     at: u64,
 }
@@ -196,7 +197,7 @@ const SWEEP_MIN: usize = 4_096;
 impl Buckets {
     pub fn new(rate: u32, burst: u32) -> Self {
         let by_account = Mutex::new(Accounts { buckets: BTreeMap::new(), sweep_at: SWEEP_MIN });
-        Self { rate: u64::from(rate.max(1)), burst: u64::from(burst.max(1)) * 1000, by_account }
+        Self { rate: u64::from(rate.max(1)), burst: i64::from(burst.max(1)) * 1000, by_account }
     }
 
     /// Takes `cost` requests from the account's bucket.
@@ -204,7 +205,18 @@ impl Buckets {
     /// # Errors
     /// The milliseconds until there is enough.
     pub fn take(&self, account: AccountId, cost: u32, now_ms: u64) -> Result<(), u64> {
-        let cost = (u64::from(cost) * 1000).min(self.burst);
+        let cost = (i64::from(cost) * 1000).min(self.burst);
+        self.take_from(cost, account, cost, now_ms)
+    }
+
+    /// Takes them for what is done already.
+    pub fn owe(&self, account: AccountId, cost: u32, now_ms: u64) {
+        // No bucket has less.
+        let _ = self.take_from(i64::MIN, account, i64::from(cost) * 1000, now_ms);
+    }
+
+    /// Takes `cost` from a bucket that has `least`, both in thousandths.
+    fn take_from(&self, least: i64, account: AccountId, cost: i64, now_ms: u64) -> Result<(), u64> {
         let mut accounts = self.by_account.lock().unwrap_or_else(PoisonError::into_inner);
         if accounts.buckets.len() >= accounts.sweep_at {
             accounts.buckets.retain(|_, bucket| self.level(*bucket, now_ms) < self.burst);
@@ -212,17 +224,17 @@ impl Buckets {
         }
         let bucket = accounts.buckets.entry(account).or_insert(Bucket { level: self.burst, at: now_ms });
         *bucket = Bucket { level: self.level(*bucket, now_ms), at: bucket.at.max(now_ms) };
-        if bucket.level < cost {
-            return Err((cost - bucket.level).div_ceil(self.rate).max(1));
+        if bucket.level < least {
+            return Err(least.abs_diff(bucket.level).div_ceil(self.rate));
         }
         bucket.level -= cost;
         Ok(())
     }
 
     /// A millisecond fills `rate` thousandths.
-    fn level(&self, bucket: Bucket, now_ms: u64) -> u64 {
+    fn level(&self, bucket: Bucket, now_ms: u64) -> i64 {
         let filled = now_ms.saturating_sub(bucket.at).saturating_mul(self.rate);
-        bucket.level.saturating_add(filled).min(self.burst)
+        bucket.level.saturating_add_unsigned(filled).min(self.burst)
     }
 }
 
@@ -282,5 +294,14 @@ mod tests {
             assert_eq!(buckets.take(AccountId(n), 1, n), Ok(()));
         }
         assert!(buckets.by_account.lock().unwrap().buckets.len() <= SWEEP_MIN);
+    }
+
+    #[test]
+    fn what_is_owed_is_paid_before_anything_else_is_given() {
+        let (buckets, ada) = (Buckets::new(100, 5), AccountId(1));
+        buckets.owe(ada, 8, 0);
+        assert_eq!((buckets.take(ada, 0, 0), buckets.take(ada, 1, 0)), (Err(30), Err(40)));
+        buckets.owe(ada, 2, 0);
+        assert_eq!((buckets.take(ada, 1, 59), buckets.take(ada, 1, 60)), (Err(1), Ok(())));
     }
 }

@@ -6,8 +6,8 @@
 //! - [`input`], [`json`], [`problem`]: what comes in, what goes out, what goes wrong. [`request_id`]:
 //!   what a request is called, outside and in the log.
 //! - [`feed`]: one shared view per followed market. [`limits`]: every limit of the
-//!   node, [`bounds`]: of a request, [`upload`]: of bodies, [`unread`]: of answers that nobody takes.
-//!   [`server`]: sockets.
+//!   node, [`bounds`]: of a request, [`upload`]: of bodies, [`unread`]: of answers that nobody takes,
+//!   [`effort`]: of calls that make much work. [`server`]: sockets.
 //!
 //! What never lives here: rules of the exchange, where anything is placed, storage.
 
@@ -15,6 +15,7 @@ pub mod answer;
 pub mod backend;
 pub mod body;
 pub mod bounds;
+mod effort;
 pub mod feed;
 pub mod input;
 pub mod json;

@@ -122,16 +122,9 @@ impl Api {
         };
         let account = input.acting(query.get("account").map(AccountId))?;
         let (market, after) = (query.get("market").map(MarketId), query.get("after").map(OrderId));
-        let mut orders = Orders::of(account, market, open).from(after, limit);
-        let mut first = true;
-        while let Some(request) = orders.next() {
-            // Each is a call like any other, and the first was counted.
-            if !std::mem::take(&mut first) {
-                self.charge(input.who, 1)?;
-            }
-            orders.came(self.call(input.who, request_id, request).await?).map_err(|other| unexpected(&other))?;
-        }
-        Ok(Reply::encoded(200, json::encode(api::Response::Orders(orders.all()))))
+        self.has_paid(input.who, &api::Request::ListOrders { account, market }).map_err(Problem::too_often)?;
+        let orders = Orders::of(account, market, open).from(after, limit);
+        Ok(Reply::encoded(200, json::encode(self.orders(input.who, request_id, orders).await?)))
     }
 
     async fn create_account(&self, body: accounts::CreateAccount, request_id: u64) -> Result<Reply, Problem> {

@@ -352,7 +352,9 @@ async fn an_account_that_asks_too_often_is_told_when_to_come_back() {
     let bob = new_account_token(&served.fake, AccountId(8));
     assert_eq!(ask(served.address, "GET", "/v1/markets", &bob, "").await.status, 200);
     assert_eq!(ask(served.address, "GET", "/v1/markets", OPERATOR_TOKEN, "").await.status, 200);
-    served.clock.0.fetch_add(100, std::sync::atomic::Ordering::Relaxed);
+    // Whatever is done to the time of day meanwhile.
+    served.clock.set_to_ms.fetch_sub(3_600_000, std::sync::atomic::Ordering::Relaxed);
+    served.clock.passed_ms.fetch_add(100, std::sync::atomic::Ordering::Relaxed);
     assert_eq!(ask(served.address, "GET", "/v1/markets", ADA_TOKEN, "").await.status, 200);
 }
 

@@ -5,7 +5,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use http_body_util::Empty;
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use stakehold_actors::domain::types::AccountId;
+use stakehold_actors::{
+    api::{AccountView, ApiError, Request, Response},
+    domain::types::AccountId,
+};
 use tokio::{io::AsyncWriteExt as _, net::TcpStream};
 
 use super::{
@@ -14,7 +17,7 @@ use super::{
     served, served_with,
 };
 use crate::{
-    fake::{ADA_TOKEN, MARKET, OPERATOR_TOKEN, new_account_token},
+    fake::{ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN, account_view, new_account_token, order_view},
     http::limits::Limits,
 };
 
@@ -95,4 +98,33 @@ async fn who_is_asked_to_leave_cannot_stay_by_not_reading() {
     let bodies = kept.iter_mut().map(|(answer, _)| http_body_util::BodyExt::frame(answer.body_mut()));
     let first = tokio::time::timeout(Duration::from_secs(120), futures::future::select_all(bodies)).await;
     assert!(matches!(first.expect("a place comes free").0, Some(Err(_))));
+}
+
+#[tokio::test]
+async fn what_is_much_work_is_done_and_owed_and_holds_up_only_its_kind() {
+    let wallet = Response::Account(AccountView { markets: vec![MARKET; 500], ..account_view(ADA, "Ada".into()) });
+    let (cancel, list) = (("POST", "/v1/orders/cancel-all"), ("GET", "/v1/orders"));
+    // A list that has begun goes on: here with a second page, for which it has to wait.
+    let long = (("GET", "/v1/orders?market=100000001"), Response::Orders(vec![order_view(); 5_000]), cancel);
+    for (call, first_answer, other_kind) in [(cancel, wallet.clone(), list), (list, wallet, cancel), long] {
+        let served = served_with(Limits { account_rate: 1_000, account_burst: 40, ..Limits::default() }).await;
+        let ask = async |(method, path)| ask(served.address, method, path, ADA_TOKEN, "").await;
+        served.fake.answer_next(Ok(first_answer));
+        assert_eq!((ask(call).await.status, served.fake.asked()), (200, 2), "{call:?}");
+        let again = ask(call).await;
+        assert_eq!((again.status, again.json()["error"]["retry_after_ms"].as_u64()), (429, Some(50 - 40)), "{call:?}");
+        for other in [other_kind, ("DELETE", "/v1/markets/100000001/orders/1")] {
+            assert_eq!(ask(other).await.status, 200, "{other:?} after {call:?}");
+        }
+        served.clock.passed_ms.fetch_add(10, std::sync::atomic::Ordering::Relaxed);
+        assert_eq!(ask(call).await.status, 200, "{call:?}");
+    }
+}
+
+#[tokio::test]
+async fn everything_is_cancelled_although_its_cost_cannot_be_found_out() {
+    let served = served().await;
+    served.fake.answer_next(Err(ApiError::Busy { retry_after_ms: 100 }));
+    assert_eq!(ask(served.address, "POST", "/v1/orders/cancel-all", ADA_TOKEN, "").await.status, 200);
+    assert_eq!(served.fake.last().request, Request::CancelAll { account: ADA, market: None });
 }

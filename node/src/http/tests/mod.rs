@@ -38,7 +38,7 @@ pub(crate) async fn served() -> Served {
 
 pub(crate) async fn served_with(limits: Limits) -> Served {
     let (fake, clock, stop) = (Fake::new(), Arc::new(Hand::default()), CancellationToken::new());
-    clock.0.store(1_700_000_000_000, std::sync::atomic::Ordering::Relaxed);
+    clock.set_to_ms.store(1_700_000_000_000, std::sync::atomic::Ordering::Relaxed);
     let api = Api::new(fake.clone(), clock.clone(), Arc::new(Counting::default()), limits, stop.clone());
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
