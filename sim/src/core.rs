@@ -515,6 +515,8 @@ impl Run {
         let (mut quiet, mut rounds) = (false, 0);
         while !quiet && self.violation.is_none() {
             (quiet, rounds) = (true, rounds + 1);
+            // Settlements and filing go on only when time does.
+            self.now += 1;
             if rounds > ROUNDS {
                 return self.violate(Violation::new("L1", format!("no rest after {ROUNDS} rounds without a fault")));
             }

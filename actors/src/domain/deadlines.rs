@@ -20,9 +20,9 @@ pub enum Deadline {
     Heartbeat(AccountId),
     /// What is held for an instruction goes back.
     Pending(MarketId, Key),
-    /// The next step of a settlement: due at once, so that other commands get in between.
+    /// The next step of a settlement: other commands get in between.
     Settlement(MarketId),
-    /// The next orders of a market that is final are filed: due at once, too.
+    /// The next orders of a market that is final are filed.
     Filing(MarketId),
 }
 

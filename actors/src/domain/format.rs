@@ -44,5 +44,8 @@ pub const NO_GAIN_BY_ROUNDING: u16 = 6;
 /// not hide the price that he takes.
 pub const NO_WAY_AROUND_ROUNDING: u16 = 7;
 
+/// The next step of a settlement, or of filing, waits for a later entry. Before, one came in front of each item.
+pub const ONE_STEP_AN_ENTRY: u16 = 7;
+
 /// The newest that this program knows.
 pub const NEWEST: u16 = 7;

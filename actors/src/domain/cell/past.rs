@@ -111,7 +111,7 @@ impl Cell {
         }
         if filed == most {
             reached!("final.filed_in_steps");
-            return self.head.deadlines.set(turn.stamp, Deadline::Filing(id));
+            return self.head.deadlines.set(self.next_step(turn), Deadline::Filing(id));
         }
         reached!("final.filed");
         slot.past = Past::Filed(std::mem::take(filer).finish(width, &mut put));

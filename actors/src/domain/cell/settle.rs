@@ -1,7 +1,7 @@
-//! Settlement, in bounded steps: each is a deadline that is due at once, so that whatever else has
-//! come for the cell gets in between.
+//! Settlement, in bounded steps: each is a deadline that is due with the next entry, so that whatever else has
+//! come for the cell is answered in between.
 
-use stakehold_raft::{mistake, reached};
+use stakehold_raft::{machine::Stamp, mistake, reached};
 
 use super::{
     Cell,
@@ -12,6 +12,7 @@ use crate::domain::{
     command::{CollectKind, CreditKind, Effect, Verdict},
     content::content,
     deadlines::Deadline,
+    format,
     references::Stored,
     types::{MarketId, MarketResult, Reference, Refusal},
 };
@@ -48,6 +49,13 @@ impl Cell {
         })
     }
 
+    /// When long work goes on. What is due at once comes before the entry's next item, and a busy cell's entries have
+    /// hundreds: it would all be done in one apply, while the node says nothing to anybody.
+    pub(super) fn next_step(&self, turn: &Turn<'_>) -> Stamp {
+        let later = self.format >= format::ONE_STEP_AN_ENTRY && !mistake!("settlement.all_steps_in_one_entry");
+        turn.stamp.saturating_add(Stamp::from(later))
+    }
+
     pub(super) fn settlement_step(&mut self, turn: &mut Turn<'_>, id: MarketId) {
         let Some(slot) = self.markets.get(&id) else { return };
         let names = match slot.market.settlement() {
@@ -58,7 +66,7 @@ impl Cell {
         let finished = self.on_market(turn, id, names, |market, changes| market.settlement_step(step, changes));
         if finished == Some(false) {
             reached!("settle.in_steps");
-            return self.head.deadlines.set(turn.stamp, Deadline::Settlement(id));
+            return self.head.deadlines.set(self.next_step(turn), Deadline::Settlement(id));
         }
         let Some(slot) = self.markets.get(&id) else { return };
         assert_eq!(slot.market.clearing().0, 0, "I5: what market {id} cleared does not add up to zero");

@@ -263,6 +263,29 @@ fn other_commands_get_in_between_the_steps_of_a_settlement() {
 }
 
 #[test]
+fn an_entry_takes_one_step_however_many_items_it_has() {
+    let mut cell = Cell::with_settlement_step(CellId(0), Cells::new(1).unwrap(), 2);
+    run(&mut cell, Command::Raise { format: format::ONE_STEP_AN_ENTRY });
+    let m = market(&mut cell, "m", definition(1));
+    for n in 1..=5 {
+        let u = account(&mut cell, n, 100);
+        let command = fund(&cell, order(u, m, Side::Back, 60, u), 60);
+        run(&mut cell, command);
+    }
+    let settle = Command::Settle { market: m, result: MarketResult::Void, reference: reference("s") };
+    for (begins, command) in [(NOW, settle), (2 * NOW, Command::Finalise { market: m })] {
+        assert_eq!(told(&mut cell, begins, command).0, Verdict::Done);
+        for step in 0..3 {
+            assert_eq!(cell.next_deadline(), Some(begins + step), "five are three steps of two");
+            for _ in 0..10 {
+                told(&mut cell, begins + step, Command::Heartbeat { account: AccountId(1), timeout_ms: 0 });
+            }
+        }
+        assert_eq!(cell.next_deadline(), None);
+    }
+}
+
+#[test]
 fn who_loses_everything_reads_of_the_settlement_too() {
     let mut cell = alone();
     let m = market(&mut cell, "m", definition(1));

@@ -147,6 +147,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A small lay is judged at the price of the layer's own back, which it never takes." },
     Exhibit { name: "reduction.leaves_what_rounds_away", layer: "market", level: Core, oracle: "Reference", also: &[], needs: &[],
         what: "A lay is reduced to a size at which rounding spares it much of what it owes." },
+    Exhibit { name: "settlement.all_steps_in_one_entry", layer: "settlement", level: Core, oracle: "Reference", also: &[], needs: &[],
+        what: "A settlement takes a step before each item of an entry: under load a large one stops the node until it is done." },
     Exhibit { name: "replace.forgets_post_only", layer: "market", level: Core, oracle: "Reference", also: &["I5"], needs: &[],
         what: "An order that was never to match when it comes is moved to where it does." },
     Exhibit { name: "order.enters_without_a_wallet", layer: "markets", level: Core, oracle: "Reference", also: &["Crash"], needs: &[],

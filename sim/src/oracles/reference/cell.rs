@@ -38,6 +38,8 @@ pub(super) const STAYS_POST_ONLY: u16 = 5;
 pub(super) const NO_GAIN_BY_ROUNDING: u16 = 6;
 /// From this format on none is reduced to that either, and a layer's own backs are not what he takes.
 pub(super) const NO_WAY_AROUND_ROUNDING: u16 = 7;
+/// From this format on a settlement goes on a millisecond later.
+const ONE_STEP_AN_ENTRY: u16 = 7;
 /// The longest bet delay, in seconds.
 pub(super) const BET_DELAY_MAX_S: u16 = 30;
 const RUNNER_ID_MAX: u64 = (1 << 31) - 1;
@@ -439,7 +441,7 @@ impl Cell {
         if finished {
             self.told.push(Told::Settled(id, version));
         } else {
-            self.due.insert((self.stamp, Due::Settlement(id)));
+            self.due.insert((self.stamp + u64::from(self.format >= ONE_STEP_AN_ENTRY), Due::Settlement(id)));
         }
     }
 
