@@ -98,6 +98,11 @@ impl Meta {
         self.records.get(&name(space, key))
     }
 
+    /// How many records there are, in all spaces.
+    pub fn count(&self) -> u64 {
+        self.records.len() as u64
+    }
+
     /// All records of a space, in key order.
     pub fn records<'a>(&'a self, space: &'a str) -> impl Iterator<Item = (&'a [u8], &'a Record)> {
         self.records

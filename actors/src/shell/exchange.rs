@@ -27,7 +27,7 @@ use crate::{
     api::{ApiError, Call, CancelReport, PlaceReport, Request, Response},
     domain::{
         command::{Command, Instruction, Replacement, Verdict},
-        types::{AccountId, MarketId, OrderId, OrderRequest, Refusal},
+        types::{AccountId, MarketId, OrderId, OrderRequest, OrderView, Refusal},
     },
 };
 
@@ -94,19 +94,20 @@ impl Exchange {
             Request::ListMarkets => Box::pin(self.list_markets(&call)).await,
             Request::ListOrders { account, market: None } => {
                 let of = |market| Some(Request::ListOrders { account: *account, market: Some(market) });
-                Box::pin(self.orders_everywhere(&call, *account, of)).await.map(Response::Orders)
+                Box::pin(self.orders_everywhere(&call, *account, of, |_| {})).await.map(Response::Orders)
             }
             Request::PageOrders { account, market: None, page } => {
                 let of = |market| {
                     let request = Request::PageOrders { account: *account, market: Some(market), page: *page };
                     may_have_after(market, page.after).then_some(request)
                 };
-                let mut orders = Box::pin(self.orders_everywhere(&call, *account, of)).await?;
-                if !mistake!("orders.page_of_one_market_after_the_other") {
-                    orders.sort_unstable_by_key(|order| order.order);
-                }
-                orders.truncate(page.limit as usize);
-                Ok(Response::Orders(orders))
+                let trim = |orders: &mut Vec<OrderView>| {
+                    if !mistake!("orders.page_of_one_market_after_the_other") {
+                        orders.sort_unstable_by_key(|order| order.order);
+                    }
+                    orders.truncate(page.limit as usize);
+                };
+                Box::pin(self.orders_everywhere(&call, *account, of, trim)).await.map(Response::Orders)
             }
             Request::ListAccounts { after, limit } => Box::pin(self.list_accounts(&call, *after, *limit)).await,
             Request::Status => Box::pin(self.status()).await,

@@ -25,7 +25,7 @@ use crate::{
     },
 };
 
-/// Wallets and references above which a status leaves a cell's digest out: so many take about ten
+/// Wallets, references or tokens above which a status leaves a cell's digest out: so many take about ten
 /// milliseconds to hash. A market takes as long as some of them.
 const DIGEST_ENTRIES_MAX: u64 = 20_000;
 const DIGEST_ENTRIES_PER_MARKET: u64 = 20;
@@ -36,6 +36,8 @@ const DIGEST_EVERY_MS: u64 = 1_000;
 const STATUS_PATIENCE_MS: u64 = 500;
 /// A cell is asked for so many accounts more than its part of a page: some have more than others.
 const MORE_ACCOUNTS: u32 = 32;
+/// So many markets are asked for an account's orders at a time: each may have a full page.
+const MARKETS_AT_ONCE: usize = 256;
 /// Nobody gives a volume of the history just now. That is no fault of the leader's: nobody need look for another.
 const VOLUME_MISSING: Failure = Failure::Api(ApiError::Busy { retry_after_ms: 1_000 });
 
@@ -179,29 +181,34 @@ impl Exchange {
         Ok(Response::Accounts(page))
     }
 
-    /// The account's orders in every market it has entered, as `of` asks for them there, if it does.
+    /// The account's orders in every market it has entered, as `of` asks for them there, if it does. `trim` takes out
+    /// what is not wanted of those that have come.
     pub(super) async fn orders_everywhere(
         self: &Arc<Self>,
         call: &Call,
         account: AccountId,
         of: impl Fn(MarketId) -> Option<Request>,
+        trim: impl Fn(&mut Vec<OrderView>),
     ) -> Result<Vec<OrderView>, ApiError> {
         let wallet = Call { request: Request::GetAccount { account }, ..call.clone() };
         let Response::Account(view) = self.at_leader(self.wallet_cell(account), wallet).await? else {
             return Err(ApiError::Unavailable);
         };
-        let answers = futures::future::try_join_all(
-            view.markets.into_iter().skip(usize::from(mistake!("orders.of_a_market_left_out"))).filter_map(|market| {
-                let (cell, request) = (CellId(market.cell()?), of(market)?);
-                Some(self.at_leader(cell, Call { request, ..call.clone() }))
-            }),
-        )
-        .await?;
-        let orders = answers.into_iter().flat_map(|answer| match answer {
-            Response::Orders(orders) => orders,
-            _ => Vec::new(),
-        });
-        Ok(orders.collect())
+        let mut orders = Vec::new();
+        for markets in view.markets.chunks(MARKETS_AT_ONCE) {
+            let asked =
+                markets.iter().skip(usize::from(mistake!("orders.of_a_market_left_out"))).filter_map(|market| {
+                    let (cell, request) = (CellId(market.cell()?), of(*market)?);
+                    Some(self.at_leader(cell, Call { request, ..call.clone() }))
+                });
+            for answer in futures::future::try_join_all(asked).await? {
+                if let Response::Orders(more) = answer {
+                    orders.extend(more);
+                }
+            }
+            trim(&mut orders);
+        }
+        Ok(orders)
     }
 
     /// What this node knows of itself.
@@ -266,8 +273,11 @@ impl Exchange {
             let digest = group.read(stakehold_raft::replica::Replica::digest);
             digest.iter().take(8).map(|byte| format!("{byte:02x}")).collect()
         };
-        // The meta cell has no desk, and is small.
-        let Some(desk) = self.desks.get(&cell) else { return hash() };
+        let Some(desk) = self.desks.get(&cell) else {
+            // The meta cell, which holds every token.
+            let records = group.read(|replica| replica.machine().meta().count());
+            return if records > DIGEST_ENTRIES_MAX { String::new() } else { hash() };
+        };
         let (wallets, markets, references) = desk.read(|cell| cell.sizes());
         if wallets + references + DIGEST_ENTRIES_PER_MARKET * markets > DIGEST_ENTRIES_MAX {
             return String::new();

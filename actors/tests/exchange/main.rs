@@ -11,7 +11,8 @@ use std::time::Duration;
 
 use stakehold_actors::{
     api::{
-        AccountView, ApiError, BookView, CancelOrder, NewOrder, PlaceReport, Principal, Request, Response, WhichOrder,
+        AccountView, ApiError, BookView, CancelOrder, NewOrder, OrdersPage, PlaceReport, Principal, Request, Response,
+        WhichOrder,
     },
     domain::types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, Reference, Refusal, RunnerId, Side,
@@ -586,4 +587,23 @@ async fn a_full_disk_refuses_new_orders_and_lets_everything_else_through() {
         place_again().await.expect("the order is taken");
     }
     assert_audit_is_zero(&cluster).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn orders_are_listed_from_more_markets_than_are_asked_at_once() {
+    let cluster = Cluster::start(2).await;
+    let ada = account(&cluster, 1, 100_000).await;
+    let (mut markets, mut placed) = (Vec::new(), Vec::new());
+    for event in 1..=260 {
+        markets.push(market(&cluster, event).await);
+    }
+    // The oldest orders are in the markets that are asked last.
+    for market in markets.into_iter().rev() {
+        placed.push(place(&cluster, 1, ada, market, "b", order(1, Side::Back, 300, 100)).await.outcome.expect("rests"));
+    }
+    placed.sort_by_key(|order| order.order);
+    for limit in [3, 200, 260] {
+        let request = Request::PageOrders { account: ada, market: None, page: OrdersPage { limit, ..OrdersPage::ALL } };
+        assert_eq!(cluster.call(2, request).await, Ok(Response::Orders(placed[..limit as usize].to_vec())));
+    }
 }
