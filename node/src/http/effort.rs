@@ -1,7 +1,7 @@
 //! Calls whose cost their request does not show: long lists, and what goes to every market that an account has entered.
 //! They are carried out and owed, and the next of their kind is refused until that is paid, at the account's rate.
 //!
-//! What must never be: a bet, a cancel or a heartbeat that is refused because its account has read much.
+//! What must never be: a bet, a cancel or a heartbeat that is refused for what its account owes for lists.
 
 use std::{sync::Arc, time::Duration};
 
@@ -87,8 +87,8 @@ impl Api {
         let response =
             if let Request::CancelAll { market: None, .. } | Request::PageOrders { market: None, .. } = request {
                 let place = effort.everywhere.enter(account, 1).ok_or(BUSY)?;
-                // Only the wallet knows to how many markets it goes. Beside the call, which does not wait for that; and in
-                // a task, so that whoever hangs up owes it too.
+                // Only the wallet knows to how many markets it goes. Beside the call, which does not wait for that;
+                // and in a task, so that whoever hangs up owes it too.
                 let (wallet, owe) = (ask(Request::GetAccount { account }), owe.clone());
                 let counted = tokio::spawn(async move {
                     if let Ok(Response::Account(wallet)) = wallet.await {

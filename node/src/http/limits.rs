@@ -27,7 +27,7 @@ pub struct Limits {
     /// its rate allows in a bet delay of five seconds.
     pub in_flight_max: usize,
     /// Bytes of all bodies that are being read or answered; without a bound in_flight_max bodies of
-    /// the largest size would fill the memory. One account may have a quarter of them; the operator's are counted apart.
+    /// the largest size would fill the memory. One account may have a quarter; the operator's are counted apart.
     pub body_bytes_in_flight_max: usize,
     /// Bytes of all large answers that accounts have asked for and not taken yet; of one account a quarter of them.
     pub unread_bytes_max: usize,
