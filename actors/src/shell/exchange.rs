@@ -33,6 +33,9 @@ use crate::{
 
 /// Between two tries at a cell whose leader is not known or has just changed.
 pub(super) const RETRY: Duration = Duration::from_millis(10);
+/// How long a cancel of everything waits for the other cells: through lost packets, a slow disk or an election. Not for a
+/// cell that is down, which hears of it when it is back.
+const EVERYWHERE_WAIT: Duration = Duration::from_secs(1);
 /// So many calls at once read what is no longer in memory: each needs whole volumes of a history for it.
 const LOOKING_BACK_MAX: usize = 8;
 
@@ -223,7 +226,7 @@ impl Exchange {
                     // cancelled, too, where the word comes later than the bet.
                     let others = self.cells.all().filter(|cell| *cell != desk.id);
                     let others = others.filter(|_| !mistake!("cancel.answered_before_all_have_heard"));
-                    futures::future::join_all(others.map(|cell| self.has_heard(desk, cell))).await;
+                    futures::future::join_all(others.map(|cell| hears_within(desk, cell, EVERYWHERE_WAIT))).await;
                     let entered =
                         desk.read(|cell| cell.account_view(account)).is_some_and(|view| !view.markets.is_empty());
                     Ok(Response::Cancelled { reports: Vec::new(), funds_pending: entered })
@@ -407,13 +410,14 @@ impl Exchange {
 
     /// Waits, for a moment, until another cell has taken in all that this one has sent there by now.
     pub(super) async fn has_heard(&self, desk: &Desk, to: CellId) -> bool {
-        if to == desk.id {
-            return true;
-        }
-        let sent = desk.group().read(|replica| replica.streams().get(&to).map_or(0, |(_, last, _)| *last));
-        let patience = Duration::from_millis(self.limits.cancel_wait_ms);
-        timer::timeout(patience, desk.group().delivered(to, sent)).await.is_ok_and(|delivered| delivered)
+        to == desk.id || hears_within(desk, to, Duration::from_millis(self.limits.cancel_wait_ms)).await
     }
+}
+
+/// Whether another cell takes in, within this time, all that this one has sent there by now.
+async fn hears_within(desk: &Desk, to: CellId, patience: Duration) -> bool {
+    let sent = desk.group().read(|replica| replica.streams().get(&to).map_or(0, |(_, last, _)| *last));
+    timer::timeout(patience, desk.group().delivered(to, sent)).await.is_ok_and(|delivered| delivered)
 }
 
 /// Whether a market may have orders with greater numbers: those of a cell are greater than those of all cells before.

@@ -607,3 +607,22 @@ async fn orders_are_listed_from_more_markets_than_are_asked_at_once() {
         assert_eq!(cluster.call(2, request).await, Ok(Response::Orders(placed[..limit as usize].to_vec())));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_cancel_of_everything_is_answered_when_slow_cells_have_done_it_too() {
+    let (cluster, cells) = (Cluster::start(2).await, Cells::new(2).unwrap());
+    cluster.raised().await;
+    let ada = account(&cluster, 1, 100_000).await;
+    let elsewhere = (1..).find(|event| cells.cell_of(kind::EVENT, *event) != cells.cell_of(kind::ACCOUNT, ada.0));
+    let market = market(&cluster, elsewhere.unwrap()).await;
+    place(&cluster, 1, ada, market, "b", order(1, Side::Back, 300, 100)).await.outcome.expect("rests");
+    let slow = Duration::from_millis(270);
+    for node in 1..=3 {
+        cluster.disk(node).set_faults(Faults { sync_delay: (slow, slow), ..Faults::default() });
+    }
+    cluster.call(1, Request::CancelAll { account: ada, market: None }).await.expect("cancelled");
+    // By a feed: a read would wait for the disks itself.
+    let leader = cluster.leader(cells.cell_of(kind::EVENT, elsewhere.unwrap())).expect("it is led");
+    let book = cluster.exchange(leader).feed(market).unwrap().image().await.unwrap();
+    assert_eq!(book.runners[0].to_lay, []);
+}
