@@ -237,7 +237,7 @@ impl Wal {
         self.shared.stats()
     }
 
-    /// The groups whose live entries keep the oldest segment from being unlinked, once more than
+    /// The groups whose live entries keep the oldest segments from being unlinked, once more than
     /// `keep` sealed segments are there: the host lets them take a snapshot and purge, or carry forward what
     /// they cannot let go.
     pub fn pinning(&self, keep: usize) -> Vec<Group> {

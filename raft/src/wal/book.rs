@@ -191,13 +191,17 @@ impl Book {
         self.segments.values().find_map(|line| line.get(&group)).map(|(first, _)| *first)
     }
 
-    /// The groups with live entries in the oldest segment that has any, if more than `keep` segments lie
-    /// before the newest.
+    /// The groups with live entries in a segment too many, if more than `keep` lie before the newest; or else in the
+    /// oldest that has any.
     pub fn pinning(&self, keep: usize) -> Vec<Group> {
         if self.segments.len() <= keep + 1 {
             return Vec::new();
         }
-        let mut needed = self.segments.values().filter(|line| !line.is_empty());
-        needed.next().map_or_else(Vec::new, |line| line.keys().copied().collect())
+        let unneeded = self.segments.values().take_while(|line| line.is_empty()).count();
+        let old = self.segments.values().take((self.segments.len() - keep - 1).max(unneeded + 1));
+        let mut groups: Vec<Group> = old.flat_map(|line| line.keys().copied()).collect();
+        groups.sort_unstable();
+        groups.dedup();
+        groups
     }
 }

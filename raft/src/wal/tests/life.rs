@@ -188,6 +188,22 @@ fn groups_that_keep_old_segments_are_named_until_they_purge() {
 }
 
 #[test]
+fn all_groups_that_keep_a_segment_too_many_are_named_together() {
+    run(async {
+        let (wal, _) = open(&MemDisk::new(1), tiny()).await;
+        // Each writes until the next segment has begun.
+        for group in 1..=5 {
+            let mut index = 0;
+            while index == 0 || wal.stats().segments <= u64::from(group) {
+                index += 1;
+                put(&wal, group, entries(index, index, 1, 700)).await.unwrap();
+            }
+        }
+        assert_eq!([5, 4, 2].map(|keep| wal.pinning(keep)), [vec![], vec![1], vec![1, 2, 3]]);
+    });
+}
+
+#[test]
 fn what_is_appended_again_frees_the_old_segments_and_is_there_whenever_the_power_goes() {
     run(async {
         for seed in 0..128 {
