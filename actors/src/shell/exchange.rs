@@ -33,8 +33,8 @@ use crate::{
 
 /// Between two tries at a cell whose leader is not known or has just changed.
 pub(super) const RETRY: Duration = Duration::from_millis(10);
-/// How long a cancel of everything waits for the other cells: through lost packets, a slow disk or an election. Not for a
-/// cell that is down, which hears of it when it is back.
+/// How long a cancel of everything waits for the other cells: through lost packets, a slow disk or an election. Not for
+/// a cell that is down, which hears of it when it is back.
 const EVERYWHERE_WAIT: Duration = Duration::from_secs(1);
 /// So many calls at once read what is no longer in memory: each needs whole volumes of a history for it.
 const LOOKING_BACK_MAX: usize = 8;

@@ -191,8 +191,8 @@ impl Book {
         self.segments.values().find_map(|line| line.get(&group)).map(|(first, _)| *first)
     }
 
-    /// The groups with live entries in a segment too many, if more than `keep` lie before the newest; or else in the
-    /// oldest that has any.
+    /// Nobody, unless more than `keep` segments lie before the newest. Then the groups with live entries in those that
+    /// are too many, and at least in the oldest that has any.
     pub fn pinning(&self, keep: usize) -> Vec<Group> {
         if self.segments.len() <= keep + 1 {
             return Vec::new();
