@@ -34,6 +34,10 @@ pub trait Machine: Sized + Send + 'static {
     /// effect, so that the stream between two cells cannot be blocked.
     fn receive(&mut self, stamp: Stamp, from: CellId, message: Self::Message, out: &mut Out<Self>);
 
+    /// These come next, [`LOOK_AHEAD`] at most, and may not come after all: the machine can have the memory fetched
+    /// that they will need. Nothing that it does may depend on this.
+    fn look_ahead<'a>(&self, _coming: impl Iterator<Item = Coming<'a, Self::Command, Self::Message>>) {}
+
     /// The earliest deadline in the state, if any. Whoever leads proposes a tick when it is due.
     fn next_deadline(&self) -> Option<Stamp>;
 
@@ -67,6 +71,17 @@ pub trait Machine: Sized + Send + 'static {
     fn frozen_history(_frozen: &Self::Frozen) -> Option<&History> {
         None
     }
+}
+
+/// So many commands or messages are [announced](Machine::look_ahead) together: enough to keep the memory busy, and what
+/// they need fits in a processor's own cache.
+pub const LOOK_AHEAD: usize = 32;
+
+/// What a machine is about to be given.
+#[derive(Debug)]
+pub enum Coming<'a, C, M> {
+    Command(&'a C),
+    Message(&'a M),
 }
 
 /// A snapshot's bytes, piece by piece.

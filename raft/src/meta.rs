@@ -13,7 +13,7 @@ use smol_str::SmolStr;
 use crate::{
     history::History,
     ids::{CellId, Cells, NodeId},
-    machine::{Chunks, Machine, Out, Stamp},
+    machine::{Chunks, Coming, Machine, Out, Stamp},
     mistake, plain,
 };
 
@@ -225,6 +225,16 @@ impl<M: Machine> Machine for WithMeta<M> {
                 out.within(|out| machine.receive(stamp, from, message, out));
             }
             WithMeta::Meta(_) => panic!("the meta cell got {message:?} from {from}"),
+        }
+    }
+
+    fn look_ahead<'a>(&self, coming: impl Iterator<Item = Coming<'a, Self::Command, M::Message>>) {
+        if let WithMeta::Cell(machine) = self {
+            machine.look_ahead(coming.filter_map(|next| match next {
+                Coming::Command(MetaOr::Cell(command)) => Some(Coming::Command(command)),
+                Coming::Command(MetaOr::Meta(_)) => None,
+                Coming::Message(message) => Some(Coming::Message(message)),
+            }));
         }
     }
 

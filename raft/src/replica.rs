@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use crate::{
     history::History,
     ids::CellId,
-    machine::{Chunks, Machine, Out, Stamp},
+    machine::{Chunks, Coming, LOOK_AHEAD, Machine, Out, Stamp},
     mistake, plain, reached,
 };
 
@@ -58,6 +58,10 @@ pub enum Item<C> {
 }
 
 impl<C> Item<C> {
+    fn command(&self) -> Option<&C> {
+        if let Item::Command(command) = self { Some(command) } else { None }
+    }
+
     /// How many commands or messages it is.
     fn parts(&self) -> usize {
         match self {
@@ -275,7 +279,13 @@ impl<M: Machine> Replica<M> {
         let mut out = Out::new(self.congested());
         out.effects.reserve(USUAL_EFFECTS * batch.items.iter().map(Item::parts).sum::<usize>());
         let mut body = Vec::with_capacity(USUAL_MESSAGE);
-        for item in batch.items {
+        let mut items = batch.items.into_iter();
+        loop {
+            if applied.outcomes.len().is_multiple_of(LOOK_AHEAD) {
+                let next = items.as_slice().iter().take(LOOK_AHEAD);
+                self.machine.look_ahead(next.filter_map(Item::command).map(Coming::Command));
+            }
+            let Some(item) = items.next() else { break };
             // A deadline ≤ the stamp comes before the command, whatever the order in the log.
             if self.machine.next_deadline().is_some_and(|due| due <= self.stamp) {
                 match &item {
@@ -341,8 +351,12 @@ impl<M: Machine> Replica<M> {
             return refused;
         }
         *inbox = Inbox { watermark: end - 1, hash };
-        for message in messages {
-            self.machine.receive(self.stamp, delivery.from, message, out);
+        let mut messages = messages.into_iter();
+        while messages.len() > 0 {
+            self.machine.look_ahead(messages.as_slice().iter().take(LOOK_AHEAD).map(Coming::Message));
+            for message in messages.by_ref().take(LOOK_AHEAD) {
+                self.machine.receive(self.stamp, delivery.from, message, out);
+            }
         }
         Receipt { watermark: end - 1, hash, taken: fresh.len() as u64, refused: false }
     }

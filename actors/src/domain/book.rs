@@ -15,6 +15,7 @@ use stakehold_raft::mistake;
 
 use super::{
     ladder::{TICKS, Tick},
+    prefetch,
     types::{Minor, Side},
 };
 
@@ -278,6 +279,21 @@ impl Book {
 
     pub fn is_empty(&self) -> bool {
         self.backs.levels.is_empty() && self.lays.levels.is_empty()
+    }
+
+    /// The levels of both sides, and the slot that is taken next.
+    pub(super) fn prefetch_levels(&self) {
+        prefetch::value(&*self.backs.levels);
+        prefetch::value(&*self.lays.levels);
+        self.entries.get(self.vacant as usize).map_or_else(|| prefetch::end(&self.entries), prefetch::value);
+    }
+
+    /// What an order of this side and limit would meet first, or queue behind.
+    pub(super) fn prefetch_queues(&self, taker: Side, limit: Tick) {
+        let met = self.best(opposite(taker)).filter(|&tick| accepts(taker, limit, tick));
+        let first = met.and_then(|tick| self.level(opposite(taker), tick)).map(|level| level.first);
+        let slots = first.into_iter().chain(self.level(taker, limit).map(|level| level.last));
+        slots.filter_map(|slot| self.entries.get(slot as usize)).for_each(prefetch::value);
     }
 
     fn side(&self, side: Side) -> &Levels {

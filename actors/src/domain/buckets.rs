@@ -1,14 +1,19 @@
 //! A map in copy-on-write buckets: cloning it costs one pointer a bucket, and the first change of a
 //! bucket after that copies only that bucket. This is what makes a snapshot cheap to take and keeps
-//! its serialisation out of the way of applies.
+//! its serialisation out of the way of applies. In snapshots a bucket looks like any ordered map.
 
-use std::{collections::BTreeMap, ops::Bound, sync::Arc};
+use std::{collections::BTreeMap, mem, sync::Arc};
 
-use serde::{Serialize, de::DeserializeOwned};
+use serde::{Serialize, Serializer, de::DeserializeOwned, ser::SerializeMap};
+use smallvec::SmallVec;
 use stakehold_raft::plain;
+
+use super::prefetch;
 
 /// At 64,000 entries a cell, a bucket holds 64: few looks, and little to copy.
 const BUCKETS: usize = 1_024;
+/// A bucket with more entries is kept in several runs: however keys are chosen, no more are ever moved or copied at once.
+const RUN_MAX: usize = 256;
 /// Buckets in one chunk of a snapshot.
 const TOGETHER: usize = 64;
 
@@ -19,34 +24,115 @@ pub trait Keyed: Ord + Copy {
 
 #[derive(Clone, Debug)]
 pub struct Buckets<K, V> {
-    buckets: Vec<Arc<BTreeMap<K, V>>>,
+    buckets: Vec<Bucket<K, V>>,
     len: u64,
+}
+
+/// Runs in the order of their keys, none of them empty.
+#[derive(Clone, Debug)]
+struct Bucket<K, V>(SmallVec<[Arc<Run<K, V>>; 1]>);
+
+/// Two lists and no tree: all that a search looks at lies together, and can be [asked for](prefetch) at once.
+#[derive(Clone, Debug)]
+struct Run<K, V> {
+    /// In their order.
+    keys: Vec<K>,
+    values: Vec<V>,
+}
+
+impl<K: Ord + Clone, V: Clone> Bucket<K, V> {
+    /// The place of the run where the key is, or would be.
+    fn run_of(&self, key: &K) -> usize {
+        self.0.get(1..).map_or(0, |later| later.partition_point(|run| run.keys[0] <= *key))
+    }
+
+    fn get(&self, key: &K) -> Option<&V> {
+        let run = self.0.get(self.run_of(key))?;
+        run.values.get(run.keys.binary_search(key).ok()?)
+    }
+
+    fn get_mut(&mut self, key: &K) -> Option<&mut V> {
+        let place = self.run_of(key);
+        let run = self.0.get_mut(place)?;
+        let at = run.keys.binary_search(key).ok()?;
+        Arc::make_mut(run).values.get_mut(at)
+    }
+
+    fn insert(&mut self, key: K, value: V) -> Option<V> {
+        let place = self.run_of(&key);
+        let Some(run) = self.0.get_mut(place) else {
+            self.0.push(Arc::new(Run { keys: vec![key], values: vec![value] }));
+            return None;
+        };
+        let Run { keys, values } = Arc::make_mut(run);
+        let at = match keys.binary_search(&key) {
+            Ok(at) => return Some(mem::replace(&mut values[at], value)),
+            Err(at) => at,
+        };
+        keys.insert(at, key);
+        values.insert(at, value);
+        if keys.len() == RUN_MAX {
+            let upper = Run { keys: keys.split_off(RUN_MAX / 2), values: values.split_off(RUN_MAX / 2) };
+            // Where keys rise, the lower half gets no more.
+            values.shrink_to_fit();
+            self.0.insert(place + 1, Arc::new(upper));
+        }
+        None
+    }
+
+    /// The entries behind a key, or all of them.
+    fn after(&self, key: Option<K>) -> impl Iterator<Item = (&K, &V)> {
+        let first = key.as_ref().map_or(0, |key| self.run_of(key));
+        self.0[first..].iter().flat_map(move |run| {
+            let before = key.as_ref().map_or(0, |key| run.keys.partition_point(|other| other <= key));
+            run.keys[before..].iter().zip(&run.values[before..])
+        })
+    }
+}
+
+impl<K: Serialize, V: Serialize> Serialize for Bucket<K, V> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut map = serializer.serialize_map(Some(self.0.iter().map(|run| run.keys.len()).sum()))?;
+        for (key, value) in self.0.iter().flat_map(|run| run.keys.iter().zip(&run.values)) {
+            map.serialize_entry(key, value)?;
+        }
+        map.end()
+    }
 }
 
 impl<K, V> Default for Buckets<K, V> {
     fn default() -> Self {
-        Self { buckets: vec![Arc::default(); BUCKETS], len: 0 }
+        Self { buckets: (0..BUCKETS).map(|_| Bucket(SmallVec::new())).collect(), len: 0 }
     }
 }
 
 impl<K: Keyed, V: Clone> Buckets<K, V> {
-    fn bucket(&mut self, key: &K) -> &mut BTreeMap<K, V> {
-        Arc::make_mut(&mut self.buckets[key.bucket() % BUCKETS])
-    }
-
     pub fn get(&self, key: &K) -> Option<&V> {
-        self.buckets[key.bucket() % BUCKETS].get(key)
+        // Each bet looks into one that is mostly empty, and would wait for the memory to learn that.
+        if self.len == 0 { None } else { self.buckets[key.bucket() % BUCKETS].get(key) }
     }
 
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
-        self.bucket(key).get_mut(key)
+        self.buckets[key.bucket() % BUCKETS].get_mut(key)
     }
 
     /// The value that was there before, if any.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
-        let before = self.bucket(&key).insert(key, value);
+        let before = self.buckets[key.bucket() % BUCKETS].insert(key, value);
         self.len += u64::from(before.is_none());
         before
+    }
+
+    /// The key's bucket, its run, the keys there, and its value.
+    pub(super) fn prefetch(&self, key: &K, depth: u8) {
+        let bucket = &self.buckets[key.bucket() % BUCKETS];
+        let run = || bucket.0.get(bucket.run_of(key)).into_iter();
+        match depth {
+            0 => prefetch::value(bucket),
+            1 => run().for_each(prefetch::shared),
+            2 => run().for_each(|run| prefetch::value(&*run.keys)),
+            _ => bucket.get(key).into_iter().for_each(prefetch::value),
+        }
     }
 
     pub fn count(&self) -> u64 {
@@ -55,15 +141,14 @@ impl<K: Keyed, V: Clone> Buckets<K, V> {
 
     /// In an order that is the same on every replica.
     pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
-        self.buckets.iter().flat_map(|bucket| bucket.iter())
+        self.buckets.iter().flat_map(|bucket| bucket.after(None))
     }
 
     /// The entries behind a key, or all of them, by their keys. Each bucket is looked into once, and once more for
     /// each entry that is taken from it.
     pub fn after(&self, key: Option<K>) -> impl Iterator<Item = (&K, &V)> {
-        let range: (Bound<K>, Bound<K>) = (key.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
         let first = self.buckets.iter().filter_map(|bucket| {
-            let mut rest = bucket.range::<K, _>(range);
+            let mut rest = bucket.after(key);
             rest.next().map(|(key, value)| (key, (value, rest)))
         });
         // Of each bucket the entry whose turn is next, with what follows it there.
@@ -76,7 +161,7 @@ impl<K: Keyed, V: Clone> Buckets<K, V> {
     }
 }
 
-impl<K: Serialize + DeserializeOwned + Keyed, V: Serialize + DeserializeOwned> Buckets<K, V> {
+impl<K: Serialize + DeserializeOwned + Keyed, V: Serialize + DeserializeOwned + Clone> Buckets<K, V> {
     /// Some buckets in each chunk.
     pub fn chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send
     where
@@ -84,20 +169,18 @@ impl<K: Serialize + DeserializeOwned + Keyed, V: Serialize + DeserializeOwned> B
         V: Send + Sync,
     {
         self.buckets.chunks(TOGETHER).map(|buckets| {
-            buckets.iter().fold(Vec::with_capacity(TOGETHER), |bytes, bucket| plain::write(&**bucket, bytes))
+            buckets.iter().fold(Vec::with_capacity(TOGETHER), |bytes, bucket| plain::write(bucket, bytes))
         })
     }
 
     /// Takes what [`chunks`](Self::chunks) made off the front of `bytes`.
     pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
         let mut read = Self::default();
-        for bucket in &mut read.buckets {
-            let (map, rest) = postcard::take_from_bytes::<BTreeMap<K, V>>(bytes)?;
+        for _ in 0..BUCKETS {
+            let (entries, rest) = postcard::take_from_bytes::<Vec<(K, V)>>(bytes)?;
             *bytes = rest;
-            // All that are empty stay one.
-            if !map.is_empty() {
-                read.len += map.len() as u64;
-                *bucket = Arc::new(map);
+            for (key, value) in entries {
+                read.insert(key, value);
             }
         }
         Ok(read)
@@ -126,6 +209,25 @@ mod tests {
         for (at, key) in keys.iter().enumerate() {
             assert_eq!((after(Some(key - 1)), after(Some(*key))), (keys[at..].to_vec(), keys[at + 1..].to_vec()));
         }
+    }
+
+    #[test]
+    fn keys_that_all_belong_in_one_bucket_are_kept_in_short_runs() {
+        let (mut map, mut plain) = (Buckets::default(), BTreeMap::new());
+        for n in 0..3_000_u64 {
+            let key = n * 733 % 2_003 * BUCKETS as u64;
+            assert_eq!(map.insert(key, n), plain.insert(key, n));
+        }
+        assert!(map.buckets[0].0.iter().all(|run| (1..RUN_MAX).contains(&run.keys.len())));
+        assert_eq!(map.count(), plain.len() as u64);
+        for (key, value) in &plain {
+            assert_eq!((map.get(key), map.get(&(key + 1))), (Some(value), None));
+            assert_eq!(map.get_mut(key).copied(), Some(*value));
+            assert!(map.after(Some(*key)).take(3).eq(plain.range(key + 1..).take(3)));
+        }
+        let bytes: Vec<u8> = map.chunks().flatten().collect();
+        assert!(bytes.starts_with(&postcard::to_stdvec(&plain).unwrap()));
+        assert!(Buckets::<u64, u64>::read(&mut &bytes[..]).unwrap().iter().eq(&plain));
     }
 
     #[test]

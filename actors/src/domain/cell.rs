@@ -7,7 +7,7 @@
 //!
 //! What lives in the modules: [`turn`] the one way money moves; `accounts`, `fund`, `heartbeat` a
 //! wallet's commands; `orders`, `cancel`, `life`, `settle`, `past` a market's; `markets` where one is found;
-//! `answers` what was said before; `audit` the cut; `snapshot` the bytes.
+//! `answers` what was said before; `audit` the cut; `snapshot` the bytes; `prefetch` what the next bets will need.
 //!
 //! What must never be here: a clock, I/O, a panic that input can reach. The assertions at the end of
 //! every apply guard money (invariant I1): one that fails halts this replica of the cell.
@@ -22,6 +22,7 @@ mod life;
 mod markets;
 mod orders;
 mod past;
+mod prefetch;
 mod settle;
 mod snapshot;
 mod turn;
@@ -34,7 +35,7 @@ use stakehold_raft::{
     CellId, Cells, Machine, Out,
     history::History,
     ids::kind,
-    machine::{Chunks, Stamp},
+    machine::{Chunks, Coming, Stamp},
     mistake, reached,
 };
 
@@ -344,6 +345,10 @@ impl Machine for Cell {
                 Message::CancelTakenIn { account } => cell.cancel_taken_in(account),
             }
         });
+    }
+
+    fn look_ahead<'a>(&self, coming: impl Iterator<Item = Coming<'a, Command, Message>>) {
+        self.prefetch(coming);
     }
 
     fn next_deadline(&self) -> Option<Stamp> {

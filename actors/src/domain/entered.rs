@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::types::AccountId;
+use super::{prefetch, types::AccountId};
 
 /// So many are put into the tree together.
 const TOGETHER: usize = 64;
@@ -27,6 +27,10 @@ impl Entered {
         if self.latest.len() == TOGETHER {
             self.sort();
         }
+    }
+
+    pub fn prefetch(&self) {
+        prefetch::end(&self.latest);
     }
 
     pub fn remove(&mut self, account: AccountId) {

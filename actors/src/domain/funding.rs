@@ -90,6 +90,11 @@ impl Funding {
         self.entered.insert(account);
     }
 
+    /// What it takes to [`enter`](Self::enter).
+    pub(super) fn prefetch(&self) {
+        self.entered.prefetch();
+    }
+
     pub fn forget(&mut self, account: AccountId) {
         self.entered.remove(account);
     }

@@ -16,6 +16,7 @@
 //! What never lives here: wallets, debts, references and their verdicts, deadlines, bet delays:
 //! all of those are the cell's.
 
+mod accounts;
 mod cancel;
 mod changes;
 mod check;
@@ -26,6 +27,7 @@ mod lookups;
 mod matching;
 mod orders;
 mod place;
+mod prefetch;
 mod removal;
 mod rounding;
 mod settle;
@@ -35,22 +37,22 @@ mod views;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Deserializer, Serialize};
 use stakehold_raft::mistake;
 
-pub use self::{
-    changes::{Changes, MarketAccount, PlaceError, Posting},
-    limits::{BET_DELAY_MAX_S, RUNNERS_MAX, VOLUME_MAX},
-    place::ReplaceRequest,
-};
 use self::{
+    accounts::Accounts,
     chunks::Chunks,
     limits::{BASIS_POINTS, RUNNER_ID_MAX},
     lookups::Lookups,
     orders::{Account, Order, Runner},
     settle::Settlement,
+};
+pub use self::{
+    changes::{Changes, MarketAccount, PlaceError, Posting},
+    limits::{BET_DELAY_MAX_S, RUNNERS_MAX, VOLUME_MAX},
+    place::ReplaceRequest,
+    prefetch::PREFETCH_DEPTH,
 };
 use super::{
     book::OrderNo,
@@ -71,9 +73,7 @@ pub struct Market {
     by_runner_id: Vec<(RunnerId, u16)>,
     /// How many were not removed.
     live: u16,
-    /// In the order in which they entered; the rest of the market knows an account by its place.
-    accounts: Chunks<Account>,
-    by_account_id: BTreeMap<AccountId, u32>,
+    accounts: Accounts,
     /// In the order of their ids, which rise.
     orders: Chunks<Order>,
     /// Σ of the accounts' margins.
@@ -99,8 +99,7 @@ struct Written {
     runners: Vec<Runner>,
     by_runner_id: Vec<(RunnerId, u16)>,
     live: u16,
-    accounts: Chunks<Account>,
-    by_account_id: BTreeMap<AccountId, u32>,
+    accounts: Accounts,
     orders: Chunks<Order>,
     margins: i128,
     matched: Minor,
@@ -149,8 +148,7 @@ impl Market {
             runners: d.runners.iter().map(|runner| Runner::new(runner.id)).collect(),
             by_runner_id,
             live: d.runners.len() as u16,
-            accounts: Chunks::default(),
-            by_account_id: BTreeMap::new(),
+            accounts: Accounts::default(),
             orders: Chunks::default(),
             margins: 0,
             matched: Minor::ZERO,
@@ -182,7 +180,7 @@ impl Market {
     }
 
     fn account_number(&self, id: AccountId) -> Option<u32> {
-        self.by_account_id.get(&id).copied()
+        self.accounts.number(id)
     }
 
     fn account(&self, id: AccountId) -> Option<&Account> {
@@ -191,13 +189,6 @@ impl Market {
 
     fn account_mut(&mut self, number: u32) -> &mut Account {
         self.accounts.at_mut(number as usize)
-    }
-
-    fn enter(&mut self, id: AccountId) -> u32 {
-        let number = self.accounts.len() as u32;
-        self.accounts.push(Account::new(id));
-        self.by_account_id.insert(id, number);
-        number
     }
 
     fn order_number(&self, id: OrderId) -> Option<OrderNo> {

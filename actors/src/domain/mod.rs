@@ -6,8 +6,9 @@
 //!   [`filed_orders`] what stays of a market, [`funding`] a market's side of the money protocol, [`references`] what
 //!   was answered, [`content`] whether a call is the same as before, [`deadlines`] what comes due, [`ledger`] the books.
 //! - [`format`](mod@format): how what is written and done may change while a cluster is upgraded.
-//! - [`buckets`]: the copy-on-write map under wallets and references; [`packed`]: what is seldom read, as bytes;
-//!   `entered`: a set that is often added to, and read once.
+//! - [`buckets`]: the copy-on-write map under wallets; `index`: how answers and a market's accounts are found;
+//!   [`packed`]: what is seldom read, as bytes; `entered`: a set that is often added to, and read once; `prefetch`:
+//!   how a cell waits less for its memory.
 //!
 //! Everything here is deterministic: no clock (time comes with the command), no I/O, no
 //! randomness, no floating point, no iteration over a randomly seeded map.
@@ -22,11 +23,13 @@ mod entered;
 pub mod filed_orders;
 pub mod format;
 pub mod funding;
+mod index;
 pub mod ladder;
 pub mod ledger;
 pub mod market;
 pub mod packed;
 pub mod position;
+mod prefetch;
 pub mod references;
 pub mod settlement;
 pub mod statement;

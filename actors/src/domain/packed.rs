@@ -8,6 +8,8 @@ use std::{fmt, marker::PhantomData};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::DeserializeOwned, ser::SerializeTuple};
 
+use super::prefetch;
+
 /// The last values of a list, each as its bytes behind how many there are.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PackedList<T> {
@@ -45,6 +47,11 @@ impl<T: Serialize + DeserializeOwned> PackedList<T> {
         self.bytes.push(packed.len() as u8);
         self.bytes.extend_from_slice(packed);
         self.len += 1;
+    }
+
+    pub(super) fn prefetch_end(&self) {
+        const USUAL: usize = 48;
+        prefetch::room(&self.bytes, USUAL);
     }
 
     /// Lets go of the oldest, if there is one.

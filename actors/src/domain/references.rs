@@ -7,20 +7,20 @@
 //! They are more than anything else a cell holds, come in no order and never change: they are kept as a list
 //! that only grows ([`List`]), and found by an index ([`Index`]).
 
-mod index;
 mod list;
 
-use std::{collections::BTreeMap, iter, sync::Arc};
+use std::{collections::BTreeMap, iter};
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{mistake, reached};
 use xxhash_rust::xxh3::xxh3_128;
 
-use self::{index::Index, list::List};
+use self::list::List;
 use super::{
     buckets::{Buckets, Keyed},
     command::Instruction,
     content::ANY_CONTENT,
+    index::{Hashed, Index},
     types::{AccountId, MarketId, Minor, OrderId, OrderRequest, OrderView, Reference, Refusal},
 };
 
@@ -65,11 +65,9 @@ impl Key {
     }
 }
 
-impl Key {
-    /// Where it is looked for in an index. Anybody can work that out, and choose many that are alike.
-    fn place(&self) -> u32 {
-        let mixed = (self.hash as u64 ^ self.account.0).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        (mixed >> 32) as u32
+impl Hashed for Key {
+    fn hash(&self) -> u64 {
+        self.hash as u64 ^ self.account.0
     }
 }
 
@@ -171,9 +169,7 @@ pub enum Known {
 #[derive(Clone, Debug, Default)]
 pub struct References {
     list: List,
-    index: Index,
-    /// What the index did not take. A tree is slower, but no choice of keys makes it worse.
-    alike: Option<Arc<BTreeMap<Key, u32>>>,
+    index: Index<Key>,
 }
 
 impl References {
@@ -209,18 +205,19 @@ impl References {
     pub fn remember(&mut self, key: Key, content: u64, verdict: &Stored) {
         assert!(self.number(&key).is_none(), "I4: a second verdict under one reference");
         let number = self.list.push(&key, content, verdict);
-        self.enter(key, number);
-    }
-
-    fn enter(&mut self, key: Key, number: u32) {
-        if !self.index.insert(key.place(), number) {
-            Arc::make_mut(self.alike.get_or_insert_default()).insert(key, number);
-        }
+        self.index.insert(key, number);
     }
 
     fn number(&self, key: &Key) -> Option<u32> {
-        let found = self.index.find(key.place(), |number| self.list.key(number) == *key);
-        found.or_else(|| self.alike.as_ref()?.get(key).copied())
+        self.index.find(key, |number| self.list.key(number) == *key)
+    }
+
+    /// What it takes to find the key new, and to remember a verdict under it.
+    pub(super) fn prefetch(&self, key: &Key, depth: u8) {
+        self.index.prefetch(key, depth);
+        if depth == 0 {
+            self.list.prefetch_end();
+        }
     }
 
     pub fn count(&self) -> u64 {
@@ -256,7 +253,7 @@ impl References {
             if read.number(&key).is_some() {
                 return Err(postcard::Error::DeserializeBadEncoding);
             }
-            read.enter(key, number);
+            read.index.insert(key, number);
         }
         Ok(read)
     }
@@ -425,7 +422,7 @@ mod tests {
             references.remember(*key, 5, &verdict(number));
         }
         for references in [References::read(&mut &bytes(&references)[..]).unwrap(), references] {
-            assert!(references.alike.as_ref().is_some_and(|alike| alike.len() > 1_800));
+            assert!(references.index.alike() > 1_800);
             for (number, key) in keys.iter().enumerate() {
                 assert_eq!(references.known(*key, 5), Known::Same(verdict(number)));
             }

@@ -17,6 +17,7 @@ use stakehold_raft::{
 
 use super::{
     packed::PackedList,
+    prefetch,
     types::{AccountId, MarketId, Minor, Reference},
 };
 use crate::api::StatementLine;
@@ -116,6 +117,14 @@ impl Statement {
     pub fn note(&mut self, line: &Line) {
         Arc::make_mut(&mut self.lines).push_back(line);
         self.count += 1;
+    }
+
+    /// What it takes to [`note`](Self::note) a line.
+    pub fn prefetch(&self, depth: u8) {
+        match depth {
+            0 => prefetch::shared(&self.lines),
+            _ => self.lines.prefetch_end(),
+        }
     }
 
     /// How many lines are here.

@@ -10,6 +10,7 @@ use stakehold_raft::{machine::Stamp, mistake};
 
 use super::{
     buckets::{Buckets, Keyed},
+    prefetch,
     statement::{Line, LineKind, Page, Statement, Tree},
     types::{AccountId, MarketId, Minor, Reference, Refusal},
 };
@@ -241,6 +242,18 @@ impl Wallets {
         self.available += i128::from(available.0) - i128::from(before.0.0);
         self.owed += i128::from(owed.0) - i128::from(before.1.0);
         Some(result)
+    }
+
+    /// What it takes to move the account's money.
+    pub(super) fn prefetch(&self, account: AccountId, depth: u8) {
+        match depth {
+            0..=3 => self.wallets.prefetch(&account, depth),
+            4 | 5 => self.get(account).into_iter().for_each(|wallet| {
+                prefetch::value(&*wallet.markets);
+                wallet.statement.prefetch(depth - 4);
+            }),
+            _ => {}
+        }
     }
 
     /// One who has new lines in his statement, once for each change that brought some.

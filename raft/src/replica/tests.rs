@@ -1,5 +1,7 @@
 //! A toy machine that hands counters around: every value sent must arrive once, in order.
 
+use std::sync::{Arc, Mutex};
+
 use super::*;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -8,6 +10,9 @@ struct Counter {
     sum: u64,
     seen: Vec<u64>,
     due: Option<Stamp>,
+    /// The values that were announced together.
+    #[serde(skip)]
+    announced: Arc<Mutex<Vec<Vec<u64>>>>,
 }
 
 impl Machine for Counter {
@@ -31,6 +36,12 @@ impl Machine for Counter {
         self.sum += value;
         self.seen.push(value);
         out.tell(value);
+    }
+
+    fn look_ahead<'a>(&self, coming: impl Iterator<Item = Coming<'a, (u16, u64), u64>>) {
+        let value = |(Coming::Command((_, value)) | Coming::Message(value)): Coming<'_, (u16, u64), u64>| *value;
+        let values: Vec<u64> = coming.map(value).collect();
+        self.announced.lock().unwrap().extend((!values.is_empty()).then_some(values));
     }
 
     fn next_deadline(&self) -> Option<Stamp> {
@@ -90,6 +101,18 @@ fn messages_arrive_once_and_in_order_however_often_they_are_sent() {
     assert_eq!((again.taken, again.watermark, again.refused), (3, 5, false));
     assert_eq!(deliver(&mut b, all).taken, 0);
     assert_eq!(b.machine().seen, [1, 2, 3, 4, 5]);
+}
+
+#[test]
+fn what_comes_is_announced_once_and_a_part_at_a_time() {
+    let (mut a, mut b) = (cell(1), cell(2));
+    let values: Vec<u64> = (1..100).collect();
+    send(&mut a, 2, 1..100);
+    deliver(&mut b, a.outgoing(CellId(2), 0, 100).unwrap());
+    assert_eq!(b.machine().seen, values);
+    for replica in [a, b] {
+        assert!(replica.machine().announced.lock().unwrap().iter().eq(values.chunks(LOOK_AHEAD)));
+    }
 }
 
 #[test]

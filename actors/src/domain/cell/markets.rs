@@ -13,8 +13,13 @@ impl Markets {
         id.number()?.checked_sub(1).and_then(|place| usize::try_from(place).ok())
     }
 
+    /// The market that would be this one if it were of this cell.
+    pub fn in_the_place_of(&self, id: MarketId) -> Option<&Slot> {
+        self.0.get(Self::place(id)?)
+    }
+
     pub fn get(&self, id: &MarketId) -> Option<&Slot> {
-        self.0.get(Self::place(*id)?).filter(|slot| slot.market.id() == *id)
+        self.in_the_place_of(*id).filter(|slot| slot.market.id() == *id)
     }
 
     pub fn get_mut(&mut self, id: &MarketId) -> Option<&mut Slot> {

@@ -130,6 +130,7 @@ impl Cell {
     /// What the instruction needs next, as things stand. `REFERENCE_REUSED` is a verdict here that
     /// is not remembered.
     pub fn needed(&self, instruction: &Instruction) -> Needed {
+        self.prefetch_needed(instruction);
         let key = Key::order(instruction);
         match self.told(instruction.market(), key, instruction.content()) {
             Told::Not(refusal) => return Needed::Verdict(Err(refusal)),

@@ -2,16 +2,20 @@
 //! the first change of a chunk after that copies only that chunk. A market's orders, fills and accounts are
 //! kept so, because a cell clones its markets for every snapshot while bets go on.
 
-use std::{mem, ops::Index, sync::Arc};
+use std::{ops::Index, sync::Arc};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::domain::prefetch;
+
 /// Small enough that copying one is nothing, large enough that a million entries clone in no time.
 const CHUNK: usize = 64;
+/// So many full chunks count as recent.
+const RECENT: usize = 8;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Chunks<T> {
-    full: Vec<Arc<Vec<T>>>,
+    full: Vec<Arc<[T]>>,
     /// The last chunk, empty only if the list is. It is not shared: most that happens, happens here, and each pointer
     /// on the way is a wait for the memory.
     newest: Vec<T>,
@@ -44,7 +48,7 @@ impl<T> Chunks<T> {
     /// How many are `before`, in a list that has all of those first.
     pub fn partition_point(&self, before: impl Fn(&T) -> bool) -> usize {
         let chunks = self.full.partition_point(|chunk| before(&chunk[CHUNK - 1]));
-        chunks * CHUNK + self.full.get(chunks).map_or(&self.newest, Arc::as_ref).partition_point(before)
+        chunks * CHUNK + self.full.get(chunks).map_or(&*self.newest, Arc::as_ref).partition_point(before)
     }
 
     /// Where `key` is in a list that is sorted by it.
@@ -52,16 +56,25 @@ impl<T> Chunks<T> {
         let at = self.partition_point(|entry| by(entry) < *key);
         (at < self.len() && by(&self[at]) == *key).then_some(at)
     }
+
+    /// An entry that is about to be changed.
+    pub fn prefetch(&self, at: usize) {
+        let chunk = self.full.get(at / CHUNK).inspect(|chunk| prefetch::counts(chunk));
+        chunk.map_or(&*self.newest, Arc::as_ref).get(at % CHUNK).into_iter().for_each(prefetch::value);
+    }
+
+    /// The last entry, the room for the next, and the way to the recent ones.
+    pub fn prefetch_end(&self) {
+        self.last().into_iter().for_each(prefetch::value);
+        prefetch::end(&self.newest);
+        prefetch::value(&self.full[self.full.len().saturating_sub(RECENT)..]);
+    }
 }
 
 impl<T: Clone> Chunks<T> {
     pub fn push(&mut self, value: T) {
         if self.newest.len() == CHUNK {
-            // A list that has filled one chunk will fill another.
-            let mut full = mem::replace(&mut self.newest, Vec::with_capacity(CHUNK));
-            // A clone's may have grown beyond that.
-            full.shrink_to_fit();
-            self.full.push(Arc::new(full));
+            self.full.push(self.newest.drain(..).collect());
         }
         self.newest.push(value);
     }

@@ -71,7 +71,7 @@ impl Market {
         let new = NewOrder {
             id,
             placed: stamp,
-            account: account.unwrap_or_else(|| self.enter(order.account)),
+            account: account.unwrap_or_else(|| self.accounts.enter(order.account)),
             side: order.side,
             size: order.size,
             persistence: order.persistence,

@@ -10,6 +10,7 @@ use stakehold_raft::mistake;
 
 use super::{
     Changes, Market, MarketAccount, Posting,
+    accounts::Accounts,
     chunks::Chunks,
     lookups::Lookups,
     matching::Left,
@@ -163,8 +164,7 @@ impl Market {
             self.settlement.finalised = true;
             self.sequence += 1;
             self.orders = Chunks::default();
-            self.accounts = Chunks::default();
-            self.by_account_id.clear();
+            self.accounts = Accounts::default();
             self.lookups = Lookups::default();
             for runner in &mut self.runners {
                 runner.fills = Chunks::default();

@@ -1,7 +1,5 @@
 //! What can be seen of a market. Changes nothing.
 
-use std::ops::Bound;
-
 use stakehold_raft::mistake;
 
 use super::{
@@ -159,11 +157,7 @@ impl Market {
     /// All orders and whose they are, from one on or from the beginning: the highest account first, and of each its
     /// latest order first.
     pub fn orders_below(&self, last: Option<OrderId>) -> impl Iterator<Item = (AccountId, OrderView)> {
-        let latest_below = |account: Option<AccountId>| {
-            let until = account.map_or(Bound::Unbounded, Bound::Excluded);
-            let accounts = self.by_account_id.range((Bound::Unbounded, until)).rev();
-            accounts.filter_map(|(_, number)| self.accounts[*number as usize].latest).next()
-        };
+        let latest_below = |account| self.accounts.below(account).find_map(|account| account.latest);
         let next = move |order: &OrderNo| {
             let Order { earlier, account, .. } = self.order_ref(*order);
             earlier.or_else(|| latest_below(Some(self.accounts[*account as usize].id)))

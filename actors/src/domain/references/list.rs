@@ -13,13 +13,15 @@ use std::{mem, sync::Arc};
 use stakehold_raft::plain;
 
 use super::{Key, Record, Stored};
-use crate::domain::types::AccountId;
+use crate::domain::{prefetch, types::AccountId};
 
 /// Answers in a page: little to copy when the last one changes.
 const PAGE: usize = 32;
 const LENGTH: usize = 2;
 const KEY: usize = 24;
 const CONTENT: usize = 8;
+/// Bytes that few answers exceed.
+const USUAL: usize = 96;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct List {
@@ -98,6 +100,10 @@ impl List {
             self.open.bytes.clear();
         }
         (self.len - 1) as u32
+    }
+
+    pub fn prefetch_end(&self) {
+        prefetch::room(&self.open.bytes, USUAL);
     }
 
     /// What was given in advance has its call.

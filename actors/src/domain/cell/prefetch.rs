@@ -1,0 +1,86 @@
+//! What a cell will need for the bets that come next: see [`prefetch`](crate::domain::prefetch).
+
+use smallvec::SmallVec;
+use stakehold_raft::machine::{Coming, LOOK_AHEAD};
+
+use super::{Cell, Slot};
+use crate::domain::{
+    command::{Command, Instruction, Message},
+    market, prefetch,
+    references::Key,
+    types::{AccountId, OrderRequest},
+};
+
+/// A cell with fewer wallets and orders than this is in the caches anyway.
+const SMALL: u64 = 2_048;
+
+/// An order for a market of this cell.
+struct Bet<'a> {
+    slot: &'a Slot,
+    order: &'a OrderRequest,
+    key: Key,
+}
+
+impl Bet<'_> {
+    fn prefetch(&self, cell: &Cell, depth: u8) {
+        let Slot { market, funding, answers, .. } = self.slot;
+        cell.answers.unfiled.prefetch(&self.key, depth);
+        let Some(depth) = depth.checked_sub(1) else {
+            prefetch::shared(market);
+            prefetch::shared(funding);
+            return prefetch::shared(answers);
+        };
+        market.prefetch(self.order, depth);
+        answers.prefetch(&self.key, depth);
+        if depth == 0 {
+            funding.prefetch();
+        }
+    }
+}
+
+impl Cell {
+    /// What it takes to tell what one instruction [needs](Cell::needed): its waits, at least, can be one.
+    pub(super) fn prefetch_needed(&self, instruction: &Instruction) {
+        // As deep as the indexes of answers and accounts: no book is looked into.
+        const DEPTH: u8 = 2;
+        if let Some(bet) = self.bet(instruction).filter(|_| !self.is_small()) {
+            (0..=DEPTH).for_each(|depth| bet.prefetch(self, depth));
+        }
+    }
+
+    pub(super) fn prefetch<'a>(&self, coming: impl Iterator<Item = Coming<'a, Command, Message>>) {
+        if self.is_small() {
+            return;
+        }
+        let mut wallets: SmallVec<[AccountId; LOOK_AHEAD]> = SmallVec::new();
+        let mut bets: SmallVec<[Bet<'_>; LOOK_AHEAD]> = SmallVec::new();
+        for next in coming {
+            let (wallet, instruction) = match next {
+                Coming::Command(Command::Fund(fund)) => (Some(fund.instruction.account()), Some(&fund.instruction)),
+                Coming::Command(Command::Execute { instruction, .. }) => (None, Some(instruction)),
+                Coming::Message(Message::Funded(funded)) => (None, Some(&funded.instruction)),
+                Coming::Message(Message::Credits { lines, .. }) => (lines.first().map(|line| line.account), None),
+                _ => (None, None),
+            };
+            wallets.extend(wallet);
+            bets.extend(instruction.and_then(|instruction| self.bet(instruction)));
+        }
+        for depth in 0..=market::PREFETCH_DEPTH {
+            wallets.iter().for_each(|account| self.wallets.prefetch(*account, depth));
+            bets.iter().for_each(|bet| bet.prefetch(self, depth));
+        }
+    }
+
+    /// Never in tests: whatever they send to a cell is looked ahead to, too.
+    fn is_small(&self) -> bool {
+        self.wallets.count() + self.head.orders < SMALL && !cfg!(debug_assertions)
+    }
+
+    fn bet<'a>(&'a self, instruction: &'a Instruction) -> Option<Bet<'a>> {
+        let Instruction::Place(order) = instruction else { return None };
+        let is_here = self.market_cell(order.market) == Some(self.head.id);
+        let slot = self.markets.in_the_place_of(order.market).filter(|_| is_here)?;
+        prefetch::value(slot);
+        Some(Bet { slot, order, key: Key::order(instruction) })
+    }
+}

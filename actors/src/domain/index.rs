@@ -1,0 +1,233 @@
+//! From a key to its number in a list that only grows, by the key's hash, in pages of slots. A clone costs
+//! one pointer a page, and the first change of a page after that copies only that page; as keys come, one
+//! page after the other is split in two (linear hashing), so that no key waits for all of them to be moved.
+//!
+//! It is made anew from the list whenever a snapshot is read, and is never written.
+//!
+//! What must never be: an order in it that anybody can see.
+
+use std::{collections::BTreeMap, iter, sync::Arc};
+
+use stakehold_raft::{mistake, reached};
+
+use super::prefetch;
+
+/// A page is split when there are more keys than this for each page there is.
+const KEYS_A_PAGE: usize = 32;
+/// A page takes no more: a search may go through all of it. Only keys that were chosen for it come to that.
+const KEYS_A_PAGE_MAX: usize = 4 * KEYS_A_PAGE;
+/// Slots that a page has at least.
+const LEAST_SLOTS: usize = 8;
+/// Bits of a hash from here on say where in its page a search begins; those below say in which.
+const WITHIN: u32 = 20;
+
+/// A key of an index.
+pub(super) trait Hashed: Ord + Copy {
+    /// Other for most other keys. Anybody can work it out, and choose many keys that are alike.
+    fn hash(&self) -> u64;
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Index<K> {
+    pages: Vec<Page>,
+    count: usize,
+    /// What its page did not take. A tree is slower, but no choice of keys makes it worse.
+    alike: Option<Arc<BTreeMap<K, u32>>>,
+}
+
+impl<K> Default for Index<K> {
+    fn default() -> Self {
+        Self { pages: Vec::new(), count: 0, alike: None }
+    }
+}
+
+#[derive(Clone, Debug)]
+struct Page {
+    /// 0, or the hash and, below it, the number plus one. Of slots there is always one that is 0.
+    slots: Arc<[u64]>,
+    filled: usize,
+}
+
+impl Page {
+    fn of(slots: usize) -> Self {
+        Self { slots: iter::repeat_n(0, slots).collect(), filled: 0 }
+    }
+
+    /// With room for about so many keys, and some more: a page that grows puts all of them in their places again.
+    fn with_room(keys: usize) -> Self {
+        Self::of((keys * 2).next_power_of_two().max(LEAST_SLOTS))
+    }
+
+    fn put(&mut self, slot: u64) {
+        if (self.filled + 1) * 4 > self.slots.len() * 3 {
+            let mut larger = Page::of(self.slots.len() * 2);
+            self.slots.iter().filter(|slot| **slot != 0).for_each(|slot| larger.put(*slot));
+            *self = larger;
+        }
+        let mut at = self.first(hash_of(slot));
+        let slots = Arc::make_mut(&mut self.slots);
+        let mask = slots.len() - 1;
+        while slots[at] != 0 {
+            at = (at + 1) & mask;
+        }
+        slots[at] = slot;
+        self.filled += 1;
+    }
+
+    /// Where a search begins.
+    fn first(&self, hash: u32) -> usize {
+        hash as usize >> WITHIN & (self.slots.len() - 1)
+    }
+
+    fn find(&self, hash: u32, is: impl Fn(u32) -> bool) -> Option<u32> {
+        let (slots, mut at) = (&*self.slots, self.first(hash));
+        while slots[at] != 0 {
+            let number = slots[at] as u32 - 1;
+            if hash_of(slots[at]) == hash && is(number) {
+                return Some(number);
+            }
+            at = (at + 1) & (slots.len() - 1);
+        }
+        None
+    }
+}
+
+fn hash_of(slot: u64) -> u32 {
+    (slot >> 32) as u32
+}
+
+/// All bits of it depend on the lower bits of what the key gives, where numbers differ that were counted.
+fn mixed(key: &impl Hashed) -> u32 {
+    (key.hash().wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) as u32
+}
+
+impl<K: Hashed> Index<K> {
+    /// The key's number. Keys are not kept here: `is` says whether the list has this one under a number.
+    pub fn find(&self, key: &K, is: impl Fn(u32) -> bool) -> Option<u32> {
+        let hash = mixed(key);
+        self.page_of(hash)?.find(hash, is).or_else(|| self.alike.as_ref()?.get(key).copied())
+    }
+
+    /// The number of a key that has none yet.
+    pub fn insert(&mut self, key: K, number: u32) {
+        let hash = mixed(&key);
+        if self.page_of(hash).is_some_and(|page| page.filled >= KEYS_A_PAGE_MAX) {
+            Arc::make_mut(self.alike.get_or_insert_default()).insert(key, number);
+            return;
+        }
+        self.count += 1;
+        if self.count > self.pages.len() * KEYS_A_PAGE {
+            self.split();
+        }
+        let pages = self.pages.len();
+        let page = page(hash, pages).expect("there is a page");
+        self.pages[page].put(u64::from(hash) << 32 | u64::from(number + 1));
+    }
+
+    pub fn prefetch(&self, key: &K, depth: u8) {
+        let hash = mixed(key);
+        match (depth, self.page_of(hash)) {
+            (0, Some(page)) => prefetch::value(page),
+            (1, Some(page)) => {
+                prefetch::counts(&page.slots);
+                prefetch::value(&page.slots[page.first(hash)]);
+            }
+            _ => {}
+        }
+    }
+
+    /// How many keys found no room in their pages.
+    #[cfg(test)]
+    pub fn alike(&self) -> usize {
+        self.alike.as_ref().map_or(0, |alike| alike.len())
+    }
+
+    fn page_of(&self, hash: u32) -> Option<&Page> {
+        self.pages.get(page(hash, self.pages.len())?)
+    }
+
+    /// One page more: half of what is in an older one belongs there.
+    fn split(&mut self) {
+        let new = self.pages.len();
+        if new == 0 {
+            return self.pages.push(Page::of(LEAST_SLOTS));
+        }
+        reached!("references.index_split");
+        let older = new - (new + 1).next_power_of_two() / 2;
+        let half = self.pages[older].filled / 2;
+        self.pages.push(Page::with_room(half));
+        let slots = std::mem::replace(&mut self.pages[older], Page::with_room(half)).slots;
+        let lost = usize::from(mistake!("references.split_loses_one"));
+        for slot in slots.iter().filter(|slot| **slot != 0).skip(lost) {
+            let page = page(hash_of(*slot), new + 1).expect("there is a page");
+            self.pages[page].put(*slot);
+        }
+    }
+}
+
+/// The page of a hash, when there are so many.
+fn page(hash: u32, pages: usize) -> Option<usize> {
+    let all = pages.next_power_of_two();
+    match hash as usize & (all - 1) {
+        _ if pages == 0 => None,
+        page if page < pages => Some(page),
+        // It is not split yet.
+        page => Some(page - all / 2),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    impl Hashed for u32 {
+        fn hash(&self) -> u64 {
+            u64::from(*self)
+        }
+    }
+
+    #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+    struct Alike(u32);
+
+    impl Hashed for Alike {
+        fn hash(&self) -> u64 {
+            7
+        }
+    }
+
+    #[test]
+    fn every_number_is_found_under_its_hash_and_a_clone_keeps_what_it_had() {
+        let mut index = Index::default();
+        assert_eq!(index.find(&7, |_| true), None);
+        let mut clones = vec![];
+        for number in 0..20_000 {
+            index.insert(number, number);
+            if number % 3_000 == 0 {
+                clones.push((number, index.clone()));
+            }
+        }
+        for number in 0..20_000 {
+            assert_eq!(index.find(&number, |found| found == number), Some(number));
+            assert_eq!(index.find(&(number + 20_000), |_| false), None);
+        }
+        for (last, clone) in clones {
+            assert_eq!(clone.find(&last, |found| found == last), Some(last));
+            assert_eq!(clone.find(&(last + 1), |found| found == last + 1), None);
+        }
+        let sizes = index.pages.iter().map(|page| page.slots.len());
+        let (largest, all) = (sizes.clone().max().unwrap(), sizes.sum::<usize>());
+        assert!(largest <= 8 * KEYS_A_PAGE && all < 4 * 20_000, "{largest} slots in a page, {all} in all");
+        assert_eq!(index.alike(), 0);
+    }
+
+    #[test]
+    fn keys_of_one_hash_are_told_apart_and_no_page_takes_more_than_its_share() {
+        let mut index = Index::default();
+        (0..1_000).for_each(|number| index.insert(Alike(number), number));
+        assert_eq!(index.alike(), 1_000 - 128);
+        for number in 0..1_000 {
+            assert_eq!(index.find(&Alike(number), |found| found == number), Some(number));
+        }
+        assert_eq!(index.find(&Alike(1_000), |_| false), None);
+    }
+}

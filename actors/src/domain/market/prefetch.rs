@@ -1,0 +1,35 @@
+//! What a market will need for an order: see [`prefetch`](crate::domain::prefetch).
+
+use super::{Market, orders::Runner};
+use crate::domain::{book::OrderNo, ladder::Tick, prefetch, types::OrderRequest};
+
+/// So many pointers lie between a market and the account of the order that a new one meets first.
+pub const PREFETCH_DEPTH: u8 = 6;
+
+impl Market {
+    /// The order's account and runner, the book there, the order that it meets first, and that one's account.
+    pub fn prefetch(&self, order: &OrderRequest, depth: u8) {
+        let runner = || self.runner_number(order.runner).and_then(|number| self.runners.get(usize::from(number)));
+        let limit = || Tick::of_price(order.price);
+        let maker = |runner: &Runner| runner.book.first_against(order.side, limit()?).map(|maker| maker.order);
+        self.accounts.prefetch_by_id(order.account, depth);
+        match (depth, (depth > 0).then(runner).flatten()) {
+            (0, _) => {
+                prefetch::value(&*self.by_runner_id);
+                self.orders.prefetch_end();
+            }
+            (1, Some(runner)) => prefetch::value(runner),
+            (2, Some(runner)) => {
+                runner.book.prefetch_levels();
+                runner.fills.prefetch_end();
+                prefetch::value(&*runner.traded);
+            }
+            (3, Some(runner)) => limit().into_iter().for_each(|limit| runner.book.prefetch_queues(order.side, limit)),
+            (4, Some(runner)) => maker(runner).into_iter().for_each(|OrderNo(at)| self.orders.prefetch(at as usize)),
+            (5, Some(runner)) => {
+                maker(runner).into_iter().for_each(|maker| self.accounts.prefetch(self.order_ref(maker).account));
+            }
+            _ => {}
+        }
+    }
+}
