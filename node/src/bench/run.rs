@@ -79,20 +79,19 @@ struct Acknowledged {
     n: u64,
     first: u64,
     last: u64,
+    latency_us: u64,
 }
 
 /// What one client did.
 struct Log {
     client: u32,
     acknowledged: Vec<Acknowledged>,
-    latency_us: Histogram<u64>,
     refused: BTreeMap<String, u64>,
 }
 
 impl Log {
     fn new(client: u32) -> Self {
-        let latency_us = Histogram::new_with_bounds(1, 600_000_000, 3).expect("bounds and digits are constants");
-        Self { client, acknowledged: Vec::new(), latency_us, refused: BTreeMap::new() }
+        Self { client, acknowledged: Vec::new(), refused: BTreeMap::new() }
     }
 }
 
@@ -237,9 +236,8 @@ async fn load(target: &Target, options: &Options, workload: &Arc<Workload>, from
                 let now = Instant::now();
                 match answer {
                     Some(Answer::Taken { first, last }) if now <= end => {
-                        log.acknowledged.push(Acknowledged { n, first, last });
-                        let micros = u64::try_from((now - sent).as_micros()).unwrap_or(u64::MAX);
-                        log.latency_us.saturating_record(micros.max(1));
+                        let latency_us = u64::try_from((now - sent).as_micros()).unwrap_or(u64::MAX);
+                        log.acknowledged.push(Acknowledged { n, first, last, latency_us });
                     }
                     Some(Answer::Taken { .. }) => {}
                     Some(Answer::Refused(code)) => *log.refused.entry(code).or_default() += 1,
@@ -286,7 +284,7 @@ async fn find_again(
             let acknowledged = log.acknowledged.clone();
             tokio::spawn(async move {
                 let (mut again, total) = (Again::default(), acknowledged.len() as u64);
-                for (asked, Acknowledged { n, first, last }) in (0..).zip(acknowledged) {
+                for (asked, Acknowledged { n, first, last, .. }) in (0..).zip(acknowledged) {
                     let expected = Answer::Taken { first, last };
                     match ask_again(&mut path, &workload, client, n, batch).await {
                         Some(answer) if answer == expected => again.found += 1,
@@ -364,11 +362,11 @@ fn report(
     funded_across_cells: Option<f64>,
 ) -> Report {
     let batch = u64::from(options.batch);
-    let mut latency_us = Log::new(0).latency_us;
+    let mut latency_us = Histogram::<u64>::new_with_bounds(1, 600_000_000, 3).expect("bounds and digits are constants");
     let mut refused = BTreeMap::new();
     let mut acknowledged = 0;
     for log in logs {
-        latency_us.add(&log.latency_us).expect("all histograms have the same bounds");
+        log.acknowledged.iter().for_each(|call| latency_us.saturating_record(call.latency_us.max(1)));
         acknowledged += log.acknowledged.len() as u64 * batch;
         for (code, count) in &log.refused {
             *refused.entry(code.clone()).or_default() += count;
@@ -496,7 +494,7 @@ mod tests {
         let model = Arc::new(Model::default());
         model.trouble(1, ClientError::Api(ApiError::Unavailable));
         let mut log = Log::new(0);
-        log.acknowledged = vec![Acknowledged { n: 0, first: 1, last: 1 }; 3];
+        log.acknowledged = vec![Acknowledged { n: 0, first: 1, last: 1, latency_us: 1 }; 3];
         let again = find_again(&target(model), &options(), &Arc::new(workload()), &[log], &|_, _| {}).await;
         assert_eq!((again.found, again.unasked, again.notes.len()), (0, 3, 0));
     }
