@@ -2,14 +2,12 @@
 //! passivated, and ready to be the next one's: to start one for each bet and to stop it would be a twentieth of all
 //! that the bet costs.
 //!
-//! What must hold here: an actor changes hands only when it has finished all that it was sent.
+//! What must hold here: an actor changes hands only when it has taken in all that it was sent. What it has set going
+//! (an order's way, a wait for a verdict) is the desk's from then on, and needs it no longer.
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
-    sync::{
-        Arc,
-        atomic::{AtomicU64, AtomicUsize, Ordering},
-    },
+    sync::Arc,
 };
 
 use ractor::{Actor, ActorRef, ActorStatus};
@@ -20,30 +18,23 @@ use crate::api::ApiError;
 
 /// So many actors may stay with whom they have worked for. Beyond that a few that are used again and again are
 /// quicker than thousands that wait for their time, and have left the processor's caches when it comes.
-const CROWD: usize = 32;
+const CROWD: usize = 8;
 
-/// Counts what was sent to an actor and is not finished; notes when it last had something to do.
+/// Travels with each message to an actor, which is busy until it has dropped the last of them.
 #[derive(Clone, Default)]
-pub(super) struct Busy(Arc<(AtomicUsize, AtomicU64)>);
-
-impl Busy {
-    fn begin(&self) {
-        self.0.0.fetch_add(1, Ordering::Relaxed);
-    }
-
-    pub(super) fn end(&self, now_ms: u64) {
-        self.0.1.store(now_ms, Ordering::Relaxed);
-        self.0.0.fetch_sub(1, Ordering::Relaxed);
-    }
-
-    fn idle_since(&self) -> Option<u64> {
-        (self.0.0.load(Ordering::Relaxed) == 0).then(|| self.0.1.load(Ordering::Relaxed))
-    }
-}
+pub(super) struct Busy(Arc<()>);
 
 struct Process<A: Actor> {
     actor: ActorRef<A::Msg>,
     busy: Busy,
+    /// It was sent something since the last [`passivate`](Activations::passivate).
+    needed: bool,
+}
+
+impl<A: Actor> Process<A> {
+    fn is_idle(&self) -> bool {
+        Arc::strong_count(&self.busy.0) == 1
+    }
 }
 
 /// Those that work for somebody, by whom, and those that are free.
@@ -76,7 +67,7 @@ impl<K: Ord, A: Actor> Activations<K, A> {
         message: impl FnOnce(Busy) -> A::Msg,
     ) -> Result<(), Failure> {
         if self.active.len() >= self.crowd {
-            self.free(u64::MAX);
+            self.free(Process::is_idle);
         }
         let spare = &mut self.spare;
         let activate = || {
@@ -86,10 +77,10 @@ impl<K: Ord, A: Actor> Activations<K, A> {
                 // started wait in its mailbox.
                 let (actor, _) = ractor::ActorRuntime::spawn_instant(None, actor, arguments)
                     .expect("an actor without a name cannot collide");
-                Process { actor, busy: Busy::default() }
+                Process { actor, busy: Busy::default(), needed: true }
             })
         };
-        let Process { actor, busy } = match self.active.entry(key) {
+        let Process { actor, busy, needed } = match self.active.entry(key) {
             Entry::Vacant(free) => free.insert(activate()),
             Entry::Occupied(taken) => {
                 let process = taken.into_mut();
@@ -101,24 +92,24 @@ impl<K: Ord, A: Actor> Activations<K, A> {
             }
         };
         self.unneeded = self.unneeded.min(self.spare.len());
-        busy.begin();
+        *needed = true;
         actor.send_message(message(busy.clone())).map_err(|_| Failure::Api(ApiError::Unavailable))
     }
 
-    /// Passivates the actors that have had nothing to do since `before`, and stops those that nobody has needed
-    /// since the last time.
-    pub(super) fn passivate(&mut self, before: u64) {
+    /// Passivates the idle actors that were sent nothing since the last time, or `all` idle ones, and stops those that
+    /// nobody has needed since.
+    pub(super) fn passivate(&mut self, all: bool) {
         stop(self.spare.drain(..self.unneeded));
         let crowd = self.crowd;
-        self.free(before);
+        self.free(|process| process.is_idle() && (all || !process.needed));
+        self.active.values_mut().for_each(|process| process.needed = false);
         // Those that are left need not be busy: they are no reason to start more.
         self.crowd = self.crowd.min(crowd);
         self.unneeded = self.spare.len();
     }
 
-    fn free(&mut self, before: u64) {
-        let is_idle = |_: &K, process: &mut Process<A>| process.busy.idle_since().is_some_and(|since| since <= before);
-        self.spare.extend(self.active.extract_if(.., is_idle).map(|(_, process)| process));
+    fn free(&mut self, which: impl Fn(&Process<A>) -> bool) {
+        self.spare.extend(self.active.extract_if(.., |_, process| which(process)).map(|(_, process)| process));
         // However many are busy, each activation pays for a look at no more than two.
         self.crowd = CROWD.max(2 * self.active.len());
         reached!("actor.passivated", !self.spare.is_empty());
@@ -175,12 +166,13 @@ mod tests {
     async fn an_idle_actor_is_the_next_ones_and_a_busy_one_nobody_elses() {
         let mut actors = Activations::default();
         let (busy, first) = ask(&mut actors, 1).await;
-        actors.passivate(10);
-        assert_ne!(ask(&mut actors, 2).await.1, first, "it has not finished");
-        busy.end(11);
-        actors.passivate(10);
+        actors.passivate(true);
+        let (_second_is_busy, second) = ask(&mut actors, 2).await;
+        assert_ne!(second, first, "it has not finished");
+        drop((busy, ask(&mut actors, 1).await));
+        actors.passivate(false);
         assert_eq!(actors.len(), 2, "it had something to do a moment ago");
-        actors.passivate(11);
+        actors.passivate(false);
         assert_eq!(actors.len(), 1);
         assert_eq!(ask(&mut actors, 3).await.1, first);
         assert_eq!(actors.len(), 2);
@@ -189,11 +181,9 @@ mod tests {
     #[tokio::test]
     async fn a_few_actors_serve_a_crowd_and_a_busy_one_stays_with_its_own() {
         let mut actors = Activations::default();
-        let (_, first) = ask(&mut actors, 0).await;
+        let (_busy, first) = ask(&mut actors, 0).await;
         for key in 1..=200 {
-            let (busy, actor) = ask(&mut actors, key).await;
-            assert_ne!(actor, first, "it has not finished");
-            busy.end(7);
+            assert_ne!(ask(&mut actors, key).await.1, first, "it has not finished");
         }
         assert_eq!(actors.len() + actors.spare.len(), CROWD);
         assert_eq!(ask(&mut actors, 0).await.1, first);
@@ -203,11 +193,9 @@ mod tests {
     async fn no_actor_is_stopped_and_started_again_while_the_crowd_lasts() {
         let (mut actors, mut seen) = (Activations::default(), std::collections::BTreeSet::new());
         for key in 1..=250 {
-            let (busy, actor) = ask(&mut actors, key).await;
-            busy.end(7);
-            seen.insert(actor);
+            seen.insert(ask(&mut actors, key).await.1);
             if key % 50 == 0 {
-                actors.passivate(0);
+                actors.passivate(false);
             }
         }
         assert_eq!(seen.len(), CROWD);
@@ -227,11 +215,11 @@ mod tests {
     #[tokio::test]
     async fn an_actor_that_nobody_needs_is_stopped() {
         let mut actors = Activations::default();
-        ask(&mut actors, 1).await.0.end(0);
+        ask(&mut actors, 1).await;
         let actor = actors.active[&1].actor.clone();
-        actors.passivate(0);
+        actors.passivate(true);
         assert_eq!(actor.get_status(), ractor::ActorStatus::Running);
-        actors.passivate(0);
+        actors.passivate(true);
         actor.wait(None).await.unwrap();
     }
 }

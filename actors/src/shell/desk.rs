@@ -335,10 +335,9 @@ impl Desk {
 
     /// Passivates the actors that have had nothing to do for a while.
     fn passivate(&self) {
-        let idle_ms = if seldom!("actor.passivated_at_once") { 0 } else { self.limits.idle_ms };
-        let before = self.world.clock.now_ms().saturating_sub(idle_ms);
-        lock(&self.markets).passivate(before);
-        lock(&self.wallets).passivate(before);
+        let at_once = seldom!("actor.passivated_at_once");
+        lock(&self.markets).passivate(at_once);
+        lock(&self.wallets).passivate(at_once);
     }
 
     pub(super) fn actors(&self) -> (usize, usize) {

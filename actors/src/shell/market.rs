@@ -59,16 +59,14 @@ impl Actor for MarketActor {
                     // In a box: what is spawned is moved several times, and this is large.
                     tokio::spawn(Box::pin(async move {
                         run.fly(&desk, &exchange, &mut permit).await;
-                        busy.end(desk.world.clock.now_ms());
                         if mistake!("market.permit_leaked") {
                             std::mem::forget(permit);
                         } else {
                             drop(permit);
                         }
                     }));
-                } else {
-                    busy.end(desk.world.clock.now_ms());
                 }
+                drop(busy);
             }
             MarketMessage::Command { mut command, reply, permit, busy } => {
                 if let Command::Cancel {
@@ -97,11 +95,11 @@ impl Actor for MarketActor {
                         }
                         let _ = reply.send(verdict);
                     }
-                    if !mistake!("market.stays_awake") {
-                        busy.end(desk.world.clock.now_ms());
-                    }
                     drop(permit);
                 });
+                if mistake!("market.stays_awake") {
+                    std::mem::forget(busy);
+                }
             }
         }
         Ok(())

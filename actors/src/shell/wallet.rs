@@ -42,9 +42,9 @@ impl Actor for WalletActor {
         tokio::spawn(async move {
             // The caller may have gone; the verdict stands all the same.
             let _ = reply.send(if hasty { Ok(Verdict::Done) } else { desk.verdict(enqueued).await });
-            busy.end(desk.world.clock.now_ms());
             drop(permit);
         });
+        drop(busy);
         Ok(())
     }
 }
