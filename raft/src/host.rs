@@ -432,8 +432,8 @@ async fn poll_answers(mut new: mpsc::UnboundedReceiver<Answer>) {
 
 /// The turn: deliveries first, because they may become proposals; then proposals; then frames.
 ///
-/// Yielding lets every task that is ready run, and those they wake, before this one goes on: what
-/// the groups make of a round (an append to each peer) is in the frames of the same turn.
+/// It begins when [nothing more comes](Turn::gather). Yielding lets every task that is ready run before this one goes
+/// on: what the groups make of a round (an append to each peer) is in the frames of the same turn.
 ///
 /// All cells begin their rounds together, and not before the last beginning is a [`Turn::linger`] old, or half of
 /// that if another cell has sent something since: what one round costs is then shared by more, and by more cells.
@@ -450,7 +450,7 @@ async fn turns<M: Machine>(host: Weak<Host<M>>, turn: Arc<Turn>) {
                 () = timer::sleep_until(next_round) => {}
             }
         }
-        tokio::task::yield_now().await;
+        turn.gather().await;
         let Some(host) = host.upgrade() else { return };
         loop {
             let marks = turn.take_marks();

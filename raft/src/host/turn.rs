@@ -13,6 +13,7 @@ use std::{
     },
 };
 
+use futures::FutureExt;
 use tokio::{
     sync::Notify,
     time::{Duration, Instant},
@@ -31,6 +32,8 @@ const ROUNDS: u32 = 4;
 const LINGER_MAX: Duration = Duration::from_millis(10);
 /// The runtime's timers are no finer.
 const TIMER_GRAIN: Duration = Duration::from_millis(1);
+/// A turn is put off no longer for what keeps coming: heartbeats wait for it, too.
+const GATHER_MAX: Duration = Duration::from_micros(500);
 
 /// What a turn finds to do.
 #[derive(Debug, Default)]
@@ -132,6 +135,20 @@ impl Turn {
         let worth = (round / 2).saturating_mul(u32::try_from(others).unwrap_or(u32::MAX));
         let wait = worth.min(round * self.rounds).min(LINGER_MAX);
         if wait < TIMER_GRAIN { Duration::ZERO } else { wait }
+    }
+
+    /// Returns when all other tasks have run once without a new mark or message, or [after a moment](GATHER_MAX).
+    ///
+    /// What comes in while some are at work is a few tasks away from its proposal or its frame. A turn that did not wait
+    /// for it would be followed by another at once, and each costs a packet to every peer.
+    pub async fn gather(&self) {
+        let until = Instant::now() + GATHER_MAX;
+        loop {
+            tokio::task::yield_now().await;
+            if self.wake.notified().now_or_never().is_none() || Instant::now() >= until {
+                return;
+            }
+        }
     }
 
     fn marks(&self) -> MutexGuard<'_, Marks> {
@@ -250,6 +267,23 @@ pub(super) mod tests {
             turn.round_took(Duration::from_micros(400));
         }
         assert_eq!(turn.linger(1_000), Duration::ZERO, "two rounds are over before the timer goes off");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_turn_waits_for_what_keeps_coming_but_not_for_long() {
+        let turn = Turn::with(Arc::new(Still), Clocks::new(false), 1, Formats::new(1, [].into_iter()), ROUNDS);
+        let mut gathering = std::pin::pin!(turn.gather());
+        let mut is_over_after_a_mark = |cell| {
+            turn.mark_cell(CellId(cell));
+            gathering.as_mut().now_or_never().is_some()
+        };
+        assert!(!(0..10).any(&mut is_over_after_a_mark));
+        tokio::time::advance(GATHER_MAX).await;
+        assert!(is_over_after_a_mark(10));
+
+        let began = Instant::now();
+        turn.gather().await;
+        assert_eq!(began.elapsed(), Duration::ZERO, "nobody waits for what does not come");
     }
 
     pub struct Still;
