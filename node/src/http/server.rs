@@ -11,6 +11,7 @@ use std::{
     time::Duration,
 };
 
+use futures::{FutureExt as _, StreamExt as _, stream::FuturesUnordered};
 use hyper::service::service_fn;
 use hyper_util::{
     rt::{TokioExecutor, TokioIo, TokioTimer},
@@ -120,6 +121,14 @@ async fn connection(
     }
 }
 
+/// What becomes of a connection that its client has not closed.
+enum Parting {
+    /// It is asked to leave, and finishes what it has in flight.
+    Leave,
+    /// It is closed at once, for this reason.
+    Close(&'static str),
+}
+
 async fn speak<S>(stream: S, protocol: auto::Builder<TokioExecutor>, api: &Arc<Api>, places: &Semaphore)
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
@@ -140,29 +149,29 @@ where
             tokio::time::sleep(api.limits.header_time).await;
             let scarce = places.available_permits() < api.limits.connections_max / 4;
             if !asked.swap(false, Ordering::Relaxed) && (new || scarce) {
-                return new;
+                return if new { Parting::Close("a connection asked for nothing") } else { Parting::Leave };
             }
             new = false;
         }
     };
-    let mut idle = std::pin::pin!(idle);
-    let mut leaving = false;
-    // Counts from when it is asked to leave. By then all is answered: what is left is a feed, or is not being read.
-    let mut overstayed =
-        std::pin::pin!(async { tokio::time::sleep(api.limits.body_time + api.limits.answer_time_max).await });
+    let unread = end.cancelled().map(|()| Parting::Close("a client did not take what it had asked for"));
+    let draining = api.stop.cancelled().map(|()| Parting::Leave);
+    // In a set each is polled when it is woken itself, not several times for every request.
+    let mut partings = FuturesUnordered::from_iter([unread.boxed(), draining.boxed(), idle.boxed()]);
     let ended = loop {
         tokio::select! {
             biased;
             ended = connection.as_mut() => break ended,
-            () = end.cancelled() => return tracing::debug!("a client did not take what it had asked for"),
-            () = overstayed.as_mut(), if leaving => return tracing::debug!("a client did not leave"),
-            () = api.stop.cancelled(), if !leaving => {}
-            new = idle.as_mut(), if !leaving => if new {
-                return tracing::debug!("a connection asked for nothing");
-            }
+            Some(parting) = partings.next() => match parting {
+                Parting::Close(why) => return tracing::debug!("{why}"),
+                Parting::Leave => {
+                    connection.as_mut().graceful_shutdown();
+                    // By then all is answered: what is left is a feed, or is not being read.
+                    let overstayed = tokio::time::sleep(api.limits.body_time + api.limits.answer_time_max);
+                    partings.push(overstayed.map(|()| Parting::Close("a client did not leave")).boxed());
+                }
+            },
         }
-        leaving = true;
-        connection.as_mut().graceful_shutdown();
     };
     if let Err(error) = ended {
         tracing::debug!(%error, "a connection ended");
