@@ -1,9 +1,10 @@
 //! The bet path over HTTP/1.1, as lean as a client can be, because in `--embedded` its CPU is
-//! taken from the cluster's: one keep-alive connection, one buffer each way, no parser but for the
-//! status, the length and the two fields that are asked for.
+//! taken from the cluster's: one keep-alive connection, one buffer each way, and of the JSON only the two
+//! fields that are asked for.
 
-use std::{fmt::Write as _, io};
+use std::{fmt::Write as _, io, sync::LazyLock};
 
+use memchr::memmem::Finder;
 use stakehold_actors::{
     api::NewOrder,
     domain::types::{Persistence, Side},
@@ -17,6 +18,11 @@ use super::workload::{Bet, Workload};
 
 /// An answer larger than this is none to a bet.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
+/// A node sends four or five; a proxy in front of it adds its own.
+const HEADERS_MAX: usize = 32;
+
+static CODE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(br#""code":""#));
+static ORDER: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(br#""order":"#));
 
 /// What a node said to a call that places bets.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -148,57 +154,41 @@ struct Head {
 impl Head {
     /// `None` while the head is not complete.
     fn parse(answer: &[u8]) -> Result<Option<Head>, &'static str> {
-        let Some(end) = find(answer, b"\r\n\r\n") else { return Ok(None) };
-        let head = &answer[..end];
-        let status = head.strip_prefix(b"HTTP/1.1 ").and_then(|rest| rest.get(..3));
-        let status = status.and_then(|digits| std::str::from_utf8(digits).ok()?.parse().ok());
-        let status = status.ok_or("this is no HTTP/1.1 answer")?;
-        let mut length = None;
-        for line in head.split(|&b| b == b'\n').skip(1) {
-            let Some(colon) = line.iter().position(|&b| b == b':') else { continue };
-            if line[..colon].eq_ignore_ascii_case(b"content-length") {
-                length = std::str::from_utf8(&line[colon + 1..]).ok().and_then(|text| text.trim().parse().ok());
-            }
-        }
-        let length = length.ok_or("the answer has no length")?;
-        Ok(Some(Head { status, body: end + 4, length }))
+        let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
+        let mut head = httparse::Response::new(&mut headers);
+        let parsed = head.parse(answer).map_err(|_| "this is no HTTP/1.1 answer")?;
+        let (httparse::Status::Complete(body), Some(status)) = (parsed, head.code) else { return Ok(None) };
+        let length = head.headers.iter().find(|header| header.name.eq_ignore_ascii_case("content-length"));
+        let length = length.and_then(|header| std::str::from_utf8(header.value).ok()?.parse().ok());
+        Ok(Some(Head { status, body, length: length.ok_or("the answer has no length")? }))
     }
-}
-
-fn find(haystack: &[u8], needle: &[u8]) -> Option<usize> {
-    haystack.windows(needle.len()).position(|window| window == needle)
 }
 
 fn answer(status: u16, body: &[u8]) -> Answer {
-    if status != 200 {
-        return Answer::Refused(text_after(body, br#""code":""#).unwrap_or_else(|| format!("HTTP_{status}")));
-    }
     // A batch answers 200 with a code in every order that was refused.
-    if let Some(code) = text_after(body, br#""code":""#) {
-        return Answer::Refused(code);
+    if let Some(code) = after(body, &CODE).next() {
+        let code = code.split(|&byte| byte == b'"').next().unwrap_or_default();
+        return Answer::Refused(String::from_utf8_lossy(code).into_owned());
     }
-    match (number_after(body, false), number_after(body, true)) {
-        (Some(first), Some(last)) => Answer::Taken { first, last },
-        _ => Answer::Refused("ANSWER_WITHOUT_ORDER".into()),
+    if status != 200 {
+        return Answer::Refused(format!("HTTP_{status}"));
+    }
+    let mut orders = after(body, &ORDER).filter_map(number);
+    match orders.next() {
+        Some(first) => Answer::Taken { first, last: orders.last().unwrap_or(first) },
+        None => Answer::Refused("ANSWER_WITHOUT_ORDER".into()),
     }
 }
 
-fn text_after(body: &[u8], key: &[u8]) -> Option<String> {
-    let start = find(body, key)? + key.len();
-    let end = start + body[start..].iter().position(|&b| b == b'"')?;
-    Some(String::from_utf8_lossy(&body[start..end]).into_owned())
+/// The rest of the body behind each `key`.
+fn after<'a>(body: &'a [u8], key: &'a Finder<'_>) -> impl Iterator<Item = &'a [u8]> {
+    key.find_iter(body).map(|at| &body[at + key.needle().len()..])
 }
 
-/// The first or last `"order":` number.
-fn number_after(body: &[u8], last: bool) -> Option<u64> {
-    const KEY: &[u8] = br#""order":"#;
-    let at = if last { body.windows(KEY.len()).rposition(|window| window == KEY) } else { find(body, KEY) };
-    let digits = body[at? + KEY.len()..].iter().skip_while(|b| **b == b' ').take_while(|b| b.is_ascii_digit());
-    let mut number = None;
-    for digit in digits {
-        number = Some(number.unwrap_or(0_u64).checked_mul(10)?.checked_add(u64::from(digit - b'0'))?);
-    }
-    number
+/// The number that a text begins with.
+fn number(text: &[u8]) -> Option<u64> {
+    let digits = text.trim_ascii_start().split(|byte| !byte.is_ascii_digit()).next()?;
+    std::str::from_utf8(digits).ok()?.parse().ok()
 }
 
 #[cfg(test)]
