@@ -40,7 +40,7 @@ const IDS_BYTES_MAX: usize = 1 << 20;
 /// So much of a body is read and hashed at once: a millisecond of work, or less.
 const PIECE: u64 = 1 << 20;
 /// So much of a body is flushed at once: one long flush would hold up the log's short ones.
-const BETWEEN_SYNCS: u64 = 8 << 20;
+const BETWEEN_SYNCS: u64 = 1 << 20;
 
 /// What is known of a snapshot besides its body.
 #[derive(Clone, Debug, PartialEq, Eq)]

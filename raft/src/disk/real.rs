@@ -30,10 +30,9 @@ use crate::seam::Disk;
 const LOG_DIR: &str = "wal/";
 /// Whoever reads what is below this one wants to know whether the disk still has it.
 const ARCHIVE_DIR: &str = "archive/";
-/// Zeros are written so many bytes at a time, and made durable in between: one long flush would
-/// hold up the log's short ones.
-const ZEROS: usize = 1 << 20;
-const ZEROS_BETWEEN_SYNCS: u64 = 8 << 20;
+/// Zeros are written so many bytes at a time, and made durable in between: a sync of the log waits for all that the
+/// disk has been given before, which for a few megabytes is as long as dozens of its own take.
+const ZEROS: usize = 256 << 10;
 /// Handles that a thread keeps open.
 const OPEN_FILES: usize = 8;
 /// Behind a file's name until all of it is there.
@@ -449,14 +448,12 @@ impl Worker {
         }
         let zeros = vec![0; ZEROS];
         let mut at = from;
-        let mut synced = from;
         while at < to {
             let n = (to - at).min(ZEROS as u64);
             file.write_all_at(&zeros[..n as usize], at)?;
             at += n;
-            if at - synced >= ZEROS_BETWEEN_SYNCS {
+            if at < to {
                 self.sync_data(file)?;
-                synced = at;
             }
         }
         self.sync_all(file)?;
