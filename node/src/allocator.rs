@@ -7,7 +7,10 @@
 
 #![expect(unsafe_code, reason = "an allocator gives out memory that nobody has checked")]
 
-use std::alloc::{GlobalAlloc, Layout};
+use std::{
+    alloc::{GlobalAlloc, Layout},
+    ffi::{c_int, c_long},
+};
 
 use libmimalloc_sys::{
     mi_free, mi_malloc, mi_malloc_aligned, mi_realloc, mi_realloc_aligned, mi_zalloc, mi_zalloc_aligned,
@@ -18,6 +21,23 @@ const NATURAL: usize = 16;
 
 #[derive(Debug)]
 pub struct Allocator;
+
+/// mimalloc's number for the option `purge_delay`, which its bindings do not name: a test looks that it still is.
+const PURGE_DELAY: c_int = 15;
+/// How long memory that is free is kept, in milliseconds.
+const KEPT_MS: c_long = 60_000;
+
+unsafe extern "C" {
+    fn mi_option_set_default(option: c_int, value: c_long);
+}
+
+/// Has memory that is free given back to the system after a minute and not after a second, unless
+/// `MIMALLOC_PURGE_DELAY` says otherwise. A busy node needs it again within that time, and would wait for each of its
+/// pages to be cleared. To be called while the program has only one thread.
+pub fn keep_free_memory() {
+    // SAFETY: it changes one number, and looks whether there is such an option.
+    unsafe { mi_option_set_default(PURGE_DELAY, KEPT_MS) }
+}
 
 /// Whether a block of this size is aligned well enough by itself.
 fn is_natural(size: usize, align: usize) -> bool {
@@ -61,6 +81,18 @@ unsafe impl GlobalAlloc for Allocator {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn it_is_the_delay_that_is_changed() {
+        unsafe extern "C" {
+            fn mi_option_get(option: c_int) -> c_long;
+        }
+        // SAFETY: it reads one number, and looks whether there is such an option.
+        let delay = || unsafe { mi_option_get(PURGE_DELAY) };
+        assert_eq!(delay(), 1_000, "that is how `purge_delay` begins: look for its number in mimalloc.h");
+        keep_free_memory();
+        assert_eq!(delay(), KEPT_MS);
+    }
 
     #[test]
     fn a_block_is_aligned_as_asked_and_keeps_its_bytes_when_it_grows_or_shrinks() {

@@ -4,5 +4,6 @@ use std::process::ExitCode;
 static ALLOCATOR: stakehold::allocator::Allocator = stakehold::allocator::Allocator;
 
 fn main() -> ExitCode {
+    stakehold::allocator::keep_free_memory();
     stakehold::cli::run()
 }
