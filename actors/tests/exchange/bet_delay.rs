@@ -65,7 +65,7 @@ async fn a_bet_delay_longer_than_the_deadline_has_its_verdict_through_every_node
 #[tokio::test(start_paused = true)]
 async fn what_waits_out_its_bet_delay_is_cancelled_with_all_else() {
     let cluster = Cluster::start(4).await;
-    cluster.raised().await;
+    cluster.raise().await;
     for (event, armed) in [(1, false), (2, true), (3, false), (4, true)] {
         let ada = account(&cluster, 80 + event, 10_000).await;
         let market = market(&cluster, event).await;
@@ -92,7 +92,7 @@ async fn what_waits_out_its_bet_delay_is_cancelled_with_all_else() {
 #[tokio::test(start_paused = true)]
 async fn what_is_placed_after_all_was_cancelled_stays() {
     let cluster = Cluster::start(4).await;
-    cluster.raised().await;
+    cluster.raise().await;
     let ada = account(&cluster, 91, 1_000_000).await;
     for event in 0..8 {
         let market = market(&cluster, event + 1).await;

@@ -250,7 +250,7 @@ async fn of_a_call_that_finds_no_room_nothing_is_placed() {
 #[tokio::test(start_paused = true)]
 async fn the_orders_of_a_call_need_no_more_money_than_one_after_the_other() {
     let cluster = Cluster::start(4).await;
-    cluster.raised().await;
+    cluster.raise().await;
     for event in 1..=4 {
         let market = market(&cluster, event).await;
         // Whatever wins, laying all three loses 3,000 at the most, less the stakes on the two others.

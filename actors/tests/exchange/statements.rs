@@ -34,7 +34,7 @@ fn lines(numbers: std::ops::RangeInclusive<u64>) -> Vec<(u64, Minor)> {
 #[tokio::test(start_paused = true)]
 async fn every_line_ever_is_there_through_every_node_and_whatever_rots() {
     let mut cluster = Cluster::start(2).await;
-    cluster.raised().await;
+    cluster.raise().await;
     let account = AccountId(7);
     cluster.call(1, Request::CreateAccount { account, name: "Ada".into() }).await.expect("created");
     for n in 1..=LINES {

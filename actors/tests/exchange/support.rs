@@ -12,13 +12,13 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use stakehold_actors::{
     api::{ApiError, Call, Principal, Request, Response},
-    domain::{cell::Cell, format, statement::Filing},
+    domain::{cell::Cell, command::Command, format, statement::Filing},
     shell::{Exchange, Limits},
 };
 use stakehold_raft::{
-    CellId, Cells, Group, Host, HostConfig, NodeId,
+    CellId, Cells, Host, HostConfig, NodeId,
     disk::MemDisk,
-    meta::{Meta, WithMeta},
+    meta::{Meta, MetaOr, WithMeta},
     seam::{Class, Clock, Entropy, Fate, Inbound, Transport, World},
 };
 use tokio::{sync::mpsc, time::Instant};
@@ -195,24 +195,15 @@ impl Cluster {
         self.nodes.insert(node, Node { host, exchange });
     }
 
-    /// Until every replica has the newest format: a cluster that has just begun has the first.
-    pub async fn raised(&self) {
-        // Nobody is told when a format rises.
-        for _ in 0..600 {
-            if self.is_raised() {
-                return;
-            }
-            tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+    /// Gives every cell the newest format now: a cluster that has just begun has the first, and takes its time.
+    pub async fn raise(&self) {
+        for cell in self.config.cells.all() {
+            let raise = async || {
+                let group = self.nodes[&NodeId(self.leader(cell)?)].host.cell(cell)?;
+                group.propose(MetaOr::Cell(Command::Raise { format: format::NEWEST })).ok()?.await.ok()
+            };
+            crate::until(self, 60, "a cell is raised", raise).await;
         }
-        panic!("some replica has an older format after a virtual minute");
-    }
-
-    fn is_raised(&self) -> bool {
-        let raised = |node: &Node, cell| {
-            let format = |group: &Arc<Group<WithMeta<Cell>>>| group.read(|replica| replica.machine().cell().format());
-            node.host.cell(cell).is_none_or(|group| format(group) == format::NEWEST)
-        };
-        self.nodes.values().all(|node| self.config.cells.all().all(|cell| raised(node, cell)))
     }
 
     /// The node is gone without a word; what was not synced is lost.
