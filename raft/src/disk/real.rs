@@ -366,8 +366,14 @@ impl Worker {
         file.write_all_at(data, offset)?;
         if sync {
             syncs.fetch_add(1, Ordering::Relaxed);
+            if name.starts_with(LOG_DIR) {
+                return file.sync_data().map_err(too_late);
+            }
             // Anything else is written whole once more, and may wait for room even then.
-            file.sync_data().map_err(|error| if name.starts_with(LOG_DIR) { too_late(error) } else { error })?;
+            file.sync_data()?;
+            // It is seldom read again. Kept, a snapshot would take as much fresh memory as it is long, which costs
+            // more than to write it. A file system that does not heed this loses nothing.
+            let _ = fadvise(file, 0, None, Advice::DontNeed);
         }
         Ok(())
     }
