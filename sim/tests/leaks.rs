@@ -77,7 +77,8 @@ const ALLOWED: [Allowed; 8] = [
     },
     Allowed {
         source: Randomness,
-        by: &["tokio::util::rand::FastRand::new"],
+        // The compiler makes one function of these two, and a stack shows either name.
+        by: &["tokio::util::rand::FastRand::new", "tokio::util::rand::RngSeed::new"],
         because: "the thread's own generator: while a runtime runs, its seed is there instead, and all polls are then",
     },
     Allowed {
