@@ -86,6 +86,9 @@ fn busy(id: NodeId, node: &SimNode) -> Option<String> {
     if let Some(ms) = clock_ahead_ms {
         return Some(format!("{id} says that its clock is {ms} ms ahead, and by now it is right"));
     }
+    if let Some(ms) = kernel.host.clock_behind_ms() {
+        return Some(format!("{id} says that its clock is {ms} ms behind, and by now it is right"));
+    }
     if starved {
         return Some(format!("{id} says that it gets too little processor time, and it gets all it needs"));
     }
