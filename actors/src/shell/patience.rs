@@ -117,8 +117,9 @@ impl Exchange {
             _ => 0,
         };
         let left = call.good_until.saturating_add(delay_ms + GRACE_MS).saturating_sub(self.world.clock.now_ms());
-        if left == 0 && !mistake!("call.done_after_its_deadline") {
-            // By this node's clock, which decides here: nothing of it may take effect any more.
+        if left <= delay_ms && !mistake!("call.done_after_its_deadline") {
+            // By this node's clock, which decides here: nothing of it may take effect any more. A bet would serve its
+            // delay in vain, and so would whoever joins it meanwhile with time enough.
             return Err(Failure::Api(ApiError::Unavailable));
         }
         let answer = timer::timeout(Duration::from_millis(left), pin!(self.serve(cell, call))).await;

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use stakehold_actors::{
-    api::{Request, Response},
+    api::{ApiError, Call, Principal, Request, Response},
     domain::types::{Refusal, Side},
+    shell::Limits,
 };
 use tokio::time::Instant;
 
@@ -59,6 +60,22 @@ async fn a_bet_delay_longer_than_the_deadline_has_its_verdict_through_every_node
     let again = Instant::now();
     place(&cluster, 2, ada, market, "slow-1", order(1, Side::Back, 300, 200)).await.outcome.expect("it rests");
     assert!(again.elapsed() < Duration::from_secs(1), "who asks again does not serve the delay again");
+}
+
+/// As through a gateway whose clock is behind; the client asks again through another.
+#[tokio::test(start_paused = true)]
+async fn a_bet_that_comes_after_its_deadline_does_not_take_the_next_try_along() {
+    let cluster = Cluster::start(2).await;
+    let ada = account(&cluster, 70, 10_000).await;
+    let market = market(&cluster, 1).await;
+    cluster.call(1, Request::TurnInPlay { market, bet_delay_s: 5 }).await.expect("in play");
+    let (gateway, bet) = (cluster.exchange(1), order(1, Side::Back, 300, 200));
+    let good_until = gateway.usual_deadline() - Limits::default().deadline_ms - 2_000;
+    let request = Request::Place { account: ada, market, reference: reference("b"), orders: vec![bet.clone()] };
+    let late = gateway.call(Call { principal: Principal::Operator, request_id: 0, good_until, request });
+    let (late, again) = tokio::join!(biased; late, place(&cluster, 1, ada, market, "b", bet));
+    assert_eq!(late, Err(ApiError::Unavailable));
+    again.outcome.expect("it rests");
 }
 
 /// No money of the account has come to the market yet, and no wallet knows of the order.
