@@ -117,9 +117,11 @@ impl Exchange {
             _ => 0,
         };
         let left = call.good_until.saturating_add(delay_ms + GRACE_MS).saturating_sub(self.world.clock.now_ms());
-        if left <= delay_ms && !mistake!("call.done_after_its_deadline") {
-            // By this node's clock, which decides here: nothing of it may take effect any more. A bet would serve its
-            // delay in vain, and so would whoever joins it meanwhile with time enough.
+        // A bet that is late at all would serve its delay in vain, and so would whoever joins it with time enough.
+        let delay_in_vain =
+            delay_ms > 0 && left <= delay_ms + GRACE_MS && !mistake!("bet_delay.served_after_the_deadline");
+        if (left == 0 || delay_in_vain) && !mistake!("call.done_after_its_deadline") {
+            // By this node's clock, which decides here: nothing of it may take effect any more.
             return Err(Failure::Api(ApiError::Unavailable));
         }
         let answer = timer::timeout(Duration::from_millis(left), pin!(self.serve(cell, call))).await;

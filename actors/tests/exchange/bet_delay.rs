@@ -70,12 +70,16 @@ async fn a_bet_that_comes_after_its_deadline_does_not_take_the_next_try_along() 
     let market = market(&cluster, 1).await;
     cluster.call(1, Request::TurnInPlay { market, bet_delay_s: 5 }).await.expect("in play");
     let (gateway, bet) = (cluster.exchange(1), order(1, Side::Back, 300, 200));
-    let good_until = gateway.usual_deadline() - Limits::default().deadline_ms - 2_000;
-    let request = Request::Place { account: ada, market, reference: reference("b"), orders: vec![bet.clone()] };
-    let late = gateway.call(Call { principal: Principal::Operator, request_id: 0, good_until, request });
-    let (late, again) = tokio::join!(biased; late, place(&cluster, 1, ada, market, "b", bet));
-    assert_eq!(late, Err(ApiError::Unavailable));
-    again.outcome.expect("it rests");
+    // Long after, too late for the verdict that it has expired, and in time for that.
+    for late_ms in [2_000, 550, 1] {
+        let name = format!("late-by-{late_ms}");
+        let good_until = gateway.usual_deadline() - Limits::default().deadline_ms - late_ms;
+        let request = Request::Place { account: ada, market, reference: reference(&name), orders: vec![bet.clone()] };
+        let late = gateway.call(Call { principal: Principal::Operator, request_id: 0, good_until, request });
+        let (late, again) = tokio::join!(biased; late, place(&cluster, 1, ada, market, &name, bet.clone()));
+        assert_eq!(late, Err(ApiError::Unavailable), "{name}");
+        again.outcome.expect("it rests");
+    }
 }
 
 /// No money of the account has come to the market yet, and no wallet knows of the order.

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 19] = [
+const PLANS: [&str; 20] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/cancel-finds-an-order-that-the-last-leader-had.plan"),
     include_str!("../../corpus/cell-that-ends-takes-its-node-along.plan"),
@@ -21,6 +21,7 @@ const PLANS: [&str; 19] = [
     include_str!("../../corpus/format-waits-for-those-who-are-down.plan"),
     include_str!("../../corpus/gateway-leaves-a-leader-whom-its-peers-have-lost.plan"),
     include_str!("../../corpus/late-answer-to-an-earlier-life-is-nobodys.plan"),
+    include_str!("../../corpus/late-bet-takes-no-second-try-along.plan"),
     include_str!("../../corpus/leader-again-waits-for-no-old-tick.plan"),
     include_str!("../../corpus/log-that-fails-ends-the-node.plan"),
     include_str!("../../corpus/log-written-to-the-wrong-place-is-missed.plan"),

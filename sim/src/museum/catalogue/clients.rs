@@ -59,6 +59,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A node that asks another one for a bet in play does not wait for the bet delay." },
     Exhibit { name: "bet_delay.not_waited_for_here", layer: "actors", level: Cluster, oracle: "L1", also: &[], needs: &[InPlay, Calm],
         what: "A leader gives up on a bet in play before its bet delay is over." },
+    Exhibit { name: "bet_delay.served_after_the_deadline", layer: "actors", level: Plan, oracle: "L1", also: &[], needs: &[],
+        what: "A bet that has come too late serves its delay, and so does the next try, which joins it in vain." },
     Exhibit { name: "cancel.in_the_bet_delay_not_found", layer: "actors", level: Cluster, oracle: "Gateway", also: &[], needs: &[InPlay, Calm],
         what: "Whoever cancels an order in its bet delay is told that there is none, and it is placed." },
     Exhibit { name: "cancel.new_leader_finds_nothing", layer: "actors", level: Plan, oracle: "Gateway", also: &[], needs: &[],
