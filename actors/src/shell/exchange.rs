@@ -229,7 +229,8 @@ impl Exchange {
                     futures::future::join_all(others.map(|cell| hears_within(desk, cell, EVERYWHERE_WAIT))).await;
                     let entered =
                         desk.read(|cell| cell.account_view(account)).is_some_and(|view| !view.markets.is_empty());
-                    Ok(Response::Cancelled { reports: Vec::new(), funds_pending: entered })
+                    let funds_pending = entered && !mistake!("cancel.everywhere_finds_no_market");
+                    Ok(Response::Cancelled { reports: Vec::new(), funds_pending })
                 }
                 Some((Owner::Wallet(account), command)) => {
                     let verdict = self.wallet_command(desk, account, command)?.await?;

@@ -45,6 +45,8 @@ struct Wanted {
     verdicts: Vec<Vec<Committed>>,
     /// What the call changes, as it was after its first verdict and since.
     shown: Vec<Response>,
+    /// Whether the account had something in a market, at those moments.
+    entered: BTreeSet<bool>,
 }
 
 #[derive(Clone, Debug)]
@@ -53,8 +55,6 @@ struct Committed {
     cell: CellId,
     /// The last message to the wallet's cell, with what was released.
     sent: u64,
-    /// The account had something in a market.
-    entered: bool,
 }
 
 impl Answers {
@@ -68,7 +68,8 @@ impl Answers {
             self.waiting.entry(command.clone()).or_default().insert(call);
         }
         let verdicts = vec![Vec::new(); commands.len()];
-        self.under_way.insert(call, Wanted { request: request.clone(), commands, verdicts, shown: Vec::new() });
+        let (shown, entered) = Default::default();
+        self.under_way.insert(call, Wanted { request: request.clone(), commands, verdicts, shown, entered });
     }
 
     /// What an entry decided.
@@ -117,10 +118,9 @@ impl Wanted {
             }
             _ => 0,
         };
-        let entered = self.entered(books);
         for (known, verdicts) in self.commands.iter().zip(&mut self.verdicts) {
             if known == command {
-                verdicts.push(Committed { verdict: verdict.clone(), cell, sent, entered });
+                verdicts.push(Committed { verdict: verdict.clone(), cell, sent });
             }
         }
         if first {
@@ -129,10 +129,10 @@ impl Wanted {
     }
 
     /// Whether the account whose orders are all to be cancelled has entered any market.
-    fn entered(&self, books: &Books) -> bool {
-        let Request::CancelAll { account, market: None } = &self.request else { return false };
+    fn has_entered(&self, books: &Books) -> Option<bool> {
+        let Request::CancelAll { account, market: None } = &self.request else { return None };
         let wallet = books.cell(books.cells.cell_of(kind::ACCOUNT, account.0)).account_view(*account);
-        wallet.is_some_and(|wallet| !wallet.markets.is_empty())
+        Some(wallet.is_some_and(|wallet| !wallet.markets.is_empty()))
     }
 
     /// The market or the account that the answer shows.
@@ -174,6 +174,7 @@ impl Wanted {
         if self.verdicts[0].first().is_some_and(|committed| committed.cell == cell) {
             let now = self.shows(books).filter(|now| self.shown.last() != Some(now));
             self.shown.extend(now);
+            self.entered.extend(self.has_entered(books));
         }
     }
 
@@ -227,9 +228,9 @@ impl Wanted {
                 if reports.is_empty() =>
             {
                 self.has(|verdict| *verdict == Verdict::Done)?;
-                // There is something to cancel where the account had entered a market, then or by now.
-                let then = self.verdicts[0].iter().any(|committed| committed.entered == *funds_pending);
-                match then || self.entered(books) == *funds_pending {
+                // There is something to cancel where the account had entered a market. The leader looks when the other
+                // cells have heard: by then one market may be final, and the next bet not there yet.
+                match self.entered.contains(funds_pending) {
                     true => Ok(()),
                     false => Err("that it has something to cancel is wrong"),
                 }

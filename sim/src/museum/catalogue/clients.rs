@@ -27,6 +27,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A replica that is restored from a snapshot has the first format again." },
     Exhibit { name: "cancel.money_always_pending", layer: "actors", level: Cluster, oracle: "Gateway", also: &[], needs: &[Calm],
         what: "Whoever cancels is told that the money is on its way, although it is there." },
+    Exhibit { name: "cancel.everywhere_finds_no_market", layer: "actors", level: Cluster, oracle: "I8", also: &[], needs: &[],
+        what: "Whoever cancels everything is told that no money can be on its way, although some is in a market." },
     Exhibit { name: "list.unsorted", layer: "actors", level: Cluster, oracle: "I8", also: &[], needs: &[],
         what: "The markets of all cells are listed by cell and not by number." },
     Exhibit { name: "statement.limit_ignored", layer: "actors", level: Cluster, oracle: "I8", also: &[], needs: &[],
