@@ -3,6 +3,7 @@
 //!
 //! It belongs to the thread: one run at a time on each.
 
+mod clocks;
 mod hooks;
 
 use std::{
@@ -27,8 +28,8 @@ use stakehold_raft::{
 use tokio::runtime::TaskMeta;
 use xxhash_rust::xxh3::xxh3_64;
 
+use self::clocks::Clocks;
 use super::{
-    EPOCH_MS,
     answers::Answers,
     asked::{Asked, commands_of, once},
     coverage::Coverage,
@@ -48,11 +49,6 @@ use crate::{
 
 /// Applied entries of which what they did is kept, per cell, to compare other replicas with.
 const KEPT: usize = 512;
-
-/// After so long all nodes know how their peers' clocks are set; what one may be ahead unnoticed, with all the
-/// doubt that slow links leave.
-const CLOCK_NOTICED_US: u64 = 3_000_000;
-const CLOCK_AHEAD_MS: u64 = 2_000;
 
 thread_local! {
     static WATCH: RefCell<Option<Rc<Watch>>> = const { RefCell::new(None) };
@@ -114,8 +110,7 @@ pub struct Watch {
     pub now_us: StdCell<u64>,
     pub node: StdCell<Option<NodeId>>,
     clock_ms: StdCell<u64>,
-    /// From then on no leader's clock may be far ahead: whoever's is has noticed.
-    clocks_right_from: StdCell<u64>,
+    clocks: RefCell<Clocks>,
     mistake: Option<String>,
     /// Chance, in thousandths, that what happens seldom happens.
     seldom: StdCell<u32>,
@@ -133,8 +128,6 @@ pub struct Watch {
     sent_snapshots: RefCell<BTreeSet<NodeId>>,
     /// When a cell has last refused something for want of room.
     refused_us: StdCell<u64>,
-    /// Some clock was wrong: from then on nobody can say by whose a deadline has passed.
-    clocks_doubtful: StdCell<bool>,
     /// The entry that a replica is applying: if that panics, this is why.
     applying: RefCell<Applying>,
     committed: RefCell<Committed>,
@@ -197,7 +190,7 @@ impl Watch {
             now_us: StdCell::new(0),
             node: StdCell::new(None),
             clock_ms: StdCell::new(0),
-            clocks_right_from: StdCell::new(0),
+            clocks: RefCell::default(),
             mistake,
             seldom: StdCell::new(seldom),
             choices,
@@ -210,7 +203,6 @@ impl Watch {
             shed: RefCell::default(),
             sent_snapshots: RefCell::default(),
             refused_us: StdCell::default(),
-            clocks_doubtful: StdCell::new(false),
             applying: RefCell::default(),
             committed: RefCell::new(Committed {
                 logs: BTreeMap::new(),
@@ -349,32 +341,13 @@ impl Watch {
     }
 
     /// A node's clock is set; so many are wrong now, and so many were.
-    ///
-    /// Nobody can tell who is right when several are wrong, and peers remember one for a while that has been set
-    /// right; and two that were wrong together may vouch for each other. But the first that goes wrong, and is alone in
-    /// it, notices before it says what time it is.
     pub fn clocks_changed(&self, now_us: u64, wrong: usize, were: usize) {
-        self.clocks_doubtful.set(self.clocks_doubtful.get() || wrong > 0);
-        if wrong > 1 {
-            self.clocks_right_from.set(u64::MAX);
-        } else if were > 0 && (wrong == 0 || self.clocks_right_from.get() != u64::MAX) {
-            self.clocks_right_from.set(now_us + CLOCK_NOTICED_US);
-        }
+        self.clocks.borrow_mut().changed(now_us, wrong, were);
     }
 
     /// What was synced on a node's disk is no longer sure to be there.
     pub fn disk_damaged(&self, node: NodeId) {
         self.memory.borrow_mut().damaged(node);
-    }
-
-    /// A leader whose clock is ahead leads nothing: it would take the cell's time with it.
-    fn clock_of_leader(&self, cell: CellId, stamp: u64) -> Result<(), Violation> {
-        let now_ms = EPOCH_MS + self.now_us.get() / 1_000;
-        if self.now_us.get() > self.clocks_right_from.get() && stamp > now_ms + CLOCK_AHEAD_MS {
-            let message = format!("a leader of {cell} proposes with a clock that is {} ms ahead", stamp - now_ms);
-            return Err(Violation::new("L1", message));
-        }
-        Ok(())
     }
 
     /// A node that leads these cells is about to die.
@@ -451,7 +424,7 @@ impl Watch {
         let unreadable = || Violation::new("Raft", format!("entry {index} of {cell} is unreadable"));
         let batch = readable(bytes).ok_or_else(unreadable)?;
         let stamp = batch.stamp;
-        self.clock_of_leader(cell, stamp)?;
+        self.clocks.borrow().committed(self.now_us.get(), cell, (term, index), stamp)?;
         if batch.items.is_empty() && batch.acks.is_empty() {
             return Err(Violation::new(
                 "L1",
@@ -491,7 +464,7 @@ impl Watch {
         let verdict = committed.oracles.entry(books, &entry);
         log.did.push_back(did);
         trim(log);
-        verdict.and(asked).and(if self.clocks_doubtful.get() { Ok(()) } else { overdue })
+        verdict.and(asked).and(if self.clocks.borrow().doubtful { Ok(()) } else { overdue })
     }
 }
 

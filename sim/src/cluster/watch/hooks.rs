@@ -70,6 +70,9 @@ impl Hooks for Watch {
     }
 
     fn kept(&self, replica: (CellId, RaftId), kept: Kept) {
+        if let Kept::Entries { through: Some(through) } = kept {
+            self.clocks.borrow_mut().kept(self.now_us.get(), replica.0, through);
+        }
         let heard = self.memory.borrow_mut().hear(replica, kept);
         if let Err(violation) = heard {
             self.violated(violation);
