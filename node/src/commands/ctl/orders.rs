@@ -234,7 +234,8 @@ async fn cancel(session: &Session<'_>, args: CancelArgs) -> Result<Output, Clien
                      `orders list --account {account}` shows what is left.\n"
                 ),
                 (true, _) => "The money is on its way back to the wallet.\n".to_owned(),
-                (false, true) => "There was nothing to cancel.\n".to_owned(),
+                // What is in its bet delay, or waits for its money, has no number yet and is in no report.
+                (false, true) => "No order is in a book, and any that was on its way there is cancelled.\n".to_owned(),
                 (false, false) => String::new(),
             };
             let failed = reports.iter().any(|report| report.outcome.is_err());

@@ -143,8 +143,8 @@ async fn what_a_cancel_says_is_what_has_happened() {
             true,
             "is being cancelled in its markets; `orders list --account 7`",
         ),
-        ("orders cancel --all --account 7", vec![], false, "There was nothing to cancel."),
-        ("orders cancel --all --market 100000001 --account 7", vec![], false, "There was nothing to cancel."),
+        ("orders cancel --all --account 7", vec![], false, "on its way there is cancelled."),
+        ("orders cancel --all --market 100000001 --account 7", vec![], false, "on its way there is cancelled."),
         (
             "orders cancel --market 100000001 12345 --account 7",
             vec![unknown],
@@ -155,7 +155,7 @@ async fn what_a_cancel_says_is_what_has_happened() {
         served.fake.answer_next(Ok(Response::Cancelled { reports, funds_pending }));
         let output = operator(&served, line).await;
         assert!(output.text.contains(says), "{line}: {}", output.text);
-        assert_eq!(output.text.contains("nothing to cancel"), says.contains("nothing"), "{line}: {}", output.text);
+        assert_eq!(output.text.contains("No order is"), says.contains("on its way"), "{line}: {}", output.text);
     }
 }
 

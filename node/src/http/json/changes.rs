@@ -68,7 +68,9 @@ impl From<CancelOrder> for CancelOne {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Cancelled {
     pub orders: Vec<CancelledOrder>,
-    /// The money is on its way back, and the wallet has not confirmed it yet.
+    /// The money is on its way back, and the wallet has not confirmed it yet. After a cancel of everything in all
+    /// markets it says only that there may be such money: it is true as long as the account is in any market, also
+    /// when that is asked for again.
     pub funds_pending: bool,
 }
 
@@ -111,7 +113,8 @@ pub struct CancelAll {
     #[schema(value_type = Option<u64>)]
     pub account: Option<AccountId>,
     /// Only in this market; everywhere if left out. Then the answer names no orders: each market cancels its own,
-    /// right after it.
+    /// and is waited for a second at most. Orders that are in no book yet (in their bet delay, or waiting for their
+    /// money) are cancelled too, and never named.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub market: Option<MarketId>,
