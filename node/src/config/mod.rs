@@ -253,9 +253,9 @@ impl Config {
                 wrong(key, text.into(), "an IP address and a port, such as 127.0.0.1:8080 or 0.0.0.0:8080")
             })
         };
-        if raw.raft.election_min_ms < 2 * raw.raft.heartbeat_ms {
+        if raw.raft.election_min_ms <= 2 * raw.raft.heartbeat_ms {
             let value = raw.raft.election_min_ms.to_string();
-            return Err(wrong("raft.election_min_ms", value, "at least twice raft.heartbeat_ms"));
+            return Err(wrong("raft.election_min_ms", value, "more than twice raft.heartbeat_ms"));
         }
         if raw.raft.election_max_ms <= raw.raft.election_min_ms {
             return Err(wrong(

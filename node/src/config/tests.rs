@@ -100,9 +100,9 @@ fn mistakes_are_named_with_the_next_step() {
             "`listen.http` (localhost) has to be an IP address and a port, such as 127.0.0.1:8080 or 0.0.0.0:8080.",
         ),
         (
-            "node = 1\nraft.heartbeat_ms = 200",
+            "node = 1\nraft.heartbeat_ms = 125",
             &[],
-            "`raft.election_min_ms` (250) has to be at least twice raft.heartbeat_ms.",
+            "`raft.election_min_ms` (250) has to be more than twice raft.heartbeat_ms.",
         ),
         (
             "node = 1\nraft.election_min_ms = 500",
