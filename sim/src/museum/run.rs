@@ -12,8 +12,9 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 20] = [
+const PLANS: [&str; 21] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
+    include_str!("../../corpus/call-that-was-stuck-past-its-deadline-is-not-done.plan"),
     include_str!("../../corpus/cancel-finds-an-order-that-the-last-leader-had.plan"),
     include_str!("../../corpus/cell-that-ends-takes-its-node-along.plan"),
     include_str!("../../corpus/directory-wiped-twice-in-a-second.plan"),

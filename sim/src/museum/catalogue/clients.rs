@@ -67,7 +67,7 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "Whoever cancels an order in its bet delay is told that there is none, and it is placed." },
     Exhibit { name: "cancel.new_leader_finds_nothing", layer: "actors", level: Plan, oracle: "Gateway", also: &[], needs: &[],
         what: "Whoever cancels an order that the leader before had taken in is told that there is none, and it is placed." },
-    Exhibit { name: "call.done_after_its_deadline", layer: "actors", level: Cluster, oracle: "Gateway", also: &["Linearizability"], needs: &[Pauses, Partitions, Pauses, LateOrders],
+    Exhibit { name: "call.done_after_its_deadline", layer: "actors", level: Plan, oracle: "Gateway", also: &[], needs: &[],
         what: "What was stuck until nobody waited for it any more is carried out." },
     Exhibit { name: "outbox.alarm_never_rises", layer: "actors", level: Cluster, oracle: "L1", also: &[], needs: &[Partitions],
         what: "However long messages wait, it is said that they have only begun to." },
