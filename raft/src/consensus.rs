@@ -2,11 +2,13 @@
 //!
 //! An [`Engine`] is one group on this node. It takes encoded batches, gives them to the replica
 //! when they are committed, and answers peers. How openraft must be set, and why, is in
-//! [`Engine::start`]; what it stores is in [`log`] and [`applier`], how it speaks in [`network`].
+//! [`Engine::start`]; what it stores is in [`log`] and [`applier`], how it speaks in [`network`], and when in
+//! [`heartbeat`].
 //! What must never live here: when to propose, who waits for what, and anything of betting.
 
 mod applier;
 mod codec;
+mod heartbeat;
 mod log;
 mod members;
 mod network;

@@ -304,6 +304,24 @@ async fn leaders_are_spread_and_hand_over_when_a_node_drains() {
 }
 
 /// Adds under fresh references until it is told to stop; what was acknowledged is returned.
+#[tokio::test(start_paused = true)]
+async fn heartbeats_of_all_cells_to_a_peer_are_one_frame() {
+    const BEATS: u32 = 100;
+    let cluster = Cluster::start(Cluster::config(16, 3)).await;
+    let placement = cluster.config.placement();
+    let leads = |c: &Cluster| placement.iter().all(|(cell, nodes)| c.group(nodes[0], *cell).is_leader());
+    cluster.until("every cell is led where it belongs", leads).await;
+    cluster.settle().await;
+    let before = cluster.host(1).status().mesh;
+    tokio::time::sleep(cluster.config.heartbeat * BEATS).await;
+    let after = cluster.host(1).status().mesh;
+    // To each of two peers its heartbeats and its answers to theirs; and now and then what time it is.
+    let frames = (after.frames_sent - before.frames_sent) / u64::from(BEATS);
+    let messages = (after.messages_sent - before.messages_sent) / u64::from(BEATS);
+    assert!(frames <= 4 && messages >= 16, "{messages} messages a beat in {frames} frames");
+    assert!(leads(&cluster), "they keep every leader where it is");
+}
+
 async fn acknowledged(cluster: &Cluster, cell: CellId, references: std::ops::Range<u64>) -> Vec<u64> {
     let mut done = Vec::new();
     for reference in references {

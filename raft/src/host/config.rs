@@ -116,6 +116,9 @@ impl HostConfig {
         if !self.members.iter().any(|member| member.node == node) {
             return Err(format!("{node} is not among the members"));
         }
+        if self.heartbeat.is_zero() {
+            return Err("some time must pass between two heartbeats".into());
+        }
         if self.heartbeat * 2 >= self.election.0 || self.election.0 >= self.election.1 {
             return Err(
                 "the shortest election timeout must be more than two heartbeats, the longest longer still".into()

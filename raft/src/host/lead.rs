@@ -9,6 +9,8 @@ use std::{
     time::Duration,
 };
 
+use tokio::time::Instant;
+
 use super::{Group, Host, clocks, incarnation::Standing, rejoin};
 use crate::{
     consensus::Facts,
@@ -85,9 +87,11 @@ impl Beginning {
 }
 
 pub(super) fn spawn<M: Machine>(host: &Arc<Host<M>>, beginnings: BTreeMap<CellId, Beginning>) {
+    let origin = Instant::now();
     for (cell, beginning) in beginnings {
         let Some(group) = host.groups.get(&cell) else { continue };
         host.spawn(follow(Arc::downgrade(host), group.clone()));
+        host.spawn(beat(group.clone(), origin, host.config.heartbeat));
         host.spawn(purge(group.clone()));
         match beginning {
             Beginning::Again => {}
@@ -124,6 +128,12 @@ async fn follow<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
     {
         tracing::error!(cell = %group.id(), %reason, "this node ends");
         host.world.fate.end(&reason);
+    }
+}
+
+async fn beat<M: Machine>(group: Arc<Group<M>>, origin: Instant, every: Duration) {
+    if let Some(engine) = group.engine() {
+        engine.beat(origin, every).await;
     }
 }
 

@@ -231,6 +231,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A read is answered on a quorum's word from before it came." },
     Exhibit { name: "wal.failed_sync_is_tried_again", layer: "log", level: Plan, oracle: "Raft", also: &[], needs: &[],
         what: "A batch whose sync failed is written once more, and the node goes on." },
+    Exhibit { name: "beat.silent_leader_not_missed", layer: "consensus", level: Cluster, oracle: "L1", also: &["Gateway"], needs: &[ShortHanded],
+        what: "A follower that has once heard its leader never looks whether its time is up." },
     Exhibit { name: "tick.before_its_line", layer: "consensus", level: Plan, oracle: "Crash", also: &[], needs: &[],
         what: "A sleep that is nearly over is over: consensus ticks for the same moment, and again." },
     Exhibit { name: "round.of_nothing", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[],
