@@ -303,7 +303,6 @@ async fn leaders_are_spread_and_hand_over_when_a_node_drains() {
     assert_eq!(cluster.total(), 32);
 }
 
-/// Adds under fresh references until it is told to stop; what was acknowledged is returned.
 #[tokio::test(start_paused = true)]
 async fn heartbeats_of_all_cells_to_a_peer_are_one_frame() {
     const BEATS: u32 = 100;
@@ -322,6 +321,7 @@ async fn heartbeats_of_all_cells_to_a_peer_are_one_frame() {
     assert!(leads(&cluster), "they keep every leader where it is");
 }
 
+/// Adds under fresh references until it is told to stop; what was acknowledged is returned.
 async fn acknowledged(cluster: &Cluster, cell: CellId, references: std::ops::Range<u64>) -> Vec<u64> {
     let mut done = Vec::new();
     for reference in references {

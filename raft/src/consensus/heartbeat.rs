@@ -4,7 +4,7 @@
 //! heartbeats and to see whether a follower's time is up. Here all groups of a node beat at the same moments instead:
 //! their heartbeats to a peer are one frame, and so are the answers. A replica ticks only while it misses its leader.
 //!
-//! What must hold here: ticks go on again before a follower's lease has run out. Without them nobody campaigns.
+//! What must hold here: ticks go on again before a follower's time is up. Without them nobody campaigns.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use crate::{mistake, timer};
 const MISSED_AFTER: u32 = 2;
 
 impl Engine {
-    /// Beats `every` so often, counted from the same `origin` as the node's other groups, until the group stops.
+    /// Beats at each multiple of `every` after `origin`, which all groups of a node share, until the group stops.
     pub async fn beat(&self, origin: Instant, every: Duration) {
         let metrics = self.raft.server_metrics();
         loop {
