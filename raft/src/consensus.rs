@@ -499,7 +499,7 @@ fn config(cell: CellId, timing: &Timing) -> Result<openraft::Config, String> {
         // the leader down with it. What it lacks is sent again, and until then it counts for nothing.
         allow_log_reversion: Some(true),
         // A node that cannot win must not disturb those who can.
-        enable_pre_vote: Some(true),
+        enable_pre_vote: Some(!mistake!("raft.no_pre_vote")),
         snapshot_policy: SnapshotPolicy::LogsSinceLast(timing.snapshot_every),
         // Whoever lags by more is sent a snapshot; what is kept must cover that distance.
         replication_lag_threshold: timing.keep_log,

@@ -22,7 +22,8 @@ impl Engine {
     pub async fn beat(&self, origin: Instant, every: Duration) {
         let metrics = self.raft.server_metrics();
         loop {
-            timer::sleep_until(next_beat(origin, every, Instant::now())).await;
+            let too_long = mistake!("beat.idle_leader_too_seldom") && metrics.borrow_watched().state.is_leader();
+            timer::sleep_until(next_beat(origin, if too_long { every * 8 } else { every }, Instant::now())).await;
             let (state, leader) = {
                 let m = metrics.borrow_watched();
                 (m.state, m.current_leader)
@@ -34,7 +35,8 @@ impl Engine {
                 ServerState::Follower | ServerState::Learner => {
                     // Whoever still sends although he was deposed is no reason to wait.
                     let (by, at) = *self.led_last();
-                    let silent = at.elapsed() > every * MISSED_AFTER && !mistake!("beat.silent_leader_not_missed");
+                    let beats = if mistake!("beat.silent_leader_missed_late") { 20 } else { MISSED_AFTER };
+                    let silent = at.elapsed() > every * beats && !mistake!("beat.silent_leader_not_missed");
                     leader != Some(by) || silent
                 }
             };

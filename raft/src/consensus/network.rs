@@ -30,7 +30,7 @@ use super::{
 use crate::{
     ids::RaftId,
     mesh::{Call, Kind, Lost, Mesh},
-    timer,
+    mistake, timer,
 };
 
 /// Appends under way to one follower.
@@ -176,6 +176,9 @@ impl RaftNetworkV2<Types> for Link {
         req: TransferLeaderRequest<Types>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
+        if mistake!("lead.heir_not_told") {
+            return Ok(Ok(()));
+        }
         self.call(Kind::Transfer, option.soft_ttl(), |to| {
             codec::put_vote(to, req.from_leader());
             codec::put_target(to, *req.to_node_id());

@@ -7,11 +7,12 @@
 //! - `l1_rest`: after the last fault, until nothing is under way. `l1_work`: that it all works then as if
 //!   nothing had happened.
 //! - `service`: who has to serve meanwhile. `alone`: what a node says that hears nobody. `throttled`: who is slow.
-//!   `tokens`: who is given some, and loses them again.
+//!   `tokens`: who is given some, and loses them again. `elections`: that they come when they are needed, and only then.
 //! - `state`: where it all stands, for people; `entity`: one market or wallet.
 
 mod alone;
 mod board;
+mod elections;
 pub mod entity;
 mod faults;
 pub(super) mod i7_replicas;
@@ -40,8 +41,8 @@ use stakehold_raft::{CellId, Cells, HostConfig, NodeId, disk::Faults, placement:
 use xxhash_rust::xxh3::xxh3_64;
 
 use self::{
-    alone::Founded, l1_work::Work, leave::Leaving, newcomers::Voting, programs::Programs, ruin::Ruin,
-    service::Standing, throttled::Throttled, tokens::Tokens,
+    alone::Founded, elections::Elections, l1_work::Work, leave::Leaving, newcomers::Voting, programs::Programs,
+    ruin::Ruin, service::Standing, throttled::Throttled, tokens::Tokens,
 };
 use super::{
     asked::FINAL_AFTER_MS,
@@ -138,6 +139,7 @@ pub struct Run {
     ruin: Ruin,
     placement: Placement,
     standing: Standing,
+    elections: Elections,
     founded: Founded,
     voting: Voting,
     /// Some disk has lost something that was synced.
@@ -216,6 +218,7 @@ impl Run {
             work: Work::default(),
             placement: config.placement(),
             standing: Standing::default(),
+            elections: Elections::default(),
             founded: Founded::default(),
             voting: Voting::default(),
             damaged: false,

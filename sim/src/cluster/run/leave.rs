@@ -32,6 +32,7 @@ impl Run {
     /// To be told of every fault before it is carried out.
     pub(super) fn before_fault(&mut self, fault: &Fault) {
         self.throttled.before_fault(fault);
+        self.excuse_elections(fault);
         match *fault {
             Fault::Drain { node } => {
                 let quiet = self.now >= self.leaving.moved + QUIET_US;
@@ -40,7 +41,9 @@ impl Run {
                     self.leaving.since.insert(NodeId(node), self.faults);
                 }
             }
-            Fault::Start { .. } | Fault::Install { .. } => {}
+            // Nobody notices before the node starts again. In an upgrade it comes right before each drain.
+            Fault::Install { .. } => return,
+            Fault::Start { .. } => {}
             _ => self.leaving.hindered = true,
         }
         self.moved();
@@ -60,6 +63,12 @@ impl Run {
             let message = format!("{id} has drained, with nothing in its way, and it still led {cell}");
             self.watch.violated(Violation::new("L1", message));
         }
+    }
+
+    /// The node that drains, if nothing has got in its way.
+    pub(super) fn drains_unhindered(&self) -> Option<NodeId> {
+        let (id, _) = self.leaving.since.iter().find(|(_, faults)| **faults == self.faults)?;
+        self.unhindered().then_some(*id)
     }
 
     /// Every node runs and votes everywhere, and no frame is lost.

@@ -28,13 +28,17 @@ fn runs(node: &SimNode) -> bool {
 
 impl Run {
     pub(super) fn look_at_service(&mut self) {
-        let Some(together) = self.together() else { return self.clients.service.is_disturbed() };
+        let together = self.together();
+        // Who is lost to some and heard by others may still lead, or stand.
+        self.look_at_elections(together.as_ref().filter(|together| !self.hears_the_lost(together)));
+        let Some(together) = together else { return self.clients.service.is_disturbed() };
         let leads = self.leading.iter().filter(|(_, (_, still))| *still);
         let leads: BTreeMap<_, _> = leads.map(|(place, (term, _))| (*place, *term)).collect();
         if together != self.standing.together || leads != self.standing.leads {
             self.standing = Standing { together, leads, since: self.now };
         }
-        let since = self.standing.since.max(self.leaving.moved()) + if self.hears_the_lost() { GIVEN_UP_US } else { 0 };
+        let given_up = if self.hears_the_lost(&self.standing.together) { GIVEN_UP_US } else { 0 };
+        let since = self.standing.since.max(self.leaving.moved()) + given_up;
         let serves = |id: &NodeId| self.nodes[id].has_the_time() && !self.cut_off.contains(id);
         let nodes = self.standing.together.iter().copied().filter(serves).collect();
         self.clients.service.goes_on(since, nodes);
@@ -73,8 +77,7 @@ impl Run {
     }
 
     /// Whether one of those that are together hears a node that is lost.
-    fn hears_the_lost(&self) -> bool {
-        let Standing { together, .. } = &self.standing;
+    fn hears_the_lost(&self, together: &BTreeSet<NodeId>) -> bool {
         let mut lost = self.nodes.iter().filter(|(id, node)| runs(node) && !together.contains(*id));
         lost.any(|(id, _)| together.iter().any(|other| !self.wires.are_apart(*id, *other)))
     }
