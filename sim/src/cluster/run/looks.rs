@@ -160,8 +160,6 @@ impl Run {
         }
     }
 
-    // -- for whoever reads the trace: nothing here depends on it --
-
     /// Who leads no longer what it led, and who does so again in the same term.
     fn tell_leads(&mut self, leading: &BTreeMap<(NodeId, CellId), u64>) {
         for ((id, cell), (term, still)) in &mut self.leading {
@@ -174,6 +172,8 @@ impl Run {
         }
         self.leading.extend(leading.iter().map(|(key, term)| (*key, (*term, true))));
     }
+
+    // -- for whoever reads the trace: nothing here depends on it --
 
     /// How much has left one cell and is not in another yet, in minor units: collections count −.
     pub(super) fn tell_money(&self) {
