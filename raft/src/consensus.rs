@@ -3,9 +3,10 @@
 //! An [`Engine`] is one group on this node. It takes encoded batches, gives them to the replica
 //! when they are committed, and answers peers. How openraft must be set, and why, is in
 //! [`Engine::start`]; what it stores is in [`log`] and [`applier`], how it speaks in [`network`], and when in
-//! [`heartbeat`].
+//! [`heartbeat`]; who has answered it in [`answers`].
 //! What must never live here: when to propose, who waits for what, and anything of betting.
 
+mod answers;
 mod applier;
 mod codec;
 mod heartbeat;
@@ -143,6 +144,7 @@ pub(crate) struct Lead {
 pub(crate) struct Engine {
     id: RaftId,
     raft: Raft<Types, applier::Applier>,
+    answers: Arc<answers::Answers>,
     receiving: Arc<transfer::Receiving>,
     /// Each append that waits for its answer has one.
     appending: Arc<()>,
@@ -172,13 +174,14 @@ impl Engine {
     pub fn start(start: Start) -> BoxFuture<'static, Result<Self, String>> {
         let Start { cell, id, timing, links, log, snapshots, archive, replica, entropy } = start;
         Box::pin(async move {
-            let (config, log) = (config(cell, &timing)?, log?);
+            let (config, log, answers) = (config(cell, &timing)?, log?, links.answers.clone());
             let applier = applier::Applier::new(cell, replica, (snapshots, archive));
             let raft = with_entropy(entropy, Raft::new(id, Arc::new(config), links, log, applier));
             let raft = raft.await.map_err(|e| e.to_string())?;
             Ok(Self {
                 id,
                 raft,
+                answers,
                 receiving: Arc::default(),
                 appending: Arc::default(),
                 election: timing.election.1,
@@ -208,11 +211,16 @@ impl Engine {
     /// The leader, if another leads; or None when no quorum answered.
     pub async fn read_index(&self) -> Result<(), Option<Option<RaftId>>> {
         let limit = self.election * 2;
+        let read = self.answers.begin_read();
         let confirm = async {
             let linearizer = self.raft.get_read_linearizer(ReadPolicy::ReadIndex).await.map_err(|e| match e {
                 RaftError::APIError(LinearizableReadError::ForwardToLeader(to)) => Some(to.leader_id),
                 _ => None,
             })?;
+            if !mistake!("read.confirmed_by_an_earlier_append") {
+                let term = linearizer.read_log_id().committed_leader_id().term;
+                self.answers.confirmed(read, term, |followers| self.is_quorum_with(followers)).await;
+            }
             if mistake!("lead.reads_before_it_has_applied") {
                 return Ok(());
             }

@@ -161,6 +161,7 @@ impl<M: Machine> Host<M> {
                 links: Links {
                     mesh: mesh.clone(),
                     group: cell.0,
+                    answers: Arc::default(),
                     patience: config.election.1 * 2,
                     snapshot_stall: config.snapshot_stall,
                     snapshot_chunk: config.snapshot_chunk,

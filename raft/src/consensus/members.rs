@@ -62,6 +62,12 @@ impl Engine {
         Members { configs, learners, settled }
     }
 
+    /// Whether this replica and those are enough to commit.
+    pub(super) fn is_quorum_with(&self, mut others: BTreeSet<RaftId>) -> bool {
+        others.insert(self.id);
+        self.members().is_quorum(&others)
+    }
+
     /// On the leader: itself, and who answered it within `recently`.
     pub fn heard(&self, recently: Duration) -> BTreeSet<RaftId> {
         let metrics = self.raft.metrics();

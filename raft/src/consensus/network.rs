@@ -17,13 +17,14 @@ use openraft::{
     errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable},
     network::{Backoff, RPCOption},
     raft::{
-        AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
-        TransferLeaderResponse, VoteRequest, VoteResponse,
+        AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError, StreamAppendResult,
+        TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
     },
 };
 use tokio::time::Instant;
 
 use super::{
+    answers::{Answers, Sent},
     codec, transfer,
     types::{RaftVote, Snapshot, Types},
 };
@@ -47,6 +48,7 @@ const BUSY: Duration = Duration::from_millis(10);
 pub(crate) struct Links {
     pub mesh: Arc<Mesh>,
     pub group: u16,
+    pub answers: Arc<Answers>,
     /// An append without an answer for this long ends the stream.
     pub patience: Duration,
     pub snapshot_stall: Duration,
@@ -197,7 +199,7 @@ impl RaftNetworkV2<Types> for Link {
 
 struct UnderWay {
     answer: Call,
-    sent: Instant,
+    sent: Sent,
 }
 
 /// Sends requests as they come and yields the answers in the same order, all in the task that
@@ -225,7 +227,7 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Pipeline<'_, S> {
             codec::put_target(to, *target);
             codec::put_append(to, request);
         });
-        self.under_way.push_back(UnderWay { answer, sent: Instant::now() });
+        self.under_way.push_back(UnderWay { answer, sent: links.answers.sending(request.vote.leader_id.term) });
     }
 
     /// Sends a request, or holds it back to be dropped for the next.
@@ -260,8 +262,8 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Pipeline<'_, S> {
         let patience = self.link.links.patience;
         while self.alarm.as_mut().poll(cx).is_ready() {
             let due = match self.under_way.front() {
-                Some(oldest) if oldest.sent.elapsed() >= patience => return true,
-                Some(oldest) => oldest.sent + patience,
+                Some(oldest) if oldest.sent.at.elapsed() >= patience => return true,
+                Some(oldest) => oldest.sent.at + patience,
                 None => Instant::now() + patience,
             };
             self.alarm.as_mut().reset(due);
@@ -295,11 +297,15 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Stream for Pipeline<
             return if this.input.is_none() { Poll::Ready(None) } else { Poll::Pending };
         };
         let answer = ready!(Pin::new(&mut oldest.answer).poll(cx));
+        let sent = oldest.sent;
         this.under_way.pop_front();
         let item = match answer {
             Ok(mut bytes) => codec::take_append_reply(&mut bytes).ok_or_else(|| unanswered("an append")),
             Err(why) => Err(lost(why)),
         };
+        if matches!(item, Ok(Ok(_) | Err(StreamAppendError::Conflict(_)))) {
+            this.link.links.answers.answered(this.link.target, sent);
+        }
         this.failed = !matches!(item, Ok(Ok(_)));
         Poll::Ready(Some(item))
     }
@@ -334,6 +340,7 @@ mod tests {
         let links = Links {
             mesh: mesh.clone(),
             group: 0,
+            answers: Arc::default(),
             patience: Duration::from_secs(1),
             snapshot_stall: Duration::from_secs(5),
             snapshot_chunk: 1_024,

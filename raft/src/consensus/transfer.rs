@@ -255,6 +255,7 @@ mod tests {
         let links = Links {
             mesh: Arc::new(Mesh::new(wire.clone(), Arc::default(), 4, 0)),
             group: 0,
+            answers: Arc::default(),
             patience: Duration::from_secs(1),
             snapshot_stall: Duration::from_secs(5),
             snapshot_chunk: 1_024,

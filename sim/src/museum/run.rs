@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 21] = [
+const PLANS: [&str; 22] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/call-that-was-stuck-past-its-deadline-is-not-done.plan"),
     include_str!("../../corpus/cancel-finds-an-order-that-the-last-leader-had.plan"),
@@ -28,6 +28,7 @@ const PLANS: [&str; 21] = [
     include_str!("../../corpus/log-written-to-the-wrong-place-is-missed.plan"),
     include_str!("../../corpus/node-with-unreadable-disk-does-not-start.plan"),
     include_str!("../../corpus/purge-that-was-forgotten-gets-a-newer-snapshot.plan"),
+    include_str!("../../corpus/read-is-not-confirmed-by-a-late-answer.plan"),
     include_str!("../../corpus/read-waits-for-a-round-of-its-own.plan"),
     include_str!("../../corpus/reduction-that-makes-no-sense-is-refused.plan"),
     include_str!("../../corpus/stream-leaves-a-leader-whom-its-peers-have-lost.plan"),

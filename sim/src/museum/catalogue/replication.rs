@@ -241,6 +241,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A node that was cut off comes back with a higher term, and deposes leaders who did well without it." },
     Exhibit { name: "lead.heir_not_told", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[Leaving],
         what: "Who hands a cell over stops leading and tells nobody: the cell waits for an election." },
+    Exhibit { name: "read.confirmed_by_an_earlier_append", layer: "consensus", level: Plan, oracle: "I8", also: &[], needs: &[],
+        what: "An answer that was long on its way counts for what was sent since: a deposed leader answers a read." },
     Exhibit { name: "tick.before_its_line", layer: "consensus", level: Plan, oracle: "Crash", also: &[], needs: &[],
         what: "A sleep that is nearly over is over: consensus ticks for the same moment, and again." },
     Exhibit { name: "round.of_nothing", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[],

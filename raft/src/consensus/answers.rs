@@ -1,0 +1,95 @@
+//! What a leader's followers have answered, and when that was sent.
+//!
+//! openraft keeps such a record, too, and takes an answer for one to all appends that end at the same entry. An append
+//! without entries, which tells of a new commit index, so counts as answered when the one before it is, and that may
+//! have been sent before another leader was elected. On openraft's word alone a deposed leader would answer a read.
+//!
+//! What must hold here: an answer counts for its own append, and for no other.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::atomic::{AtomicU64, Ordering},
+};
+
+use tokio::{sync::watch, time::Instant};
+
+use crate::ids::RaftId;
+
+/// When an append was sent. Later ones are greater.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Sent {
+    /// In which its sender led.
+    term: u64,
+    /// How many reads had begun: the clock may say the same before one and after it.
+    reads: u64,
+    pub at: Instant,
+}
+
+/// Of one group.
+#[derive(Debug, Default)]
+pub(crate) struct Answers {
+    reads: AtomicU64,
+    /// The last append at which each replica still followed this one.
+    last: watch::Sender<BTreeMap<RaftId, Sent>>,
+}
+
+impl Answers {
+    /// For an append that is sent now.
+    pub(super) fn sending(&self, term: u64) -> Sent {
+        Sent { term, reads: self.reads.load(Ordering::Relaxed), at: Instant::now() }
+    }
+
+    /// A replica has answered that append, and knew no later leader then.
+    pub(super) fn answered(&self, by: RaftId, sent: Sent) {
+        self.last.send_if_modified(|last| {
+            let before = last.get(&by).copied();
+            last.insert(by, before.map_or(sent, |before| before.max(sent)));
+            // Only reads wait.
+            before.is_none_or(|before| (before.term, before.reads) < (sent.term, sent.reads))
+        });
+    }
+
+    /// A read begins. Its number, for [`confirmed`](Self::confirmed).
+    pub(super) fn begin_read(&self) -> u64 {
+        self.reads.fetch_add(1, Ordering::Relaxed) + 1
+    }
+
+    /// Returns when those are `enough` who have answered something that was sent in `term`, after the read began.
+    pub(super) async fn confirmed(&self, read: u64, term: u64, enough: impl Fn(BTreeSet<RaftId>) -> bool) {
+        let mut last = self.last.subscribe();
+        while !enough(self.to(|sent| sent.term == term && sent.reads >= read)) {
+            last.changed().await.expect("its sender is here");
+        }
+    }
+
+    /// Whose last answer was to such an append.
+    pub(super) fn to(&self, such: impl Fn(&Sent) -> bool) -> BTreeSet<RaftId> {
+        self.last.borrow().iter().filter(|(_, sent)| such(sent)).map(|(id, _)| *id).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+
+    use futures::FutureExt;
+
+    use super::*;
+    use crate::ids::NodeId;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_read_is_confirmed_by_what_was_sent_after_it_began_and_in_its_term() {
+        let answers = Answers::default();
+        let id = |node| RaftId::new(NodeId(node), 0);
+        let before = answers.sending(1);
+        let read = answers.begin_read();
+        let mut confirmed = pin!(answers.confirmed(read, 1, |who| !who.is_empty()));
+        answers.answered(id(2), before);
+        assert!(confirmed.as_mut().now_or_never().is_none(), "the clock has not moved, and it was sent before");
+        answers.answered(id(3), answers.sending(3));
+        assert!(confirmed.as_mut().now_or_never().is_none(), "another has led in between");
+        answers.answered(id(2), answers.sending(1));
+        answers.answered(id(2), before);
+        assert!(confirmed.now_or_never().is_some());
+    }
+}
