@@ -25,7 +25,7 @@ use std::{
     pin::Pin,
     sync::{
         Arc, Mutex, MutexGuard,
-        atomic::{AtomicU64, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
     task::{Context, Waker},
     time::Duration,
@@ -154,6 +154,8 @@ pub(crate) struct Engine {
     purging: AtomicU64,
     /// Who led last as far as was seen here, and until when. This replica, when it has just begun.
     led_last: Mutex<(RaftId, Instant)>,
+    /// It leads, and says nothing, so that another is elected: see [`heartbeat`].
+    silent: AtomicBool,
 }
 
 impl fmt::Debug for Engine {
@@ -188,6 +190,7 @@ impl Engine {
                 keep_log: timing.keep_log,
                 purging: AtomicU64::new(0),
                 led_last: Mutex::new((id, Instant::now())),
+                silent: AtomicBool::new(false),
             })
         })
     }
@@ -210,6 +213,10 @@ impl Engine {
     /// # Errors
     /// The leader, if another leads; or None when no quorum answered.
     pub async fn read_index(&self) -> Result<(), Option<Option<RaftId>>> {
+        // To ask a quorum is to send it a heartbeat.
+        if self.is_silent() && !mistake!("read.breaks_the_silence") {
+            return Err(None);
+        }
         let limit = self.election * 2;
         let read = self.answers.begin_read();
         let confirm = async {
@@ -331,6 +338,11 @@ impl Engine {
         let (by, at) = *self.led_last();
         let heard = leader == Some(by) && at.elapsed() <= lately;
         heard || (leader.is_some() && mistake!("ready.while_cut_off"))
+    }
+
+    /// Whether it leads, and is to say nothing: its followers answer too late, and shall elect another.
+    pub fn is_silent(&self) -> bool {
+        self.silent.load(Ordering::Relaxed)
     }
 
     /// Whether nobody has led for longer than this, as far as can be seen from here.

@@ -4,9 +4,9 @@
 //! transport must feed. Each cell is a [`Group`]: propose, read, subscribe. The rest keeps the
 //! whole moving: `turn` gathers, `lead` founds groups and spreads leaders, `leaders` knows who they are, `incarnation`
 //! and `rejoin` bring back replicas that lost their data, `volumes` keeps histories whole, `clocks` keeps wrong clocks
-//! from leading and `pulse` starved nodes, `round_trips` tells when nodes are too far apart, `compact` keeps the log
-//! small, `formats` knows what all nodes can read, and [`crate::pump`] carries messages between cells. What must
-//! never live here: openraft's names, sockets, betting.
+//! from leading, `pulse` starved nodes and `reach` those behind a broken link, `round_trips` tells when nodes are too
+//! far apart, `compact` keeps the log small, `formats` knows what all nodes can read, and [`crate::pump`] carries
+//! messages between cells. What must never live here: openraft's names, sockets, betting.
 
 mod clocks;
 mod compact;
@@ -19,6 +19,7 @@ mod incarnation;
 mod lead;
 mod leaders;
 mod pulse;
+mod reach;
 mod rejoin;
 mod requests;
 mod round_trips;
@@ -99,6 +100,7 @@ pub struct Host<M: Machine> {
     starved: AtomicBool,
     /// Peers that are to be handed nothing: they are leaving, have no room, are starved, or their clock is ahead.
     declining: Mutex<BTreeSet<NodeId>>,
+    reach: reach::Reach,
     round_trips: round_trips::RoundTrips,
     tasks: Mutex<Vec<JoinHandle<()>>>,
 }
@@ -212,6 +214,7 @@ impl<M: Machine> Host<M> {
                 draining: AtomicBool::new(false),
                 starved: AtomicBool::new(false),
                 declining: Mutex::default(),
+                reach: reach::Reach::default(),
                 round_trips: round_trips::RoundTrips::default(),
                 tasks: Mutex::default(),
                 config,
@@ -298,6 +301,7 @@ impl<M: Machine> Host<M> {
             notices: self.notices(),
             clock_ahead_ms: self.turn.clocks.ahead(),
             starved: self.is_starved(),
+            unreached: self.unreached(),
             log: LogStatus {
                 syncs: log.fsyncs,
                 bytes: log.bytes,
@@ -350,7 +354,7 @@ impl<M: Machine> Host<M> {
             Kind::Volume => self.take_volume(incoming),
             Kind::Time => {
                 self.note_declining(incoming.from, clocks::declines(&incoming));
-                clocks::tell(&self.mesh, &*self.world.clock, self.turn.formats.own(), &incoming);
+                clocks::tell(self, &incoming);
             }
             Kind::Append | Kind::Vote | Kind::PreVote | Kind::Transfer | Kind::SnapshotChunk => {
                 let engine = self.groups.get(&CellId(incoming.group)).and_then(|group| group.engine());

@@ -433,6 +433,42 @@ async fn a_leader_cut_off_says_unknown_and_the_others_go_on() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn messages_cross_cells_although_the_link_between_their_leaders_is_broken() {
+    let cluster = Cluster::start(Cluster::config(4, 3)).await;
+    let home = |cell: &CellId| cluster.host(1).placement()[cell][0];
+    let other = (1..4).map(CellId).find(|cell| home(cell) != home(&CELL)).expect("leaders are spread");
+    let (a, b) = (home(&CELL), home(&other));
+    let at_home = |cluster: &Cluster| cluster.group(a, CELL).is_leader() && cluster.group(b, other).is_leader();
+    cluster.until("both are led where their place is", at_home).await;
+    cluster.board.break_link(a, b, true);
+    cluster.commit(CELL, Command::Move { reference: 1, to: other, n: 5 }).await;
+    cluster.settle().await;
+    assert_eq!(cluster.total(), 0);
+    for (node, host) in &cluster.hosts {
+        let unreached = [(a, b), (b, a)].into_iter().filter(|(here, _)| here == node).map(|(_, there)| there);
+        assert_eq!(host.status().unreached, unreached.collect::<Vec<_>>());
+    }
+    cluster.board.break_link(a, b, false);
+    cluster.until("both are led where their place is again", at_home).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_with_one_of_four_followers_left_does_not_keep_him_from_the_others() {
+    let mut config = Cluster::config(1, 5);
+    config.replicas = 5;
+    let mut cluster = Cluster::start(config).await;
+    cluster.commit(CELL, Command::Add { reference: 0, n: 1 }).await;
+    let old = cluster.leader(CELL).await;
+    let others: Vec<NodeId> = cluster.hosts.keys().copied().filter(|node| *node != old).collect();
+    let [left, b, c, down] = others[..] else { panic!("there are five") };
+    cluster.crash(down, 0).await;
+    cluster.board.break_link(old, b, true);
+    cluster.board.break_link(old, c, true);
+    cluster.until("he leads who reaches all", |cluster| cluster.group(left, CELL).is_leader()).await;
+    assert_eq!(cluster.commit(CELL, Command::Add { reference: 1, n: 1 }).await, Verdict::Done { total: 2 });
+}
+
+#[tokio::test(start_paused = true)]
 async fn five_nodes_hold_three_replicas_of_each_cell_and_messages_find_their_way() {
     let cluster = Cluster::start(Cluster::config(8, 5)).await;
     for (reference, from) in (0..40u64).zip((0..8u16).cycle()) {

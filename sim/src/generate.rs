@@ -83,7 +83,13 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     let workload::Work { mut steps, surge } = workload::work(&profile, &mut Rng::new(rng.draw()));
     let random = faults::steps(&profile, &mut Rng::new(rng.draw()));
     let fixed = fixed::steps(&profile, &surge, &random, &mut Rng::new(rng::of(seed, &[0xF1D0])));
-    let fixed = if short_handed { absences::steps(&profile, &mut absent) } else { fixed };
+    let fixed = match short_handed {
+        true if Rng::new(rng::of(seed, &[0x114C])).percent(profile.broken_links) => {
+            absences::links(&profile, &mut absent)
+        }
+        true => absences::steps(&profile, &mut absent),
+        false => fixed,
+    };
     let mut dice = Rng::new(rng::of(seed, &[0x1257]));
     let upgrade = profile.upgrade.unwrap_or_else(|| Upgrade::drawn(&mut dice));
     steps.extend(upgrade.steps(&profile, &fixed, &mut dice));

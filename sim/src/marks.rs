@@ -107,6 +107,8 @@ pub const MARKS: &[Mark] = &[
     mark("lead.transferred", "A replica is handed leadership."),
     mark("lead.given_up_on_a_full_disk", "A node has no room, and hands over what it leads."),
     mark("lead.given_up_when_starved", "A node gets too little processor time, and hands over what it leads."),
+    mark("lead.given_up_behind_a_broken_link", "A node does not reach all that another does, and hands over what it leads."),
+    mark("lead.silent_when_unanswered", "A leader whose followers answer too late falls silent, so that they elect another."),
     mark("lead.kept_after_hand_over", "A hand-over did not come about."),
     mark("round.rejected", "A leader proposes, and its consensus does not take it: it has lost its quorum, or the cell."),
     mark("read.index_shared", "Several readers share one confirmation of the leader."),

@@ -250,7 +250,11 @@ impl Exchange {
             (Some(clock), _) => Some(clock),
             (None, Some((cell, sentence))) => Some(format!("{cell}: {sentence}")),
             (None, None) if status.log.full => Some(full.to_owned()),
-            (None, None) => status.starved.then(|| starved.to_owned()),
+            (None, None) if status.starved => Some(starved.to_owned()),
+            (None, None) => (!status.unreached.is_empty()).then(|| {
+                let nodes: Vec<String> = status.unreached.iter().map(ToString::to_string).collect();
+                format!("it does not reach {}, or too slowly: repair the network between them; nodes that reach more lead its cells meanwhile", nodes.join(", "))
+            }),
         };
         let node = NodeView {
             node: self.world.node.0,

@@ -4,23 +4,31 @@
 //! heartbeats and to see whether a follower's time is up. Here all groups of a node beat at the same moments instead:
 //! their heartbeats to a peer are one frame, and so are the answers. A replica ticks only while it misses its leader.
 //!
+//! A leader whose followers' answers come too late commits next to nothing, and as long as they hear him they elect
+//! nobody else. So he falls silent now and then. openraft has a setting for that, which begins as soon as his lease is
+//! over: each stall of half a second could cost an election.
+//!
 //! What must hold here: ticks go on again before a follower's time is up. Without them nobody campaigns.
 
-use std::time::Duration;
+use std::{sync::atomic::Ordering, time::Duration};
 
 use openraft::{ServerState, async_runtime::WatchReceiver};
 use tokio::time::Instant;
 
 use super::Engine;
-use crate::{mistake, timer};
+use crate::{mistake, reached, seam::Transport, timer};
 
 /// A leader that was silent for so many heartbeats is missed. It leaves one out only after an append.
 const MISSED_AFTER: u32 = 2;
+/// A leader who is not answered beats on for so many election timeouts, and then is silent for twice as many: enough
+/// for what is under way to arrive, for his lease to end, and for others to stand.
+const IN_VAIN: u32 = 4;
 
 impl Engine {
     /// Beats at each multiple of `every` after `origin`, which all groups of a node share, until the group stops.
-    pub async fn beat(&self, origin: Instant, every: Duration) {
+    pub async fn beat(&self, origin: Instant, every: Duration, net: &dyn Transport) {
         let metrics = self.raft.server_metrics();
+        let mut unanswered_since = None;
         loop {
             let too_long = mistake!("beat.idle_leader_too_seldom") && metrics.borrow_watched().state.is_leader();
             timer::sleep_until(next_beat(origin, if too_long { every * 8 } else { every }, Instant::now())).await;
@@ -41,11 +49,30 @@ impl Engine {
                 }
             };
             self.raft.runtime_config().tick(missed);
-            if state == ServerState::Leader && self.raft.trigger().heartbeat().await.is_err() {
+            let leads = state == ServerState::Leader;
+            unanswered_since =
+                (leads && self.is_unanswered(net)).then(|| unanswered_since.unwrap_or_else(Instant::now));
+            let silent = unanswered_since.is_some_and(|since| is_silent(since.elapsed(), self.election * IN_VAIN));
+            reached!("lead.silent_when_unanswered", silent);
+            let silent = silent && !mistake!("beat.in_vain_for_ever");
+            self.silent.store(silent, Ordering::Relaxed);
+            if leads && !silent && self.raft.trigger().heartbeat().await.is_err() {
                 return;
             }
         }
     }
+
+    /// On the leader: whether his lease is over although he is connected with a quorum. Without one he has to beat on:
+    /// whoever comes back is to hear of him at once.
+    fn is_unanswered(&self, net: &dyn Transport) -> bool {
+        let there = || self.members().voters().into_iter().filter(|id| net.connected(id.node())).collect();
+        !self.is_quorum_with(self.answers.to(|sent| sent.at.elapsed() <= self.election)) && self.is_quorum_with(there())
+    }
+}
+
+/// Whether a leader who has not been answered for so long is silent: in two of three `turn`s.
+fn is_silent(unanswered: Duration, turn: Duration) -> bool {
+    matches!(unanswered.as_nanos() / turn.as_nanos() % 3, 1 | 2)
 }
 
 /// The first beat after `now`. Those that a pause has covered are left out.
@@ -57,6 +84,12 @@ fn next_beat(origin: Instant, every: Duration, now: Instant) -> Instant {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_leader_whom_nobody_has_replaced_meanwhile_beats_again() {
+        let silent = |ms| is_silent(Duration::from_millis(ms), Duration::from_secs(2));
+        assert_eq!([0, 1_999, 2_000, 5_999, 6_000, 8_000].map(silent), [false, false, true, true, false, true]);
+    }
 
     #[test]
     fn however_late_a_group_wakes_it_keeps_to_the_beat_of_the_others() {

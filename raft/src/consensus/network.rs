@@ -192,7 +192,8 @@ impl RaftNetworkV2<Types> for Link {
 
     fn backoff(&self) -> Option<Backoff> {
         const LIMIT: Duration = Duration::from_millis(500);
-        let delays = std::iter::successors(Some(Duration::from_millis(20)), |d| Some((*d * 2).min(LIMIT)));
+        let limit = if mistake!("link.backs_off_for_long") { 60 * LIMIT } else { LIMIT };
+        let delays = std::iter::successors(Some(Duration::from_millis(20)), move |d| Some((*d * 2).min(limit)));
         Some(Backoff::new(delays))
     }
 }

@@ -35,7 +35,7 @@ use super::{Host, formats, lead};
 use crate::{
     ids::{CellId, NodeId},
     machine::Machine,
-    mesh::{Incoming, Kind, Mesh},
+    mesh::{Incoming, Kind},
     mistake, reached,
     seam::Clock,
     timer,
@@ -205,8 +205,9 @@ const DECLINES: u8 = 1;
 const IS_BEHIND: [u8; 2] = [DECLINES, 0];
 
 /// Answers a peer that asks the time, and says what this node knows.
-pub(super) fn tell(mesh: &Mesh, clock: &dyn Clock, format: u16, incoming: &Incoming) {
-    mesh.reply(incoming.reply, |to| put_answer(to, clock.now_ms(), format));
+pub(super) fn tell<M: Machine>(host: &Host<M>, incoming: &Incoming) {
+    let (format, reaches) = (host.turn.formats.own(), host.reaches());
+    host.mesh.reply(incoming.reply, |to| put_answer(to, host.world.clock.now_ms(), format, reaches));
 }
 
 /// Whether the peer that asks the time is to be handed nothing.
@@ -214,15 +215,16 @@ pub(super) fn declines(question: &Incoming) -> bool {
     question.body[..] == [DECLINES]
 }
 
-fn put_answer(to: &mut Vec<u8>, now_ms: u64, format: u16) {
+fn put_answer(to: &mut Vec<u8>, now_ms: u64, format: u16, reaches: u16) {
     to.extend_from_slice(&now_ms.to_le_bytes());
     to.extend_from_slice(&format.to_le_bytes());
+    to.extend_from_slice(&reaches.to_le_bytes());
 }
 
-/// The time, and the newest format that the peer's program knows. One that says nothing of it is older than
-/// formats; whatever follows is of a newer one.
-fn take_answer(mut body: impl Buf) -> Option<(u64, u16)> {
-    Some((body.try_get_u64_le().ok()?, body.try_get_u16_le().unwrap_or(formats::FIRST)))
+/// The time, the newest format that the peer's program knows, and how many nodes it [reaches](super::reach). Older
+/// programs say less; whatever follows is of a newer one.
+fn take_answer(mut body: impl Buf) -> Option<(u64, u16, Option<u16>)> {
+    Some((body.try_get_u64_le().ok()?, body.try_get_u16_le().unwrap_or(formats::FIRST), body.try_get_u16_le().ok()))
 }
 
 /// Compares clocks, and what nodes know, for as long as the host lives.
@@ -272,8 +274,7 @@ pub(super) async fn watch<M: Machine>(host: Weak<Host<M>>) {
 
 /// Asks every peer once. When this returns, all that can be reached know whether this node is to be handed anything.
 pub(super) async fn ask_all<M: Machine>(host: &Host<M>) {
-    let peers = host.config.members.iter().map(|member| member.node).filter(|peer| *peer != host.world.node);
-    join_all(peers.map(|peer| ask(host, peer))).await;
+    join_all(host.peers().map(|peer| ask(host, peer))).await;
 }
 
 async fn ask<M: Machine>(host: &Host<M>, peer: NodeId) {
@@ -298,10 +299,11 @@ async fn ask<M: Machine>(host: &Host<M>, peer: NodeId) {
         );
     }
     if let Ok(Ok(body)) = answer
-        && let Some((theirs, format)) = take_answer(body)
+        && let Some((theirs, format, reaches)) = take_answer(body)
     {
         host.turn.clocks.learn(peer, sent, theirs, clock.now_ms(), offset);
         host.turn.formats.learn(peer, format);
+        host.reach.learn(peer, reaches, host.reaches());
     }
 }
 
@@ -312,11 +314,12 @@ mod tests {
     #[test]
     fn programs_of_all_times_understand_each_other() {
         let mut answer = Vec::new();
-        put_answer(&mut answer, 1_700_000_000_000, 2);
-        assert_eq!(answer, [0, 0x68, 0xe5, 0xcf, 0x8b, 1, 0, 0, 2, 0], "a program of another version reads this");
-        assert_eq!(take_answer(&answer[..]), Some((1_700_000_000_000, 2)));
-        assert_eq!(take_answer(&[&answer[..], b"more"].concat()[..]), Some((1_700_000_000_000, 2)));
-        assert_eq!(take_answer(&answer[..8]), Some((1_700_000_000_000, formats::FIRST)), "it knows no formats yet");
+        put_answer(&mut answer, 1_700_000_000_000, 2, 4);
+        assert_eq!(answer, [0, 0x68, 0xe5, 0xcf, 0x8b, 1, 0, 0, 2, 0, 4, 0], "a program of another version reads this");
+        assert_eq!(take_answer(&answer[..]), Some((1_700_000_000_000, 2, Some(4))));
+        assert_eq!(take_answer(&[&answer[..], b"more"].concat()[..]), Some((1_700_000_000_000, 2, Some(4))));
+        assert_eq!(take_answer(&answer[..10]), Some((1_700_000_000_000, 2, None)), "it counts no peers yet");
+        assert_eq!(take_answer(&answer[..8]), Some((1_700_000_000_000, formats::FIRST, None)), "nor knows formats");
         assert_eq!(take_answer(&answer[..7]), None);
     }
 

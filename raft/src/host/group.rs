@@ -274,7 +274,7 @@ impl<M: Machine> Group<M> {
             Some((_, oldest)) => oldest.began.elapsed() > self.slow,
             None => q.waiting.is_empty(),
         };
-        suspicious && !self.is_led()
+        (suspicious && !self.is_led()) || self.engine().is_some_and(Engine::is_silent)
     }
 
     /// Returns once the cell `to` has committed this cell's messages up to `number`; false when this

@@ -16,7 +16,9 @@ use crate::{
     consensus::Facts,
     ids::{CellId, NodeId, RaftId},
     machine::Machine,
-    mistake, reached, seldom, timer,
+    mistake, reached,
+    seam::Transport,
+    seldom, timer,
 };
 
 /// A voter may be this many entries behind to be handed leadership.
@@ -91,7 +93,7 @@ pub(super) fn spawn<M: Machine>(host: &Arc<Host<M>>, beginnings: BTreeMap<CellId
     for (cell, beginning) in beginnings {
         let Some(group) = host.groups.get(&cell) else { continue };
         host.spawn(follow(Arc::downgrade(host), group.clone()));
-        host.spawn(beat(group.clone(), origin, host.config.heartbeat));
+        host.spawn(beat(group.clone(), origin, host.config.heartbeat, host.world.net.clone()));
         host.spawn(purge(group.clone()));
         match beginning {
             Beginning::Again => {}
@@ -131,9 +133,9 @@ async fn follow<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
     }
 }
 
-async fn beat<M: Machine>(group: Arc<Group<M>>, origin: Instant, every: Duration) {
+async fn beat<M: Machine>(group: Arc<Group<M>>, origin: Instant, every: Duration, net: Arc<dyn Transport>) {
     if let Some(engine) = group.engine() {
-        engine.beat(origin, every).await;
+        engine.beat(origin, every, &*net).await;
     }
 }
 
@@ -173,8 +175,12 @@ fn may_lead<M: Machine>(host: &Host<M>, node: NodeId) -> bool {
 }
 
 /// The voter to hand leadership to: the first of `preferred` that is connected, near and takes it.
-fn heir<M: Machine>(host: &Host<M>, facts: &Facts, preferred: &[NodeId]) -> Option<RaftId> {
-    preferred.iter().find_map(|node| {
+fn heir<'a, M: Machine>(
+    host: &Host<M>,
+    facts: &Facts,
+    preferred: impl IntoIterator<Item = &'a NodeId>,
+) -> Option<RaftId> {
+    preferred.into_iter().find_map(|node| {
         // While an incarnation is being replaced, its successor.
         let id = facts.members.target().into_iter().rfind(|id| id.node() == *node)?;
         let matched = facts.matched.get(&id)?;
@@ -184,6 +190,7 @@ fn heir<M: Machine>(host: &Host<M>, facts: &Facts, preferred: &[NodeId]) -> Opti
 }
 
 async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
+    let mut unreached = Vec::new();
     loop {
         timer::sleep(REBALANCE).await;
         let Some(host) = host.upgrade() else { return };
@@ -199,16 +206,48 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
             retire(&host).await;
             continue;
         }
+        let before = std::mem::replace(&mut unreached, host.unreached());
+        if unreached.is_empty() {
+            if !before.is_empty() {
+                tracing::info!("no other node reaches more than this one any more");
+            }
+        } else {
+            if unreached != before {
+                tracing::warn!(
+                    ?unreached,
+                    "this node does not reach all that others do, or too slowly, and hands over what it leads: repair the network between them"
+                );
+            }
+            give_way(&host).await;
+        }
         for group in host.groups.values().filter(|group| group.is_leader()) {
             let (Some(engine), Some(replicas)) = (group.engine(), host.placement.get(&group.id())) else { continue };
             let mut better = replicas.iter().position(|node| *node == host.world.node).unwrap_or(replicas.len());
             if seldom!("lead.given_away") {
                 better = replicas.len();
             }
-            let Some(to) = heir(&host, &engine.facts(), &replicas[..better]) else { continue };
+            let reaches_as_many = |node: &&NodeId| {
+                !host.reach.is_less(**node, host.reaches()) || mistake!("lead.back_behind_a_broken_link")
+            };
+            let Some(to) = heir(&host, &engine.facts(), replicas[..better].iter().filter(reaches_as_many)) else {
+                continue;
+            };
             tracing::info!(cell = %group.id(), %to, "handing leadership to its preferred node");
             hand_over(&host, group, to).await;
             break;
+        }
+    }
+}
+
+/// Hands over every cell of which another replica [reaches](super::reach) more nodes than this one. All at once: some
+/// nodes cannot use them meanwhile.
+async fn give_way<M: Machine>(host: &Host<M>) {
+    for group in host.groups.values().filter(|group| group.is_leader() && !mistake!("lead.kept_behind_a_broken_link")) {
+        let (Some(engine), Some(replicas)) = (group.engine(), host.placement.get(&group.id())) else { continue };
+        let further = replicas.iter().filter(|node| host.reach.is_more(**node, host.reaches()));
+        if let Some(to) = heir(host, &engine.facts(), further) {
+            reached!("lead.given_up_behind_a_broken_link");
+            hand_over(host, group, to).await;
         }
     }
 }

@@ -21,6 +21,8 @@ pub struct HostStatus {
     pub clock_ahead_ms: Option<u64>,
     /// Whether this node gets so little processor time that it leads only what no other node can.
     pub starved: bool,
+    /// The nodes that this one does not reach, or too slowly, if another reaches more: that one leads then.
+    pub unreached: Vec<NodeId>,
     pub log: LogStatus,
     pub mesh: MeshStatus,
 }

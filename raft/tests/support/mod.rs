@@ -99,6 +99,8 @@ type Frame = (u64, Class, Bytes);
 struct Wires {
     inbound: BTreeMap<NodeId, Arc<dyn Inbound>>,
     away: BTreeSet<NodeId>,
+    /// Links that are broken, in both orders.
+    broken: BTreeSet<(NodeId, NodeId)>,
     links: BTreeMap<(NodeId, NodeId), mpsc::UnboundedSender<Frame>>,
     /// Rises with each cut: frames of a cut connection do not arrive.
     epoch: u64,
@@ -135,6 +137,22 @@ impl Switchboard {
             if let Some(gone) = &gone {
                 gone.disconnected(other, &Class::ALL);
             }
+        }
+    }
+
+    /// Breaks the link between two nodes, or (with `false`) mends it. What is under way on it arrives.
+    pub fn break_link(&self, a: NodeId, b: NodeId, broken: bool) {
+        for (here, there) in [(a, b), (b, a)] {
+            let inbound = {
+                let mut wires = self.wires();
+                if broken {
+                    wires.broken.insert((here, there))
+                } else {
+                    wires.broken.remove(&(here, there))
+                };
+                wires.inbound[&here].clone()
+            };
+            inbound.disconnected(there, &Class::ALL);
         }
     }
 
@@ -211,7 +229,9 @@ impl Transport for Port {
 
     fn connected(&self, to: NodeId) -> bool {
         let wires = self.board.wires();
-        wires.inbound.contains_key(&to) && !wires.away.contains(&self.node) && !wires.away.contains(&to)
+        let cut =
+            wires.away.contains(&self.node) || wires.away.contains(&to) || wires.broken.contains(&(self.node, to));
+        wires.inbound.contains_key(&to) && !cut
     }
 }
 

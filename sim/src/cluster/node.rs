@@ -26,7 +26,7 @@ use stakehold_actors::{
 };
 use stakehold_raft::{
     CellId, Cells, HostConfig, NodeId,
-    disk::MemDisk,
+    disk::{Faults, MemDisk},
     host::Role,
     seam::{Class, Clock, Inbound, World},
 };
@@ -110,11 +110,17 @@ pub struct SimNode {
     pub life: Option<Life>,
     /// Its disk does what it should not, since this life began.
     pub disk_fails: bool,
+    /// So long its disk may take for a sync, if it was made slow, in virtual microseconds.
+    pub slow_sync_us: Option<u64>,
+    /// By then the syncs are over that were begun while it was.
+    pub slow_until: u64,
     /// How much its disk has room for, in bytes, if that is not enough: it is as full for the next life.
     pub capacity: Option<u64>,
     /// Whether another node has said anything to this life, and since when none has, in virtual microseconds.
     pub heard: bool,
     pub silent_since: u64,
+    /// When it last got something large, such as a piece of a snapshot, in virtual microseconds.
+    pub bulk_at: u64,
     /// What it once wrote is not what is on its disk.
     pub disk_harmed: bool,
     /// The same of its log alone, of which each start reads all: until it has started on that.
@@ -159,12 +165,30 @@ impl SimNode {
             lives: 0,
             life: None,
             disk_fails: false,
+            slow_sync_us: None,
+            slow_until: 0,
             capacity: None,
             heard: false,
             silent_since: 0,
+            bulk_at: 0,
             disk_harmed: false,
             log_harmed: false,
         }
+    }
+
+    /// Its disk does something else from now on.
+    pub fn set_disk(&mut self, now: u64, faults: Faults, usual: &Faults) {
+        let slow = (faults.sync_delay != usual.sync_delay).then_some(faults.sync_delay.1.as_micros() as u64);
+        if let Some(us) = std::mem::replace(&mut self.slow_sync_us, slow) {
+            self.slow_until = self.slow_until.max(now + us);
+        }
+        self.capacity = faults.capacity;
+        self.disk.set_faults(faults);
+    }
+
+    /// Whether nothing has to wait for its disk longer than usual.
+    pub fn disk_keeps_up(&self, now: u64) -> bool {
+        self.capacity.is_none() && self.slow_sync_us.is_none() && now >= self.slow_until
     }
 
     /// What it runs, while it lives and has started.

@@ -8,6 +8,7 @@
 //!   nothing had happened.
 //! - `service`: who has to serve meanwhile. `alone`: what a node says that hears nobody. `throttled`: who is slow.
 //!   `tokens`: who is given some, and loses them again. `elections`: that they come when they are needed, and only then.
+//!   `followers`: that they catch up.
 //! - `state`: where it all stands, for people; `entity`: one market or wallet.
 
 mod alone;
@@ -15,6 +16,7 @@ mod board;
 mod elections;
 pub mod entity;
 mod faults;
+mod followers;
 pub(super) mod i7_replicas;
 mod l1_rest;
 mod l1_work;
@@ -41,8 +43,8 @@ use stakehold_raft::{CellId, Cells, HostConfig, NodeId, disk::Faults, placement:
 use xxhash_rust::xxh3::xxh3_64;
 
 use self::{
-    alone::Founded, elections::Elections, l1_work::Work, leave::Leaving, newcomers::Voting, programs::Programs,
-    ruin::Ruin, service::Standing, throttled::Throttled, tokens::Tokens,
+    alone::Founded, elections::Elections, followers::Stalls, l1_work::Work, leave::Leaving, newcomers::Voting,
+    programs::Programs, ruin::Ruin, service::Standing, throttled::Throttled, tokens::Tokens,
 };
 use super::{
     asked::FINAL_AFTER_MS,
@@ -74,6 +76,10 @@ const FOLLOW_US: u64 = 200_000;
 const MONEY_US: u64 = 100_000;
 /// How often it is looked at who has to serve, and who hears nobody.
 const SERVICE_US: u64 = 100_000;
+/// How often it is looked at who lacks what his leader has.
+const BEHIND_US: u64 = 250_000;
+/// How often those who have to serve are asked whether they can.
+const READY_US: u64 = 1_000_000;
 /// After it ended itself, or failed to start, a node is started again by whoever watches over it.
 const RESTART_US: u64 = 500_000;
 
@@ -140,6 +146,7 @@ pub struct Run {
     placement: Placement,
     standing: Standing,
     elections: Elections,
+    stalls: Stalls,
     founded: Founded,
     voting: Voting,
     /// Some disk has lost something that was synced.
@@ -219,6 +226,7 @@ impl Run {
             placement: config.placement(),
             standing: Standing::default(),
             elections: Elections::default(),
+            stalls: Stalls::new(),
             founded: Founded::default(),
             voting: Voting::default(),
             damaged: false,
@@ -279,6 +287,12 @@ impl Run {
             self.look_at_throttled();
             self.look_at_histories();
             self.tend_tokens();
+        }
+        if look(READY_US) {
+            self.look_at_readiness();
+        }
+        if look(BEHIND_US) {
+            self.look_at_followers();
         }
         if look(FOLLOW_US) {
             self.follow();
@@ -359,7 +373,8 @@ impl Run {
             final_after_ms: Some(FINAL_AFTER_MS),
             ..Limits::default()
         };
-        node.disk.set_faults(Faults { capacity: node.capacity, ..usual(&self.setup) });
+        let usual = usual(&self.setup);
+        node.set_disk(self.now, Faults { capacity: node.capacity, ..usual.clone() }, &usual);
         (node.disk_fails, node.heard) = (false, false);
         self.watch.note("start", Some(id), &[node.lives + 1], String::new);
         self.moved();
@@ -493,6 +508,9 @@ impl Run {
         self.note_frame("deliver", &flight);
         let Some(node) = self.nodes.get_mut(&flight.to) else { return };
         if let Some(life) = node.life.as_mut().filter(|life| life.kernel().is_some()) {
+            if flight.class == Class::Bulk {
+                node.bulk_at = self.now;
+            }
             life.frame(flight.from, flight.class, flight.frame);
             (node.heard, node.silent_since) = (true, self.now);
         }

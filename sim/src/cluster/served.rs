@@ -32,6 +32,8 @@ pub struct Service {
     election_us: u64,
     /// So long a call takes at most; None where packets are lost.
     prompt_us: Option<u64>,
+    /// Whether no link that a call may take is slow.
+    promptly: bool,
     nodes: BTreeSet<NodeId>,
     /// In virtual microseconds; None while something is in the way.
     since: Option<u64>,
@@ -56,15 +58,17 @@ impl Service {
             prompt_us: (setup.net.lost == 0).then_some(TURNS * turn_us),
             cells: Cells::new(setup.cells).expect("the plan was checked"),
             election_us: setup.tuning.election_ms.1 * 4 * 1_000,
+            promptly: true,
             nodes: BTreeSet::new(),
             since: None,
             led: BTreeMap::new(),
         }
     }
 
-    /// Nothing has changed since this moment: these nodes must answer whatever they are asked.
-    pub fn goes_on(&mut self, since: u64, nodes: BTreeSet<NodeId>) {
-        (self.nodes, self.since) = (nodes, Some(since));
+    /// Nothing has changed since this moment: these nodes must answer whatever they are asked, and `promptly` or
+    /// just in time.
+    pub fn goes_on(&mut self, since: u64, nodes: BTreeSet<NodeId>, promptly: bool) {
+        (self.nodes, self.since, self.promptly) = (nodes, Some(since), promptly);
     }
 
     /// Something happens, or is in the way.
@@ -72,9 +76,13 @@ impl Service {
         self.since = None;
     }
 
+    /// Whether a node has to serve at that moment, in virtual microseconds.
+    pub fn has_to_serve(&self, node: NodeId, at: u64) -> bool {
+        self.since.is_some_and(|since| at >= since + SETTLED_US) && self.nodes.contains(&node)
+    }
+
     fn is_owed(&self, asked: Try<'_>) -> bool {
-        let settled = self.since.is_some_and(|since| asked.at >= since + SETTLED_US);
-        settled && asked.patience_ms >= PATIENT_MS && self.nodes.contains(&asked.node)
+        asked.patience_ms >= PATIENT_MS && self.has_to_serve(asked.node, asked.at)
     }
 
     /// The client has an answer. Where there was no room (`no_room`) for what was asked again, or for a part of what
@@ -116,7 +124,7 @@ impl Service {
             _ => 1,
         };
         match self.prompt_us.map(|once| once * times) {
-            Some(most) if took > most && self.is_owed(asked) => {
+            Some(most) if took > most && self.promptly && self.is_owed(asked) => {
                 Err(self.unserved(asked, &format!("had its answer after {took} us, and {most} are enough")))
             }
             _ => Ok(()),
@@ -229,7 +237,7 @@ mod tests {
         let mut service = Service::new(&setup());
         let unserved = |service: &Service, asked| service.gave_up(asked).is_err();
         assert!(!unserved(&service, asked(&READ, 9_000_000)));
-        service.goes_on(1_000_000, [NodeId(1), NodeId(2)].into());
+        service.goes_on(1_000_000, [NodeId(1), NodeId(2)].into(), true);
         assert!(!unserved(&service, asked(&READ, 3_999_999)), "too soon after something has happened");
         assert!(unserved(&service, asked(&READ, 4_000_000)));
         assert!(!unserved(&service, Try { node: NodeId(3), ..asked(&READ, 9_000_000) }), "that one is away");
@@ -251,12 +259,12 @@ mod tests {
             service.prompt(asked(&READ, 9_000_000), 9_000_000 + took, delay_ms)
         };
         assert!(late(&service, 500_000, 0).is_ok(), "nobody knows yet who has to serve");
-        service.goes_on(1_000_000, [NodeId(1)].into());
+        service.goes_on(1_000_000, [NodeId(1)].into(), true);
         assert!(late(&service, 400_000, 0).is_ok() && late(&service, 400_001, 0).is_err());
         assert!(late(&service, 1_400_000, 1_000).is_ok());
         setup.net.lost = 1;
         let mut lossy = Service::new(&setup);
-        lossy.goes_on(1_000_000, [NodeId(1)].into());
+        lossy.goes_on(1_000_000, [NodeId(1)].into(), true);
         assert!(late(&lossy, 500_000, 0).is_ok(), "a packet that is lost is sent again some time");
     }
 

@@ -114,7 +114,7 @@ impl Wires {
         if (choice >> 32) % 1_000 < u64::from(self.net.lost) {
             us += RESEND_US * (1 + (choice >> 48) % 4);
         }
-        us + self.pairs.get(&pair(from, to)).map_or(0, |pair| pair.more_us)
+        us + self.more_us(from, to)
     }
 
     pub fn send(&mut self, now: u64, from: NodeId, to: NodeId, class: Class, frame: Bytes) {
@@ -179,8 +179,22 @@ impl Wires {
 
     /// Whether anything between the two is not as it should be.
     pub fn is_bad(&self, a: NodeId, b: NodeId) -> bool {
-        let slow = self.pairs.get(&pair(a, b)).is_some_and(|pair| pair.more_us > 0);
-        slow || self.cuts.contains(&(a, b)) || self.cuts.contains(&(b, a))
+        self.more_us(a, b) > 0 || self.is_cut(a, b)
+    }
+
+    /// By how much the link between the two was made slower, in virtual microseconds.
+    pub fn more_us(&self, a: NodeId, b: NodeId) -> u64 {
+        self.pairs.get(&pair(a, b)).map_or(0, |pair| pair.more_us)
+    }
+
+    /// Whether either does not hear the other.
+    pub fn is_cut(&self, a: NodeId, b: NodeId) -> bool {
+        self.cuts.contains(&(a, b)) || self.cuts.contains(&(b, a))
+    }
+
+    /// The number of the connection between the two, if they have one and nothing is wrong with it.
+    pub fn open(&self, a: NodeId, b: NodeId) -> Option<u64> {
+        self.pairs.get(&pair(a, b)).filter(|pair| pair.half_open.is_none() && !self.is_bad(a, b))?.up
     }
 
     // -- faults --

@@ -1,5 +1,5 @@
 //! Days on which one node is missing, and nothing else is wrong: everybody else has to be served as on any day.
-//! It may never have come when the cluster was founded.
+//! It may never have come when the cluster was founded, or be missing only for some.
 
 use super::{faults::QUIET_MS, scenarios::Profile};
 use crate::{
@@ -35,7 +35,7 @@ const ABSENCES: [Absence; 9] = [
     Absence::OutOfTime(5_000),
 ];
 
-/// The steps of such a day. On every other one the node comes back before it ends.
+/// The steps of such a day.
 pub fn steps(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
     let node = 1 + rng.below(u64::from(profile.nodes)) as u16;
     let others = (1..=profile.nodes).filter(|other| *other != node);
@@ -50,8 +50,39 @@ pub fn steps(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
             (vec![Fault::Clock { node, ahead_ms }], vec![Fault::Clock { node, ahead_ms: 0 }])
         }
     };
-    let step = |at_ms: u64| move |fault| Step { at: at_ms * 1_000, what: What::Fault(fault) };
     let from = if matches!(absence, Absence::FromTheStart) { 0 } else { QUIET_MS + rng.below(2_000) };
+    day(profile, from, (gone, back), rng)
+}
+
+/// The steps of a day on which a node does not reach one of the others, or is not heard by it, or reaches only one,
+/// or all of them too slowly. What is broken may have been so ever since it was started.
+pub fn links(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
+    let node = 1 + rng.below(u64::from(profile.nodes)) as u16;
+    let others: Vec<u16> = (1..=profile.nodes).filter(|other| *other != node).collect();
+    if others.is_empty() {
+        return Vec::new();
+    }
+    let one = *rng.pick(&others);
+    let both_ways = |other: u16| [(node, other), (other, node)];
+    let cut = |(from, to): (u16, u16)| (Fault::Cut { from, to }, Fault::Heal { from, to });
+    let slow = |more_ms| move |b| (Fault::Slow { a: node, b, more_ms }, Fault::Slow { a: node, b, more_ms: 0 });
+    let kind = rng.below(5);
+    let faults = match kind {
+        0 => both_ways(one).into_iter().map(cut).unzip(),
+        1 => [(node, one)].into_iter().map(cut).unzip(),
+        2 => others.into_iter().filter(|other| *other != one).flat_map(both_ways).map(cut).unzip(),
+        // There and back takes longer than a heartbeat, or than a leader's lease.
+        3 => others.into_iter().map(slow(100 + rng.below(50))).unzip(),
+        _ => others.into_iter().map(slow(300 + rng.below(300))).unzip(),
+    };
+    // A founder who is heard, and hears every vote too late, founds nothing and keeps the others from it.
+    let from = if kind < 3 && rng.percent(20) { 0 } else { QUIET_MS + rng.below(2_000) };
+    day(profile, from, faults, rng)
+}
+
+/// Something goes wrong at `from`, in milliseconds. On every other day it is mended before that ends.
+fn day(profile: &Profile, from: u64, (gone, back): (Vec<Fault>, Vec<Fault>), rng: &mut Rng) -> Vec<Step> {
+    let step = |at_ms: u64| move |fault| Step { at: at_ms * 1_000, what: What::Fault(fault) };
     let mut steps: Vec<Step> = gone.into_iter().map(step(from)).collect();
     if rng.percent(50) {
         steps.extend(back.into_iter().map(step(profile.until_ms.saturating_sub(BACK_MS).max(from))));

@@ -192,8 +192,14 @@ impl Maker<'_> {
             Kind::Slow => {
                 let (a, b) = self.two();
                 let more_ms = 10 + self.rng.below(400);
-                self.at(at, Fault::Slow { a, b, more_ms });
-                self.at(then, Fault::Slow { a, b, more_ms: 0 });
+                // Or all links of a node, and for about as long as an election takes: answers come from before one.
+                let all = (1..=self.profile.nodes).filter(|other| *other != a);
+                let (others, more_ms) =
+                    if at.is_multiple_of(3) { (all.collect(), more_ms + 500) } else { (vec![b], more_ms) };
+                for b in others {
+                    self.at(at, Fault::Slow { a, b, more_ms });
+                    self.at(then, Fault::Slow { a, b, more_ms: 0 });
+                }
             }
             Kind::Cut => {
                 let side: Vec<u16> = (1..=self.profile.nodes).filter(|_| self.rng.percent(40)).collect();

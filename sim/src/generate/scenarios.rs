@@ -41,6 +41,8 @@ pub struct Profile {
     pub promise: Option<Promise>,
     /// Of a hundred plans, those in which a node is missing, and nothing else is wrong.
     pub short_handed: u64,
+    /// Of a hundred of those, the ones in which it is missing only for some of the others.
+    pub broken_links: u64,
     /// Of a hundred plans, those in which timers run too fast or too slow.
     pub drifting: u64,
     /// Of a hundred plans, those in which clients go away in the middle of their calls.
@@ -69,7 +71,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 11] = [
+pub const SCENARIOS: [Scenario; 12] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -104,6 +106,11 @@ pub const SCENARIOS: [Scenario; 11] = [
         name: "short-handed",
         what: "a node is missing for most of the day, or never came, and everybody is served all the same",
         make: short_handed,
+    },
+    Scenario {
+        name: "broken-link",
+        what: "for most of the day links of one node are broken or far too slow, and all who can be are served",
+        make: broken_link,
     },
 ];
 
@@ -188,6 +195,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         fault_rate: 0,
         promise: None,
         short_handed: 0,
+        broken_links: 0,
         drifting: 0,
         hanging_up: 0,
         upgrade: Some(Upgrade::Over),
@@ -251,6 +259,7 @@ fn swarm(rng: &mut Rng) -> Profile {
         fault_rate: *rng.pick(&[20, 60, 150]),
         promise: None,
         short_handed: 12,
+        broken_links: 30,
         drifting: 25,
         hanging_up: 25,
         upgrade: None,
@@ -374,4 +383,8 @@ fn beyond_repair(rng: &mut Rng) -> Profile {
 
 fn short_handed(rng: &mut Rng) -> Profile {
     Profile { nodes: *rng.pick(&[3, 4, 5, 7]), cells: *rng.pick(&[4, 16]), short_handed: 100, ..quiet_day(rng) }
+}
+
+fn broken_link(rng: &mut Rng) -> Profile {
+    Profile { broken_links: 100, until_ms: 30_000, ..short_handed(rng) }
 }

@@ -29,6 +29,8 @@ pub enum Need {
     Starvation,
     /// A node is missing, and nothing else is wrong.
     ShortHanded,
+    /// The same of a link between two nodes.
+    BrokenLink,
     /// There are more nodes than cells to lead.
     FewCells,
     /// There are so many that what is seldom in one of them is not in all.

@@ -163,7 +163,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
     (profile.accounts, profile.markets, profile.rate, profile.surge) = (12, 4, 80, 1);
     (profile.until_ms, profile.market_ms, profile.patience_ms) = (14_000, 5_000, 3_000);
     (profile.repeats, profile.fault_rate, profile.seldom, profile.in_play) = (10, 100, 2, 40);
-    (profile.short_handed, profile.drifting, profile.hanging_up) = (0, 0, 0);
+    (profile.short_handed, profile.broken_links, profile.drifting, profile.hanging_up) = (0, 0, 0, 0);
     profile.tuning.snapshot_chunk = WHOLE_SNAPSHOTS;
     profile.tuning.calls_per_cell = 512;
     profile.tuning.max_queue = 1_024;
@@ -201,6 +201,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
                 (profile.rate, profile.fault_rate) = (160, 200);
             }
             Need::ShortHanded => profile.short_handed = 100,
+            Need::BrokenLink => (profile.short_handed, profile.broken_links, profile.until_ms) = (100, 100, 24_000),
             Need::FewCells => (profile.nodes, profile.cells) = (5, 1),
             Need::ManyCells => profile.cells = 16,
             Need::Upgrades => profile.upgrade = Some(Upgrade::Somewhen),

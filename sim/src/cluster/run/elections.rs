@@ -23,6 +23,10 @@ const FOUNDED_US: u64 = 2_500_000;
 /// is starved no longer.
 const RECOVERED_US: u64 = 9_000_000;
 
+/// So often one node may come to lead one cell while nothing happens: it may be elected, hand back to a node of which
+/// it is not known yet that it is unfit, and be handed the cell again.
+const TURNS: usize = 2;
+
 /// Who leads a cell, and in which term.
 type Lead = (NodeId, u64);
 
@@ -36,6 +40,8 @@ pub(super) struct Elections {
     eventful: bool,
     /// What a node that drains still leads, and since when, in virtual microseconds.
     handing_over: Option<(Vec<CellId>, u64)>,
+    /// When something last happened, in virtual microseconds, and who has led each cell since, in turn.
+    turns: (u64, BTreeMap<CellId, Vec<Lead>>),
 }
 
 /// So long after a leader has gone somebody stands, in virtual microseconds: the leader's lease, which is as long as the
@@ -68,7 +74,7 @@ impl Run {
         }
     }
 
-    /// `together` are the nodes that see each other, if nothing else is wrong than that the others are away.
+    /// `together` are the nodes that have to serve, if nothing else is wrong than that others are away, or links.
     pub(super) fn look_at_elections(&mut self, together: Option<&BTreeSet<NodeId>>) {
         // Heartbeats that are lost are a reason for an election, and votes that are lost one for its being late.
         let Some(together) = together.filter(|_| self.setup.net.lost == 0) else {
@@ -76,8 +82,16 @@ impl Run {
             return;
         };
         let leads = self.last_leads();
-        let wrong =
-            [self.late_election(together, &leads), self.needless_election(together, &leads), self.slow_hand_over()];
+        let restless = self.restless(&leads);
+        // Who is lost to some and heard by others may still lead, or stand.
+        let wrong = if self.hears_the_lost(together) {
+            let turns = std::mem::take(&mut self.elections.turns);
+            self.elections = Elections { eventful: true, turns, ..Elections::default() };
+            vec![restless]
+        } else {
+            let needless = self.needless_election(together, &leads);
+            vec![self.late_election(together, &leads), needless, self.slow_hand_over(), restless]
+        };
         for message in wrong.into_iter().flatten() {
             self.watch.violated(Violation::new("L1", message));
         }
@@ -119,15 +133,16 @@ impl Run {
         ))
     }
 
-    /// A cell that was led by the best of those who are there, and has had an election all the same.
+    /// A cell that was led by the best of those who are there and see all, and has had an election all the same.
     fn needless_election(&mut self, together: &BTreeSet<NodeId>, leads: &BTreeMap<CellId, Lead>) -> Option<String> {
         let since = match &self.elections.together {
             Some((before, since)) if before == together => *since,
             _ => self.elections.together.insert((together.clone(), self.now)).1,
         };
         let settled = if self.faults == 0 { FOUNDED_US } else { since.max(self.leaving.moved()) + RECOVERED_US };
+        let fit: BTreeSet<NodeId> = together.iter().copied().filter(|id| self.sees_all(*id, together)).collect();
         let staying = &mut self.elections.staying;
-        staying.retain(|_, (leader, _)| together.contains(leader));
+        staying.retain(|_, (leader, _)| fit.contains(leader));
         if let Some((cell, (leader, term))) = staying.iter().find(|(cell, lead)| leads[cell] != **lead) {
             let (next, next_term) = leads[cell];
             return Some(format!(
@@ -135,10 +150,30 @@ impl Run {
             ));
         }
         if self.now >= settled && !self.clients.clocks_wrong() {
-            let best = |cell: &CellId| self.placement[cell].iter().find(|id| together.contains(id));
+            let best = |cell: &CellId| self.placement[cell].iter().find(|id| fit.contains(id));
             staying.extend(leads.iter().filter(|(cell, (leader, _))| best(cell) == Some(leader)));
         }
         None
+    }
+
+    /// A cell that goes back and forth while nothing happens.
+    fn restless(&mut self, leads: &BTreeMap<CellId, Lead>) -> Option<String> {
+        let (since, turns) = &mut self.elections.turns;
+        if *since != self.leaving.moved() {
+            *since = self.leaving.moved();
+            turns.clear();
+        }
+        leads.iter().find_map(|(cell, lead)| {
+            let turns = turns.entry(*cell).or_default();
+            if turns.last() != Some(lead) {
+                turns.push(*lead);
+            }
+            // The first led it before.
+            let times = turns.iter().skip(1).filter(|(leader, _)| *leader == lead.0).count();
+            (times > TURNS).then(|| {
+                format!("nothing happens since {since} us, and {} has come to lead {cell} {times} times", lead.0)
+            })
+        })
     }
 
     /// A node that drains, and gets rid of what it leads no sooner than if it had died.

@@ -89,9 +89,8 @@ impl Run {
             }
             Fault::FullDisk { node, room } => {
                 if let Some(node) = self.nodes.get_mut(&NodeId(node)) {
-                    let capacity = Some(node.disk.used() + room);
-                    node.capacity = capacity;
-                    node.disk.set_faults(Faults { capacity, ..usual(&self.setup) });
+                    let (capacity, usual) = (Some(node.disk.used() + room), usual(&self.setup));
+                    node.set_disk(now, Faults { capacity, ..usual.clone() }, &usual);
                 }
             }
             Fault::HealDisk { node } => self.disk(node, |_| ()),
@@ -146,8 +145,8 @@ impl Run {
         let mut faults = usual(&self.setup);
         change(&mut faults);
         if let Some(node) = self.nodes.get_mut(&NodeId(node)) {
-            node.disk.set_faults(faults);
-            (node.disk_fails, node.capacity) = (true, None);
+            node.set_disk(self.now, faults, &usual(&self.setup));
+            node.disk_fails = true;
         }
     }
 

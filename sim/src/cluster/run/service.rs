@@ -1,15 +1,18 @@
 //! Who has to serve: as long as nothing happens, the nodes that are well and see each other, if every cell has a
-//! quorum of them. What clients are told then is judged in [`served`](crate::cluster::served).
+//! quorum of them. So do two that do not see each other, if every cell has a replica that sees all. They have to say
+//! that they can; what clients are told then is judged in [`served`](crate::cluster::served).
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_raft::{CellId, NodeId};
 
 use super::Run;
-use crate::cluster::node::SimNode;
+use crate::{cluster::node::SimNode, oracles::Violation};
 
 /// Where a node is lost to its peers and others still hear it, these know by then that it leads nothing any more.
 const GIVEN_UP_US: u64 = 6_000_000;
+/// By then both ends know of a link that is broken, have heard for a while that others reach more, and hand over.
+const GIVEN_WAY_US: u64 = 5_000_000;
 
 /// What must stay as it is.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -29,43 +32,73 @@ fn runs(node: &SimNode) -> bool {
 impl Run {
     pub(super) fn look_at_service(&mut self) {
         let together = self.together();
-        // Who is lost to some and heard by others may still lead, or stand.
-        self.look_at_elections(together.as_ref().filter(|together| !self.hears_the_lost(together)));
+        self.look_at_elections(together.as_ref());
         let Some(together) = together else { return self.clients.service.is_disturbed() };
         let leads = self.leading.iter().filter(|(_, (_, still))| *still);
         let leads: BTreeMap<_, _> = leads.map(|(place, (term, _))| (*place, *term)).collect();
         if together != self.standing.together || leads != self.standing.leads {
             self.standing = Standing { together, leads, since: self.now };
         }
-        let given_up = if self.hears_the_lost(&self.standing.together) { GIVEN_UP_US } else { 0 };
-        let since = self.standing.since.max(self.leaving.moved()) + given_up;
+        let together = &self.standing.together;
+        let given_up = if self.hears_the_lost(together) { GIVEN_UP_US } else { 0 };
+        let given_way = if together.iter().all(|id| self.sees_all(*id, together)) { 0 } else { GIVEN_WAY_US };
+        let since = self.standing.since.max(self.leaving.moved() + given_way) + given_up;
         let serves = |id: &NodeId| self.nodes[id].has_the_time() && !self.cut_off.contains(id);
-        let nodes = self.standing.together.iter().copied().filter(serves).collect();
-        self.clients.service.goes_on(since, nodes);
+        let nodes = together.iter().copied().filter(serves).collect();
+        // Who has no replica of a cell may first ask one who is far away who leads it.
+        let promptly = self.nodes.keys().all(|id| together.iter().all(|other| self.wires.more_us(*id, *other) == 0));
+        self.clients.service.goes_on(since, nodes, promptly);
     }
 
-    /// The nodes that see each other, if there is a quorum of them for every cell; None where anything else is
-    /// wrong than that the others are away.
+    /// Whoever has to serve says that he can: a balancer sends nobody to one who does not.
+    pub(super) fn look_at_readiness(&self) {
+        for (id, node) in self.nodes.iter().filter(|(id, _)| self.clients.service.has_to_serve(**id, self.now)) {
+            let _inside = node.enter();
+            if let Some(Err(why)) = node.kernel().map(|kernel| kernel.exchange.ready()) {
+                let Standing { together, since, .. } = &self.standing;
+                let message =
+                    format!("{id} cannot serve: {why}; {together:?} are well, and nothing happens since {since} us");
+                self.watch.violated(Violation::new("L1", message));
+            }
+        }
+    }
+
+    /// The nodes that see each other, or at least one who can lead for them, if there is a quorum of them for every
+    /// cell; None where anything else is wrong than that the others are away.
     fn together(&self) -> Option<BTreeSet<NodeId>> {
         if (self.setup.seldom > 0 && !self.resting) || self.damaged || self.throttled.is_anybody() {
             return None;
         }
         let up: Vec<NodeId> = self.nodes.iter().filter(|(_, node)| runs(node)).map(|(id, _)| *id).collect();
-        let together: BTreeSet<NodeId> = up.iter().copied().filter(|id| !self.is_lost(*id, &up)).collect();
+        let together: BTreeSet<NodeId> =
+            up.iter().copied().filter(|id| !self.is_lost(*id, &up) && !self.is_far(*id, &up)).collect();
         let troubled = |id: &NodeId| {
             let node = &self.nodes[id];
-            node.disk_fails
-                || node.capacity.is_some()
-                || together.range(..*id).any(|other| self.wires.is_bad(*id, *other))
+            let slow = |other: &NodeId| self.wires.more_us(*id, *other) > 0;
+            node.disk_fails || node.capacity.is_some() || together.range(..*id).any(slow)
         };
-        let quorum = |replicas: &Vec<NodeId>| {
+        let see_all: BTreeSet<NodeId> = together.iter().copied().filter(|id| self.sees_all(*id, &together)).collect();
+        let can_be_led = |replicas: &Vec<NodeId>| {
             replicas.iter().filter(|replica| together.contains(replica)).count() > replicas.len() / 2
+                && replicas.iter().any(|replica| see_all.contains(replica))
         };
-        (!together.iter().any(troubled) && self.placement.values().all(quorum)).then_some(together)
+        let has_heirs = match (see_all == together, self.hears_the_lost(&together)) {
+            (true, false) => true,
+            // Nodes only count whom they reach: one who is lost makes up for one who has to serve.
+            (false, true) => false,
+            // Who has the wrong time is handed nothing.
+            _ => !self.clients.clocks_wrong(),
+        };
+        (has_heirs && !together.iter().any(troubled) && self.placement.values().all(can_be_led)).then_some(together)
     }
 
-    /// Whether no other node that is up hears this one, but for some that have no cell in common with it. The meta
-    /// cell does not count: it is on all nodes.
+    /// Whether no link between the node and one of these is cut.
+    pub(super) fn sees_all(&self, id: NodeId, of: &BTreeSet<NodeId>) -> bool {
+        !of.iter().any(|other| self.wires.is_cut(id, *other))
+    }
+
+    /// Whether too few of the nodes that are up hear this one to be a majority with it, or none but some that have no
+    /// cell in common with it. The meta cell does not count: it is on all nodes.
     fn is_lost(&self, id: NodeId, up: &[NodeId]) -> bool {
         let others = up.iter().copied().filter(|other| *other != id);
         let (apart, near): (Vec<_>, Vec<_>) = others.partition(|other| self.wires.are_apart(id, *other));
@@ -73,11 +106,17 @@ impl Run {
             let mut cells = self.config.cells.all().map(|cell| &self.placement[&cell]);
             !cells.any(|replicas| replicas.contains(&id) && replicas.contains(other))
         };
-        near.is_empty() || (!apart.is_empty() && near.iter().all(stranger))
+        near.is_empty() || (!apart.is_empty() && (near.len() < up.len() / 2 || near.iter().all(stranger)))
+    }
+
+    /// Whether it takes a heartbeat or more from this node to each other one that is up.
+    fn is_far(&self, id: NodeId, up: &[NodeId]) -> bool {
+        let far = |other: &NodeId| self.wires.more_us(id, *other) >= self.setup.tuning.heartbeat_ms * 1_000;
+        up.iter().filter(|other| **other != id).all(far)
     }
 
     /// Whether one of those that are together hears a node that is lost.
-    fn hears_the_lost(&self, together: &BTreeSet<NodeId>) -> bool {
+    pub(super) fn hears_the_lost(&self, together: &BTreeSet<NodeId>) -> bool {
         let mut lost = self.nodes.iter().filter(|(id, node)| runs(node) && !together.contains(*id));
         lost.any(|(id, _)| together.iter().any(|other| !self.wires.are_apart(*id, *other)))
     }

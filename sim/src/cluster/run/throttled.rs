@@ -28,6 +28,10 @@ impl Throttled {
         !self.nodes.is_empty()
     }
 
+    pub(super) fn is(&self, id: NodeId) -> bool {
+        self.nodes.contains_key(&id)
+    }
+
     /// To be told of every fault.
     pub(super) fn before_fault(&mut self, fault: &Fault) {
         self.hindered |= !matches!(fault, Fault::Throttle { .. });
