@@ -8,6 +8,8 @@
 //! What it never does: lose or change what a successful sync answered for. [`MemDisk::flip`],
 //! [`MemDisk::cut`] and [`MemDisk::spoil`] do, on demand.
 
+mod contents;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt, io,
@@ -18,9 +20,8 @@ use std::{
 use bytes::Bytes;
 use futures::future::BoxFuture;
 
+use self::contents::{Contents, Earlier, SECTOR};
 use crate::seam::Disk;
-
-const SECTOR: usize = 512;
 
 /// What is to go wrong. Counts are of calls from now on: 1 is the next one.
 #[derive(Clone, Debug, Default)]
@@ -73,11 +74,11 @@ struct Inner {
 /// Contents as a running program sees them, and what the platter has where that differs.
 #[derive(Clone, Default)]
 struct MemFile {
-    data: Vec<u8>,
+    data: Contents,
     /// Sector → what it held when last synced.
-    unsynced: BTreeMap<usize, Vec<u8>>,
+    unsynced: BTreeMap<usize, Earlier>,
     /// The same, for sectors whose sync failed: nobody will ever know.
-    uncertain: BTreeMap<usize, Vec<u8>>,
+    uncertain: BTreeMap<usize, Earlier>,
     /// Sectors that cannot be read until they are written again.
     spoilt: BTreeSet<usize>,
 }
@@ -115,7 +116,7 @@ impl MemDisk {
             let uncertain = std::mem::take(&mut file.uncertain);
             for (sector, old) in unsynced.into_iter().chain(uncertain) {
                 if next(random).is_multiple_of(2) {
-                    file.data[sector * SECTOR..][..old.len()].copy_from_slice(&old);
+                    file.data.put_back(sector, &old);
                 }
             }
         }
@@ -140,8 +141,9 @@ impl MemDisk {
     /// Bit rot: changes a byte by `mask`. False if there is no such byte.
     pub fn flip(&self, name: &str, offset: usize, mask: u8) -> bool {
         let mut inner = self.inner();
-        let byte = inner.files.get_mut(name).and_then(|file| file.data.get_mut(offset));
-        byte.map(|byte| *byte ^= mask).is_some()
+        let Some(file) = inner.files.get_mut(name).filter(|file| offset < file.data.len()) else { return false };
+        file.data.write(offset, &[file.data.read(offset..offset + 1)[0] ^ mask]);
+        true
     }
 
     /// The sector with this byte cannot be read any more, until it is written again.
@@ -153,9 +155,10 @@ impl MemDisk {
 
     /// Everything from `offset` on becomes zeros, as if it had never been written.
     pub fn cut(&self, name: &str, offset: usize) {
-        let mut inner = self.inner();
-        if let Some(tail) = inner.files.get_mut(name).and_then(|file| file.data.get_mut(offset..)) {
-            tail.fill(0);
+        if let Some(file) = self.inner().files.get_mut(name) {
+            let len = file.data.len();
+            file.data.truncate(offset);
+            file.data.grow(len);
         }
     }
 
@@ -174,7 +177,7 @@ impl MemDisk {
 
     /// What a running program would read.
     pub fn contents(&self, name: &str) -> Option<Vec<u8>> {
-        self.inner().files.get(name).map(|file| file.data.clone())
+        self.inner().files.get(name).map(|file| file.data.read(0..usize::MAX))
     }
 
     /// Bytes of all files together.
@@ -269,9 +272,9 @@ impl Inner {
     }
 
     fn room_for(&self, more: usize) -> io::Result<()> {
-        let used: usize = self.files.values().map(|file| file.data.len()).sum();
+        let used = || self.files.values().map(|file| file.data.len()).sum::<usize>();
         match self.faults.capacity {
-            Some(capacity) if more > 0 && (used + more) as u64 > capacity => Err(io::ErrorKind::StorageFull.into()),
+            Some(capacity) if more > 0 && (used() + more) as u64 > capacity => Err(io::ErrorKind::StorageFull.into()),
             _ => Ok(()),
         }
     }
@@ -319,20 +322,16 @@ impl MemFile {
             return;
         }
         let end = offset + data.len();
-        if self.data.len() < end {
-            self.data.resize(end, 0);
-        }
+        self.data.grow(end);
         for sector in offset / SECTOR..=(end - 1) / SECTOR {
             self.spoilt.remove(&sector);
-            let from = sector * SECTOR;
-            let to = (from + SECTOR).min(self.data.len());
             if !self.unsynced.contains_key(&sector) {
                 // Written again, a sector whose sync failed has another chance.
                 let platter = self.uncertain.remove(&sector);
-                self.unsynced.insert(sector, platter.unwrap_or_else(|| self.data[from..to].to_vec()));
+                self.unsynced.insert(sector, platter.unwrap_or_else(|| self.data.keep(sector)));
             }
         }
-        self.data[offset..end].copy_from_slice(data);
+        self.data.write(offset, data);
     }
 }
 
@@ -342,8 +341,7 @@ impl Disk for MemDisk {
         self.durable_change(name, None, move |inner| {
             let there = inner.files.get(&file).map_or(0, |file| file.data.len());
             inner.room_for((len as usize).saturating_sub(there))?;
-            let file = inner.files.entry(file).or_default();
-            file.data.resize(there.max(len as usize), 0);
+            inner.files.entry(file).or_default().data.grow(len as usize);
             Ok(())
         })
     }
@@ -385,7 +383,7 @@ impl Disk for MemDisk {
             if file.spoilt.range(from / SECTOR..to.div_ceil(SECTOR)).next().is_some() {
                 return Err(io::Error::new(io::ErrorKind::InvalidData, "injected: the disk has lost a sector"));
             }
-            Ok(file.data[from..to].to_vec())
+            Ok(file.data.read(from..to))
         });
         Box::pin(async move {
             wait(delay).await;
@@ -401,7 +399,9 @@ impl Disk for MemDisk {
         let file = name.to_owned();
         self.durable_change(name, None, move |inner| {
             inner.room_for(data.len())?;
-            inner.files.insert(file, MemFile { data: data.to_vec(), ..MemFile::default() });
+            let mut new = MemFile::default();
+            new.data.write(0, &data);
+            inner.files.insert(file, new);
             Ok(())
         })
     }
