@@ -40,6 +40,7 @@ pub fn keep_free_memory() {
 }
 
 /// Whether a block of this size is aligned well enough by itself.
+#[inline]
 fn is_natural(size: usize, align: usize) -> bool {
     align <= NATURAL && align <= size
 }

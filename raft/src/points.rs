@@ -164,7 +164,12 @@ pub use simulated::{
 
 #[cfg(feature = "simulation")]
 mod simulated {
-    use std::{any::Any, cell::RefCell, panic::Location, rc::Rc};
+    use std::{
+        any::Any,
+        cell::{Cell, RefCell},
+        panic::Location,
+        rc::Rc,
+    };
 
     use super::Kept;
     use crate::ids::{CellId, RaftId};
@@ -190,7 +195,8 @@ mod simulated {
 
     /// What a simulation attaches to its thread.
     pub trait Hooks {
-        fn mistake(&self, name: &'static str) -> bool;
+        /// The known mistake that is to be made, for as long as they are attached.
+        fn mistake(&self) -> Option<&str>;
         fn seldom(&self, name: &'static str) -> bool;
         fn reached(&self, name: &'static str);
         fn applying(&self, witness: Witness<'_>);
@@ -209,13 +215,17 @@ mod simulated {
 
     thread_local! {
         static HOOKS: RefCell<Option<Rc<dyn Hooks>>> = const { RefCell::new(None) };
+        /// Whether any mistake is to be made. The code asks at every step, and most runs have none.
+        static MISTAKEN: Cell<bool> = const { Cell::new(false) };
     }
 
     pub fn attach(hooks: Rc<dyn Hooks>) {
+        MISTAKEN.set(hooks.mistake().is_some());
         HOOKS.set(Some(hooks));
     }
 
     pub fn detach() {
+        MISTAKEN.set(false);
         HOOKS.set(None);
     }
 
@@ -224,8 +234,14 @@ mod simulated {
         HOOKS.try_with(|hooks| hooks.borrow().clone()).ok().flatten()
     }
 
+    #[inline]
     pub fn mistake(name: &'static str) -> bool {
-        hooks().is_some_and(|hooks| hooks.mistake(name))
+        MISTAKEN.get() && is_the_mistake(name)
+    }
+
+    #[cold]
+    fn is_the_mistake(name: &str) -> bool {
+        hooks().is_some_and(|hooks| hooks.mistake() == Some(name))
     }
 
     pub fn seldom(name: &'static str) -> bool {

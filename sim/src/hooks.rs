@@ -32,8 +32,8 @@ pub fn with<R>(mistake: Option<&'static str>, seldom: u64, dice: Rng, it: impl F
 }
 
 impl Hooks for Alone {
-    fn mistake(&self, name: &'static str) -> bool {
-        self.mistake == Some(name)
+    fn mistake(&self) -> Option<&str> {
+        self.mistake
     }
 
     fn seldom(&self, _: &'static str) -> bool {

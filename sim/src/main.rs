@@ -4,5 +4,6 @@
 static ALLOCATOR: stakehold::allocator::Allocator = stakehold::allocator::Allocator;
 
 fn main() -> std::process::ExitCode {
+    stakehold::allocator::keep_free_memory();
     stakehold_sim::cli::main()
 }

@@ -12,8 +12,8 @@ use super::{ReplicaEntry, Watch, in_its_crate};
 use crate::rng;
 
 impl Hooks for Watch {
-    fn mistake(&self, name: &'static str) -> bool {
-        self.mistake.as_deref() == Some(name)
+    fn mistake(&self) -> Option<&str> {
+        self.mistake.as_deref()
     }
 
     fn seldom(&self, name: &'static str) -> bool {
