@@ -3,15 +3,16 @@
 //! - [`run`]: the driver, window by window. Start here.
 //! - [`node`]: a node's disk and its lives. `seam`: the world it sees. [`wires`]: what is between nodes.
 //! - `told`: what an entry is, as the trace says it.
-//! - [`clients`]: who asks. [`watch`]: who looks. `asked`, `overdue`: what commands are held against; `answers`,
-//!   `missed`, `room`, `served`, `i8_verdicts`, `i8_reads`, `history`, `feeds`: what answers, feeds and leaders are;
-//!   `memory`: what logs find again.
+//! - [`clients`]: who asks. [`watch`]: who looks. `asked`, `delays`, `overdue`: what commands are held against;
+//!   `answers`, `missed`, `room`, `served`, `i8_verdicts`, `i8_reads`, `history`, `feeds`: what answers, feeds and
+//!   leaders are; `memory`: what logs find again.
 //! - [`coverage`]: what was tried.
 
 mod answers;
 mod asked;
 pub mod clients;
 pub mod coverage;
+mod delays;
 mod feeds;
 pub mod history;
 mod i8_reads;

@@ -29,6 +29,7 @@ pub mod rng;
 pub mod shrink;
 #[cfg(test)]
 mod sources;
+mod table;
 pub mod timeline;
 pub mod trace;
 pub mod words;

@@ -50,7 +50,7 @@ pub struct Replacement {
 
 /// Names one order instruction: the reference is per account and market, and a call with several
 /// orders gives each its index.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct OrderKey {
     pub account: AccountId,
     pub market: MarketId,

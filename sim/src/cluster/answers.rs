@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_actors::{
     api::{ApiError, CancelReport, Request, Response},
     domain::{
-        command::{Instruction, Verdict},
+        command::{Command, Instruction, Verdict},
         types::{AccountId, MarketId, Minor, OrderView, Refusal},
     },
     shell::Limits,
@@ -24,6 +24,7 @@ use super::asked::{commands_of, instructions_of, there, words};
 use crate::{
     books::{Books, Entry},
     oracles::Violation,
+    table::Table,
 };
 
 /// Of the time that a node waits for money to be back, what timers may be off.
@@ -33,7 +34,7 @@ const TIMERS_MS: u64 = 10;
 pub struct Answers {
     under_way: BTreeMap<u64, Wanted>,
     /// Who waits for the verdict on a command.
-    waiting: BTreeMap<Vec<u8>, BTreeSet<u64>>,
+    waiting: Table<Vec<u8>, BTreeSet<u64>>,
 }
 
 /// A call that is to do something.
@@ -76,6 +77,9 @@ impl Answers {
     pub fn hear(&mut self, entry: &Entry<'_>, books: &Books) {
         for (item, outcome) in entry.items.iter().zip(entry.outcomes) {
             let (Item::Command(command), Outcome::Verdict(verdict)) = (item, outcome) else { continue };
+            if matches!(command, Command::Execute { .. } | Command::Fund(_)) {
+                continue;
+            }
             let command = words(command);
             for call in self.waiting.get(&command).into_iter().flatten() {
                 let Some(wanted) = self.under_way.get_mut(call) else { continue };

@@ -7,13 +7,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use smallvec::SmallVec;
 use stakehold_actors::{
     api::{ApiError, CancelOrder, Principal, Request, Response},
     domain::{
-        cell::Cell,
-        command::{Admission, Command, Effect, Fund, Instruction, OrderKey, Replacement, Verdict},
+        command::{Command, Effect, Fund, Instruction, OrderKey, Replacement, Verdict},
         format,
-        market::Market,
         types::{AccountId, MarketId, Minor, OrderRequest, Refusal},
     },
 };
@@ -24,10 +23,11 @@ use stakehold_raft::{
     replica::{Item, Outcome},
 };
 
-use super::EVEN_PACE;
+use super::{delays::Delays, room::is_order};
 use crate::{
     books::{Books, Entry},
     oracles::Violation,
+    table::Table,
 };
 
 /// Two moments may seem nearer by so much: windows are a few milliseconds long, and timers count in
@@ -40,42 +40,25 @@ pub const FINAL_AFTER_MS: u64 = 8_000;
 /// So long may what a node says itself wait for its entry, in milliseconds: it does not know what comes before.
 const SAID_BEFORE_MS: u64 = 3_000;
 
+const UNASKED: &str = "nobody asked for it";
+
 /// The node that proposed an entry, if its log has found no room since some moment, in virtual microseconds.
 pub type Full = Option<(NodeId, u64)>;
 
-/// A command, or an order's instruction, as bytes: what is compared.
+/// A command as bytes: what is compared.
 type Words = Vec<u8>;
 
 #[derive(Debug, Default)]
 pub struct Asked {
-    said: BTreeMap<Words, Said>,
-    /// The words of each order, by its reference and the hash of its content.
-    orders: BTreeMap<(OrderKey, u64), Words>,
-    /// What the market's cell has said to be short after a funding, by the order, its content and the attempt.
-    short: BTreeMap<(OrderKey, u64), BTreeMap<u8, BTreeSet<Minor>>>,
-    /// Orders that were not funded, once at least, because too much waited for their market's cell.
-    congested: BTreeSet<OrderKey>,
+    said: Table<Words, Said>,
+    orders: Table<OrderKey, Order>,
     /// When a market was settled, at first and after each correction, by its cell's time.
     settled: BTreeMap<MarketId, BTreeSet<Stamp>>,
     /// Since when cells know when their markets were settled, by their own time.
     noting: BTreeMap<CellId, Stamp>,
     /// When a market last became final, in virtual microseconds.
     pub last_final_us: u64,
-    /// Who has ordered something in each market.
-    orderers: BTreeMap<MarketId, BTreeSet<AccountId>>,
-    /// Until when an order may be taken, by every try of a call that places it.
-    deadlines: BTreeMap<OrderKey, BTreeSet<u64>>,
-    /// When a node was first asked for an order, in virtual microseconds.
-    first: BTreeMap<OrderKey, u64>,
-    /// The epoch and the bet delay of each market of a cell when it was last looked at: seldom is either another.
-    stands: BTreeMap<CellId, Vec<(u64, u64)>>,
-    /// The bet delays of each market in each of its epochs, in milliseconds, and since when, in virtual microseconds.
-    epochs: BTreeMap<(MarketId, u64), Vec<(u64, u64)>>,
-    /// While a market has a bet delay: how often an account has cancelled all it has there, and since when, in
-    /// virtual microseconds.
-    cancelled: BTreeMap<(MarketId, AccountId), BTreeMap<u64, u64>>,
-    /// By so many thousandths nodes' timers may run too fast.
-    pub drift: u64,
+    pub delays: Delays,
 }
 
 #[derive(Debug, Default)]
@@ -85,6 +68,41 @@ struct Said {
     committed: u64,
     /// It took effect, once at least.
     done: bool,
+}
+
+/// What was asked for under one reference.
+#[derive(Debug, Default)]
+struct Order {
+    /// Mostly one thing.
+    wishes: SmallVec<[Wish; 1]>,
+    /// Until when it may be taken, by every try of a call that places it.
+    deadlines: SmallVec<[u64; 2]>,
+    /// When a node was first asked for it, in virtual microseconds.
+    first_us: u64,
+    /// It was not funded, once at least, because too much waited for its market's cell.
+    congested: bool,
+}
+
+#[derive(Debug)]
+struct Wish {
+    instruction: Instruction,
+    /// The hash by which effects name it.
+    content: u64,
+    said: Said,
+    /// After which funding the market's cell has said how much to be short.
+    short: Vec<(u8, Minor)>,
+}
+
+impl Wish {
+    /// Nothing is held for an order of which everybody was told that nothing of it was done.
+    fn not_begun(&self) -> Result<(), Violation> {
+        if self.said.asked > 0 || self.short.is_empty() {
+            return Ok(());
+        }
+        let (key, short) = (self.instruction.key(), &self.short);
+        let message = format!("whoever asked for {key:?} was told that it was not done, and {short:?} was short");
+        Err(Violation::new("Gateway", message))
+    }
 }
 
 /// The cell that an order or a command belongs in; None if there is no such cell.
@@ -121,6 +139,10 @@ pub fn there(cells: Cells, market: MarketId) -> Option<CellId> {
 
 /// What is asked of cells, order by order; nothing when it only looks, or places orders.
 pub fn commands_of(request: &Request) -> Vec<Command> {
+    // Most calls are, and need not be copied for that.
+    if is_order(request) {
+        return Vec::new();
+    }
     let one = match request.clone() {
         Request::CreateAccount { account, name } => Command::CreateAccount { account, name },
         Request::Deposit { account, amount, reference } => Command::Deposit { account, amount, reference },
@@ -215,10 +237,6 @@ pub fn words(command: &Command) -> Words {
     postcard::to_stdvec(&command).expect("plain data")
 }
 
-fn words_of(instruction: &Instruction) -> Words {
-    postcard::to_stdvec(instruction).expect("plain data")
-}
-
 /// Whether to say it twice is more than to say it once.
 fn counts(command: &Command) -> bool {
     matches!(
@@ -263,21 +281,21 @@ pub fn owner(request: &Request) -> Option<AccountId> {
     }
 }
 
-/// The rule itself, not what nodes make of it.
-fn bet_delay_ms(market: &Market) -> u64 {
-    u64::from(market.in_play()) * u64::from(market.definition().bet_delay_s) * 1_000
-}
-
 impl Asked {
     /// A call has reached a node at `now_us`, which may carry it out until `good_until`.
     pub fn hear(&mut self, request: &Request, good_until: u64, now_us: u64) {
         for instruction in instructions_of(request) {
-            let words = words_of(&instruction);
-            self.said.entry(words.clone()).or_default().asked += 1;
-            self.orderers.entry(instruction.market()).or_default().insert(instruction.account());
-            self.orders.insert((instruction.key(), instruction.content()), words);
-            self.deadlines.entry(instruction.key()).or_default().insert(good_until);
-            self.first.entry(instruction.key()).or_insert(now_us);
+            self.delays.hear(&instruction);
+            let first = || Order { first_us: now_us, ..Order::default() };
+            let order = self.orders.entry(instruction.key()).or_insert_with(first);
+            order.deadlines.push(good_until);
+            match order.wishes.iter_mut().find(|wish| wish.instruction == instruction) {
+                Some(wish) => wish.said.asked += 1,
+                None => {
+                    let (content, said) = (instruction.content(), Said { asked: 1, ..Said::default() });
+                    order.wishes.push(Wish { instruction, content, said, short: Vec::new() });
+                }
+            }
         }
         for command in commands_of(request) {
             self.said.entry(words(&command)).or_default().asked += 1;
@@ -290,35 +308,29 @@ impl Asked {
     /// # Errors
     /// When some of it was.
     pub fn not_done(&mut self, request: &Request, answer: &ApiError) -> Result<(), Violation> {
-        let commands = commands_of(request).into_iter().map(|command| (words(&command), counts(&command)));
-        let orders = instructions_of(request).into_iter().map(|order| (words_of(&order), false));
-        for (nth, (words, counts)) in commands.chain(orders).enumerate() {
-            let said = self.said.entry(words).or_default();
+        let take_back = |nth: usize, said: &mut Said, counts: bool| {
             said.asked = said.asked.saturating_sub(1);
             if (counts && said.committed > said.asked) || (said.done && said.asked == 0) {
                 let message =
                     format!("{request:?} was answered with {answer:?}, and part {} of it was carried out", nth + 1);
                 return Err(Violation::new("Gateway", message));
             }
+            Ok(())
+        };
+        for (nth, command) in commands_of(request).iter().enumerate() {
+            take_back(nth, self.said.entry(words(command)).or_default(), counts(command))?;
         }
-        for order in instructions_of(request) {
-            self.not_begun(&order.key(), order.content())?;
+        for (nth, order) in instructions_of(request).iter().enumerate() {
+            let Some(wish) = self.wish(&order.key(), |wish| wish.instruction == *order) else { continue };
+            take_back(nth, &mut wish.said, false)?;
+            wish.not_begun()?;
         }
         Ok(())
     }
 
-    /// Nothing is held for an order of which everybody was told that nothing of it was done.
-    fn not_begun(&self, key: &OrderKey, content: u64) -> Result<(), Violation> {
-        let order = (key.clone(), content);
-        let said = self.orders.get(&order).and_then(|words| self.said.get(words));
-        match self.short.get(&order) {
-            Some(short) if said.is_some_and(|said| said.asked == 0) => {
-                let message =
-                    format!("whoever asked for {key:?} was told that it was not done, and {short:?} was short");
-                Err(Violation::new("Gateway", message))
-            }
-            _ => Ok(()),
-        }
+    /// One of the things that were asked for under a reference.
+    fn wish(&mut self, key: &OrderKey, is_it: impl Fn(&Wish) -> bool) -> Option<&mut Wish> {
+        self.orders.get_mut(key)?.wishes.iter_mut().rfind(|wish| is_it(wish))
     }
 
     /// That a reference is another order's is told only where another order was asked for under it: whoever asks again
@@ -335,8 +347,8 @@ impl Asked {
         };
         for (_, order) in instructions_of(request).iter().enumerate().filter(|(nth, _)| told(*nth)) {
             let (key, content) = (order.key(), order.content());
-            let mut asked = self.orders.range((key.clone(), u64::MIN)..=(key.clone(), u64::MAX));
-            if asked.all(|((_, other), _)| *other == content) {
+            let mut asked = self.orders.get(&key).into_iter().flat_map(|order| &order.wishes);
+            if asked.all(|wish| wish.content == content) {
                 let message = format!("{key:?} is said to be another order's, and nobody has asked for another");
                 return Err(Violation::new("I4", message));
             }
@@ -367,9 +379,6 @@ impl Asked {
             if themselves {
                 continue;
             }
-            if let (Command::Fund(fund), Verdict::Busy) = (command, verdict) {
-                self.congested.insert(fund.instruction.key());
-            }
             self.one(command, verdict, entry.cell, books.cells, now_us)?;
             self.no_room(command, full)?;
         }
@@ -384,15 +393,16 @@ impl Asked {
             match effect {
                 Effect::OrderDecided { key, content, outcome: Ok(_) } => self.accepted(key, *content)?,
                 Effect::OrderPending { key, content, short, attempt } => {
-                    let shorts = self.short.entry((key.clone(), *content)).or_default();
-                    shorts.entry(*attempt).or_default().insert(*short);
-                    self.not_begun(key, *content)?;
+                    // That nobody asked for it was found when it was committed.
+                    let Some(wish) = self.wish(key, |wish| wish.content == *content) else { continue };
+                    wish.short.push((*attempt, *short));
+                    wish.not_begun()?;
                 }
                 Effect::Settled { market, .. } => drop(self.settled.entry(*market).or_default().insert(entry.stamp)),
                 _ => {}
             }
         }
-        self.note_epochs(entry.cell, books, now_us);
+        self.delays.note_epochs(entry.cell, books, now_us);
         Ok(())
     }
 
@@ -409,7 +419,7 @@ impl Asked {
 
     /// Whether the order was once not funded because too much waited for its market's cell.
     pub fn was_congested(&self, order: &OrderKey) -> bool {
-        self.congested.contains(order)
+        self.orders.get(order).is_some_and(|order| order.congested)
     }
 
     fn one(
@@ -424,35 +434,41 @@ impl Asked {
         if cell_of(cells, command) != Some(cell) {
             return wrong("it belongs in another cell");
         }
-        if let Command::Fund(fund) = command
-            && fund.attempt > 1
-        {
-            let shorts = self.short.get(&(fund.instruction.key(), fund.instruction.content()));
-            let short = shorts.and_then(|shorts| shorts.get(&(fund.attempt - 1)));
-            if !short.is_some_and(|short| short.contains(&fund.amount)) {
-                return wrong(&format!("it is to bring what was short, and that was {short:?}"));
+        let (Command::Execute { instruction, admission } | Command::Fund(Fund { instruction, admission, .. })) =
+            command
+        else {
+            return self.command(command, verdict).or_else(wrong);
+        };
+        let Some(order) = self.orders.get_mut(&instruction.key()) else { return wrong(UNASKED) };
+        let Some(wish) = order.wishes.iter().find(|wish| wish.instruction == *instruction) else {
+            return wrong(UNASKED);
+        };
+        if let Command::Fund(fund) = command {
+            order.congested |= *verdict == Verdict::Busy;
+            if fund.attempt > 1 && !wish.short.contains(&(fund.attempt - 1, fund.amount)) {
+                return wrong(&format!(
+                    "it is to bring what was short, and that was (funding, short) {:?}",
+                    wish.short
+                ));
             }
         }
-        let (asked, instruction) = match command {
-            Command::Execute { instruction, admission } => (words_of(instruction), Some((instruction, admission))),
-            Command::Fund(fund) => (words_of(&fund.instruction), Some((&fund.instruction, &fund.admission))),
-            command => (words(command), None),
-        };
-        let Some(said) = self.said.get_mut(&asked) else { return wrong("nobody asked for it") };
+        self.delays.admitted(instruction, admission, &order.deadlines, now_us).or_else(|why| wrong(&why))
+    }
+
+    /// Something was committed that is no order.
+    fn command(&mut self, command: &Command, verdict: &Verdict) -> Result<(), &'static str> {
+        let said = self.said.get_mut(&words(command)).ok_or(UNASKED)?;
         said.committed += 1;
         if counts(command) && said.committed > said.asked {
-            return wrong("it was done more often than it was asked for");
+            return Err("it was done more often than it was asked for");
         }
-        if instruction.is_none() && *verdict != Verdict::Busy {
+        if *verdict != Verdict::Busy {
             said.done = true;
             if said.asked == 0 {
-                return wrong("whoever asked for it was told that it was not done");
+                return Err("whoever asked for it was told that it was not done");
             }
         }
-        match instruction {
-            Some((instruction, admission)) => self.admitted(instruction, admission, now_us).or_else(|why| wrong(&why)),
-            None => Ok(()),
-        }
+        Ok(())
     }
 
     /// What is left of a full disk is not for new orders.
@@ -462,8 +478,8 @@ impl Asked {
             Command::Fund(fund) if fund.attempt == 1 => fund.instruction.key(),
             _ => return Ok(()),
         };
-        match (full, self.first.get(&key)) {
-            (Some((node, since_us)), Some(first_us)) if *first_us > since_us + GRAIN_MS * 1_000 => {
+        match (full, self.orders.get(&key)) {
+            (Some((node, since_us)), Some(Order { first_us, .. })) if *first_us > since_us + GRAIN_MS * 1_000 => {
                 let message = format!(
                     "{node}, whose disk is full since {since_us} us, took {key:?}, which was first asked for at {first_us} us"
                 );
@@ -475,114 +491,13 @@ impl Asked {
 
     /// An order has taken effect.
     fn accepted(&mut self, key: &OrderKey, content: u64) -> Result<(), Violation> {
-        let said = self.orders.get(&(key.clone(), content)).and_then(|words| self.said.get_mut(words));
         // That nobody asked for it was found when it was committed.
-        let Some(said) = said else { return Ok(()) };
+        let Some(Wish { said, .. }) = self.wish(key, |wish| wish.content == content) else { return Ok(()) };
         said.done = true;
         if said.asked == 0 {
             let message = format!("{key:?} was accepted, and whoever asked for it was told that it was not done");
             return Err(Violation::new("Gateway", message));
         }
         Ok(())
-    }
-
-    /// The order was admitted with what its client gave it and with what its market was, a bet delay ago.
-    fn admitted(&self, instruction: &Instruction, admission: &Admission, now_us: u64) -> Result<(), String> {
-        let market = instruction.market();
-        let first = (admission.epoch == 0).then_some((0, 0));
-        let delays = self.epochs.get(&(market, admission.epoch)).into_iter().flatten().copied();
-        let delays: Vec<(u64, u64)> = delays.chain(first).collect();
-        if delays.is_empty() {
-            return Err("its market has not been so yet".into());
-        }
-        let asked = self.deadlines.get(&instruction.key());
-        // What was cancelled in its bet delay must not look as if it came after that.
-        let cancelled = self.cancelled.get(&(market, instruction.account()));
-        let cancelled_us = cancelled.and_then(|since| since.get(&admission.cancel_epoch)).copied().unwrap_or(0);
-        let served = |(since_us, delay_ms): &(u64, u64)| {
-            now_us.saturating_sub(cancelled_us.max(*since_us)).div_ceil(1_000) + GRAIN_MS >= self.at_least(*delay_ms)
-                && admission
-                    .good_until
-                    .checked_sub(*delay_ms)
-                    .is_some_and(|given| asked.is_some_and(|asked| asked.contains(&given)))
-        };
-        if delays.iter().any(served) {
-            return Ok(());
-        }
-        Err(format!(
-            "at {now_us} us, with bet delays (since us, ms) {delays:?}, the last cancel-all at {cancelled_us} us, deadlines \
-             that were given are {asked:?}"
-        ))
-    }
-
-    /// How long this takes by the fastest timers, in milliseconds.
-    fn at_least(&self, ms: u64) -> u64 {
-        ms - ms * self.drift / EVEN_PACE
-    }
-
-    /// When an order that was first asked for at `since_us` may be taken at the earliest: the bet delay that
-    /// its market had at some moment since then has to be over. Virtual microseconds.
-    pub fn earliest(&self, market: MarketId, since_us: u64) -> u64 {
-        let served = self.delays_since(market, since_us).into_iter();
-        served
-            .map(|(from, delay_ms)| {
-                since_us.max(from.saturating_sub(GRAIN_MS * 1_000)) + self.at_least(delay_ms) * 1_000
-            })
-            .min()
-            .unwrap_or(since_us)
-    }
-
-    /// The longest bet delay that its market has had at some moment since then, in milliseconds.
-    pub fn longest_delay(&self, market: MarketId, since_us: u64) -> u64 {
-        self.delays_since(market, since_us).into_iter().map(|(_, delay_ms)| delay_ms).max().unwrap_or(0)
-    }
-
-    /// The bet delays that a market has had since then, in milliseconds, and since when.
-    fn delays_since(&self, market: MarketId, since_us: u64) -> Vec<(u64, u64)> {
-        let delays: Vec<(u64, u64)> =
-            self.epochs.range((market, 0)..=(market, u64::MAX)).flat_map(|(_, delays)| delays).copied().collect();
-        let until = delays.iter().skip(1).map(|(from, _)| *from).chain([u64::MAX]);
-        delays.iter().zip(until).filter(|(_, until)| since_us <= *until).map(|(delay, _)| *delay).collect()
-    }
-
-    fn note_epochs(&mut self, id: CellId, books: &Books, now_us: u64) {
-        let cell = books.cell(id);
-        let stands = self.stands.entry(id).or_default();
-        let mut due = Vec::new();
-        // None is ever taken out, and new ones come last. Those behind one that has changed are noted once more, which
-        // changes nothing.
-        for (nth, market) in cell.market_ids().filter_map(|id| cell.market(id)).enumerate() {
-            let (epoch, delay_ms) = (market.epoch(), bet_delay_ms(market));
-            let as_before = stands.get(nth) == Some(&(epoch, delay_ms));
-            if !as_before {
-                stands.truncate(nth);
-                stands.push((epoch, delay_ms));
-                let delays = self.epochs.entry((market.id(), epoch)).or_default();
-                if delays.last().is_none_or(|(_, last)| *last != delay_ms) {
-                    delays.push((now_us, delay_ms));
-                }
-            }
-            if delay_ms > 0 || !as_before {
-                due.push(market.id());
-            }
-        }
-        for market in due {
-            self.note_cancels(cell, market, now_us);
-        }
-    }
-
-    fn note_cancels(&mut self, cell: &Cell, market: MarketId, now_us: u64) {
-        let of_it = (market, AccountId(0))..=(market, AccountId(u64::MAX));
-        if cell.market(market).is_none_or(|market| bet_delay_ms(market) == 0) {
-            self.cancelled.extract_if(of_it, |_, _| true).for_each(drop);
-            return;
-        }
-        // Whoever had none when the delay began had it before.
-        for account in self.orderers.get(&market).into_iter().flatten() {
-            let Some(admission) = cell.admission(*account, market, 0) else { continue };
-            let since = self.cancelled.entry((market, *account)).or_default();
-            let now_us = if since.is_empty() { 0 } else { now_us };
-            since.entry(admission.cancel_epoch).or_insert(now_us);
-        }
     }
 }

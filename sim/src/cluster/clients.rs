@@ -33,6 +33,7 @@ use crate::{
     oracles::Violation,
     plan::{Fault, Net, Plan, PlannedCall},
     rng,
+    table::{Set, Table},
 };
 
 /// Numbers of markets and orders in a plan are below this: they are those of calls.
@@ -141,7 +142,7 @@ pub struct Clients {
     /// Of a hundred tries, those that a client may not wait to the end for.
     hang_ups: u64,
     nodes: u16,
-    calls: BTreeMap<u64, Call>,
+    calls: Table<u64, Call>,
     /// Those that are under way, by number.
     attempts: BTreeMap<u64, Attempt>,
     /// Calls of which an attempt had no answer in time.
@@ -150,10 +151,10 @@ pub struct Clients {
     count: u64,
     open: usize,
     markets: BTreeMap<u64, MarketId>,
-    orders: BTreeMap<u64, OrderId>,
+    orders: Table<u64, OrderId>,
     history: History,
     /// References under which somebody has bet.
-    bet: BTreeSet<(AccountId, Reference)>,
+    bet: Set<(AccountId, Reference)>,
     /// Until then nothing gets in a call's way: nothing was done to any node or wire, and nothing seldom happens.
     calm_until: u64,
     /// Clocks or timers are not right all the time.
@@ -170,7 +171,7 @@ pub struct Clients {
 fn delay_ms(request: &Request, at: u64, watch: &Watch) -> u64 {
     match request {
         Request::Place { market, .. } | Request::Replace { market, .. } => {
-            watch.asked(|asked| asked.longest_delay(*market, at))
+            watch.asked(|asked| asked.delays.longest_delay(*market, at))
         }
         _ => 0,
     }
@@ -183,16 +184,16 @@ impl Clients {
             choices: plan.setup.choices,
             hang_ups: plan.setup.hang_ups.into(),
             nodes: plan.setup.nodes,
-            calls: BTreeMap::new(),
+            calls: Table::default(),
             attempts: BTreeMap::new(),
             given_up: BTreeSet::new(),
             todo: BTreeMap::new(),
             count: 0,
             open: 0,
             markets: BTreeMap::new(),
-            orders: BTreeMap::new(),
+            orders: Table::default(),
             history: History::default(),
-            bet: BTreeSet::new(),
+            bet: Set::default(),
             calm_until: plan.calm_until(),
             beyond: BTreeMap::new(),
             room: Room::new(&plan.setup),
@@ -281,7 +282,7 @@ impl Clients {
     pub fn close(&mut self) {
         self.hang_ups = 0;
         let calls = &self.calls;
-        self.todo.retain(|_, todo| !matches!(todo, Todo::Try(id) if !calls[id].begun));
+        self.todo.retain(|_, todo| !matches!(todo, Todo::Try(id) if !calls[&*id].begun));
     }
 
     /// Does what is due; what is to be asked of nodes now.
@@ -498,7 +499,7 @@ impl Clients {
         if let (Some(since), Request::Place { market, .. }, true) =
             (call.delayed_since, request, answer.as_ref().is_ok_and(accepted))
         {
-            let earliest = watch.asked(|asked| asked.earliest(*market, since));
+            let earliest = watch.asked(|asked| asked.delays.earliest(*market, since));
             if now < earliest {
                 let message = format!("{request:?} was accepted {} us before its bet delay was over", earliest - now);
                 watch.violated(Violation::new("I6", message));

@@ -13,7 +13,10 @@ use stakehold_raft::{
 };
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::books::{Books, Entry};
+use crate::{
+    books::{Books, Entry},
+    table::Table,
+};
 
 /// What a cell is to a message of the protocol when its leader dies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -95,7 +98,7 @@ enum Word {
 #[derive(Debug, Default)]
 pub struct Coverage {
     kills: BTreeMap<Moment, u64>,
-    instructions: BTreeMap<OrderKey, Progress>,
+    instructions: Table<OrderKey, Progress>,
     /// What was said of each market, in order.
     words: BTreeMap<MarketId, Vec<Word>>,
 }

@@ -95,11 +95,11 @@ impl Feeds {
     }
 
     fn compare(&self, node: NodeId, market: MarketId, books: &Books, now: bool) -> Result<(), Violation> {
-        let committed = market.cell().and_then(|cell| books.cell(CellId(cell)).book(market));
+        let cell = market.cell().map(|cell| books.cell(CellId(cell)));
         let book = self.0.get(&(node, market)).and_then(|follower| follower.book.as_ref());
-        let (Some(committed), Some(book)) = (committed, book) else { return Ok(()) };
-        let due = now || book.sequence == committed.sequence;
-        if due && *book != committed {
+        let (Some(cell), Some(book)) = (cell, book) else { return Ok(()) };
+        let due = now || cell.market(market).is_some_and(|market| market.sequence() == book.sequence);
+        if due && let Some(committed) = cell.book(market).filter(|committed| committed != book) {
             let message = format!("a follower of {market} on {node} has {book:?}; committed is {committed:?}");
             return Err(Violation::new("Feed", message));
         }

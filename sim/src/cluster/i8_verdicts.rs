@@ -12,7 +12,11 @@ use stakehold_actors::{
 };
 use stakehold_raft::replica::{Item, Outcome};
 
-use crate::{books::Entry, oracles::Violation};
+use crate::{
+    books::Entry,
+    oracles::Violation,
+    table::{Set, Table},
+};
 
 /// What an operator says of a market without a reference: said again it may be refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -33,11 +37,11 @@ fn word_of(request: &Request) -> Option<(Word, MarketId)> {
 
 #[derive(Debug, Default)]
 pub struct Verdicts {
-    orders: BTreeMap<OrderKey, Result<OrderView, Refusal>>,
+    orders: Table<OrderKey, Result<OrderView, Refusal>>,
     /// Orders that were sent to the market and came back for more money, or for whose money there was no room on its
     /// way: those behind them went by.
-    held_up: BTreeSet<OrderKey>,
-    wallets: BTreeMap<(AccountId, Reference), WalletReceipt>,
+    held_up: Set<OrderKey>,
+    wallets: Table<(AccountId, Reference), WalletReceipt>,
     markets: BTreeMap<Reference, MarketId>,
     /// Markets that are final: what they answered may be forgotten.
     finals: BTreeSet<MarketId>,
@@ -194,7 +198,7 @@ impl Verdicts {
 
     fn order(&self, key: &OrderKey, outcome: &Result<OrderView, Refusal>) -> Result<(), Violation> {
         let committed = self.orders.get(key);
-        let what = format!("{}/{} of account {} in {}", key.reference, key.index, key.account, key.market);
+        let what = format_args!("{}/{} of account {} in {}", key.reference, key.index, key.account, key.market);
         match (outcome, committed) {
             (Ok(view), Some(Ok(committed))) if view.order == committed.order => {
                 // What the first answer said of the match is what every answer says.

@@ -14,7 +14,7 @@ use stakehold_raft::{
 };
 
 use super::asked::{GRAIN_MS, commands_of, words};
-use crate::{books::Entry, oracles::Violation};
+use crate::{books::Entry, oracles::Violation, table::Table};
 
 /// So long after a deadline a leader may still take in what it has brought about, in virtual microseconds.
 const GRACE_US: u64 = (600 + GRAIN_MS) * 1_000;
@@ -25,7 +25,7 @@ const ENTRIES: usize = 10;
 #[derive(Debug, Default)]
 pub struct Overdue {
     /// Until when whoever said it last waited for an answer, in virtual microseconds.
-    until: BTreeMap<Vec<u8>, u64>,
+    until: Table<Vec<u8>, u64>,
     /// When the last entries of each cell were first applied, and in which term.
     applied: BTreeMap<CellId, (u64, VecDeque<u64>)>,
 }

@@ -181,7 +181,7 @@ impl Run {
         let cells = Cells::new(setup.cells).expect("the plan was checked");
         let watch = Watch::attach(cells, setup.choices, setup.seldom, setup.mistake.clone(), trace);
         let drift = u64::from(setup.drift);
-        watch.asked(|asked| asked.drift = drift);
+        watch.asked(|asked| asked.delays.drift = drift);
         let ids: Vec<NodeId> = (1..=setup.nodes).map(NodeId).collect();
         let tuning = setup.tuning;
         let mut config = HostConfig::new(cells, ids.iter().copied());
@@ -267,8 +267,7 @@ impl Run {
         self.deliver();
         self.ask();
         let to = now + self.window();
-        let ids: Vec<NodeId> = self.nodes.keys().copied().collect();
-        for id in ids {
+        for id in (1..=self.setup.nodes).map(NodeId) {
             self.run_node(id, to);
         }
         self.watch.enter(None, 0);

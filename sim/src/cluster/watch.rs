@@ -44,6 +44,7 @@ use super::{
 use crate::{
     books::{Books, Entry},
     oracles::{Oracles, Violation},
+    table::Table,
     trace::Trace,
 };
 
@@ -115,8 +116,8 @@ pub struct Watch {
     /// Chance, in thousandths, that what happens seldom happens.
     seldom: StdCell<u32>,
     choices: u64,
-    asked: RefCell<BTreeMap<(NodeId, &'static str), u64>>,
-    marks: RefCell<BTreeMap<&'static str, u64>>,
+    asked: RefCell<Table<(NodeId, &'static str), u64>>,
+    marks: RefCell<Table<&'static str, u64>>,
     trace: RefCell<Trace>,
     violations: RefCell<Vec<Violation>>,
     memory: RefCell<Memory>,
@@ -263,7 +264,7 @@ impl Watch {
         Seen {
             entries: committed.entries,
             funded_across: committed.funded_across,
-            marks: self.marks.borrow().clone(),
+            marks: self.marks.borrow().clone().into_iter().collect(),
             kills: committed.coverage.kills(),
             interleavings: committed.coverage.interleavings(),
         }

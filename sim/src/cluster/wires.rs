@@ -363,7 +363,7 @@ impl Wires {
     /// Connections that were silent for too long are given up; those that can be made are made.
     pub fn tend(&mut self, now: u64) -> Vec<Change> {
         let mut changes = Vec::new();
-        let keys: Vec<_> = self.pairs.keys().copied().collect();
+        let keys: Vec<_> = self.pairs.iter().filter(|(_, pair)| !pair.is_well()).map(|(key, _)| *key).collect();
         for (a, b) in keys {
             let state = &self.pairs[&(a, b)];
             match (state.up, state.silent_since) {
@@ -394,6 +394,11 @@ impl Wires {
 }
 
 impl Pair {
+    /// Whether time alone changes nothing about it.
+    fn is_well(&self) -> bool {
+        self.up.is_some() && self.silent_since.is_none() && self.half_open.is_none() && self.bulk_lost.is_none()
+    }
+
     /// The number of the connection that frames of a class are on now.
     fn connection(&self, class: Class) -> Option<u64> {
         match class {

@@ -91,7 +91,7 @@ impl World {
         let cells = self.books.cells;
         let log = &mut self.logs[usize::from(id.0)];
         if let Some((covers, frozen)) = log.frozen.take() {
-            log.base = Some(frozen.snapshot().flatten().collect());
+            log.base = Some(frozen.snapshot().collect::<Vec<_>>().concat());
             log.entries.drain(..covers);
         }
         let mut replica = Replica::new(id, empty(id, cells)).with_bound(CONGESTED_AT);

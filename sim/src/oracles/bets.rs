@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::table::Table;
 use stakehold_actors::domain::types::{
     AccountId, MarketDefinition, MarketStatus, Minor, OrderId, OrderView, RunnerId, Side,
 };
@@ -65,8 +66,8 @@ pub struct Pitch {
     pub runners: BTreeMap<RunnerId, Field>,
     pub bets: BTreeMap<OrderId, Bet>,
     /// Each order as whoever listens to its account's orders was told of it last.
-    pub told: BTreeMap<OrderId, OrderView>,
-    pub positions: BTreeMap<AccountId, BTreeMap<RunnerId, Position>>,
+    pub told: Table<OrderId, OrderView>,
+    pub positions: Table<AccountId, BTreeMap<RunnerId, Position>>,
     /// Unmatched size by runner, side and price.
     pub levels: BTreeMap<(RunnerId, Side, u32), i64>,
 }
@@ -125,8 +126,8 @@ impl Pitch {
             sequence: 0,
             runners: definition.runners.iter().map(|runner| (runner.id, Field::default())).collect(),
             bets: BTreeMap::new(),
-            told: BTreeMap::new(),
-            positions: BTreeMap::new(),
+            told: Table::default(),
+            positions: Table::default(),
             levels: BTreeMap::new(),
         }
     }

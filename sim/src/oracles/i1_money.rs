@@ -18,7 +18,7 @@ use stakehold_raft::{
 };
 
 use super::{Violation, ensure, facts::Facts};
-use crate::books::Books;
+use crate::{books::Books, table::Table};
 
 /// Audits whose parts are remembered.
 const AUDITS_KEPT: usize = 16;
@@ -48,7 +48,7 @@ pub struct Money {
     cells: Cells,
     sums: BTreeMap<CellId, Sums>,
     /// (available, owed)
-    wallets: BTreeMap<AccountId, (i64, i64)>,
+    wallets: Table<AccountId, (i64, i64)>,
     /// (margin, held)
     stakes: BTreeMap<(MarketId, AccountId), (i64, i64)>,
     clearing: BTreeMap<MarketId, i64>,
@@ -78,7 +78,7 @@ impl Money {
         Self {
             cells,
             sums: BTreeMap::new(),
-            wallets: BTreeMap::new(),
+            wallets: Table::default(),
             stakes: BTreeMap::new(),
             clearing: BTreeMap::new(),
             margins: BTreeMap::new(),

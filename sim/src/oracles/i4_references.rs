@@ -5,7 +5,7 @@
 //! order in which they happened, so each is held against what was known right before it. A market that is
 //! final may have forgotten what it answered, and says so.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use stakehold_actors::domain::{
     command::{Command, Effect, OrderKey, Verdict},
@@ -18,7 +18,10 @@ use stakehold_raft::{
 };
 
 use super::{Counts, Violation, ensure, facts::Facts};
-use crate::books::Books;
+use crate::{
+    books::Books,
+    table::{Set, Table},
+};
 
 /// Fundings after which a short instruction is not held but refused.
 const MAX_ATTEMPTS: u8 = 3;
@@ -27,14 +30,14 @@ const MAX_ATTEMPTS: u8 = 3;
 pub struct Answers {
     cells: Cells,
     /// The first verdict of each instruction, and of which content; 0 where that is not known yet.
-    verdicts: BTreeMap<OrderKey, (u64, Result<OrderView, Refusal>)>,
-    orders: BTreeMap<OrderId, OrderKey>,
+    verdicts: Table<OrderKey, (u64, Result<OrderView, Refusal>)>,
+    orders: Table<OrderId, OrderKey>,
     /// Instructions that were held once.
-    held: BTreeSet<OrderKey>,
+    held: Set<OrderKey>,
     /// Markets that are final: they may have forgotten what they answered, and take nothing more.
     finals: BTreeSet<MarketId>,
     /// The first answer of each other call, with the call. Operators' references belong to a cell.
-    calls: BTreeMap<(CellId, Option<AccountId>, Reference), (Command, Verdict)>,
+    calls: Table<(CellId, Option<AccountId>, Reference), (Command, Verdict)>,
 }
 
 /// Whose reference a call carries, if it is not an instruction.
@@ -56,11 +59,11 @@ impl Answers {
     pub fn new(cells: Cells) -> Self {
         Self {
             cells,
-            verdicts: BTreeMap::new(),
-            orders: BTreeMap::new(),
-            held: BTreeSet::new(),
+            verdicts: Table::default(),
+            orders: Table::default(),
+            held: Set::default(),
             finals: BTreeSet::new(),
-            calls: BTreeMap::new(),
+            calls: Table::default(),
         }
     }
 

@@ -29,7 +29,7 @@ struct Ledger {
 
 impl Ledger {
     fn post(&mut self, posting: &Posting) {
-        self.bytes.extend(postcard::to_stdvec(posting).expect("a posting is plain data"));
+        self.bytes = postcard::to_extend(posting, std::mem::take(&mut self.bytes)).expect("a posting is plain data");
         self.ends.push(self.bytes.len());
         if self.ends.len().is_multiple_of(BLOCK as usize) {
             let hash = self.hash(self.ends.len());

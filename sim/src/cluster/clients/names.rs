@@ -8,13 +8,14 @@ use stakehold_actors::{
 };
 
 use super::SYMBOLS;
+use crate::table::Table;
 
 /// The request with the numbers that markets and orders turned out to have; None while one of them
 /// is not known.
 pub(super) fn resolve(
     request: &Request,
     markets: &BTreeMap<u64, MarketId>,
-    orders: &BTreeMap<u64, OrderId>,
+    orders: &Table<u64, OrderId>,
 ) -> Option<Request> {
     let mut request = request.clone();
     if let Some(market) = market_of(&mut request)
@@ -37,7 +38,7 @@ pub(super) fn resolve(
     Some(request)
 }
 
-fn known(order: OrderId, orders: &BTreeMap<u64, OrderId>) -> Option<OrderId> {
+fn known(order: OrderId, orders: &Table<u64, OrderId>) -> Option<OrderId> {
     if order.0 < SYMBOLS { orders.get(&order.0).copied() } else { Some(order) }
 }
 

@@ -1,5 +1,5 @@
 //! I7: the state is what the log makes it. The same entry does the same on every replica, and replicas
-//! that stand at the same entry have the same state, to the bit of its hash: nothing in an apply may depend
+//! that stand at the same entry have the same state, to the bit: nothing in an apply may depend
 //! on a clock, a draw, or the order of a hash map. The rule is in the actors' crate: the core is pure.
 //!
 //! What a cell says its hash is, operators compare. Here it is not relied on: it is held against the state.
@@ -40,13 +40,14 @@ pub(in crate::cluster) fn same(
     ))
 }
 
-/// BLAKE3 of all that a snapshot of the cell would hold.
-fn hash(cell: &Cell) -> [u8; 32] {
-    let mut hasher = blake3::Hasher::new();
-    for chunk in Cell::snapshot(cell) {
-        hasher.update(&chunk);
-    }
-    hasher.finalize().into()
+/// All that a snapshot of the cell would hold.
+fn state(cell: &Cell) -> Vec<u8> {
+    Cell::snapshot(cell).collect::<Vec<_>>().concat()
+}
+
+/// Whether a snapshot of the cell would hold just this.
+fn has_state(cell: &Cell, state: &[u8]) -> bool {
+    Cell::snapshot(cell).try_fold(state, |rest, chunk| rest.strip_prefix(&chunk[..])).is_some_and(<[u8]>::is_empty)
 }
 
 impl Run {
@@ -76,17 +77,16 @@ impl Run {
                 if self.compared.insert((*id, *cell), stand) == Some(stand) && turn.is_some() {
                     continue;
                 }
-                let here = group.read(|replica| (hash(replica.machine().cell()), replica.streams()));
-                let there = made.get_or_insert_with(|| {
-                    self.watch.books(|books| (hash(books.cell(*cell)), books.replica(*cell).streams()))
+                let (state, streams) = made.get_or_insert_with(|| {
+                    self.watch.books(|books| (state(books.cell(*cell)), books.replica(*cell).streams()))
                 });
-                if turn.is_none() && group.read(|replica| replica.machine().cell().digest()) != here.0 {
-                    let message = format!("{id} says that the state of {cell} has a hash which it does not have");
-                    self.watch.violated(Violation::new("I7", message));
-                }
-                if here != *there {
+                let digest = || group.read(|replica| replica.machine().cell().digest());
+                if !group.read(|replica| has_state(replica.machine().cell(), state) && replica.streams() == *streams) {
                     let message =
                         format!("{id} has another state of {cell} at entry {} than its log makes", status.applied);
+                    self.watch.violated(Violation::new("I7", message));
+                } else if turn.is_none() && blake3::hash(state) != digest() {
+                    let message = format!("{id} says that the state of {cell} has a hash which it does not have");
                     self.watch.violated(Violation::new("I7", message));
                 }
             }

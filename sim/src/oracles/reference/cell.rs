@@ -18,6 +18,7 @@ use super::{
     market::Market,
     wallet::{MAX_BALANCE, Wallet},
 };
+use crate::table::Table;
 
 const MAX_ACCOUNT: u64 = (1 << 53) - 1;
 const MAX_NAME: usize = 128;
@@ -93,9 +94,9 @@ pub struct Cell {
     pub(super) placed: u64,
     pub(super) events: BTreeMap<EventId, Vec<MarketId>>,
     /// First calls and their answers.
-    calls: BTreeMap<(Option<AccountId>, Reference), (Command, Verdict)>,
+    calls: Table<(Option<AccountId>, Reference), (Command, Verdict)>,
     /// First instructions and their verdicts; without the instruction where it has not come yet.
-    pub(super) verdicts: BTreeMap<OrderKey, (Option<Instruction>, Outcome)>,
+    pub(super) verdicts: Table<OrderKey, (Option<Instruction>, Outcome)>,
     /// Those of them that a market forgets when it is final.
     pub(super) forgettable: BTreeSet<OrderKey>,
     pub(super) due: BTreeSet<(Stamp, Due)>,
@@ -123,8 +124,8 @@ impl Cell {
             created: 0,
             placed: 0,
             events: BTreeMap::new(),
-            calls: BTreeMap::new(),
-            verdicts: BTreeMap::new(),
+            calls: Table::default(),
+            verdicts: Table::default(),
             forgettable: BTreeSet::new(),
             due: BTreeSet::new(),
             step: step as usize,
@@ -248,7 +249,7 @@ impl Cell {
                 let orders_stay = self.format >= ORDERS_STAY;
                 self.live(*market, |market| market.finalise(orders_stay).map(|()| Moves::default()))?;
                 for key in self.forgettable.extract_if(.., |key| key.market == *market) {
-                    self.verdicts.remove(&key);
+                    self.verdicts.swap_remove(&key);
                 }
                 let entered = std::mem::take(&mut self.market(*market)?.entered);
                 for account in entered {

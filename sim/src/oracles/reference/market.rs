@@ -16,6 +16,7 @@ use stakehold_actors::{
 use stakehold_raft::machine::Stamp;
 
 use super::rules::cost;
+use crate::table::Table;
 
 /// Up to so many runners every set of winners is looked at; with more, the worst are picked.
 const ENUMERATED: usize = 8;
@@ -97,7 +98,7 @@ pub struct Market {
     pub fills: Vec<Fill>,
     /// In the order in which they came, and where to find an account's.
     pub stakes: Vec<Stake>,
-    pub stake_of: BTreeMap<AccountId, usize>,
+    pub stake_of: Table<AccountId, usize>,
     /// What was ever traded on a runner at which price, and at which price the last time.
     pub traded: BTreeMap<RunnerId, BTreeMap<u32, i64>>,
     pub last: BTreeMap<RunnerId, u32>,
@@ -136,7 +137,7 @@ impl Market {
             orders: vec![],
             fills: vec![],
             stakes: vec![],
-            stake_of: BTreeMap::new(),
+            stake_of: Table::default(),
             traded: BTreeMap::new(),
             last: BTreeMap::new(),
             factors: BTreeMap::new(),

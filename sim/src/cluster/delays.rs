@@ -1,0 +1,166 @@
+//! The bet delays that markets have had, and since when: an order is admitted as its market and its account's cancels
+//! were a whole delay before it is committed, and is good for just so much longer than its client said (architecture,
+//! section 2, 1).
+
+use std::collections::BTreeMap;
+
+use stakehold_actors::domain::{
+    cell::Cell,
+    command::{Admission, Instruction},
+    market::Market,
+    types::{AccountId, MarketId},
+};
+use stakehold_raft::CellId;
+
+use super::{EVEN_PACE, asked::GRAIN_MS};
+use crate::{books::Books, table::Table};
+
+#[derive(Debug, Default)]
+pub struct Delays {
+    /// Who has ordered something in each market.
+    orderers: BTreeMap<MarketId, Table<AccountId, Cancels>>,
+    /// Each market of a cell when it was last looked at.
+    stands: BTreeMap<CellId, Vec<Stand>>,
+    /// The bet delays of each market in each of its epochs, in milliseconds, and since when, in virtual microseconds.
+    epochs: BTreeMap<(MarketId, u64), Vec<(u64, u64)>>,
+    /// By so many thousandths nodes' timers may run too fast.
+    pub drift: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Stand {
+    market: MarketId,
+    epoch: u64,
+    delay_ms: u64,
+    /// Nothing changes there any more, and it takes no order.
+    is_final: bool,
+}
+
+/// While a market has a bet delay: how often an account has cancelled all it has there.
+#[derive(Debug, Default)]
+struct Cancels {
+    last: Option<u64>,
+    /// Since when it was so often, in virtual microseconds; but for how often it was when the delay began.
+    since: BTreeMap<u64, u64>,
+}
+
+/// The rule itself, not what nodes make of it.
+fn bet_delay_ms(market: &Market) -> u64 {
+    u64::from(market.in_play()) * u64::from(market.definition().bet_delay_s) * 1_000
+}
+
+impl Delays {
+    /// A node is asked for an order.
+    pub fn hear(&mut self, instruction: &Instruction) {
+        self.orderers.entry(instruction.market()).or_default().entry(instruction.account()).or_default();
+    }
+
+    /// The order was admitted with what its client gave it and with what its market was, a bet delay ago.
+    /// `asked` are the deadlines of its tries.
+    ///
+    /// # Errors
+    /// Why it cannot have been, in a sentence.
+    pub fn admitted(
+        &self,
+        instruction: &Instruction,
+        admission: &Admission,
+        asked: &[u64],
+        now_us: u64,
+    ) -> Result<(), String> {
+        let market = instruction.market();
+        let first = (admission.epoch == 0).then_some((0, 0));
+        let delays = self.epochs.get(&(market, admission.epoch)).into_iter().flatten().copied();
+        let delays: Vec<(u64, u64)> = delays.chain(first).collect();
+        if delays.is_empty() {
+            return Err("its market has not been so yet".into());
+        }
+        // What was cancelled in its bet delay must not look as if it came after that.
+        let cancelled = self.orderers.get(&market).and_then(|orderers| orderers.get(&instruction.account()));
+        let cancelled_us =
+            cancelled.and_then(|cancels| cancels.since.get(&admission.cancel_epoch)).copied().unwrap_or(0);
+        let served = |(since_us, delay_ms): &(u64, u64)| {
+            now_us.saturating_sub(cancelled_us.max(*since_us)).div_ceil(1_000) + GRAIN_MS >= self.at_least(*delay_ms)
+                && admission.good_until.checked_sub(*delay_ms).is_some_and(|given| asked.contains(&given))
+        };
+        if delays.iter().any(served) {
+            return Ok(());
+        }
+        Err(format!(
+            "at {now_us} us, with bet delays (since us, ms) {delays:?}, the last cancel-all at {cancelled_us} us, deadlines \
+             that were given are {asked:?}"
+        ))
+    }
+
+    /// How long this takes by the fastest timers, in milliseconds.
+    fn at_least(&self, ms: u64) -> u64 {
+        ms - ms * self.drift / EVEN_PACE
+    }
+
+    /// When an order that was first asked for at `since_us` may be taken at the earliest: the bet delay that
+    /// its market had at some moment since then has to be over. Virtual microseconds.
+    pub fn earliest(&self, market: MarketId, since_us: u64) -> u64 {
+        let served = self.delays_since(market, since_us).into_iter();
+        served
+            .map(|(from, delay_ms)| {
+                since_us.max(from.saturating_sub(GRAIN_MS * 1_000)) + self.at_least(delay_ms) * 1_000
+            })
+            .min()
+            .unwrap_or(since_us)
+    }
+
+    /// The longest bet delay that its market has had at some moment since then, in milliseconds.
+    pub fn longest_delay(&self, market: MarketId, since_us: u64) -> u64 {
+        self.delays_since(market, since_us).into_iter().map(|(_, delay_ms)| delay_ms).max().unwrap_or(0)
+    }
+
+    /// The bet delays that a market has had since then, in milliseconds, and since when.
+    fn delays_since(&self, market: MarketId, since_us: u64) -> Vec<(u64, u64)> {
+        let delays: Vec<(u64, u64)> =
+            self.epochs.range((market, 0)..=(market, u64::MAX)).flat_map(|(_, delays)| delays).copied().collect();
+        let until = delays.iter().skip(1).map(|(from, _)| *from).chain([u64::MAX]);
+        delays.iter().zip(until).filter(|(_, until)| since_us <= *until).map(|(delay, _)| *delay).collect()
+    }
+
+    /// A cell has committed an entry.
+    pub fn note_epochs(&mut self, id: CellId, books: &Books, now_us: u64) {
+        let cell = books.cell(id);
+        let stands = self.stands.entry(id).or_default();
+        // None is ever taken out, and new ones come last.
+        let known = stands.len();
+        stands.extend(cell.market_ids().skip(known).filter_map(|id| Stand::of(cell, id)));
+        for (nth, stand) in stands.iter_mut().enumerate().filter(|(nth, stand)| !stand.is_final || *nth >= known) {
+            let Some(now) = Stand::of(cell, stand.market) else { continue };
+            let changed = std::mem::replace(stand, now) != now || nth >= known;
+            if changed {
+                let delays = self.epochs.entry((now.market, now.epoch)).or_default();
+                if delays.last().is_none_or(|(_, last)| *last != now.delay_ms) {
+                    delays.push((now_us, now.delay_ms));
+                }
+            }
+            if now.delay_ms == 0 && !changed {
+                continue;
+            }
+            for (account, cancels) in self.orderers.get_mut(&now.market).into_iter().flatten() {
+                match cell.admission(*account, now.market, 0).filter(|_| now.delay_ms > 0) {
+                    Some(admission) => cancels.note(admission.cancel_epoch, now_us),
+                    None => *cancels = Cancels::default(),
+                }
+            }
+        }
+    }
+}
+
+impl Stand {
+    fn of(cell: &Cell, id: MarketId) -> Option<Self> {
+        let market = cell.market(id)?;
+        Some(Self { market: id, epoch: market.epoch(), delay_ms: bet_delay_ms(market), is_final: market.finalised() })
+    }
+}
+
+impl Cancels {
+    fn note(&mut self, so_often: u64, now_us: u64) {
+        if self.last.replace(so_often).is_some_and(|before| before != so_often) {
+            self.since.entry(so_often).or_insert(now_us);
+        }
+    }
+}
