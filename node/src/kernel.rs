@@ -15,6 +15,7 @@ use stakehold_raft::{
     host::HostError,
     meta::{self, Meta, MetaCommand, WithMeta},
     seam::{Inbound, World},
+    timer,
 };
 
 /// Replication and exchange of one node; clones share it.
@@ -60,7 +61,7 @@ impl Kernel {
     /// Returns once the cluster stands, its founding is recorded, and every cell of this node has
     /// something on disk: from then on an empty directory means that it was lost.
     pub async fn settle(&self, record: &Record) {
-        let pause = || tokio::time::sleep(Duration::from_millis(50));
+        let pause = || timer::sleep(Duration::from_millis(50));
         while !self.is_founded() {
             if self.host.cell(CellId::META).is_some_and(|meta| meta.is_leader())
                 && let Err(error) = self.record_founding(record).await

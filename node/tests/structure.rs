@@ -259,7 +259,7 @@ fn every_timer_is_one_that_a_simulation_hears() {
     let timers = ["sleep", "sleep_until", "timeout", "timeout_at", "interval", "interval_at", "Sleep", "Timeout"];
     let timers = timers.map(|timer| format!("tokio::time::{timer}"));
     let timers: Vec<&str> = timers.iter().map(String::as_str).collect();
-    let allowed = ["raft/src/timer.rs", "raft/src/disk", "raft/src/wal/tests"];
+    let allowed = ["raft/src/timer.rs", "raft/src/disk/real", "raft/src/disk/tests", "raft/src/wal/tests"];
     assert_absent("raft/src", &timers, &allowed, "set it by raft/src/timer.rs");
     assert_absent("actors/src", &timers, &[], "set it by raft/src/timer.rs");
 }

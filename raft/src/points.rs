@@ -160,6 +160,7 @@ pub enum Kept {
 #[cfg(feature = "simulation")]
 pub use simulated::{
     Hooks, Witness, applied, applying, attach, detach, kept, mistake, node_random, now_ms, reached, seldom, timer,
+    waits,
 };
 
 #[cfg(feature = "simulation")]
@@ -170,6 +171,8 @@ mod simulated {
         panic::Location,
         rc::Rc,
     };
+
+    use tokio::time::Instant;
 
     use super::Kept;
     use crate::ids::{CellId, RaftId};
@@ -202,6 +205,8 @@ mod simulated {
         fn applying(&self, witness: Witness<'_>);
         fn applied(&self, witness: Witness<'_>);
         fn kept(&self, replica: (CellId, RaftId), kept: Kept);
+        /// Somebody waits for a timer that is due then.
+        fn waits(&self, until: Instant);
         /// A timer went off; where in the code it was set.
         fn timer(&self, set: &'static Location<'static>);
         /// What a wall clock would say on the node that is being run: only mistakes ask.
@@ -269,6 +274,12 @@ mod simulated {
     pub fn kept(replica: (CellId, RaftId), kept: Kept) {
         if let Some(hooks) = hooks() {
             hooks.kept(replica, kept);
+        }
+    }
+
+    pub fn waits(until: Instant) {
+        if let Some(hooks) = hooks() {
+            hooks.waits(until);
         }
     }
 

@@ -2,12 +2,13 @@
 //!
 //! - [`run`]: the driver, window by window. Start here.
 //! - [`node`]: a node's disk and its lives. `seam`: the world it sees. [`wires`]: what is between nodes.
-//! - `told`: what an entry is, as the trace says it.
+//! - `alarms`: when a node has something to do by itself. `told`: what an entry is, as the trace says it.
 //! - [`clients`]: who asks. [`watch`]: who looks. `asked`, `delays`, `overdue`: what commands are held against;
 //!   `answers`, `missed`, `room`, `served`, `i8_verdicts`, `i8_reads`, `history`, `feeds`: what answers, feeds and
 //!   leaders are; `memory`: what logs find again.
 //! - [`coverage`]: what was tried.
 
+mod alarms;
 mod answers;
 mod asked;
 pub mod clients;

@@ -11,6 +11,7 @@ use stakehold_raft::{
     CellId, RaftId,
     points::{self, Hooks, Kept, Witness},
 };
+use tokio::time::Instant;
 
 use crate::rng::Rng;
 
@@ -47,6 +48,8 @@ impl Hooks for Alone {
     fn applied(&self, _: Witness<'_>) {}
 
     fn kept(&self, _: (CellId, RaftId), _: Kept) {}
+
+    fn waits(&self, _: Instant) {}
 
     fn timer(&self, _: &'static Location<'static>) {}
 

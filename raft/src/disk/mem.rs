@@ -2,7 +2,7 @@
 //! lose, at a crash, any subset of the 512-byte sectors that were written and not synced; leave a
 //! rename, a new file or a removal done or undone when a crash comes before its answer, and take a
 //! name back that a killed process has left; fail a write or a sync, after which the sectors stay as
-//! uncertain as they are, whatever later syncs say; run out of space; take its time (`tokio::time`, so
+//! uncertain as they are, whatever later syncs say; run out of space; take its time ([`timer`], so
 //! virtual in the simulator).
 //!
 //! What it never does: lose or change what a successful sync answered for. [`MemDisk::flip`],
@@ -21,7 +21,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 
 use self::contents::{Contents, Earlier, SECTOR};
-use crate::seam::Disk;
+use crate::{seam::Disk, timer};
 
 /// What is to go wrong. Counts are of calls from now on: 1 is the next one.
 #[derive(Clone, Debug, Default)]
@@ -453,7 +453,7 @@ fn dir_of(name: &str) -> &str {
 
 async fn wait(delay: Duration) {
     if !delay.is_zero() {
-        tokio::time::sleep(delay).await;
+        timer::sleep(delay).await;
     }
 }
 

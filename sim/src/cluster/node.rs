@@ -14,6 +14,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use futures::FutureExt;
 use stakehold::kernel::{Kernel, Record};
 use stakehold_actors::{
     api::{ApiError, Call, Principal, Request, Response},
@@ -29,6 +30,7 @@ use stakehold_raft::{
     disk::{Faults, MemDisk},
     host::Role,
     seam::{Class, Clock, Inbound, World},
+    timer,
 };
 use tokio::{
     runtime::{Builder, EnterGuard, RngSeed, Runtime},
@@ -37,6 +39,7 @@ use tokio::{
 };
 
 use super::{
+    alarms::{self, Alarms},
     clients::Ask,
     seam::{Plug, SimClock, SimEntropy, SimFate, TracedDisk, lock},
     watch,
@@ -47,6 +50,9 @@ use crate::rng;
 const FAREWELL: Duration = Duration::from_millis(1_500);
 /// The longest pause of a follower that reads slowly.
 const SLOW_US: u64 = 300_000;
+/// Of so many windows in which a node has nothing to do, it is run through one all the same, to see that this is true.
+const DOUBTED: u64 = 64;
+const UNTOLD: &str = "a timer went off of which the simulator was not told; set it by raft/src/timer.rs";
 
 /// An attempt's answer, and when the node gave it, in virtual microseconds.
 #[derive(Debug)]
@@ -88,6 +94,9 @@ pub struct Life {
     kernel: Option<Started>,
     /// What has come since it ran last, in its order.
     arrived: Vec<(NodeId, Arrival)>,
+    alarms: Alarms,
+    /// Windows in which it had nothing to do.
+    idle: u64,
     pub paused: bool,
     /// Its whole machine is, and with it the clock that its timers go by.
     pub suspended: bool,
@@ -263,6 +272,8 @@ impl SimNode {
             left,
             kernel: None,
             arrived: Vec::new(),
+            alarms: Alarms::default(),
+            idle: 0,
             paused: false,
             suspended: false,
             unread: Vec::new(),
@@ -284,7 +295,8 @@ impl SimNode {
         let member = &mut self.member;
         let life = self.life.as_mut().filter(|life| !life.paused)?;
         watch::window();
-        let until = life.clock.instant(to_us);
+        let until = life.clock.tick(to_us);
+        let was_idle = life.is_idle(until);
         let hear = life.hear();
         let window = async move {
             // By a task of the node's, as its transport does it: whoever polls anything outside of them throws dice
@@ -300,6 +312,10 @@ impl SimNode {
         if let Err(panic) = life.block_on(window) {
             return Some(End::Panic(panic));
         }
+        if was_idle && (watch::has_polled() || life.has_tasks()) {
+            return Some(End::Panic(UNTOLD.into()));
+        }
+        life.alarms.forget(until);
         *member |= life.left.settled.load(Ordering::Relaxed);
         if let Some(reason) = life.fate.reason() {
             return Some(End::Fate(reason));
@@ -369,7 +385,7 @@ impl Life {
                 if let Reads::Slowly { seed, until_us } = reads {
                     let left_us = until_us.saturating_sub(clock.now_us());
                     let pause = Duration::from_micros(left_us.min(rng::of(seed, &[read]) % SLOW_US));
-                    tokio::time::sleep(pause).await;
+                    timer::sleep(pause).await;
                 }
             }
         });
@@ -438,7 +454,7 @@ impl Life {
         runtime.spawn(async move {
             host.drain(limit).await;
             // Its clients have time to finish, and it serves them.
-            tokio::time::sleep(FAREWELL).await;
+            timer::sleep(FAREWELL).await;
             let led =
                 host.cells().filter(|group| group.status().role == Role::Leader).map(|group| group.id()).collect();
             host.stop().await;
@@ -455,11 +471,39 @@ impl Life {
             let _inside = self.runtime.as_ref().map(Runtime::enter);
             self.clock.slept_until(now_us);
         }
-        let (until, hear) = (self.clock.instant(now_us), self.hear());
+        let (until, hear) = (self.clock.tick(now_us), self.hear());
+        // What it does here is collected at the end of a window: the next must not be skipped.
+        alarms::set(until);
         self.block_on(async move {
             hear();
             tokio::time::advance(until.saturating_duration_since(Instant::now())).await;
         })
+    }
+
+    /// Lets its time pass until `to_us` without running it, if it has nothing to do until then.
+    pub fn skip(&mut self, to_us: u64) -> bool {
+        let until = self.clock.tick(to_us);
+        if !self.is_idle(until) {
+            return false;
+        }
+        self.idle += 1;
+        if self.idle.is_multiple_of(DOUBTED) {
+            return false;
+        }
+        let _inside = self.runtime.as_ref().map(Runtime::enter);
+        // The clock moves when this is first polled.
+        tokio::time::advance(until - Instant::now()).now_or_never();
+        true
+    }
+
+    fn is_idle(&self, until: Instant) -> bool {
+        self.arrived.is_empty() && !self.has_tasks() && !self.alarms.is_any_due(until)
+    }
+
+    /// Whether a task has been spawned or woken, and has not run since.
+    fn has_tasks(&self) -> bool {
+        let queues = self.runtime.as_ref().map(Runtime::metrics);
+        queues.is_some_and(|queues| queues.global_queue_depth() + queues.worker_local_queue_depth(0) > 0)
     }
 
     /// Hands the node what has arrived since it ran last.
@@ -489,6 +533,7 @@ impl Life {
         // What is from before is not this node's.
         watch::last_panic();
         let run = catch_unwind(AssertUnwindSafe(|| runtime.block_on(future)));
+        self.alarms.collect();
         match (run, watch::last_panic()) {
             (Ok(()), None) => Ok(()),
             (_, Some(message)) => Err(message),

@@ -415,7 +415,10 @@ impl Run {
     fn run_node(&mut self, id: NodeId, to: u64) {
         let calm = self.work_until().is_some();
         let node = self.nodes.get_mut(&id).expect("a node of the plan");
-        let Some(life) = node.life.as_ref().filter(|life| !life.paused) else { return };
+        let Some(life) = node.life.as_mut().filter(|life| !life.paused) else { return };
+        if life.skip(to) {
+            return;
+        }
         let was_up = life.kernel().is_some();
         self.watch.enter(Some(id), life.clock_ms());
         let end = node.run(to);

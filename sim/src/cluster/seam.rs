@@ -60,10 +60,10 @@ impl SimClock {
         self.began_us + self.began.elapsed().as_micros() as u64 * EVEN_PACE / self.pace
     }
 
-    /// What the node's own timers show at this moment of the run.
-    pub fn instant(&self, at_us: u64) -> Instant {
+    /// What the node's own timers show at this moment of the run: they go by whole milliseconds, and round up.
+    pub fn tick(&self, at_us: u64) -> Instant {
         let awake_us = at_us.saturating_sub(self.began_us + self.slept_us.load(Ordering::Relaxed));
-        self.began + Duration::from_micros(awake_us * self.pace / EVEN_PACE)
+        self.began + Duration::from_millis((awake_us * self.pace / EVEN_PACE).div_ceil(1_000))
     }
 
     /// Since the node last ran its machine was suspended, until this moment of the run.
@@ -243,7 +243,7 @@ mod tests {
         tokio::time::advance(Duration::from_secs(1)).await;
         clock.slept_until(9_000_000);
         assert_eq!((clock.now_ms() - EPOCH_MS, clock.monotonic_ns()), (9_000, 6_000_000_000));
-        assert_eq!(clock.instant(9_000_000), Instant::now());
+        assert_eq!(clock.tick(9_000_000), Instant::now());
         tokio::time::advance(Duration::from_secs(1)).await;
         assert_eq!((clock.now_us(), clock.monotonic_ns()), (10_000_000, 7_000_000_000));
     }

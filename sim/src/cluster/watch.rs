@@ -73,6 +73,11 @@ pub fn window() {
     POLLS.set(0);
 }
 
+/// Whether the node has run any task in this window.
+pub fn has_polled() -> bool {
+    POLLS.get() > 0
+}
+
 /// A node is about to poll a task.
 ///
 /// # Panics

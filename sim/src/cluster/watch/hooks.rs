@@ -6,10 +6,11 @@ use stakehold_raft::{
     CellId, RaftId,
     points::{Hooks, Kept, Witness},
 };
+use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{ReplicaEntry, Watch, in_its_crate};
-use crate::rng;
+use crate::{cluster::alarms, rng};
 
 impl Hooks for Watch {
     fn mistake(&self) -> Option<&str> {
@@ -77,6 +78,10 @@ impl Hooks for Watch {
         if let Err(violation) = heard {
             self.violated(violation);
         }
+    }
+
+    fn waits(&self, until: Instant) {
+        alarms::set(until);
     }
 
     fn timer(&self, set: &'static Location<'static>) {

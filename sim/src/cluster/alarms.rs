@@ -1,0 +1,40 @@
+//! When the timers of a node are due. tokio does not tell, so the timers do ([`stakehold_raft::timer`]); through a
+//! window in which none is due and nothing arrives, the node need not be run.
+//!
+//! What must hold here: no timer is missed. One that was dropped is still waited for, and costs an empty window.
+
+use std::{cell::RefCell, cmp::Reverse, collections::BinaryHeap};
+
+use tokio::time::Instant;
+
+thread_local! {
+    /// What the node that is being run has begun to wait for.
+    static SET: RefCell<Vec<Instant>> = const { RefCell::new(Vec::new()) };
+}
+
+/// The node that is being run waits until then.
+pub fn set(deadline: Instant) {
+    SET.with_borrow_mut(|set| set.push(deadline));
+}
+
+/// Those of one life of a node.
+#[derive(Debug, Default)]
+pub struct Alarms(BinaryHeap<Reverse<Instant>>);
+
+impl Alarms {
+    /// The node has just been run: what was [`set`] meanwhile is its own.
+    pub fn collect(&mut self) {
+        SET.with_borrow_mut(|set| self.0.extend(set.drain(..).map(Reverse)));
+    }
+
+    pub fn is_any_due(&self, by: Instant) -> bool {
+        self.0.peek().is_some_and(|Reverse(first)| *first <= by)
+    }
+
+    /// All until then have gone off.
+    pub fn forget(&mut self, until: Instant) {
+        while self.is_any_due(until) {
+            self.0.pop();
+        }
+    }
+}
