@@ -3,12 +3,13 @@
 //! An [`Engine`] is one group on this node. It takes encoded batches, gives them to the replica
 //! when they are committed, and answers peers. How openraft must be set, and why, is in
 //! [`Engine::start`]; what it stores is in [`log`] and [`applier`], how it speaks in [`network`], and when in
-//! [`heartbeat`]; who has answered it in [`answers`].
+//! [`heartbeat`]; who has answered it in [`answers`]; how it begins in [`founding`].
 //! What must never live here: when to propose, who waits for what, and anything of betting.
 
 mod answers;
 mod applier;
 mod codec;
+mod founding;
 mod heartbeat;
 mod log;
 mod members;
@@ -34,7 +35,7 @@ use std::{
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use openraft::{
-    EmptyNode, Raft, ReadPolicy, ServerState, SnapshotPolicy,
+    Raft, ReadPolicy, ServerState, SnapshotPolicy,
     async_runtime::WatchReceiver,
     errors::{ClientWriteError, LinearizableReadError, RaftError},
     raft::{AppendEntriesRequest, TransferLeaderRequest},
@@ -73,6 +74,8 @@ pub(crate) struct Start {
     pub links: Links,
     /// Or why it cannot be read.
     pub log: Result<GroupLog, String>,
+    /// The first voters, if this is one of them and has no entry yet. Then it waits for [`Engine::found`].
+    pub founders: Option<BTreeSet<RaftId>>,
     pub snapshots: SnapshotStore,
     pub archive: Archive,
     pub replica: Arc<dyn Driven>,
@@ -174,9 +177,13 @@ impl Engine {
     /// A sentence: the log or the snapshot is unreadable, or an entry halts the replica.
     // An `async fn` would be compiled where it is awaited, and all of openraft with it, in each program anew.
     pub fn start(start: Start) -> BoxFuture<'static, Result<Self, String>> {
-        let Start { cell, id, timing, links, log, snapshots, archive, replica, entropy } = start;
+        let Start { cell, id, timing, links, log, founders, snapshots, archive, replica, entropy } = start;
         Box::pin(async move {
-            let (config, log, answers) = (config(cell, &timing)?, log?, links.answers.clone());
+            let (mut config, log, answers) = (config(cell, &timing)?, log?, links.answers.clone());
+            if let Some(founders) = founders {
+                log.begin_with(founding::first_entry(founders));
+                config.enable_elect = false;
+            }
             let applier = applier::Applier::new(cell, replica, (snapshots, archive));
             let raft = with_entropy(entropy, Raft::new(id, Arc::new(config), links, log, applier));
             let raft = raft.await.map_err(|e| e.to_string())?;
@@ -234,22 +241,6 @@ impl Engine {
             linearizer.await_ready(&self.raft).await.map(|_| ()).map_err(|_| None)
         };
         timer::timeout(limit, confirm).await.unwrap_or(Err(None))
-    }
-
-    /// Founds the group with these voters, unless it exists.
-    pub async fn found(&self, voters: impl IntoIterator<Item = RaftId>) -> Result<(), String> {
-        if self.raft.is_initialized().await.map_err(|e| e.to_string())? {
-            return Ok(());
-        }
-        let voters: BTreeMap<RaftId, EmptyNode> = voters.into_iter().map(|id| (id, EmptyNode {})).collect();
-        match self.raft.initialize(voters).await {
-            Ok(()) | Err(RaftError::APIError(_)) => Ok(()),
-            Err(RaftError::Fatal(e)) => Err(e.to_string()),
-        }
-    }
-
-    pub async fn is_founded(&self) -> bool {
-        self.raft.is_initialized().await.unwrap_or(true)
     }
 
     /// Hands leadership to a voter. One way: this node stops accepting proposals at once.

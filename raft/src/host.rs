@@ -147,6 +147,8 @@ impl<M: Machine> Host<M> {
         for (cell, standing) in standings {
             let raft_id = RaftId::new(world.node, standing.incarnation);
             let beginning = lead::Beginning::of(&standing);
+            let founders = matches!(beginning, lead::Beginning::New)
+                .then(|| placement[&cell].iter().map(|node| RaftId::new(*node, 0)).collect());
             let replica = Replica::new(cell, make(cell)).with_bound(config.congested_at);
             let group = Arc::new(Group::new(cell, raft_id, replica, turn.clone(), &config));
             let log = GroupLog::new((cell, raft_id), wal.clone(), standing.state);
@@ -169,6 +171,7 @@ impl<M: Machine> Host<M> {
                     snapshot_chunk: config.snapshot_chunk,
                 },
                 log,
+                founders,
                 snapshots: snapshots.clone(),
                 archive: archive.clone(),
                 replica: group.driven(),
@@ -310,6 +313,7 @@ impl<M: Machine> Host<M> {
                 segments: log.segments,
                 segments_kept: self.segments_kept(log.full),
                 full: log.full,
+                slow: self.disk_is_slow(),
             },
             mesh: self.mesh.status(),
         }
@@ -377,6 +381,8 @@ fn wal_config(config: &HostConfig) -> WalConfig {
         dir: config.log_dir.clone(),
         segment_bytes: config.segment_bytes,
         reserve_bytes: config.reserve_bytes,
+        // Who is elected syncs twice before he is heard, and others stand after little more than two heartbeats.
+        slow_sync: config.heartbeat,
         ..WalConfig::new(config.identity)
     }
 }

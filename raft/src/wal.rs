@@ -63,6 +63,8 @@ pub struct WalConfig {
     pub segment_bytes: u64,
     /// How long to wait for company before a batch is written. Zero writes at once.
     pub linger: Duration,
+    /// From when on a sync counts as [slow](Wal::slow_for).
+    pub slow_sync: Duration,
     /// A batch takes no more records once it holds this many bytes.
     pub max_batch_bytes: usize,
     /// Bytes that are kept prepared ahead (at least one segment): the room that is left for
@@ -80,6 +82,7 @@ impl WalConfig {
             dir: "wal".into(),
             segment_bytes: 64 << 20,
             linger: Duration::ZERO,
+            slow_sync: Duration::MAX,
             max_batch_bytes: 4 << 20,
             reserve_bytes: 64 << 20,
             identity,
@@ -235,6 +238,11 @@ impl Wal {
 
     pub fn stats(&self) -> WalStats {
         self.shared.stats()
+    }
+
+    /// For how long every sync has been [slow](WalConfig::slow_sync), if the last one was or the present one is.
+    pub fn slow_for(&self) -> Option<Duration> {
+        self.shared.slow_for()
     }
 
     /// The groups whose live entries keep the oldest segments from being unlinked, once more than

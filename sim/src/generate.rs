@@ -4,6 +4,7 @@
 //!   they do seldom. `faults`: what goes wrong, and `fixed`: what does so in every plan of a scenario.
 //!   `programs`: which program nodes run, and when they get another. `absences`: who is missing on a day on which
 //!   nothing else is wrong. `onlookers`: who looks where something is wrong, and `echoes`: who says it twice.
+//!   `relapses`: who dies again while he starts.
 
 mod absences;
 mod echoes;
@@ -12,6 +13,7 @@ mod fixed;
 mod oddities;
 mod onlookers;
 mod programs;
+mod relapses;
 pub mod scenarios;
 mod workload;
 
@@ -58,17 +60,23 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     let mut rng = Rng::new(seed);
     let mut profile = (scenario.make)(&mut rng);
     change(&mut profile, &mut rng);
+    if let Some(faults) = &wish.faults {
+        profile.faults = faults.clone();
+        profile.promise = None;
+        profile.upgrade = Some(Upgrade::Over);
+        profile.no_surprises();
+    }
+    let mut site = Rng::new(rng::of(seed, &[0x517E]));
+    if site.percent(profile.far_apart) {
+        profile.spread_over_regions();
+    } else if site.percent(profile.hasty) {
+        profile.hurry_elections();
+    }
     profile.nodes = wish.nodes.unwrap_or(profile.nodes);
     profile.cells = wish.cells.unwrap_or(profile.cells);
     profile.clients = wish.clients.unwrap_or(profile.clients);
     profile.until_ms = wish.until_ms.unwrap_or(profile.until_ms);
     profile.rate = wish.rate.unwrap_or(profile.rate);
-    if let Some(faults) = &wish.faults {
-        profile.faults = faults.clone();
-        profile.promise = None;
-        profile.upgrade = Some(Upgrade::Over);
-        (profile.short_handed, profile.drifting, profile.hanging_up) = (0, 0, 0);
-    }
     let mut absent = Rng::new(rng::of(seed, &[0xAB5E]));
     let short_handed = absent.percent(profile.short_handed);
     if short_handed {
@@ -95,6 +103,10 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     steps.extend(upgrade.steps(&profile, &fixed, &mut dice));
     steps.extend(fixed);
     steps.extend(random);
+    let mut relapse = Rng::new(rng::of(seed, &[0x2E1A]));
+    if relapse.percent(profile.relapsing) {
+        steps.extend(relapses::steps(&profile, &steps, &mut relapse));
+    }
     let looks = onlookers::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x0B5E])));
     steps.extend(looks);
     let twice = echoes::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0xEC40])));

@@ -151,6 +151,16 @@ pub struct Tuning {
     pub snapshot_chunk: usize,
 }
 
+/// The longest election timeout of a node that is not told otherwise.
+pub const USUAL_ELECTION_MS: u64 = 500;
+
+impl Tuning {
+    /// A time that is enough with the usual elections, for these. It is never less: other timers stay as they are.
+    pub fn stretched(&self, time: u64) -> u64 {
+        time * self.election_ms.1.div_ceil(USUAL_ELECTION_MS)
+    }
+}
+
 /// As much as all snapshots of a simulation have.
 pub const WHOLE_SNAPSHOTS: usize = 512 << 10;
 

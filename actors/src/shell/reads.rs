@@ -240,6 +240,7 @@ impl Exchange {
         let told = status.notices.iter().next();
         let full =
             "the log's disk is full: make room; others lead its cells meanwhile, and where none can, bets are refused";
+        let slow = "the log's disk takes a heartbeat or more for each sync: give it less to do, or replace it; nodes with quicker ones lead its cells meanwhile";
         let starved = "it gets too little processor time: raise its container's limit, or give its machine less to do; others lead its cells meanwhile";
         let ahead =
             |ms: u64| format!("its clock is {ms} ms ahead of the others': it leads nothing until that is right");
@@ -251,6 +252,7 @@ impl Exchange {
             (None, Some((cell, sentence))) => Some(format!("{cell}: {sentence}")),
             (None, None) if status.log.full => Some(full.to_owned()),
             (None, None) if status.starved => Some(starved.to_owned()),
+            (None, None) if status.log.slow => Some(slow.to_owned()),
             (None, None) => (!status.unreached.is_empty()).then(|| {
                 let nodes: Vec<String> = status.unreached.iter().map(ToString::to_string).collect();
                 format!("it does not reach {}, or too slowly: repair the network between them; nodes that reach more lead its cells meanwhile", nodes.join(", "))

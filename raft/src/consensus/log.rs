@@ -137,6 +137,14 @@ impl GroupLog {
         Ok(Self { replica, group: replica.0.0, wal, mem: Arc::new(Mutex::new(mem)), carrying: Arc::default() })
     }
 
+    /// Puts the entry of the founding into a log that has none. Nobody waits for the disk: it is there before whatever
+    /// follows it, and if nothing has, the next start writes the same again.
+    pub(super) fn begin_with(&self, first: RaftEntry) {
+        assert!(self.mem().last().is_none(), "a group is founded only where it has no entry");
+        self.wal.submit(self.group, Record::Append { entries: vec![stored(&first)] }, None);
+        self.mem().entries.push_back(first);
+    }
+
     /// Bytes that all its entries take in the write-ahead log, or a few more.
     pub fn bytes(&self) -> u64 {
         self.mem().entries.iter().map(|entry| bytes_of(&codec::entry_body(entry))).sum()

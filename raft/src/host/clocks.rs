@@ -31,7 +31,7 @@ use bytes::Buf;
 use futures::future::join_all;
 use tokio::time::Instant;
 
-use super::{Host, formats, lead};
+use super::{Host, HostConfig, formats, lead};
 use crate::{
     ids::{CellId, NodeId},
     machine::Machine,
@@ -49,7 +49,8 @@ const SLOW: i64 = 2 * TOLERATED;
 const ASK_EVERY: Duration = Duration::from_millis(500);
 /// The same, while no peer has answered yet: whatever this node leads waits for it.
 const ASK_FIRST_EVERY: Duration = Duration::from_millis(50);
-const PATIENCE: Duration = Duration::from_millis(400);
+/// An answer is waited for at least so long, and at most: those of other peers must not go [`STALE`] meanwhile.
+const PATIENCE: (Duration, Duration) = (Duration::from_millis(400), Duration::from_secs(2));
 /// What a peer said longer ago than this counts no more, as long as another has said something since; but see
 /// [`REMEMBERED`].
 pub(super) const STALE: Duration = Duration::from_secs(3);
@@ -206,8 +207,8 @@ const IS_BEHIND: [u8; 2] = [DECLINES, 0];
 
 /// Answers a peer that asks the time, and says what this node knows.
 pub(super) fn tell<M: Machine>(host: &Host<M>, incoming: &Incoming) {
-    let (format, reaches) = (host.turn.formats.own(), host.reaches());
-    host.mesh.reply(incoming.reply, |to| put_answer(to, host.world.clock.now_ms(), format, reaches));
+    let (format, reaches, slow_disk) = (host.turn.formats.own(), host.reaches(), host.wal.slow_for().is_some());
+    host.mesh.reply(incoming.reply, |to| put_answer(to, host.world.clock.now_ms(), format, reaches, slow_disk));
 }
 
 /// Whether the peer that asks the time is to be handed nothing.
@@ -215,16 +216,18 @@ pub(super) fn declines(question: &Incoming) -> bool {
     question.body[..] == [DECLINES]
 }
 
-fn put_answer(to: &mut Vec<u8>, now_ms: u64, format: u16, reaches: u16) {
+fn put_answer(to: &mut Vec<u8>, now_ms: u64, format: u16, reaches: u16, slow_disk: bool) {
     to.extend_from_slice(&now_ms.to_le_bytes());
     to.extend_from_slice(&format.to_le_bytes());
     to.extend_from_slice(&reaches.to_le_bytes());
+    to.push(u8::from(slow_disk));
 }
 
-/// The time, the newest format that the peer's program knows, and how many nodes it [reaches](super::reach). Older
-/// programs say less; whatever follows is of a newer one.
-fn take_answer(mut body: impl Buf) -> Option<(u64, u16, Option<u16>)> {
-    Some((body.try_get_u64_le().ok()?, body.try_get_u16_le().unwrap_or(formats::FIRST), body.try_get_u16_le().ok()))
+/// The time, the newest format that the peer's program knows, how many nodes it [reaches](super::reach), and whether
+/// its disk is slow. Older programs say less; whatever follows is of a newer one.
+fn take_answer(mut body: impl Buf) -> Option<(u64, u16, Option<u16>, bool)> {
+    let (now_ms, format) = (body.try_get_u64_le().ok()?, body.try_get_u16_le().unwrap_or(formats::FIRST));
+    Some((now_ms, format, body.try_get_u16_le().ok(), body.try_get_u8() == Ok(1)))
 }
 
 /// Compares clocks, and what nodes know, for as long as the host lives.
@@ -277,6 +280,14 @@ pub(super) async fn ask_all<M: Machine>(host: &Host<M>) {
     join_all(host.peers().map(|peer| ask(host, peer))).await;
 }
 
+/// For longer than a leader's lease. Whoever is answered within that does not fall silent, however little he gets done:
+/// he has to learn here that others [reach](super::reach) more. Where a lease is longer than all [`PATIENCE`], one whose
+/// answers take between the two does neither.
+fn patience(config: &HostConfig) -> Duration {
+    let lease = if mistake!("reach.not_heard_within_the_lease") { Duration::ZERO } else { config.election.1 };
+    (lease + config.heartbeat).clamp(PATIENCE.0, PATIENCE.1).max(config.heartbeat)
+}
+
 async fn ask<M: Machine>(host: &Host<M>, peer: NodeId) {
     let clock = &host.world.clock;
     // Before anything is waited for: the clock may be set meanwhile.
@@ -289,7 +300,7 @@ async fn ask<M: Machine>(host: &Host<M>, peer: NodeId) {
     let heartbeat = host.config.heartbeat;
     let asked = Instant::now();
     let call = host.mesh.call(peer, Kind::Time, CellId::META.0, |to| to.extend_from_slice(says));
-    let answer = timer::timeout(PATIENCE.max(heartbeat), call).await;
+    let answer = timer::timeout(patience(&host.config), call).await;
     if !matches!(answer, Ok(Err(_))) && host.round_trips.took(peer, asked.elapsed(), heartbeat) {
         tracing::warn!(
             %peer,
@@ -299,11 +310,12 @@ async fn ask<M: Machine>(host: &Host<M>, peer: NodeId) {
         );
     }
     if let Ok(Ok(body)) = answer
-        && let Some((theirs, format, reaches)) = take_answer(body)
+        && let Some((theirs, format, reaches, slow_disk)) = take_answer(body)
     {
         host.turn.clocks.learn(peer, sent, theirs, clock.now_ms(), offset);
         host.turn.formats.learn(peer, format);
         host.reach.learn(peer, reaches, host.reaches());
+        host.round_trips.learn(peer, slow_disk);
     }
 }
 
@@ -314,12 +326,21 @@ mod tests {
     #[test]
     fn programs_of_all_times_understand_each_other() {
         let mut answer = Vec::new();
-        put_answer(&mut answer, 1_700_000_000_000, 2, 4);
-        assert_eq!(answer, [0, 0x68, 0xe5, 0xcf, 0x8b, 1, 0, 0, 2, 0, 4, 0], "a program of another version reads this");
-        assert_eq!(take_answer(&answer[..]), Some((1_700_000_000_000, 2, Some(4))));
-        assert_eq!(take_answer(&[&answer[..], b"more"].concat()[..]), Some((1_700_000_000_000, 2, Some(4))));
-        assert_eq!(take_answer(&answer[..10]), Some((1_700_000_000_000, 2, None)), "it counts no peers yet");
-        assert_eq!(take_answer(&answer[..8]), Some((1_700_000_000_000, formats::FIRST, None)), "nor knows formats");
+        put_answer(&mut answer, 1_700_000_000_000, 2, 4, true);
+        assert_eq!(
+            answer,
+            [0, 0x68, 0xe5, 0xcf, 0x8b, 1, 0, 0, 2, 0, 4, 0, 1],
+            "a program of another version reads this"
+        );
+        assert_eq!(take_answer(&answer[..]), Some((1_700_000_000_000, 2, Some(4), true)));
+        assert_eq!(take_answer(&[&answer[..], b"more"].concat()[..]), Some((1_700_000_000_000, 2, Some(4), true)));
+        assert_eq!(take_answer(&answer[..12]), Some((1_700_000_000_000, 2, Some(4), false)), "it times no syncs yet");
+        assert_eq!(take_answer(&answer[..10]), Some((1_700_000_000_000, 2, None, false)), "nor counts peers");
+        assert_eq!(
+            take_answer(&answer[..8]),
+            Some((1_700_000_000_000, formats::FIRST, None, false)),
+            "nor knows formats"
+        );
         assert_eq!(take_answer(&answer[..7]), None);
     }
 

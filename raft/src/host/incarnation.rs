@@ -40,7 +40,7 @@ pub(super) struct Standing {
 }
 
 impl Standing {
-    /// It has nothing and has lost nothing: it may be founded, if nobody else has.
+    /// It has nothing and has lost nothing: it is one of the founders.
     pub fn may_be_founded(&self) -> bool {
         self.incarnation == 0 && self.state.entries.is_empty() && self.state.purged.is_none()
     }

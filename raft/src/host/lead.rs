@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use futures::future::join_all;
 use tokio::time::Instant;
 
 use super::{Group, Host, clocks, incarnation::Standing, rejoin};
@@ -27,6 +28,8 @@ const NEAR: u64 = 100;
 const REBALANCE: Duration = Duration::from_secs(1);
 /// How often a node that leaves tries to hand over what it still leads.
 const LEAVE_AGAIN: Duration = Duration::from_millis(50);
+/// A disk that is slow for so long is not just busy.
+const SLOW_DISK: Duration = Duration::from_secs(5);
 
 impl<M: Machine> Host<M> {
     fn declining(&self) -> MutexGuard<'_, BTreeSet<NodeId>> {
@@ -59,8 +62,12 @@ impl<M: Machine> Host<M> {
         let members = engine.members();
         let there = |id: &RaftId| id.node() == self.world.node || self.world.net.connected(id.node());
         let can_vote = members.voters().into_iter().filter(there).collect();
-        // One that is still to be founded has no members.
+        // One that was rebuilt, and has learnt nothing yet, has no members.
         !members.configs.is_empty() && !members.is_quorum(&can_vote) && engine.is_deserted(longer_than)
+    }
+
+    pub(super) fn disk_is_slow(&self) -> bool {
+        self.wal.slow_for() >= Some(SLOW_DISK)
     }
 
     pub(super) fn is_starved(&self) -> bool {
@@ -72,7 +79,7 @@ impl<M: Machine> Host<M> {
 pub(super) enum Beginning {
     /// With what the log has of it.
     Again,
-    /// With nothing, having lost nothing: it may found the group.
+    /// With nothing, having lost nothing: it founds the group.
     New,
     /// Under a later incarnation than the first, and why if that was found out just now.
     Rebuilt(Option<String>),
@@ -97,7 +104,10 @@ pub(super) fn spawn<M: Machine>(host: &Arc<Host<M>>, beginnings: BTreeMap<CellId
         host.spawn(purge(group.clone()));
         match beginning {
             Beginning::Again => {}
-            Beginning::New => host.spawn(found(Arc::downgrade(host), group.clone())),
+            Beginning::New => {
+                let rank = host.placement[&cell].iter().take_while(|node| **node != host.world.node).count();
+                host.spawn(found(group.clone(), rank as u32, host.config.election.1));
+            }
             Beginning::Rebuilt(why) => {
                 if let Some(why) = why {
                     host.rejoins.lost(cell, group.raft_id, why);
@@ -145,26 +155,11 @@ async fn purge<M: Machine>(group: Arc<Group<M>>) {
     }
 }
 
-/// The preferred leader founds a group at once; the others only if nobody has after a while.
-async fn found<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
+/// The preferred leader stands at once; the others, each at its `rank`, only if nobody has after a while.
+async fn found<M: Machine>(group: Arc<Group<M>>, rank: u32, election: Duration) {
     let Some(engine) = group.engine() else { return };
-    let Some((replicas, rank, election)) = host.upgrade().and_then(|host| {
-        let replicas = host.placement.get(&group.id())?.clone();
-        let rank = replicas.iter().position(|node| *node == host.world.node)?;
-        Some((replicas, rank as u32, host.config.election.1))
-    }) else {
-        return;
-    };
-    if rank > 0 && mistake!("founding.waits_for_the_preferred") {
-        return;
-    }
-    timer::sleep(election * 4 * rank).await;
-    if engine.is_founded().await {
-        return;
-    }
-    if let Err(reason) = engine.found(replicas.into_iter().map(|node| RaftId::new(node, 0))).await {
-        tracing::error!(cell = %group.id(), %reason, "the group could not be founded");
-    }
+    let for_ever = rank > 0 && mistake!("founding.waits_for_the_preferred");
+    engine.found(if for_ever { Duration::MAX } else { election * 4 * rank }).await;
 }
 
 /// Whether a peer may be handed leadership now.
@@ -174,23 +169,25 @@ fn may_lead<M: Machine>(host: &Host<M>, node: NodeId) -> bool {
     there && takes && host.turn.clocks.is_right(node, host.declines())
 }
 
-/// The voter to hand leadership to: the first of `preferred` that is connected, near and takes it.
+/// The voter to hand leadership to: the first of `preferred` that is connected, near and takes it; one that is
+/// slow only if there is no other.
 fn heir<'a, M: Machine>(
     host: &Host<M>,
     facts: &Facts,
     preferred: impl IntoIterator<Item = &'a NodeId>,
 ) -> Option<RaftId> {
-    preferred.into_iter().find_map(|node| {
+    let heirs = preferred.into_iter().filter_map(|node| {
         // While an incarnation is being replaced, its successor.
         let id = facts.members.target().into_iter().rfind(|id| id.node() == *node)?;
         let matched = facts.matched.get(&id)?;
         let near = facts.last_log.saturating_sub(*matched) <= NEAR;
         (near && may_lead(host, *node)).then_some(id)
-    })
+    });
+    heirs.min_by_key(|id| !host.round_trips.is_prompt(id.node()))
 }
 
 async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
-    let mut unreached = Vec::new();
+    let (mut unreached, mut slow_disk) = (Vec::new(), false);
     loop {
         timer::sleep(REBALANCE).await;
         let Some(host) = host.upgrade() else { return };
@@ -205,6 +202,16 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
             reached!("lead.given_up_when_starved", host.is_starved());
             retire(&host).await;
             continue;
+        }
+        match (std::mem::replace(&mut slow_disk, host.disk_is_slow()), slow_disk) {
+            (false, true) => tracing::warn!(
+                "the log's disk takes a heartbeat or more for each sync, and this node hands over what it leads: give the disk less to do, or replace it"
+            ),
+            (true, false) => tracing::info!("the log's disk keeps up again"),
+            _ => {}
+        }
+        if slow_disk && !mistake!("lead.kept_on_a_slow_disk") {
+            leave_slow_disk(&host).await;
         }
         let before = std::mem::replace(&mut unreached, host.unreached());
         if unreached.is_empty() {
@@ -229,9 +236,9 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
             let reaches_as_many = |node: &&NodeId| {
                 !host.reach.is_less(**node, host.reaches()) || mistake!("lead.back_behind_a_broken_link")
             };
-            let Some(to) = heir(&host, &engine.facts(), replicas[..better].iter().filter(reaches_as_many)) else {
-                continue;
-            };
+            let is_prompt = |node: &&NodeId| host.round_trips.is_prompt(**node);
+            let better = replicas[..better].iter().filter(reaches_as_many).filter(is_prompt);
+            let Some(to) = heir(&host, &engine.facts(), better) else { continue };
             tracing::info!(cell = %group.id(), %to, "handing leadership to its preferred node");
             hand_over(&host, group, to).await;
             break;
@@ -250,6 +257,17 @@ async fn give_way<M: Machine>(host: &Host<M>) {
             hand_over(host, group, to).await;
         }
     }
+}
+
+/// Hands over every cell that has a quicker replica. Its followers would commit without this disk, but replicas here
+/// that wait for it do not learn who leads their cells, and nothing can be sent there. All at the same time: each
+/// hand-over waits for the disk, too.
+async fn leave_slow_disk<M: Machine>(host: &Host<M>) {
+    let hand_overs = host.groups.values().filter(|group| group.is_leader()).filter_map(|group| {
+        let quicker = host.placement.get(&group.id())?.iter().filter(|node| host.round_trips.is_prompt(**node));
+        Some(hand_over(host, group, heir(host, &group.engine()?.facts(), quicker)?))
+    });
+    join_all(hand_overs).await;
 }
 
 /// Hands one cell over and waits until it has another leader, or keeps it.

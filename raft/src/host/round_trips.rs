@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use crate::ids::NodeId;
+use crate::{ids::NodeId, mistake};
 
 /// So many slow answers in a row are the distance, and not a moment's load.
 const IN_A_ROW: u32 = 10;
@@ -19,24 +19,46 @@ const IN_A_ROW: u32 = 10;
 const TOO_FAR: u32 = 4;
 
 #[derive(Debug, Default)]
-pub(super) struct RoundTrips(Mutex<BTreeMap<NodeId, u32>>);
+pub(super) struct RoundTrips(Mutex<BTreeMap<NodeId, Peer>>);
+
+#[derive(Debug, Default)]
+struct Peer {
+    /// How many of its last answers have come too late.
+    late: u32,
+    /// It has said that its disk takes as long.
+    slow_disk: bool,
+}
 
 impl RoundTrips {
-    fn slow(&self) -> MutexGuard<'_, BTreeMap<NodeId, u32>> {
+    fn peers(&self) -> MutexGuard<'_, BTreeMap<NodeId, Peer>> {
         self.0.lock().expect("no code that holds this lock panics")
     }
 
     /// Whether the peer's last answers have all come too late.
     pub fn is_too_far(&self, peer: NodeId) -> bool {
-        self.slow().get(&peer).is_some_and(|count| *count >= TOO_FAR)
+        self.peers().get(&peer).is_some_and(|peer| peer.late >= TOO_FAR)
+    }
+
+    /// Whether, by its very last answer, the peer would be elected in time if it were handed a cell. If not, nobody
+    /// leads that until the next election.
+    pub fn is_prompt(&self, peer: NodeId) -> bool {
+        self.peers().get(&peer).is_none_or(|peer| {
+            (peer.late == 0 || mistake!("lead.back_to_who_is_late"))
+                && (!peer.slow_disk || mistake!("lead.back_to_a_slow_disk"))
+        })
     }
 
     /// A peer has taken so long to answer, or has not answered yet. True once it has been slow for a while.
     pub fn took(&self, peer: NodeId, time: Duration, heartbeat: Duration) -> bool {
-        let mut slow = self.slow();
-        let count = slow.entry(peer).or_default();
-        *count = if time < heartbeat { 0 } else { count.saturating_add(1) };
-        *count == IN_A_ROW
+        let mut peers = self.peers();
+        let late = &mut peers.entry(peer).or_default().late;
+        *late = if time < heartbeat { 0 } else { late.saturating_add(1) };
+        *late == IN_A_ROW
+    }
+
+    /// A peer says whether its disk is slow.
+    pub fn learn(&self, peer: NodeId, slow_disk: bool) {
+        self.peers().entry(peer).or_default().slow_disk = slow_disk;
     }
 }
 
@@ -55,5 +77,10 @@ mod tests {
         assert!(trips.is_too_far(NodeId(2)));
         assert_eq!(told(2, &[20, 150, 150, 150]), 0);
         assert!(!trips.is_too_far(NodeId(2)), "it was in time lately");
+        assert!(!trips.is_prompt(NodeId(2)));
+        assert_eq!(told(2, &[20]), 0);
+        assert!(trips.is_prompt(NodeId(2)));
+        trips.learn(NodeId(2), true);
+        assert!(!trips.is_prompt(NodeId(2)));
     }
 }

@@ -129,4 +129,6 @@ pub struct LogStatus {
     pub segments_kept: usize,
     /// The disk has no room for another segment: what is prepared is for cancels and settlement.
     pub full: bool,
+    /// Every sync has taken a heartbeat or more for some seconds: nodes with quicker disks lead meanwhile.
+    pub slow: bool,
 }

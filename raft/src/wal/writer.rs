@@ -3,6 +3,9 @@
 //!
 //! Records are encoded where they are submitted, straight into the batch that is gathering.
 
+mod keeper;
+mod pace;
+
 use std::{
     collections::{BTreeSet, VecDeque},
     io,
@@ -16,6 +19,7 @@ use std::{
 use futures::future::BoxFuture;
 use tokio::{sync::Notify, task::JoinHandle};
 
+use self::{keeper::Keeper, pace::Pace};
 use super::{
     Done, Group, Position, Record, WalConfig, WalStats,
     batch::{self, BLOCK, HEADER, Seed, segment_file},
@@ -29,6 +33,8 @@ use crate::{mistake, reached, seam::World, seldom, timer};
 const MARK_AFTER_IDLE: Duration = Duration::from_millis(10);
 /// How often a full disk is tried again.
 const RETRY_FULL: Duration = Duration::from_millis(500);
+/// How often a log that has nothing to write looks whether its disk is still slow.
+const RETRY_SLOW: Duration = Duration::from_secs(1);
 /// How long a write is put off when a simulation asks for a slow disk.
 const SLOW: Duration = Duration::from_millis(5);
 
@@ -94,6 +100,7 @@ struct State {
     /// The writer waits for room: for a batch that needs more than a segment, or on a disk that has none for what is
     /// written over.
     cramped: bool,
+    pace: Pace,
     last_batch_bytes: usize,
     stats: WalStats,
 }
@@ -124,6 +131,7 @@ pub(super) fn start(world: &World, config: WalConfig, start: Start) -> (Arc<Shar
         ended: false,
         full: false,
         cramped: false,
+        pace: Pace::new(config.slow_sync),
         last_batch_bytes: 0,
         stats: WalStats { durable: start.durable, ..WalStats::default() },
     };
@@ -207,6 +215,18 @@ impl Shared {
         let (segments, spares) = (state.book.segments(), state.spares.len() as u64);
         let full = (state.full || state.cramped) && !mistake!("wal.full_not_told");
         WalStats { segments, spares, full, ..state.stats.clone() }
+    }
+
+    pub fn slow_for(&self) -> Option<Duration> {
+        self.state().pace.slow_for()
+    }
+
+    /// Notes how long a sync takes.
+    async fn timed<T>(&self, sync: impl Future<Output = T>) -> T {
+        self.state().pace.begin();
+        let done = sync.await;
+        self.state().pace.end();
+        done
     }
 
     pub fn pinning(&self, keep: usize) -> Vec<Group> {
@@ -304,6 +324,11 @@ impl Writer {
                 marked = false;
             } else if self.shared.closing() {
                 break;
+            } else if marked && self.shared.slow_for().is_some() && !mistake!("wal.slow_until_the_next_batch") {
+                let is_idle = timer::timeout(RETRY_SLOW, self.shared.wake.notified()).await.is_err();
+                if is_idle && !self.shared.timed(self.mark(true)).await {
+                    return;
+                }
             } else if marked {
                 self.shared.wake.notified().await;
             } else if timer::timeout(MARK_AFTER_IDLE, self.shared.wake.notified()).await.is_err() {
@@ -355,7 +380,7 @@ impl Writer {
         }
         let disk = &self.world.disk;
         let write = || disk.write(&file, place.offset, data.clone(), true);
-        let mut written = self.shared.when_there_is_room(&file, write).await;
+        let mut written = self.shared.timed(self.shared.when_there_is_room(&file, write)).await;
         if written.is_err() && mistake!("wal.failed_sync_is_tried_again") {
             written = write().await;
         }
@@ -397,7 +422,7 @@ impl Writer {
     }
 
     /// Notes how far the log is durable. False when the log has failed.
-    async fn mark(&mut self, sync: bool) -> bool {
+    async fn mark(&self, sync: bool) -> bool {
         let mark = Mark { durable: self.durable, number: self.number - 1, groups: self.last_groups.clone() };
         let Some(offset) = mark.place(self.kept_marks) else { return true };
         let file = mark_file(&self.config.dir);
@@ -489,84 +514,6 @@ impl Shared {
                 self.keep.notify_one();
             }
             self.spare.notified().await;
-        }
-    }
-}
-
-struct Keeper {
-    shared: Arc<Shared>,
-    world: World,
-    config: WalConfig,
-}
-
-enum Chore {
-    Unlink(u64),
-    Prepare(u64),
-    Nothing,
-    Stop,
-}
-
-impl Keeper {
-    async fn run(self) {
-        loop {
-            match self.chore() {
-                Chore::Stop => return,
-                Chore::Nothing => self.shared.keep.notified().await,
-                Chore::Unlink(segment) => {
-                    let file = segment_file(&self.config.dir, segment);
-                    if let Err(error) = self.world.disk.remove(&file).await {
-                        self.shared.fail(&self.world, None, &error, &format!("unlinking {file}"));
-                        return;
-                    }
-                    reached!("wal.segment_unlinked");
-                }
-                Chore::Prepare(segment) => self.prepare(segment).await,
-            }
-        }
-    }
-
-    fn chore(&self) -> Chore {
-        let mut state = self.shared.state();
-        if self.shared.has_failed() {
-            return Chore::Stop;
-        }
-        if let Some(segment) = state.unneeded.pop_front() {
-            return Chore::Unlink(segment);
-        }
-        let wanted = self.config.reserve_bytes.div_ceil(self.config.segment_bytes).max(1);
-        if state.ended {
-            Chore::Stop
-        } else if (state.spares.len() as u64) < wanted && (state.starving || !state.closing) {
-            Chore::Prepare(state.next_segment)
-        } else {
-            Chore::Nothing
-        }
-    }
-
-    async fn prepare(&self, segment: u64) {
-        let file = segment_file(&self.config.dir, segment);
-        match self.world.disk.create(&file, self.config.segment_bytes).await {
-            Ok(()) => {
-                let mut state = self.shared.state();
-                state.spares.push_back(segment);
-                state.next_segment = segment + 1;
-                if std::mem::take(&mut state.full) {
-                    reached!("wal.room_again");
-                }
-                drop(state);
-                self.shared.spare.notify_one();
-            }
-            Err(error) if error.kind() == io::ErrorKind::StorageFull => {
-                reached!("wal.disk_full");
-                let known = std::mem::replace(&mut self.shared.state().full, true);
-                if !known {
-                    tracing::error!(file, "the disk has no room for another segment of the log: make room");
-                }
-                self.shared.spare.notify_one();
-                // Sooner if a segment was unlinked, which gives room.
-                let _ = timer::timeout(RETRY_FULL, self.shared.keep.notified()).await;
-            }
-            Err(error) => self.shared.fail(&self.world, None, &error, &format!("preparing {file}")),
         }
     }
 }

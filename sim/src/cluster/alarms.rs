@@ -3,7 +3,7 @@
 //!
 //! What must hold here: no timer is missed. One that was dropped is still waited for, and costs an empty window.
 
-use std::{cell::RefCell, cmp::Reverse, collections::BinaryHeap};
+use std::{cell::RefCell, collections::BTreeSet};
 
 use tokio::time::Instant;
 
@@ -19,22 +19,22 @@ pub fn set(deadline: Instant) {
 
 /// Those of one life of a node.
 #[derive(Debug, Default)]
-pub struct Alarms(BinaryHeap<Reverse<Instant>>);
+pub struct Alarms(BTreeSet<Instant>);
 
 impl Alarms {
     /// The node has just been run: what was [`set`] meanwhile is its own.
     pub fn collect(&mut self) {
-        SET.with_borrow_mut(|set| self.0.extend(set.drain(..).map(Reverse)));
+        SET.with_borrow_mut(|set| self.0.extend(set.drain(..)));
     }
 
     pub fn is_any_due(&self, by: Instant) -> bool {
-        self.0.peek().is_some_and(|Reverse(first)| *first <= by)
+        self.0.first().is_some_and(|first| *first <= by)
     }
 
     /// All until then have gone off.
     pub fn forget(&mut self, until: Instant) {
         while self.is_any_due(until) {
-            self.0.pop();
+            self.0.pop_first();
         }
     }
 }

@@ -31,7 +31,7 @@ use super::{
 };
 use crate::{
     oracles::Violation,
-    plan::{Fault, Net, Plan, PlannedCall},
+    plan::{Fault, Net, Plan, PlannedCall, Tuning},
     rng,
     table::{Set, Table},
 };
@@ -138,6 +138,7 @@ pub struct Counts {
 #[derive(Debug)]
 pub struct Clients {
     net: Net,
+    tuning: Tuning,
     choices: u64,
     /// Of a hundred tries, those that a client may not wait to the end for.
     hang_ups: u64,
@@ -181,6 +182,7 @@ impl Clients {
     pub fn new(plan: &Plan) -> Self {
         let mut clients = Self {
             net: plan.setup.net,
+            tuning: plan.setup.tuning,
             choices: plan.setup.choices,
             hang_ups: plan.setup.hang_ups.into(),
             nodes: plan.setup.nodes,
@@ -510,14 +512,14 @@ impl Clients {
         }
         if call.attempts == 1 && now < self.calm_until {
             let in_order = watch.verdicts(|verdicts| verdicts.in_order(request, &answer));
-            let settled = at >= SETTLED_US;
+            let settled = at >= self.tuning.stretched(SETTLED_US);
             let awaited = if settled { answers::money_awaited(request, &answer, now - at) } else { Ok(()) };
             for violation in [in_order, awaited].into_iter().filter_map(Result::err) {
                 watch.violated(violation);
             }
         }
         if call.attempts == 1
-            && at >= SETTLED_US
+            && at >= self.tuning.stretched(SETTLED_US)
             && let Err(violation) = self.missed.hear(request, &answer, at, now < self.calm_until)
         {
             watch.violated(violation);

@@ -11,7 +11,7 @@ use stakehold_actors::{
 
 use crate::{
     oracles::Violation,
-    plan::{Fault, Plan},
+    plan::{Fault, Plan, Tuning},
 };
 
 /// An order that was asked for so long ago has reached its market, in virtual microseconds.
@@ -27,6 +27,7 @@ pub struct Missed {
     cancelled: BTreeMap<OrderKey, u64>,
     /// In the whole run nothing happens but that nodes leave and come back, one by one.
     one_by_one: bool,
+    tuning: Tuning,
 }
 
 /// Whether nothing happens but that nodes leave, one by one, and every cell has a quorum all the time: a leader that
@@ -37,12 +38,12 @@ fn one_by_one(plan: &Plan) -> bool {
     let leaves = |fault: &Fault| matches!(fault, Fault::Drain { .. });
     let others = plan.faults().any(|(_, fault)| !leaves(fault) && !matches!(fault, Fault::Install { .. }));
     let left: Vec<u64> = plan.faults().filter(|(_, fault)| leaves(fault)).map(|(at, _)| at).collect();
-    quiet && !others && left.windows(2).all(|pair| pair[1] >= pair[0] + BACK_US)
+    quiet && !others && left.windows(2).all(|pair| pair[1] >= pair[0] + setup.tuning.stretched(BACK_US))
 }
 
 impl Missed {
     pub fn new(plan: &Plan) -> Self {
-        Self { cancelled: BTreeMap::new(), one_by_one: one_by_one(plan) }
+        Self { cancelled: BTreeMap::new(), one_by_one: one_by_one(plan), tuning: plan.setup.tuning }
     }
 
     /// A client has the answer to what it asked at `at`, once. `calm`: nothing has got in any call's way until now.
@@ -57,8 +58,8 @@ impl Missed {
         calm: bool,
     ) -> Result<(), Violation> {
         let arrives_us = match calm {
-            true => ARRIVED_US,
-            false if self.one_by_one => FOUND_US,
+            true => self.tuning.stretched(ARRIVED_US),
+            false if self.one_by_one => self.tuning.stretched(FOUND_US),
             false => return Ok(()),
         };
         match (request, answer) {

@@ -12,7 +12,10 @@ use stakehold_actors::{
 use stakehold_raft::{CellId, Cells, NodeId, ids::kind};
 
 use super::asked::{GRAIN_MS, once};
-use crate::{oracles::Violation, plan::Setup};
+use crate::{
+    oracles::Violation,
+    plan::{Setup, Tuning},
+};
 
 /// After so long without a change everything is led, and leaders are where they stay.
 const SETTLED_US: u64 = 3_000_000;
@@ -28,6 +31,7 @@ const PATIENT_MS: u64 = 2_000;
 #[derive(Clone, Debug)]
 pub struct Service {
     cells: Cells,
+    tuning: Tuning,
     /// So long a cell may be without a leader, in virtual microseconds, and calls have to wait for the next.
     election_us: u64,
     /// So long a call takes at most; None where packets are lost.
@@ -58,6 +62,7 @@ impl Service {
             prompt_us: (setup.net.lost == 0).then_some(TURNS * turn_us),
             cells: Cells::new(setup.cells).expect("the plan was checked"),
             election_us: setup.tuning.election_ms.1 * 4 * 1_000,
+            tuning: setup.tuning,
             promptly: true,
             nodes: BTreeSet::new(),
             since: None,
@@ -78,11 +83,11 @@ impl Service {
 
     /// Whether a node has to serve at that moment, in virtual microseconds.
     pub fn has_to_serve(&self, node: NodeId, at: u64) -> bool {
-        self.since.is_some_and(|since| at >= since + SETTLED_US) && self.nodes.contains(&node)
+        self.since.is_some_and(|since| at >= since + self.tuning.stretched(SETTLED_US)) && self.nodes.contains(&node)
     }
 
     fn is_owed(&self, asked: Try<'_>) -> bool {
-        asked.patience_ms >= PATIENT_MS && self.has_to_serve(asked.node, asked.at)
+        asked.patience_ms >= self.tuning.stretched(PATIENT_MS) && self.has_to_serve(asked.node, asked.at)
     }
 
     /// The client has an answer. Where there was no room (`no_room`) for what was asked again, or for a part of what

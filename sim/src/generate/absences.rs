@@ -1,5 +1,6 @@
 //! Days on which one node is missing, and nothing else is wrong: everybody else has to be served as on any day.
-//! It may never have come when the cluster was founded, or be missing only for some.
+//! It may never have come when the cluster was founded, or be missing only for some; and it may go while the
+//! others still elect and hand back after a power loss.
 
 use super::{faults::QUIET_MS, scenarios::Profile};
 use crate::{
@@ -10,20 +11,28 @@ use crate::{
 /// So long before the end whoever comes back does, in milliseconds.
 const BACK_MS: u64 = 2_000;
 
+/// Of a hundred such days, those on which all have just been started again.
+const AFTER_A_POWER_LOSS: u64 = 25;
+
 /// How a node is missing.
 #[derive(Clone, Copy, Debug)]
 enum Absence {
     /// It is not started when the others are.
     FromTheStart,
+    /// It dies in the first elections.
+    WhileFounding,
     Killed,
     WithoutPower,
     Paused,
     CutOff,
     /// It is there, and its clock is wrong.
     OutOfTime(i64),
+    /// It is there, and a sync takes its disk from a heartbeat to so many.
+    SlowDisk(u64),
 }
 
-const ABSENCES: [Absence; 9] = [
+const ABSENCES: [Absence; 12] = [
+    Absence::WhileFounding,
     Absence::FromTheStart,
     Absence::FromTheStart,
     Absence::Killed,
@@ -33,6 +42,8 @@ const ABSENCES: [Absence; 9] = [
     Absence::CutOff,
     Absence::OutOfTime(-10_000),
     Absence::OutOfTime(5_000),
+    Absence::SlowDisk(4),
+    Absence::SlowDisk(40),
 ];
 
 /// The steps of such a day.
@@ -42,15 +53,25 @@ pub fn steps(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
     let cuts = others.flat_map(|other| [(node, other), (other, node)]);
     let absence = *rng.pick(&ABSENCES);
     let (gone, back): (Vec<Fault>, Vec<Fault>) = match absence {
-        Absence::FromTheStart | Absence::Killed => (vec![Fault::Kill { node }], vec![Fault::Start { node }]),
+        Absence::FromTheStart | Absence::WhileFounding | Absence::Killed => {
+            (vec![Fault::Kill { node }], vec![Fault::Start { node }])
+        }
         Absence::WithoutPower => (vec![Fault::PowerLoss { node }], vec![Fault::Start { node }]),
         Absence::Paused => (vec![Fault::Pause { node }], vec![Fault::Resume { node }]),
         Absence::CutOff => cuts.map(|(from, to)| (Fault::Cut { from, to }, Fault::Heal { from, to })).unzip(),
+        Absence::SlowDisk(beats) => {
+            let sync_ms = profile.tuning.heartbeat_ms + rng.below((beats - 1) * profile.tuning.heartbeat_ms);
+            (vec![Fault::SlowDisk { node, sync_ms }], vec![Fault::HealDisk { node }])
+        }
         Absence::OutOfTime(ahead_ms) => {
             (vec![Fault::Clock { node, ahead_ms }], vec![Fault::Clock { node, ahead_ms: 0 }])
         }
     };
-    let from = if matches!(absence, Absence::FromTheStart) { 0 } else { QUIET_MS + rng.below(2_000) };
+    let from = match absence {
+        Absence::FromTheStart => 0,
+        Absence::WhileFounding => 10 + rng.below(4 * (profile.net.most_us + profile.disk.sync_us.1)) / 1_000,
+        _ => profile.tuning.stretched(QUIET_MS) + rng.below(2_000),
+    };
     day(profile, from, (gone, back), rng)
 }
 
@@ -65,26 +86,34 @@ pub fn links(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
     let one = *rng.pick(&others);
     let both_ways = |other: u16| [(node, other), (other, node)];
     let cut = |(from, to): (u16, u16)| (Fault::Cut { from, to }, Fault::Heal { from, to });
-    let slow = |more_ms| move |b| (Fault::Slow { a: node, b, more_ms }, Fault::Slow { a: node, b, more_ms: 0 });
-    let kind = rng.below(5);
-    let faults = match kind {
+    let slow = |ms| {
+        let more_ms = profile.tuning.stretched(ms);
+        move |b| (Fault::Slow { a: node, b, more_ms }, Fault::Slow { a: node, b, more_ms: 0 })
+    };
+    let faults = match rng.below(5) {
         0 => both_ways(one).into_iter().map(cut).unzip(),
         1 => [(node, one)].into_iter().map(cut).unzip(),
         2 => others.into_iter().filter(|other| *other != one).flat_map(both_ways).map(cut).unzip(),
         // There and back takes longer than a heartbeat, or than a leader's lease.
-        3 => others.into_iter().map(slow(100 + rng.below(50))).unzip(),
-        _ => others.into_iter().map(slow(300 + rng.below(300))).unzip(),
+        3 => others.into_iter().map(slow(100 + rng.below(150))).unzip(),
+        _ => others.into_iter().map(slow(250 + rng.below(350))).unzip(),
     };
-    // A founder who is heard, and hears every vote too late, founds nothing and keeps the others from it.
-    let from = if kind < 3 && rng.percent(20) { 0 } else { QUIET_MS + rng.below(2_000) };
+    let from = if rng.percent(20) { 0 } else { profile.tuning.stretched(QUIET_MS) + rng.below(2_000) };
     day(profile, from, faults, rng)
 }
 
-/// Something goes wrong at `from`, in milliseconds. On every other day it is mended before that ends.
-fn day(profile: &Profile, from: u64, (gone, back): (Vec<Fault>, Vec<Fault>), rng: &mut Rng) -> Vec<Step> {
+/// Something goes wrong at `from`, in milliseconds, or soon after. On every other day it is mended before that ends.
+fn day(profile: &Profile, mut from: u64, (gone, back): (Vec<Fault>, Vec<Fault>), rng: &mut Rng) -> Vec<Step> {
     let step = |at_ms: u64| move |fault| Step { at: at_ms * 1_000, what: What::Fault(fault) };
-    let mut steps: Vec<Step> = gone.into_iter().map(step(from)).collect();
-    if rng.percent(50) {
+    let is_mended = rng.percent(50);
+    let mut steps = Vec::new();
+    if rng.percent(AFTER_A_POWER_LOSS) {
+        steps.push(step(from)(Fault::PowerLossOfAll));
+        steps.extend((1..=profile.nodes).map(|node| Fault::Start { node }).map(step(from + 50)));
+        from += 50 + rng.below(3 * profile.tuning.election_ms.1);
+    }
+    steps.extend(gone.into_iter().map(step(from)));
+    if is_mended {
         steps.extend(back.into_iter().map(step(profile.until_ms.saturating_sub(BACK_MS).max(from))));
     }
     steps

@@ -114,14 +114,14 @@ impl Kind {
     }
 
     /// Whether it destroys data that was synced.
-    fn destroys(self) -> bool {
+    pub(super) fn destroys(self) -> bool {
         matches!(self, Kind::Misdirect | Kind::Rot | Kind::RotSnapshot | Kind::Wipe | Kind::WipeMost)
     }
 }
 
 /// Milliseconds that a rebuilt replica has before the next thing is destroyed.
 const REBUILD_MS: u64 = 12_000;
-/// Nothing goes wrong before the cluster stands.
+/// None of these faults comes before the cluster stands.
 pub(super) const QUIET_MS: u64 = 2_500;
 
 struct Maker<'a> {
@@ -134,12 +134,13 @@ struct Maker<'a> {
 
 pub fn steps(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
     let mut maker = Maker { profile, rng, steps: Vec::new(), any_disk: false };
-    if profile.faults.is_empty() || profile.until_ms <= QUIET_MS + 1_000 {
+    let quiet_ms = profile.tuning.stretched(QUIET_MS);
+    if profile.faults.is_empty() || profile.until_ms <= quiet_ms + 1_000 {
         return Vec::new();
     }
-    let span = profile.until_ms - QUIET_MS - 500;
+    let span = profile.until_ms - quiet_ms - 500;
     let count = (span * profile.fault_rate / 100_000).max(1);
-    let mut times: Vec<u64> = (0..count).map(|_| QUIET_MS + maker.rng.below(span)).collect();
+    let mut times: Vec<u64> = (0..count).map(|_| quiet_ms + maker.rng.below(span)).collect();
     times.sort_unstable();
     // In every other plan: the same node may also lose all twice.
     let nothing_else = !profile.faults.iter().any(|kind| kind.destroys() && *kind != Kind::Wipe);
@@ -149,7 +150,7 @@ pub fn steps(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
     for at in times {
         let kind = *maker.rng.pick(&profile.faults);
         if kind.destroys() {
-            if destroyed_at.is_some_and(|before| at < before + REBUILD_MS) {
+            if destroyed_at.is_some_and(|before| at < before + profile.tuning.stretched(REBUILD_MS)) {
                 continue;
             }
             destroyed_at = Some(at);
@@ -178,11 +179,11 @@ impl Maker<'_> {
 
     /// A while: mostly short, sometimes longer than any time-out.
     fn a_while(&mut self) -> u64 {
-        match self.rng.below(4) {
+        self.profile.tuning.stretched(match self.rng.below(4) {
             0 => 20 + self.rng.below(200),
             1 | 2 => 300 + self.rng.below(1_500),
             _ => 1_500 + self.rng.below(4_000),
-        }
+        })
     }
 
     fn make(&mut self, at: u64, kind: Kind, victim: u16) {

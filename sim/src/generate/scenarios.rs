@@ -6,7 +6,7 @@ use super::{
     programs::Upgrade,
 };
 use crate::{
-    plan::{Disk, FORMAT, Net, Setup, Tuning, WHOLE_SNAPSHOTS},
+    plan::{Disk, FORMAT, Net, Setup, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
     rng::{self, Rng},
 };
 
@@ -47,6 +47,12 @@ pub struct Profile {
     pub drifting: u64,
     /// Of a hundred plans, those in which clients go away in the middle of their calls.
     pub hanging_up: u64,
+    /// Of a hundred plans, those in which nodes die again while they start.
+    pub relapsing: u64,
+    /// Of a hundred plans, those in which nodes are [in several regions](Self::spread_over_regions).
+    pub far_apart: u64,
+    /// Of a hundred others, those in which they are [quick to elect](Self::hurry_elections).
+    pub hasty: u64,
     /// None: the dice say.
     pub upgrade: Option<Upgrade>,
     /// How long a market lives, in milliseconds.
@@ -71,7 +77,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 12] = [
+pub const SCENARIOS: [Scenario; 14] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -112,6 +118,16 @@ pub const SCENARIOS: [Scenario; 12] = [
         what: "for most of the day links of one node are broken or far too slow, and all who can be are served",
         make: broken_link,
     },
+    Scenario {
+        name: "crash-loop",
+        what: "a swarm in which nodes die again while they start, from the founding on",
+        make: crash_loop,
+    },
+    Scenario {
+        name: "far-apart",
+        what: "a swarm of nodes in several regions, with slower heartbeats and elections",
+        make: far_apart,
+    },
 ];
 
 impl Scenario {
@@ -124,7 +140,31 @@ impl Profile {
     /// Whoever is asked has the time to answer, and nobody else has an excuse.
     pub fn nothing_else_is_wrong(&mut self) {
         self.faults.clear();
-        (self.promise, self.seldom, self.patience_ms) = (None, 0, 5_000);
+        (self.promise, self.seldom, self.relapsing, self.patience_ms) = (None, 0, 0, self.tuning.stretched(5_000));
+    }
+
+    /// The day is as it stands here: the dice make no other kind of day of it.
+    pub fn no_surprises(&mut self) {
+        (self.short_handed, self.broken_links, self.drifting, self.hanging_up) = (0, 0, 0, 0);
+        (self.relapsing, self.far_apart, self.hasty) = (0, 0, 0);
+    }
+
+    /// There and back takes longer than the usual heartbeat, and the operator has done what nodes tell him then.
+    pub fn spread_over_regions(&mut self) {
+        const TIMES: u64 = 3;
+        (self.net.least_us, self.net.most_us) = (TIMES * 15_000, TIMES * 20_000);
+        let Tuning { heartbeat_ms, election_ms: (least, most), .. } = &mut self.tuning;
+        for ms in [heartbeat_ms, least, most, &mut self.until_ms, &mut self.market_ms, &mut self.patience_ms] {
+            *ms *= TIMES;
+        }
+        // The day is longer, and as much happens in it.
+        (self.rate, self.fault_rate) = (self.rate.div_ceil(TIMES), self.fault_rate.div_ceil(TIMES));
+    }
+
+    /// Nodes are near each other, and set to take over in less than half a second.
+    pub fn hurry_elections(&mut self) {
+        (self.net.least_us, self.net.most_us) = (1_000, 3_000);
+        (self.tuning.heartbeat_ms, self.tuning.election_ms) = (40, (120, 200));
     }
 
     pub fn setup(&self, scenario: &str, seed: u64, choices: u64) -> Setup {
@@ -137,7 +177,7 @@ impl Profile {
             cells: self.cells,
             clients: self.clients,
             until_ms: self.until_ms,
-            rest_ms: 60_000,
+            rest_ms: self.tuning.stretched(60_000),
             net: self.net,
             disk: self.disk,
             tuning: self.tuning,
@@ -165,7 +205,7 @@ fn tuning(rng: &mut Rng) -> Tuning {
         keep_log: *rng.pick(&[20, 100, 400]),
         segment_bytes: *rng.pick(&[256 << 10, 512 << 10, 1 << 20]),
         heartbeat_ms: 100,
-        election_ms: (250, 500),
+        election_ms: (USUAL_ELECTION_MS / 2, USUAL_ELECTION_MS),
         calls_per_cell: *rng.pick(&[256, 1_024, 4_096]),
         max_queue: *rng.pick(&[64, 1024, 8192]),
     }
@@ -198,6 +238,9 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         broken_links: 0,
         drifting: 0,
         hanging_up: 0,
+        relapsing: 0,
+        far_apart: 0,
+        hasty: 0,
         upgrade: Some(Upgrade::Over),
         market_ms: 10_000,
         hot_market: 20,
@@ -262,6 +305,9 @@ fn swarm(rng: &mut Rng) -> Profile {
         broken_links: 30,
         drifting: 25,
         hanging_up: 25,
+        relapsing: 12,
+        far_apart: 8,
+        hasty: 8,
         upgrade: None,
         market_ms: *rng.pick(&[4_000, 8_000, 15_000]),
         hot_market: *rng.pick(&[0, 30, 80]),
@@ -387,4 +433,14 @@ fn short_handed(rng: &mut Rng) -> Profile {
 
 fn broken_link(rng: &mut Rng) -> Profile {
     Profile { broken_links: 100, until_ms: 30_000, ..short_handed(rng) }
+}
+
+fn crash_loop(rng: &mut Rng) -> Profile {
+    Profile { relapsing: 100, short_handed: 0, ..swarm(rng) }
+}
+
+fn far_apart(rng: &mut Rng) -> Profile {
+    let mut profile = Profile { far_apart: 0, hasty: 0, ..swarm(rng) };
+    profile.spread_over_regions();
+    profile
 }

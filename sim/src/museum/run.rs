@@ -12,20 +12,26 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 22] = [
+const PLANS: [&str; 28] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/call-that-was-stuck-past-its-deadline-is-not-done.plan"),
     include_str!("../../corpus/cancel-finds-an-order-that-the-last-leader-had.plan"),
+    include_str!("../../corpus/cell-is-not-handed-back-to-a-slow-disk.plan"),
+    include_str!("../../corpus/cell-is-not-handed-back-to-who-answers-late.plan"),
     include_str!("../../corpus/cell-that-ends-takes-its-node-along.plan"),
     include_str!("../../corpus/directory-wiped-twice-in-a-second.plan"),
     include_str!("../../corpus/follower-keeps-to-whoever-told-it.plan"),
     include_str!("../../corpus/format-waits-for-those-who-are-down.plan"),
+    include_str!("../../corpus/founder-dies-when-others-have-voted-for-him.plan"),
     include_str!("../../corpus/gateway-leaves-a-leader-whom-its-peers-have-lost.plan"),
+    include_str!("../../corpus/idle-node-learns-that-its-disk-is-quick-again.plan"),
     include_str!("../../corpus/late-answer-to-an-earlier-life-is-nobodys.plan"),
     include_str!("../../corpus/late-bet-takes-no-second-try-along.plan"),
     include_str!("../../corpus/leader-again-waits-for-no-old-tick.plan"),
+    include_str!("../../corpus/leader-who-is-answered-just-within-his-lease-gives-way.plan"),
     include_str!("../../corpus/log-that-fails-ends-the-node.plan"),
     include_str!("../../corpus/log-written-to-the-wrong-place-is-missed.plan"),
+    include_str!("../../corpus/node-whose-disk-hangs-hands-over-what-it-leads.plan"),
     include_str!("../../corpus/node-with-unreadable-disk-does-not-start.plan"),
     include_str!("../../corpus/purge-that-was-forgotten-gets-a-newer-snapshot.plan"),
     include_str!("../../corpus/read-is-not-confirmed-by-a-late-answer.plan"),
@@ -163,7 +169,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
     (profile.accounts, profile.markets, profile.rate, profile.surge) = (12, 4, 80, 1);
     (profile.until_ms, profile.market_ms, profile.patience_ms) = (14_000, 5_000, 3_000);
     (profile.repeats, profile.fault_rate, profile.seldom, profile.in_play) = (10, 100, 2, 40);
-    (profile.short_handed, profile.broken_links, profile.drifting, profile.hanging_up) = (0, 0, 0, 0);
+    profile.no_surprises();
     profile.tuning.snapshot_chunk = WHOLE_SNAPSHOTS;
     profile.tuning.calls_per_cell = 512;
     profile.tuning.max_queue = 1_024;

@@ -8,7 +8,7 @@ use stakehold_actors::api::Principal;
 use stakehold_raft::NodeId;
 
 use super::{Run, TOKEN_HASH};
-use crate::{cluster::node::SimNode, oracles::Violation};
+use crate::{cluster::node::SimNode, oracles::Violation, plan::Tuning};
 
 /// After so long in silence it has noticed, in virtual microseconds.
 const NOTICED_US: u64 = 2_500_000;
@@ -21,12 +21,12 @@ const KEPT_US: u64 = 2_000_000;
 pub(super) type Founded = BTreeMap<NodeId, (u64, u64)>;
 
 /// What a node says that has heard nobody for so long, and is not so.
-fn says(node: &SimNode, kernel: &Kernel, silent_us: u64, clocks_right: bool) -> Option<String> {
+fn says(node: &SimNode, kernel: &Kernel, tuning: Tuning, silent_us: u64, clocks_right: bool) -> Option<String> {
     let _inside = node.enter();
     if !node.heard && kernel.exchange.knows_tokens() {
         return Some("that it knows all tokens, and it has heard nobody since it was started".into());
     }
-    if silent_us < NOTICED_US {
+    if silent_us < tuning.stretched(NOTICED_US) {
         return None;
     }
     if kernel.exchange.ready().is_ok() {
@@ -49,7 +49,7 @@ impl Run {
                 continue;
             };
             let silent_us = self.now - node.silent_since;
-            if let Some(what) = says(node, kernel, silent_us, clocks_right) {
+            if let Some(what) = says(node, kernel, self.setup.tuning, silent_us, clocks_right) {
                 let message = format!("{id}, which has heard nobody for {silent_us} us, says {what}");
                 self.watch.violated(Violation::new("L1", message));
             }

@@ -118,7 +118,10 @@ impl Run {
     /// who has once lost to a longer log lets others go first.
     fn late_election(&self, together: &BTreeSet<NodeId>, leads: &BTreeMap<CellId, Lead>) -> Option<String> {
         let gone = self.leaving.moved();
-        if !self.is_first_fault(gone) || gone < FOUNDED_US || self.now < gone + stands_within_us(&self.setup) {
+        if !self.is_first_fault(gone)
+            || gone < self.setup.tuning.stretched(FOUNDED_US)
+            || self.now < gone + stands_within_us(&self.setup)
+        {
             return None;
         }
         let stood = |cell: CellId, term: u64| {
@@ -139,7 +142,11 @@ impl Run {
             Some((before, since)) if before == together => *since,
             _ => self.elections.together.insert((together.clone(), self.now)).1,
         };
-        let settled = if self.faults == 0 { FOUNDED_US } else { since.max(self.leaving.moved()) + RECOVERED_US };
+        let settled = if self.faults == 0 {
+            self.setup.tuning.stretched(FOUNDED_US)
+        } else {
+            since.max(self.leaving.moved()) + self.setup.tuning.stretched(RECOVERED_US)
+        };
         let fit: BTreeSet<NodeId> = together.iter().copied().filter(|id| self.sees_all(*id, together)).collect();
         let staying = &mut self.elections.staying;
         staying.retain(|_, (leader, _)| fit.contains(leader));

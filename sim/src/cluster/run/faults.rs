@@ -42,8 +42,9 @@ impl Run {
             Fault::Resume { node } => self.resume(NodeId(node)),
             Fault::Throttle { node, percent } => self.throttle(NodeId(node), percent),
             Fault::Drain { node } => {
+                let limit = Duration::from_millis(self.setup.tuning.stretched(DRAIN_MS));
                 if let Some(life) = self.life(node) {
-                    life.leaves |= life.drain(Duration::from_millis(DRAIN_MS));
+                    life.leaves |= life.drain(limit);
                 }
             }
             Fault::Install { node, format } => self.programs.install(NodeId(node), format),

@@ -82,7 +82,7 @@ fn busy(id: NodeId, node: &SimNode) -> Option<String> {
             gauge.cell, gauge.outbox_age_ms
         ));
     }
-    let HostStatus { clock_ahead_ms, starved, log, .. } = kernel.host.status();
+    let HostStatus { clock_ahead_ms, starved, unreached, log, .. } = kernel.host.status();
     if let Some(ms) = clock_ahead_ms {
         return Some(format!("{id} says that its clock is {ms} ms ahead, and by now it is right"));
     }
@@ -91,6 +91,12 @@ fn busy(id: NodeId, node: &SimNode) -> Option<String> {
     }
     if starved {
         return Some(format!("{id} says that it gets too little processor time, and it gets all it needs"));
+    }
+    if !unreached.is_empty() {
+        return Some(format!("{id} says that it does not reach {unreached:?}, and by now it does"));
+    }
+    if log.slow {
+        return Some(format!("{id} says that its disk is slow, and it is as quick as ever"));
     }
     if log.full {
         return Some(format!("{id} says that its disk is full, and there is room"));
@@ -168,7 +174,7 @@ impl Run {
                     None => format!("{} ms after the last fault {why}", self.now / 1_000 - self.setup.until_ms),
                     Some(_) => format!(
                         "all was at rest, and then, {} s after there was work again, {why}",
-                        STAGE_US / 1_000_000
+                        self.setup.tuning.stretched(STAGE_US) / 1_000_000
                     ),
                 };
                 self.watch.violated(Violation::new("L1", message));

@@ -226,7 +226,7 @@ impl Run {
         if self.now < self.rest_until {
             let files = self.watch.books(|books| books.cells.all().any(|id| books.cell(id).files_orders()));
             let since = if files { self.now } else { self.watch.asked(|asked| asked.last_final_us) };
-            self.work.until = self.work.until.max(since + STAGE_US);
+            self.work.until = self.work.until.max(since + self.setup.tuning.stretched(STAGE_US));
         }
     }
 
@@ -251,10 +251,11 @@ impl Run {
                 self.clients.plan(self.now, call);
             }
         }
-        let pause = if STAGES.get(self.work.begun) == Some(&Stage::Beat) { BEATEN_US } else { 0 };
+        let pause =
+            if STAGES.get(self.work.begun) == Some(&Stage::Beat) { self.setup.tuning.stretched(BEATEN_US) } else { 0 };
         self.work.begun += 1;
         self.work.from = self.now + pause;
-        self.work.until = self.work.from + STAGE_US;
+        self.work.until = self.work.from + self.setup.tuning.stretched(STAGE_US);
     }
 
     /// A market and a wallet in each of some cells.

@@ -35,7 +35,7 @@ impl Run {
         self.excuse_elections(fault);
         match *fault {
             Fault::Drain { node } => {
-                let quiet = self.now >= self.leaving.moved + QUIET_US;
+                let quiet = self.now >= self.leaving.moved + self.setup.tuning.stretched(QUIET_US);
                 self.leaving.since.remove(&NodeId(node));
                 if quiet && self.unhindered() {
                     self.leaving.since.insert(NodeId(node), self.faults);

@@ -80,7 +80,7 @@ impl Run {
         let now_ms = EPOCH_MS + self.now / 1_000;
         let (cell, late) = self.watch.books(|books| {
             let late = |cell| Some((cell, now_ms.checked_sub(books.cell(cell).next_deadline()?)?));
-            books.cells.all().filter_map(late).find(|(_, late)| *late > OVERDUE_MS)
+            books.cells.all().filter_map(late).find(|(_, late)| *late > self.setup.tuning.stretched(OVERDUE_MS))
         })?;
         Some(format!("a deadline of {cell} is {late} ms overdue"))
     }

@@ -13,6 +13,8 @@ use crate::{cluster::node::SimNode, oracles::Violation};
 const GIVEN_UP_US: u64 = 6_000_000;
 /// By then both ends know of a link that is broken, have heard for a while that others reach more, and hand over.
 const GIVEN_WAY_US: u64 = 5_000_000;
+/// By then a node whose links are all too slow has had several late answers, and done the same.
+const FAR_US: u64 = 10_000_000;
 
 /// What must stay as it is.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -40,14 +42,36 @@ impl Run {
             self.standing = Standing { together, leads, since: self.now };
         }
         let together = &self.standing.together;
-        let given_up = if self.hears_the_lost(together) { GIVEN_UP_US } else { 0 };
-        let given_way = if together.iter().all(|id| self.sees_all(*id, together)) { 0 } else { GIVEN_WAY_US };
+        let given_up = if self.hears_the_lost(together) { self.setup.tuning.stretched(GIVEN_UP_US) } else { 0 };
+        let given_way = if together.iter().all(|id| self.sees_all(*id, together)) {
+            0
+        } else {
+            self.setup.tuning.stretched(GIVEN_WAY_US)
+        };
         let since = self.standing.since.max(self.leaving.moved() + given_way) + given_up;
         let serves = |id: &NodeId| self.nodes[id].has_the_time() && !self.cut_off.contains(id);
         let nodes = together.iter().copied().filter(serves).collect();
         // Who has no replica of a cell may first ask one who is far away who leads it.
         let promptly = self.nodes.keys().all(|id| together.iter().all(|other| self.wires.more_us(*id, *other) == 0));
         self.clients.service.goes_on(since, nodes, promptly);
+        self.look_at_far_leaders();
+    }
+
+    /// Who is far from all others leads nothing for long. His clients would be answered in time, mostly, and each bet
+    /// in his cells take ten times as long as it need.
+    fn look_at_far_leaders(&self) {
+        let Standing { together, leads, since } = &self.standing;
+        let since = self.leaving.moved().max(*since);
+        if self.resting || self.now < since + self.setup.tuning.stretched(FAR_US) {
+            return;
+        }
+        let others: Vec<NodeId> = together.iter().copied().collect();
+        let is_replaced = |cell: CellId| others.iter().any(|other| leads.contains_key(&(*other, cell)));
+        if let Some((id, cell)) = leads.keys().find(|(id, cell)| !is_replaced(*cell) && self.is_far(*id, &others)) {
+            let message =
+                format!("{id} is far from {together:?}, nothing happens since {since} us, and it still leads {cell}");
+            self.watch.violated(Violation::new("L1", message));
+        }
     }
 
     /// Whoever has to serve says that he can: a balancer sends nobody to one who does not.
@@ -70,8 +94,11 @@ impl Run {
             return None;
         }
         let up: Vec<NodeId> = self.nodes.iter().filter(|(_, node)| runs(node)).map(|(id, _)| *id).collect();
-        let together: BTreeSet<NodeId> =
-            up.iter().copied().filter(|id| !self.is_lost(*id, &up) && !self.is_far(*id, &up)).collect();
+        let together: BTreeSet<NodeId> = up
+            .iter()
+            .copied()
+            .filter(|id| !self.is_lost(*id, &up) && !self.is_far(*id, &up) && !self.has_slow_disk(*id))
+            .collect();
         let troubled = |id: &NodeId| {
             let node = &self.nodes[id];
             let slow = |other: &NodeId| self.wires.more_us(*id, *other) > 0;
@@ -111,8 +138,14 @@ impl Run {
 
     /// Whether it takes a heartbeat or more from this node to each other one that is up.
     fn is_far(&self, id: NodeId, up: &[NodeId]) -> bool {
-        let far = |other: &NodeId| self.wires.more_us(id, *other) >= self.setup.tuning.heartbeat_ms * 1_000;
+        let heartbeat_us = self.setup.tuning.heartbeat_ms * 1_000;
+        let far = |other: &NodeId| self.wires.more_us(id, *other) >= heartbeat_us;
         up.iter().filter(|other| **other != id).all(far)
+    }
+
+    /// Whether its quickest sync takes as long: that is half of the slowest.
+    fn has_slow_disk(&self, id: NodeId) -> bool {
+        self.nodes[&id].slow_sync_us >= Some(2 * self.setup.tuning.heartbeat_ms * 1_000)
     }
 
     /// Whether one of those that are together hears a node that is lost.

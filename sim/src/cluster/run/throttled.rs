@@ -65,7 +65,10 @@ impl Run {
     pub(super) fn look_at_throttled(&self) {
         let mut starved = self.throttled.nodes.iter().filter(|(_, (percent, _))| *percent <= TOO_LITTLE);
         let (Some((id, (_, since))), None) = (starved.next(), starved.next()) else { return };
-        if self.throttled.hindered || self.setup.seldom > 0 || self.now < since + NOTICED_US {
+        if self.throttled.hindered
+            || self.setup.seldom > 0
+            || self.now < since + self.setup.tuning.stretched(NOTICED_US)
+        {
             return;
         }
         if let Some(cell) = self.nodes[id].leads().first() {

@@ -246,7 +246,7 @@ pub const EXHIBITS: &[Exhibit] = &[
     Exhibit { name: "lead.back_behind_a_broken_link", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[BrokenLink],
         what: "A cell is handed back to a node that not all can reach, which hands it over again." },
     Exhibit { name: "reach.however_slow", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[BrokenLink, ManyCells],
-        what: "A node whose links are slower than a heartbeat counts as well connected, and is handed what it cannot lead." },
+        what: "A node whose links are slower than a heartbeat counts as well connected, and keeps what it can hardly lead." },
     Exhibit { name: "beat.in_vain_for_ever", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[BrokenLink],
         what: "A leader who is heard, and hears every answer too late, commits next to nothing and keeps others from being elected." },
     Exhibit { name: "read.breaks_the_silence", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[BrokenLink],
