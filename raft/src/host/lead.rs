@@ -263,8 +263,10 @@ async fn give_way<M: Machine>(host: &Host<M>) {
 /// that wait for it do not learn who leads their cells, and nothing can be sent there. All at the same time: each
 /// hand-over waits for the disk, too.
 async fn leave_slow_disk<M: Machine>(host: &Host<M>) {
+    // One that reaches fewer would give way to this node again.
+    let is_better = |node: &&NodeId| host.round_trips.is_prompt(**node) && !host.reach.is_less(**node, host.reaches());
     let hand_overs = host.groups.values().filter(|group| group.is_leader()).filter_map(|group| {
-        let quicker = host.placement.get(&group.id())?.iter().filter(|node| host.round_trips.is_prompt(**node));
+        let quicker = host.placement.get(&group.id())?.iter().filter(is_better);
         Some(hand_over(host, group, heir(host, &group.engine()?.facts(), quicker)?))
     });
     join_all(hand_overs).await;
