@@ -38,3 +38,24 @@ impl Alarms {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use stakehold_raft::points;
+
+    use crate::{
+        cluster::run::Run,
+        generate::{self, Scenario, Wish},
+        trace::Trace,
+    };
+
+    #[test]
+    fn a_timer_that_says_nothing_is_noticed() {
+        let plan = generate::plan(Scenario::named("quiet-day").expect("it is one"), 1, &Wish::default());
+        let mut run = Run::new(&plan, Trace::default());
+        points::detach();
+        while !run.step() {}
+        let violation = run.finish().violation.expect("nodes would sleep through all of them");
+        assert!(violation.message.contains("the simulator was not told"), "{violation}");
+    }
+}
