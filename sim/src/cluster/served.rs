@@ -225,10 +225,10 @@ mod tests {
     use stakehold_actors::domain::types::{AccountId, MarketId};
 
     use super::*;
-    use crate::generate::{self, SCENARIOS, Wish};
+    use crate::generate::{self, Scenario, Wish};
 
     fn setup() -> Setup {
-        generate::plan(&SCENARIOS[0], 7, &Wish::default()).setup
+        generate::plan(Scenario::named("quiet-day").expect("it is one"), 7, &Wish::default()).setup
     }
 
     const READ: Request = Request::GetAccount { account: AccountId(1) };
