@@ -212,7 +212,7 @@ fn who_reads_past_the_seam_is_found_by_name_and_line() {
         looks_at_tokios_clock_where_it_does_not_stand();
         makes_a_hash_map();
         // An allocation comes between.
-        run.step();
+        black_box(Box::new(0));
         makes_another();
         draws();
         draws_from_the_threads_generator();
