@@ -217,7 +217,7 @@ impl<M: Machine> Host<M> {
                 draining: AtomicBool::new(false),
                 starved: AtomicBool::new(false),
                 declining: Mutex::default(),
-                reach: reach::Reach::default(),
+                reach: reach::Reach::new(clocks::stale_after(&config)),
                 round_trips: round_trips::RoundTrips::default(),
                 tasks: Mutex::default(),
                 config,

@@ -49,10 +49,11 @@ const SLOW: i64 = 2 * TOLERATED;
 const ASK_EVERY: Duration = Duration::from_millis(500);
 /// The same, while no peer has answered yet: whatever this node leads waits for it.
 const ASK_FIRST_EVERY: Duration = Duration::from_millis(50);
-/// An answer is waited for at least so long, and at most: those of other peers must not go [`STALE`] meanwhile.
-const PATIENCE: (Duration, Duration) = (Duration::from_millis(400), Duration::from_secs(2));
-/// What a peer said longer ago than this counts no more, as long as another has said something since; but see
-/// [`REMEMBERED`].
+/// An answer is waited for at least so long.
+const PATIENCE: Duration = Duration::from_millis(400);
+/// And at most so long by a node that only wants to be heard, before it hands over.
+const IN_A_HURRY: Duration = Duration::from_secs(2);
+/// What a peer has said counts at least so long: see [`stale_after`].
 pub(super) const STALE: Duration = Duration::from_secs(3);
 /// Where only one peer is left, it counts for so long, to tell which of the two clocks is wrong: one that nobody sets
 /// strays by less than is tolerated meanwhile.
@@ -81,6 +82,8 @@ pub(crate) struct Clocks {
     ahead: AtomicU64,
     /// By how much this node is behind more than half of all nodes.
     behind: AtomicI64,
+    /// See [`stale_after`].
+    stale: Duration,
 }
 
 /// Far behind everybody, both of them: nobody is ahead of peers of whom nothing is known.
@@ -88,9 +91,9 @@ const UNHEARD: i64 = i64::MIN;
 const ALONE: i64 = i64::MIN + 1;
 
 impl Clocks {
-    pub fn new(has_peers: bool) -> Self {
+    pub fn new(has_peers: bool, stale: Duration) -> Self {
         let steady = AtomicI64::new(if has_peers { UNHEARD } else { ALONE });
-        Self { peers: Mutex::default(), steady, ahead: AtomicU64::new(0), behind: AtomicI64::new(0) }
+        Self { peers: Mutex::default(), steady, ahead: AtomicU64::new(0), behind: AtomicI64::new(0), stale }
     }
 
     /// Whether this node has peers of whose clocks it knows nothing yet.
@@ -131,7 +134,7 @@ impl Clocks {
             let behind = self.behind.load(Ordering::Relaxed);
             let fast = known.behind > TOLERATED + behind;
             let slow = known.ahead + behind > TOLERATED && !in_need;
-            !fast && !slow && known.at.elapsed() < STALE
+            !fast && !slow && known.at.elapsed() < self.stale
         })
     }
 
@@ -148,7 +151,7 @@ impl Clocks {
     fn judge(&self, offset: i64) -> bool {
         let peers = self.peers.lock().expect("no code that holds this lock panics");
         let known = peers.values().copied().filter(|b| b.at.elapsed() < REMEMBERED);
-        let (fresh, old): (Vec<Bounds>, Vec<Bounds>) = known.partition(|b| b.at.elapsed() < STALE);
+        let (fresh, old): (Vec<Bounds>, Vec<Bounds>) = known.partition(|b| b.at.elapsed() < self.stale);
         drop(peers);
         let mut steady: Vec<i64> = fresh.iter().map(|b| b.ahead - b.offset).collect();
         let mut behind: Vec<i64> = fresh.iter().map(|b| b.behind).collect();
@@ -235,7 +238,7 @@ pub(super) async fn watch<M: Machine>(host: Weak<Host<M>>) {
     let (mut was_ahead, mut was_behind) = (false, false);
     loop {
         let Some(host) = host.upgrade() else { return };
-        ask_all(&host).await;
+        ask_all(&host, patience(&host.config)).await;
         host.turn.formats.judge();
         // A round may have noticed since, and put off what it was to carry.
         let put_off = host.turn.clocks.judge(offset(&*host.world.clock));
@@ -275,20 +278,29 @@ pub(super) async fn watch<M: Machine>(host: Weak<Host<M>>) {
     }
 }
 
-/// Asks every peer once. When this returns, all that can be reached know whether this node is to be handed anything.
-pub(super) async fn ask_all<M: Machine>(host: &Host<M>) {
-    join_all(host.peers().map(|peer| ask(host, peer))).await;
+/// When this returns, all peers that can be reached know whether this node is to be handed anything.
+pub(super) async fn tell_all<M: Machine>(host: &Host<M>) {
+    ask_all(host, patience(&host.config).min(IN_A_HURRY).max(host.config.heartbeat)).await;
+}
+
+async fn ask_all<M: Machine>(host: &Host<M>, patience: Duration) {
+    join_all(host.peers().map(|peer| ask(host, peer, patience))).await;
 }
 
 /// For longer than a leader's lease. Whoever is answered within that does not fall silent, however little he gets done:
-/// he has to learn here that others [reach](super::reach) more. Where a lease is longer than all [`PATIENCE`], one whose
-/// answers take between the two does neither.
+/// he has to learn here that others [reach](super::reach) more.
 fn patience(config: &HostConfig) -> Duration {
     let lease = if mistake!("reach.not_heard_within_the_lease") { Duration::ZERO } else { config.election.1 };
-    (lease + config.heartbeat).clamp(PATIENCE.0, PATIENCE.1).max(config.heartbeat)
+    (lease + config.heartbeat).max(PATIENCE)
 }
 
-async fn ask<M: Machine>(host: &Host<M>, peer: NodeId) {
+/// What a peer said longer ago than this counts no more, as long as another has said something since; but see
+/// [`REMEMBERED`]. It is asked again only when the slowest has been waited for.
+pub(super) fn stale_after(config: &HostConfig) -> Duration {
+    if mistake!("reach.stale_before_asked_again") { STALE } else { STALE.max(patience(config) + 2 * ASK_EVERY) }
+}
+
+async fn ask<M: Machine>(host: &Host<M>, peer: NodeId, patience: Duration) {
     let clock = &host.world.clock;
     // Before anything is waited for: the clock may be set meanwhile.
     let (sent, offset) = (clock.now_ms(), offset(&**clock));
@@ -300,7 +312,7 @@ async fn ask<M: Machine>(host: &Host<M>, peer: NodeId) {
     let heartbeat = host.config.heartbeat;
     let asked = Instant::now();
     let call = host.mesh.call(peer, Kind::Time, CellId::META.0, |to| to.extend_from_slice(says));
-    let answer = timer::timeout(patience(&host.config), call).await;
+    let answer = timer::timeout(patience, call).await;
     if !matches!(answer, Ok(Err(_))) && host.round_trips.took(peer, asked.elapsed(), heartbeat) {
         tracing::warn!(
             %peer,
@@ -346,7 +358,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn only_what_is_certain_counts() {
-        let clocks = Clocks::new(true);
+        let clocks = Clocks::new(true, STALE);
         // 600 ms apart as it seems, and all of it may be the network's.
         clocks.learn(NodeId(2), 10_000, 9_500, 10_700, 0);
         clocks.learn(NodeId(3), 10_000, 10_000, 10_001, 0);
@@ -370,7 +382,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn nothing_is_stamped_until_a_peer_has_been_heard() {
-        let clocks = Clocks::new(true);
+        let clocks = Clocks::new(true, STALE);
         assert_eq!(clocks.stamp(&Still), None);
         assert!(!clocks.judge(0), "still nobody");
         clocks.learn(NodeId(2), 10_000, 10_000, 10_001, 0);
@@ -379,12 +391,12 @@ mod tests {
         tokio::time::advance(STALE * 2).await;
         assert!(!clocks.judge(0));
         assert_eq!(clocks.stamp(&Still), Some(0), "a peer that is lost later is no reason to stop");
-        assert_eq!(Clocks::new(false).stamp(&Still), Some(0), "a node without peers asks nobody");
+        assert_eq!(Clocks::new(false, STALE).stamp(&Still), Some(0), "a node without peers asks nobody");
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_fast_peer_is_known_as_one() {
-        let clocks = Clocks::new(true);
+        let clocks = Clocks::new(true, STALE);
         clocks.learn(NodeId(2), 10_000, 10_600, 10_050, 0);
         clocks.learn(NodeId(3), 10_000, 10_600, 10_150, 0);
         assert!(!clocks.is_right(NodeId(2), false));
@@ -394,7 +406,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_clock_is_slow_where_more_than_one_says_so() {
-        let clocks = Clocks::new(true);
+        let clocks = Clocks::new(true, STALE);
         clocks.learn(NodeId(2), 10_000, 15_001, 10_001, 0);
         clocks.judge(0);
         assert_eq!(clocks.behind(), None, "that one may be fast");
@@ -419,7 +431,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn beside_a_slow_peer_nobody_looks_fast_whom_another_found_right() {
-        let clocks = Clocks::new(true);
+        let clocks = Clocks::new(true, STALE);
         clocks.learn(NodeId(2), 10_000, 2_000, 10_001, 0);
         clocks.learn(NodeId(3), 10_000, 10_000, 10_001, 0);
         clocks.judge(0);
@@ -442,7 +454,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn what_a_lost_peer_said_before_the_clock_was_set_is_no_excuse() {
-        let clocks = Clocks::new(true);
+        let clocks = Clocks::new(true, STALE);
         clocks.learn(NodeId(2), 10_000, 10_000, 10_001, 7);
         // The clock is set, and only the other peer is there to compare it with.
         clocks.learn(NodeId(3), 15_000, 10_000, 15_001, 5_007);

@@ -7,11 +7,11 @@
 use std::{
     collections::BTreeMap,
     sync::{Mutex, MutexGuard},
+    time::Duration,
 };
 
 use tokio::time::Instant;
 
-use super::clocks::STALE;
 use crate::{ids::NodeId, mistake, reached};
 
 /// Every program knows this one; one that says nothing of formats knows no other.
@@ -21,6 +21,8 @@ pub const FIRST: u16 = 1;
 pub(crate) struct Formats {
     /// The newest that this node's program knows.
     own: u16,
+    /// For how long what a peer has said counts.
+    stale: Duration,
     known: Mutex<Known>,
 }
 
@@ -33,9 +35,9 @@ struct Known {
 }
 
 impl Formats {
-    pub fn new(own: u16, peers: impl Iterator<Item = NodeId>) -> Self {
+    pub fn new(own: u16, peers: impl Iterator<Item = NodeId>, stale: Duration) -> Self {
         let peers = peers.map(|peer| (peer, None)).collect();
-        Self { own, known: Mutex::new(Known { peers, common: (FIRST, Instant::now()) }) }
+        Self { own, stale, known: Mutex::new(Known { peers, common: (FIRST, Instant::now()) }) }
     }
 
     pub fn own(&self) -> u16 {
@@ -54,7 +56,7 @@ impl Formats {
     pub fn judge(&self) {
         let mut known = self.known();
         let fresh =
-            |said: &Option<(u16, Instant)>| said.filter(|(_, at)| at.elapsed() < STALE).map(|(format, _)| format);
+            |said: &Option<(u16, Instant)>| said.filter(|(_, at)| at.elapsed() < self.stale).map(|(format, _)| format);
         let common = if mistake!("format.raised_without_asking") {
             Some(self.own)
         } else {
@@ -71,14 +73,14 @@ impl Formats {
     /// that was started again with an older program meanwhile has been heard since.
     pub fn agreed(&self) -> u16 {
         let (common, since) = self.known().common;
-        let for_long = since.elapsed() > STALE || mistake!("format.agreed_at_once");
+        let for_long = since.elapsed() > self.stale || mistake!("format.agreed_at_once");
         if for_long { common } else { FIRST }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{super::clocks::STALE, *};
 
     async fn pass(formats: &Formats, steps: u32, say: &[(u16, u16)]) {
         for _ in 0..steps {
@@ -92,7 +94,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn what_all_have_said_for_a_while_is_agreed() {
-        let formats = Formats::new(2, [2, 3].map(NodeId).into_iter());
+        let formats = Formats::new(2, [2, 3].map(NodeId).into_iter(), STALE);
         pass(&formats, 20, &[(2, 2)]).await;
         assert_eq!(formats.agreed(), FIRST, "nothing is known of node 3");
         pass(&formats, 20, &[(2, 2), (3, 1)]).await;
@@ -109,7 +111,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_node_without_peers_agrees_with_itself() {
-        let formats = Formats::new(2, [].into_iter());
+        let formats = Formats::new(2, [].into_iter(), STALE);
         pass(&formats, 8, &[]).await;
         assert_eq!(formats.agreed(), 2);
     }

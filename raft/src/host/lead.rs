@@ -300,7 +300,7 @@ pub(super) async fn give_up<M: Machine>(host: &Host<M>) {
 /// The same, for a node that is to be handed nothing from now on. Others are told first: they would hand back what
 /// is theirs to hand back as soon as they lead it. A clock that is behind they see for themselves.
 async fn retire<M: Machine>(host: &Host<M>) {
-    clocks::ask_all(host).await;
+    clocks::tell_all(host).await;
     if !mistake!("drain.hands_nothing_over") {
         give_up(host).await;
     }

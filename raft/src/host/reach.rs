@@ -16,7 +16,7 @@ use std::{
 
 use tokio::time::Instant;
 
-use super::{Host, clocks::STALE};
+use super::Host;
 use crate::{ids::NodeId, machine::Machine, mistake};
 
 /// For so long a peer has to reach more: not all notice at the same moment that a node has gone, or come.
@@ -33,18 +33,26 @@ struct Said {
 }
 
 /// What peers have said. One whose program says nothing of it counts as reaching what this node does.
-#[derive(Debug, Default)]
-pub(super) struct Reach(Mutex<BTreeMap<NodeId, Said>>);
+#[derive(Debug)]
+pub(super) struct Reach {
+    said: Mutex<BTreeMap<NodeId, Said>>,
+    /// For how long that counts.
+    stale: Duration,
+}
 
 impl Reach {
+    pub fn new(stale: Duration) -> Self {
+        Self { said: Mutex::default(), stale }
+    }
+
     fn said(&self) -> MutexGuard<'_, BTreeMap<NodeId, Said>> {
-        self.0.lock().expect("no code that holds this lock panics")
+        self.said.lock().expect("no code that holds this lock panics")
     }
 
     /// A peer reaches `theirs` others, and this node with `own`.
     pub fn learn(&self, peer: NodeId, theirs: Option<u16>, own: u16) {
         let (mut said, at) = (self.said(), Instant::now());
-        let before = said.remove(&peer).filter(|before| at - before.at < STALE);
+        let before = said.remove(&peer).filter(|before| at - before.at < self.stale);
         let Some(peers) = theirs else { return };
         let more_since = (peers > own).then(|| before.and_then(|before| before.more_since).unwrap_or(at));
         said.insert(peer, Said { peers, at, more_since });
@@ -54,7 +62,7 @@ impl Reach {
     pub fn is_more(&self, peer: NodeId, own: u16) -> bool {
         self.said().get(&peer).is_some_and(|said| {
             let sure = said.more_since.is_some_and(|since| said.at - since >= SURE);
-            sure && said.peers > own && said.at.elapsed() < STALE
+            sure && said.peers > own && said.at.elapsed() < self.stale
         })
     }
 
@@ -89,7 +97,7 @@ impl<M: Machine> Host<M> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::{super::clocks::STALE, *};
 
     const PEER: NodeId = NodeId(2);
 
@@ -103,7 +111,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_peer_reaches_more_when_it_has_said_so_for_a_while() {
-        let reach = Reach::default();
+        let reach = Reach::new(STALE);
         answers(&reach, &[2, 2, 2, 2, 1, 2, 2, 2, 2]).await;
         assert!(!reach.is_more(PEER, 1), "it noticed later than this node that somebody went, twice");
         answers(&reach, &[2]).await;
@@ -117,7 +125,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_peer_reaches_less_as_soon_as_it_says_so_and_not_when_it_says_nothing() {
-        let reach = Reach::default();
+        let reach = Reach::new(STALE);
         assert!(!reach.is_less(PEER, 1));
         answers(&reach, &[0]).await;
         assert!(reach.is_less(PEER, 1));

@@ -19,7 +19,11 @@ use tokio::{
     time::{Duration, Instant},
 };
 
-use super::{clocks::Clocks, config::HostConfig, formats::Formats};
+use super::{
+    clocks::{Clocks, stale_after},
+    config::HostConfig,
+    formats::Formats,
+};
 use crate::{
     ids::CellId,
     mistake,
@@ -86,9 +90,10 @@ impl Turn {
     pub fn new(world: &World, config: &HostConfig) -> Self {
         let entropy: &dyn Entropy = &*world.entropy;
         let peers = config.members.iter().map(|member| member.node).filter(|peer| *peer != world.node);
-        let clocks = Clocks::new(peers.clone().next().is_some());
+        let stale = stale_after(config);
+        let clocks = Clocks::new(peers.clone().next().is_some(), stale);
         let rounds = if config.cells.count() == 1 { ROUNDS / 2 } else { ROUNDS };
-        Self::with(world.clock.clone(), clocks, entropy.next_u64(), Formats::new(config.format, peers), rounds)
+        Self::with(world.clock.clone(), clocks, entropy.next_u64(), Formats::new(config.format, peers, stale), rounds)
     }
 
     fn with(clock: Arc<dyn Clock>, clocks: Clocks, life: u64, formats: Formats, rounds: u32) -> Self {
@@ -250,12 +255,13 @@ impl Turn {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use super::*;
+    use super::{super::clocks::STALE, *};
 
     #[test]
     fn nobody_waits_where_rounds_are_quick_or_clients_few() {
         let ms = Duration::from_millis;
-        let turn = Turn::with(Arc::new(Still), Clocks::new(false), 1, Formats::new(1, [].into_iter()), ROUNDS);
+        let turn =
+            Turn::with(Arc::new(Still), Clocks::new(false, STALE), 1, Formats::new(1, [].into_iter(), STALE), ROUNDS);
         assert_eq!(turn.linger(1_000), Duration::ZERO, "nothing is known of rounds yet");
         for _ in 0..100 {
             turn.round_took(ms(3));
@@ -271,7 +277,8 @@ pub(super) mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_turn_waits_for_what_keeps_coming_but_not_for_long() {
-        let turn = Turn::with(Arc::new(Still), Clocks::new(false), 1, Formats::new(1, [].into_iter()), ROUNDS);
+        let turn =
+            Turn::with(Arc::new(Still), Clocks::new(false, STALE), 1, Formats::new(1, [].into_iter(), STALE), ROUNDS);
         let mut gathering = std::pin::pin!(turn.gather());
         let mut is_over_after_a_mark = |cell| {
             turn.mark_cell(CellId(cell));

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 28] = [
+const PLANS: [&str; 29] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/call-that-was-stuck-past-its-deadline-is-not-done.plan"),
     include_str!("../../corpus/cancel-finds-an-order-that-the-last-leader-had.plan"),
@@ -29,6 +29,7 @@ const PLANS: [&str; 28] = [
     include_str!("../../corpus/late-bet-takes-no-second-try-along.plan"),
     include_str!("../../corpus/leader-again-waits-for-no-old-tick.plan"),
     include_str!("../../corpus/leader-who-is-answered-just-within-his-lease-gives-way.plan"),
+    include_str!("../../corpus/leader-with-a-long-lease-gives-way.plan"),
     include_str!("../../corpus/log-that-fails-ends-the-node.plan"),
     include_str!("../../corpus/log-written-to-the-wrong-place-is-missed.plan"),
     include_str!("../../corpus/node-whose-disk-hangs-hands-over-what-it-leads.plan"),

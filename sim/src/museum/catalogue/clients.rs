@@ -147,6 +147,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "Founders who have voted wait for their candidate, who has died or hears them too late." },
     Exhibit { name: "reach.not_heard_within_the_lease", layer: "consensus", level: Plan, oracle: "L1", also: &[], needs: &[],
         what: "A leader whose answers come just within his lease never hears that others reach more, and keeps his cells." },
+    Exhibit { name: "reach.stale_before_asked_again", layer: "consensus", level: Plan, oracle: "L1", also: &[], needs: &[],
+        what: "With long election timeouts, what peers say is stale before they are asked again, and no leader gives way." },
     Exhibit { name: "lead.back_to_who_is_late", layer: "consensus", level: Plan, oracle: "L1", also: &[], needs: &[],
         what: "A cell is handed back, again and again, to a node that hears its votes too late." },
     Exhibit { name: "lead.back_to_a_slow_disk", layer: "consensus", level: Plan, oracle: "L1", also: &[], needs: &[],
