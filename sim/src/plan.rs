@@ -7,8 +7,11 @@
 //! ([`crate::rng::of`]), not of what was chosen before it. So a step that is taken out changes nothing
 //! for the others.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 use stakehold_actors::{api::Request, domain::format};
+use stakehold_raft::host::HostConfig;
 
 use crate::museum::catalogue;
 
@@ -96,8 +99,12 @@ impl Setup {
             return wrong("`disk` takes from the first to the second number of microseconds, at most a minute");
         }
         let (least, most) = tuning.election_ms;
-        if tuning.heartbeat_ms == 0 || least <= tuning.heartbeat_ms || least >= most || most > MS_MAX {
-            return wrong("`heartbeat_ms` is at least 1, and below both of `election_ms`, which differ");
+        if most > MS_MAX {
+            return wrong(&format!("`election_ms` is at most {MS_MAX}"));
+        }
+        let ms = Duration::from_millis;
+        if let Err(why) = HostConfig::check_timers(ms(tuning.heartbeat_ms), (ms(least), ms(most))) {
+            return wrong(&format!("no node starts with this `heartbeat_ms` and `election_ms`: {why}"));
         }
         if tuning.segment_bytes < 4_096 || tuning.snapshot_every == 0 || tuning.snapshot_chunk == 0 {
             return wrong("`segment_bytes` is at least 4096, and `snapshot_every` and `snapshot_chunk` at least 1");
@@ -118,6 +125,9 @@ impl Setup {
 }
 
 /// Latencies between nodes, and between clients and nodes, in microseconds, one way.
+///
+/// A frame leaves when its window ends and is delivered when one begins, so it takes up to two windows more. A window is
+/// `least_us` in whole milliseconds, one to ten.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Net {

@@ -87,7 +87,12 @@ pub const KEYS: &[Key] = &[
         "250",
         "A follower that heard nothing for this long, or up to the maximum, stands for election",
     ),
-    key("raft.election_max_ms", Kind::Integer { min: 40, max: 60_000 }, "500", "See raft.election_min_ms"),
+    key(
+        "raft.election_max_ms",
+        Kind::Integer { min: 40, max: 60_000 },
+        "500",
+        "At least a heartbeat more than raft.election_min_ms: followers that stand at the same time split the vote",
+    ),
     key(
         "snapshot.every_entries",
         Kind::Integer { min: 10, max: 100_000_000 },

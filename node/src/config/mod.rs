@@ -257,11 +257,11 @@ impl Config {
             let value = raw.raft.election_min_ms.to_string();
             return Err(wrong("raft.election_min_ms", value, "more than twice raft.heartbeat_ms"));
         }
-        if raw.raft.election_max_ms <= raw.raft.election_min_ms {
+        if raw.raft.election_max_ms < raw.raft.election_min_ms + raw.raft.heartbeat_ms {
             return Err(wrong(
                 "raft.election_max_ms",
                 raw.raft.election_max_ms.to_string(),
-                "above raft.election_min_ms",
+                "at least raft.election_min_ms plus raft.heartbeat_ms",
             ));
         }
         let smallest = raw.mesh.raft_queue_bytes.min(raw.mesh.request_queue_bytes).min(raw.mesh.bulk_queue_bytes);

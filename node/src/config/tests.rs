@@ -105,9 +105,9 @@ fn mistakes_are_named_with_the_next_step() {
             "`raft.election_min_ms` (250) has to be more than twice raft.heartbeat_ms.",
         ),
         (
-            "node = 1\nraft.election_min_ms = 500",
+            "node = 1\nraft.election_min_ms = 401",
             &[],
-            "`raft.election_max_ms` (500) has to be above raft.election_min_ms.",
+            "`raft.election_max_ms` (500) has to be at least raft.election_min_ms plus raft.heartbeat_ms.",
         ),
         (
             "node = 1\nmesh.bulk_queue_bytes = 1024",

@@ -116,18 +116,30 @@ impl HostConfig {
         if !self.members.iter().any(|member| member.node == node) {
             return Err(format!("{node} is not among the members"));
         }
-        if self.heartbeat.is_zero() {
-            return Err("some time must pass between two heartbeats".into());
-        }
-        if self.heartbeat * 2 >= self.election.0 || self.election.0 >= self.election.1 {
-            return Err(
-                "the shortest election timeout must be more than two heartbeats, the longest longer still".into()
-            );
-        }
+        Self::check_timers(self.heartbeat, self.election)?;
         if self.max_in_flight == 0 || self.max_round == 0 || self.max_run == 0 || self.max_runs == 0 {
             return Err("max_in_flight, max_round, max_run and max_runs must be at least 1".into());
         }
         Ok(())
+    }
+
+    /// Whether leaders are elected and stay with this [`heartbeat`](Self::heartbeat) and these
+    /// [`election`](Self::election) timeouts.
+    ///
+    /// # Errors
+    /// What is wrong with them, in a sentence.
+    pub fn check_timers(heartbeat: Duration, (least, most): (Duration, Duration)) -> Result<(), &'static str> {
+        if heartbeat.is_zero() {
+            Err("some time must pass between two heartbeats")
+        } else if least <= heartbeat * 2 {
+            Err("the shortest election timeout must be more than two heartbeats")
+        } else if most < least + heartbeat {
+            // Two who stand before either has heard of the other split the vote. Only different timeouts end that, and
+            // all that is known of the way between them is that there and back takes less than a heartbeat.
+            Err("the longest election timeout must be at least a heartbeat more than the shortest")
+        } else {
+            Ok(())
+        }
     }
 
     /// Where every cell lives, by these settings.
@@ -135,5 +147,18 @@ impl HostConfig {
         let mut placement = place(self.cells.all(), &self.members, self.replicas);
         placement.extend(place(self.extra.iter().copied(), &self.members, self.members.len()));
         placement
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn timers_leave_room_for_a_late_heartbeat_and_for_one_to_stand_first() {
+        let ms = Duration::from_millis;
+        let work = |(heartbeat, least, most)| HostConfig::check_timers(ms(heartbeat), (ms(least), ms(most))).is_ok();
+        assert_eq!([(100, 201, 301), (100, 400, 500)].map(work), [true; 2]);
+        assert_eq!([(0, 250, 500), (100, 200, 500), (100, 401, 500), (100, 600, 500)].map(work), [false; 4]);
     }
 }
