@@ -77,7 +77,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 14] = [
+pub const SCENARIOS: [Scenario; 15] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -128,6 +128,11 @@ pub const SCENARIOS: [Scenario; 14] = [
         what: "a swarm of nodes in several regions, with slower heartbeats and elections",
         make: far_apart,
     },
+    Scenario {
+        name: "odd-timers",
+        what: "a swarm with long election timeouts, at the edges of what a node accepts",
+        make: odd_timers,
+    },
 ];
 
 impl Scenario {
@@ -153,12 +158,16 @@ impl Profile {
     pub fn spread_over_regions(&mut self) {
         const TIMES: u64 = 3;
         (self.net.least_us, self.net.most_us) = (TIMES * 15_000, TIMES * 20_000);
+        self.slow_down(TIMES);
+    }
+
+    /// Heartbeats, elections and the day are so many times as long, and as much happens in it.
+    fn slow_down(&mut self, times: u64) {
         let Tuning { heartbeat_ms, election_ms: (least, most), .. } = &mut self.tuning;
         for ms in [heartbeat_ms, least, most, &mut self.until_ms, &mut self.market_ms, &mut self.patience_ms] {
-            *ms *= TIMES;
+            *ms *= times;
         }
-        // The day is longer, and as much happens in it.
-        (self.rate, self.fault_rate) = (self.rate.div_ceil(TIMES), self.fault_rate.div_ceil(TIMES));
+        (self.rate, self.fault_rate) = (self.rate.div_ceil(times), self.fault_rate.div_ceil(times));
     }
 
     /// Nodes are near each other, and set to take over in less than half a second.
@@ -442,5 +451,16 @@ fn crash_loop(rng: &mut Rng) -> Profile {
 fn far_apart(rng: &mut Rng) -> Profile {
     let mut profile = Profile { far_apart: 0, hasty: 0, ..swarm(rng) };
     profile.spread_over_regions();
+    profile
+}
+
+fn odd_timers(rng: &mut Rng) -> Profile {
+    // Whether somebody gives way in time is judged only where nothing else is wrong.
+    let mut profile = Profile { far_apart: 0, hasty: 0, short_handed: 50, broken_links: 50, ..swarm(rng) };
+    let usual = profile.tuning.heartbeat_ms;
+    profile.slow_down(*rng.pick(&[1, 2, 4, 8]));
+    let Tuning { heartbeat_ms, election_ms: (least, most), .. } = &mut profile.tuning;
+    *heartbeat_ms = *rng.pick(&[usual, *heartbeat_ms]);
+    *least = *rng.pick(&[2 * *heartbeat_ms + 1, *least, *most - *heartbeat_ms]);
     profile
 }
