@@ -31,6 +31,12 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} runs and should get no clients. Its /readyz says why."
+      - alert: NodeInTrouble
+        expr: max by (instance, kind) (stakehold_trouble) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} leaves its cells to others: {{ $labels.kind }}. `stakehold ctl cluster status` says what to do."
       - alert: AccountsOweMore
         expr: sum(max by (cell) (stakehold_owed) - max by (cell) (stakehold_owed offset 10m)) > 0
         labels: {severity: ticket}

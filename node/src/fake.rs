@@ -223,7 +223,14 @@ impl Backend for Fake {
             ..CellGauges::default()
         };
         let commit_latency = Distribution { sum_seconds: 0.5, count: 3, buckets: vec![(0.1, 1), (0.2, 1)] };
-        Gauges { commit_latency, cells: vec![cell], queues: vec![("gateway".into(), 4)], fsyncs: 12, log_bytes: 4096 }
+        Gauges {
+            commit_latency,
+            cells: vec![cell],
+            queues: vec![("gateway".into(), 4)],
+            troubles: vec![("disk_full", false), ("disk_slow", true)],
+            fsyncs: 12,
+            log_bytes: 4096,
+        }
     }
 }
 

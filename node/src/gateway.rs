@@ -96,6 +96,7 @@ impl Backend for Gateway {
                 ("market_actors".to_owned(), load.markets as u64),
                 ("wallet_actors".to_owned(), load.wallets as u64),
             ],
+            troubles: self.0.troubles().into(),
             fsyncs: load.fsyncs,
             log_bytes: load.log_bytes,
         }

@@ -1,11 +1,13 @@
-//! Disks that fail while a node runs: one that is full, one whose fsync reports an error, and one that loses its
-//! power under the whole cluster. Real processes on real file systems; nothing in the program knows of it. A full disk
-//! is a small tmpfs, for which the test has to be allowed to mount. A failing fsync is a library that is loaded before
-//! the C library, and fails for the files of one node once it is told to. Power is lost by an ext4 in a file, which is
-//! told to write nothing more, not even its own journal: what nobody asked it to keep is gone.
+//! Disks that fail while a node runs: one that is full, one whose fsync reports an error or takes far too long, and one
+//! that loses its power under the whole cluster. Real processes on real file systems; nothing in the program knows of
+//! it. A full disk is a small tmpfs, for which the test has to be allowed to mount. A bad fsync is a library that is
+//! loaded before the C library, and hits the files of one node once it is told to. Power is lost by an ext4 in a file,
+//! which is told to write nothing more, not even its own journal: what nobody asked it to keep is gone.
 //!
 //! What a node makes of a disk that it finds damaged when it starts is in `disks.rs`.
 
+#[path = "support/metrics.rs"]
+mod metrics;
 mod support;
 
 use std::{
@@ -217,6 +219,7 @@ async fn a_full_disk_refuses_bets_with_its_reason_and_goes_on_when_there_is_room
     assert!(!output.status.success() && said.contains("disk") && said.contains("is full"), "{output:?}");
     let note = status(&client).await.nodes[0].note.clone().unwrap_or_default();
     assert!(note.contains("disk is full"), "the node's note says {note:?}");
+    assert!(metrics::of(&target.http).await.contains("stakehold_trouble{kind=\"disk_full\"} 1"));
     cluster.wait_ready(0).await.unwrap_or_else(|error| panic!("{error}"));
 
     // What needs no room, or must get through: reads, cancels, payments, settlement, the audit.
@@ -263,7 +266,7 @@ fn compile(source: &str, options: &[&str], to: &Path) {
     run(Command::new(cc).args(options).arg("-o").arg(to).arg(file)).unwrap_or_else(|why| panic!("{why}"));
 }
 
-/// Fails fsync and fdatasync with EIO for files whose path has in it what `$FAILING_DISK` holds.
+/// Does `FAULT` in fsync and fdatasync, for files whose path has in it what `$FAILING_DISK` holds.
 const SHIM: &str = r#"
 #define _GNU_SOURCE
 #include <errno.h>
@@ -291,20 +294,20 @@ static int fails(int fd) {
 }
 
 int fdatasync(int fd) {
-    if (fails(fd)) { errno = EIO; return -1; }
+    if (fails(fd)) { FAULT; }
     return syscall(SYS_fdatasync, fd);
 }
 
 int fsync(int fd) {
-    if (fails(fd)) { errno = EIO; return -1; }
+    if (fails(fd)) { FAULT; }
     return syscall(SYS_fsync, fd);
 }
 "#;
 
-/// The program with the shim before its C library, and the file that tells whose disk fails.
-fn program_on_a_failing_disk(directory: &Path) -> (PathBuf, PathBuf) {
+/// The program with the shim before its C library, and the file that tells whose disk has the `fault`, which is C.
+fn program_on_a_failing_disk(directory: &Path, fault: &str) -> (PathBuf, PathBuf) {
     let [shim, flag, wrapper] = ["shim.so", "flag", "stakehold"].map(|name| directory.join(name));
-    compile(SHIM, &["-shared", "-fPIC"], &shim);
+    compile(SHIM, &["-shared", "-fPIC", &format!("-DFAULT={fault}")], &shim);
     let (shim, told, program) = (shim.display(), flag.display(), program().display());
     let script = format!("#!/bin/sh\nLD_PRELOAD='{shim}' FAILING_DISK='{told}' exec '{program}' \"$@\"\n");
     fs::write(&wrapper, script).expect("it can be written");
@@ -312,11 +315,53 @@ fn program_on_a_failing_disk(directory: &Path) -> (PathBuf, PathBuf) {
     (wrapper, flag)
 }
 
+fn hit_the_second_node(flag: &Path) {
+    let told = flag.with_extension("new");
+    fs::write(&told, "/n2/data/").expect("it can be written");
+    fs::rename(&told, flag).expect("it can be moved");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_whose_disk_is_slow_says_so_and_leads_nothing_until_it_is_quick_again() {
+    const ALARM: &str = "stakehold_trouble{kind=\"disk_slow\"} 1";
+    let _alone = ONE_AT_A_TIME.lock().await;
+    let directory = tempfile::tempdir().expect("a directory");
+    // Longer than a heartbeat, and too short for anybody to be elected in its place.
+    let (program, flag) = program_on_a_failing_disk(directory.path(), "usleep(150000)");
+    let cluster = Cluster::start(&program, 3, &[]).await.unwrap_or_else(|error| panic!("{error}"));
+    let target = cluster.target();
+    let first = client(&target, 0);
+    let market = found(&first, 1).await;
+    let mut acknowledged = Vec::new();
+    let mut bet_until = async |slow: bool| {
+        let started = Instant::now();
+        loop {
+            let name = format!("bet-{}", acknowledged.len());
+            acknowledged.push(placed(insist(&first, bet(1, market, &name)).await));
+            let second = status(&first).await.nodes.swap_remove(1);
+            let noted = second.note.as_ref().is_some_and(|note| note.contains("for each sync"));
+            let alarmed = metrics::of(&target.nodes[1].http).await.contains(ALARM);
+            if second.reachable && [noted, alarmed, second.leads == 0] == [slow; 3] {
+                return;
+            }
+            assert!(started.elapsed() < LIVENESS, "slow: {slow}, by its metrics: {alarmed}; {second:?}");
+            sleep(Duration::from_millis(100)).await;
+        }
+    };
+    bet_until(false).await;
+    hit_the_second_node(&flag);
+    bet_until(true).await;
+    fs::remove_file(&flag).expect("it is there");
+    bet_until(false).await;
+    assert_eq!(orders(&client(&target, 1), 1, market).await, acknowledged);
+    conserved(&first, 1_000_000).await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_failed_fsync_ends_the_node_with_a_sentence_and_the_others_go_on() {
     let _alone = ONE_AT_A_TIME.lock().await;
     let directory = tempfile::tempdir().expect("a directory");
-    let (program, flag) = program_on_a_failing_disk(directory.path());
+    let (program, flag) = program_on_a_failing_disk(directory.path(), "errno = EIO; return -1");
     let mut cluster = Cluster::start(&program, 3, &[]).await.unwrap_or_else(|error| panic!("{error}"));
     let target = cluster.target();
     let (first, third) = (client(&target, 0), client(&target, 2));
@@ -324,9 +369,7 @@ async fn a_failed_fsync_ends_the_node_with_a_sentence_and_the_others_go_on() {
     let mut acknowledged = Vec::new();
 
     // From here on the second node's disk keeps nothing it is asked to keep.
-    let told = flag.with_extension("new");
-    fs::write(&told, "/n2/data/").expect("it can be written");
-    fs::rename(&told, &flag).expect("it can be moved");
+    hit_the_second_node(&flag);
     let started = Instant::now();
     let (log, tail) = loop {
         assert!(started.elapsed() < LIVENESS, "its fsync fails, and the node runs on");

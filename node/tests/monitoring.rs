@@ -3,6 +3,9 @@
 //!
 //! What must never be here: a list of metrics; the node says which it has.
 
+#[path = "support/metrics.rs"]
+mod metrics;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
@@ -10,9 +13,6 @@ use std::{
     time::Duration,
 };
 
-use http_body_util::{BodyExt as _, Empty};
-use hyper::body::Bytes;
-use hyper_util::{client::legacy, rt::TokioExecutor};
 use serde_json::Value;
 use stakehold::{client::Client, harness::Cluster};
 use stakehold_actors::{api::Request, domain::types::AccountId};
@@ -98,12 +98,7 @@ async fn metrics_of_a_node() -> String {
         let create = Request::CreateAccount { account, name: "Ada".into() };
         timeout(LIVENESS, client.call(create)).await.expect("it is answered").unwrap_or_else(|error| panic!("{error}"));
     }
-    let client = legacy::Client::builder(TokioExecutor::new()).build_http::<Empty<Bytes>>();
-    let address = format!("{}/metrics", target.http).parse().expect("an address");
-    let answer = timeout(LIVENESS, client.get(address)).await.expect("it is answered").expect("the node listens");
-    assert!(answer.status().is_success(), "{answer:?}");
-    let body = answer.into_body().collect().await.expect("the whole of it").to_bytes();
-    String::from_utf8(body.to_vec()).expect("text")
+    metrics::of(&target.http).await
 }
 
 /// Every query of a dashboard, with its panel's title and data source.

@@ -116,6 +116,20 @@ impl Exchange {
             .collect()
     }
 
+    /// Each thing that makes a node leave its cells to others, by name, and whether it is so with this one. Clients
+    /// notice none of it until a second node fails, so somebody has to be told.
+    pub fn troubles(&self) -> [(&'static str, bool); 6] {
+        let status = self.host.status();
+        [
+            ("clock_ahead", status.clock_ahead_ms.is_some()),
+            ("clock_behind", self.host.clock_behind_ms().is_some()),
+            ("disk_full", status.log.full),
+            ("disk_slow", status.log.slow),
+            ("starved", status.starved),
+            ("peers_unreached", !status.unreached.is_empty()),
+        ]
+    }
+
     /// Calls that have room, by the cell they are for.
     pub fn under_way(&self) -> impl Iterator<Item = (CellId, usize)> + '_ {
         self.desks.values().map(|desk| (desk.id, desk.admission.under_way()))

@@ -360,6 +360,8 @@ async fn health_and_figures_need_no_token() {
         "stakehold_commit_seconds_count 3",
         "stakehold_queue_depth{queue=\"gateway\"} 4",
         "stakehold_http_requests_total{route=\"livez\",status=\"2xx\"} 1",
+        "stakehold_trouble{kind=\"disk_full\"} 0",
+        "stakehold_trouble{kind=\"disk_slow\"} 1",
         "stakehold_ready 0",
         "# EOF",
     ] {
