@@ -51,7 +51,7 @@ const ASK_EVERY: Duration = Duration::from_millis(500);
 const ASK_FIRST_EVERY: Duration = Duration::from_millis(50);
 /// An answer is waited for at least so long.
 const PATIENCE: Duration = Duration::from_millis(400);
-/// And at most so long by a node that only wants to be heard, before it hands over.
+/// A node that only wants to be heard before it hands over waits at most so long, or a heartbeat if that is longer.
 const IN_A_HURRY: Duration = Duration::from_secs(2);
 /// What a peer has said counts at least so long: see [`stale_after`].
 pub(super) const STALE: Duration = Duration::from_secs(3);
