@@ -46,6 +46,8 @@ const INTRUDER: u64 = 1 << 62;
 const WAIT_US: u64 = 100_000;
 /// Tries after which a client is patient.
 const OFTEN: u64 = 20;
+/// The same after so long: where each try has a bet delay to serve, that many take longer than the cluster has to rest.
+const LONG_US: u64 = 20_000_000;
 /// How long it waits then.
 const PATIENT_MS: u64 = 2_000;
 
@@ -106,7 +108,10 @@ struct Call {
     planned: PlannedCall,
     /// What is asked, once its names are known.
     request: Option<Request>,
-    begun: bool,
+    /// When its first try was made, in virtual microseconds.
+    began: Option<u64>,
+    /// It has been tried in vain so often, or for so long, that it can hardly be the faults.
+    patient: bool,
     attempts: u64,
     attempt: u64,
     done: bool,
@@ -117,10 +122,10 @@ struct Call {
 }
 
 impl Call {
-    /// How long it waits for an answer. Who has waited in vain so often that it can hardly be the faults
-    /// waits longer: some answers take more round trips than the least patience has time for.
+    /// How long it waits for an answer. Some take more round trips than the least patience has time for, and by slow
+    /// timers a bet delay may use all of it up.
     fn patience_ms(&self) -> u64 {
-        let least = if self.attempts > OFTEN { PATIENT_MS } else { 0 };
+        let least = if self.patient { PATIENT_MS } else { 0 };
         self.planned.patience_ms.max(least)
     }
 }
@@ -221,7 +226,8 @@ impl Clients {
         let call = Call {
             planned,
             request: None,
-            begun: false,
+            began: None,
+            patient: false,
             attempts: 0,
             attempt: 0,
             done: false,
@@ -267,7 +273,7 @@ impl Clients {
 
     /// Some of those, to name them.
     pub fn unanswered(&self) -> impl Iterator<Item = &PlannedCall> {
-        self.calls.values().filter(|call| call.begun && !call.done).map(|call| &call.planned)
+        self.calls.values().filter(|call| call.began.is_some() && !call.done).map(|call| &call.planned)
     }
 
     /// What a call that is not the plan's was answered.
@@ -284,7 +290,7 @@ impl Clients {
     pub fn close(&mut self) {
         self.hang_ups = 0;
         let calls = &self.calls;
-        self.todo.retain(|_, todo| !matches!(todo, Todo::Try(id) if !calls[&*id].begun));
+        self.todo.retain(|_, todo| !matches!(todo, Todo::Try(id) if calls[&*id].began.is_none()));
     }
 
     /// Does what is due; what is to be asked of nodes now.
@@ -316,8 +322,8 @@ impl Clients {
             self.later(now + WAIT_US, Todo::Try(id));
             return;
         };
-        if !call.begun {
-            call.begun = true;
+        if call.began.is_none() {
+            call.began = Some(now);
             self.open += 1;
             self.counts.calls += 1;
             watch.answers(|answers, _| answers.begin(id, request));
@@ -333,6 +339,7 @@ impl Clients {
         watch.reads(|reads, books| reads.begin(id, request, books));
         let intrudes = call.attempts == 0 && rng::of(self.choices, &[0x57A6, id]) % 100 < INTRUDERS;
         call.attempts += 1;
+        call.patient = call.attempts > OFTEN || call.began.is_some_and(|began| now >= began + LONG_US);
         self.counts.attempts += 1;
         let attempt = self.counts.attempts;
         call.attempt = attempt;
