@@ -56,32 +56,18 @@ type Judge = dyn Fn(&Plan, u64) -> Option<(Violation, u64)>;
 
 fn shrink_by(plan: &Plan, judge: &Judge, go_on: &mut dyn FnMut(&Smaller) -> bool) -> Result<Smaller, Passes> {
     let (violation, at) = judge(plan, u64::MAX).ok_or(Passes)?;
-    let first = Smaller { plan: plan.clone(), violation, at, runs: 1 };
-    let mut runs = 1;
-    if first.violation.oracle == "L1" {
+    let best = Smaller { plan: plan.clone(), violation, at, runs: 1 };
+    let mut search = Search { best, earlier: Vec::new(), judge, go_on, over: false };
+    if search.best.violation.oracle == "L1" {
         // A run that never comes to rest takes all the time it is given for that: it is given less. What
         // is left in the end must fail with the whole of it as well, or it only was too slow.
-        let mut search = Search { best: first.clone(), judge, go_on, over: false };
         search.while_simpler(values::less_rest);
-        if search.best.plan != first.plan {
-            search.all();
-            let Search { best, over, .. } = search;
-            let mut whole = best.plan.clone();
-            whole.setup.rest_ms = plan.setup.rest_ms;
-            let fails = judge(&whole, u64::MAX).is_some_and(|(violation, _)| same(&violation, &best.violation));
-            runs = best.runs + 1;
-            if fails {
-                return Ok(Smaller { runs, ..best });
-            }
-            if over {
-                return Ok(Smaller { runs, ..first });
-            }
-        }
     }
-    let mut search = Search { best: Smaller { runs, ..first }, judge, go_on, over: false };
     search.all();
-    if search.best.violation.oracle == "L1" {
-        search.while_simpler(values::less_rest);
+    let rest_ms = plan.setup.rest_ms;
+    if search.best.plan.setup.rest_ms < rest_ms && search.with_rest(search.best.plan.clone(), rest_ms).is_none() {
+        search.go_back(rest_ms);
+        search.all();
     }
     Ok(search.best)
 }
@@ -96,6 +82,8 @@ fn fails(plan: &Plan, limit: u64) -> Option<(Violation, u64)> {
 
 struct Search<'a> {
     best: Smaller,
+    /// What was best before, from the whole plan on.
+    earlier: Vec<Smaller>,
     judge: &'a Judge,
     go_on: &'a mut dyn FnMut(&Smaller) -> bool,
     over: bool,
@@ -114,6 +102,30 @@ impl Search<'_> {
                 break;
             }
         }
+    }
+
+    /// The plan with so much time to rest, if it fails in the same way then.
+    fn with_rest(&mut self, mut plan: Plan, rest_ms: u64) -> Option<Smaller> {
+        plan.setup.rest_ms = rest_ms;
+        self.best.runs += 1;
+        let (violation, at) = (self.judge)(&plan, u64::MAX).filter(|(found, _)| same(found, &self.best.violation))?;
+        Some(Smaller { plan, violation, at, runs: self.best.runs })
+    }
+
+    /// Goes back to where the search took a plan that only had too little time to rest. That takes a few runs, also
+    /// when time is over: or all that was gained before would be lost.
+    fn go_back(&mut self, rest_ms: u64) {
+        let earlier = std::mem::take(&mut self.earlier);
+        let mut last = earlier[0].clone();
+        let (mut fails, mut passes) = (0, earlier.len());
+        while fails + 1 < passes {
+            let between = fails.midpoint(passes);
+            match self.with_rest(earlier[between].plan.clone(), rest_ms) {
+                Some(smaller) => (fails, last) = (between, smaller),
+                None => passes = between,
+            }
+        }
+        self.best = Smaller { runs: self.best.runs, ..last };
     }
 
     /// Whether the code is right where it does not make the plan's mistake: a plan that fails with and without
@@ -141,7 +153,8 @@ impl Search<'_> {
         let found = found.filter(|_| self.is_the_mistakes(&plan, limit));
         let is_one = found.is_some();
         if let Some((violation, at)) = found {
-            self.best = Smaller { plan, violation, at, runs: self.best.runs };
+            let better = Smaller { plan, violation, at, runs: self.best.runs };
+            self.earlier.push(std::mem::replace(&mut self.best, better));
         }
         self.over = !(self.go_on)(&self.best);
         is_one

@@ -79,9 +79,20 @@ fn what_is_too_slow_with_less_time_to_rest_is_not_taken_for_what_never_rests() {
     let large = with_a_slow_link();
     let small = shrink_by(&large, &slow, &mut |_| true).expect("it fails");
     assert_eq!(small.plan.faults().count(), 1);
-    let mut whole = small.plan;
-    whole.setup.rest_ms = large.setup.rest_ms;
-    assert!(slow(&whole, 0).is_some());
+    assert_eq!(small.plan.setup.rest_ms, large.setup.rest_ms, "with less it would fail when the bug is fixed, too");
+}
+
+#[test]
+fn what_was_gained_before_a_plan_only_was_too_slow_is_kept_when_time_is_over() {
+    let slow = |plan: &Plan, _| {
+        let restless = plan.setup.rest_ms < 30_000 || plan.calls().next().is_some();
+        let after = (plan.setup.until_ms + plan.setup.rest_ms) * 1_000;
+        restless.then(|| (Violation::new("L1", "a call has no answer"), after))
+    };
+    let large = with_a_slow_link();
+    let small = shrink_by(&large, &slow, &mut |best| !best.plan.steps.is_empty()).expect("it fails").plan;
+    assert!((1..large.steps.len() / 2).contains(&small.steps.len()), "{small}");
+    assert_eq!(small.setup.rest_ms, large.setup.rest_ms);
 }
 
 #[test]

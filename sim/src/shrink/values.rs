@@ -100,7 +100,7 @@ fn fewer_cells(plan: &mut Plan) -> bool {
 
 /// Only what never comes to rest waits for that.
 pub fn less_rest(plan: &mut Plan) -> bool {
-    let less = plan.setup.rest_ms.min(REST_MS);
+    let less = plan.setup.rest_ms.min(plan.setup.tuning.stretched(REST_MS));
     set(&mut plan.setup.rest_ms, less)
 }
 
