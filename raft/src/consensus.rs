@@ -3,14 +3,15 @@
 //! An [`Engine`] is one group on this node. It takes encoded batches, gives them to the replica
 //! when they are committed, and answers peers. How openraft must be set, and why, is in
 //! [`Engine::start`]; what it stores is in [`log`] and [`applier`], how it speaks in [`network`], and when in
-//! [`heartbeat`]; who has answered it in [`answers`]; how it begins in [`founding`].
-//! What must never live here: when to propose, who waits for what, and anything of betting.
+//! [`heartbeat`]; who has answered it in [`answers`]; how long its peers may be silent in [`leases`]; how it begins in
+//! [`founding`]. What must never live here: when to propose, who waits for what, and anything of betting.
 
 mod answers;
 mod applier;
 mod codec;
 mod founding;
 mod heartbeat;
+mod leases;
 mod log;
 mod members;
 mod network;
@@ -45,6 +46,7 @@ use tokio::time::Instant;
 
 pub(crate) use applier::Driven;
 pub(crate) use codec::BATCH;
+pub(crate) use leases::Leases;
 pub(crate) use log::GroupLog;
 pub(crate) use members::Members;
 pub(crate) use network::Links;
@@ -71,6 +73,7 @@ pub(crate) struct Start {
     pub cell: CellId,
     pub id: RaftId,
     pub timing: Timing,
+    pub leases: Arc<Leases>,
     pub links: Links,
     /// Or why it cannot be read.
     pub log: Result<GroupLog, String>,
@@ -152,6 +155,7 @@ pub(crate) struct Engine {
     /// Each append that waits for its answer has one.
     appending: Arc<()>,
     election: Duration,
+    leases: Arc<Leases>,
     keep_log: u64,
     /// The snapshot up to which the log was to be purged last.
     purging: AtomicU64,
@@ -177,7 +181,7 @@ impl Engine {
     /// A sentence: the log or the snapshot is unreadable, or an entry halts the replica.
     // An `async fn` would be compiled where it is awaited, and all of openraft with it, in each program anew.
     pub fn start(start: Start) -> BoxFuture<'static, Result<Self, String>> {
-        let Start { cell, id, timing, links, log, founders, snapshots, archive, replica, entropy } = start;
+        let Start { cell, id, timing, leases, links, log, founders, snapshots, archive, replica, entropy } = start;
         Box::pin(async move {
             let (mut config, log, answers) = (config(cell, &timing)?, log?, links.answers.clone());
             if let Some(founders) = founders {
@@ -194,6 +198,7 @@ impl Engine {
                 receiving: Arc::default(),
                 appending: Arc::default(),
                 election: timing.election.1,
+                leases,
                 keep_log: timing.keep_log,
                 purging: AtomicU64::new(0),
                 led_last: Mutex::new((id, Instant::now())),
@@ -327,7 +332,8 @@ impl Engine {
                 && (members.voters().is_subset(&heard) || !mistake!("lead.led_only_by_all"));
         }
         let (by, at) = *self.led_last();
-        let heard = leader == Some(by) && at.elapsed() <= lately;
+        let longer = self.leases.longer(by.node()).filter(|_| !mistake!("ready.only_with_a_leader_as_quick"));
+        let heard = leader == Some(by) && at.elapsed() <= longer.map_or(lately, |lease| lease * 2);
         heard || (leader.is_some() && mistake!("ready.while_cut_off"))
     }
 

@@ -21,6 +21,7 @@ mod leaders;
 mod pulse;
 mod reach;
 mod rejoin;
+mod report;
 mod requests;
 mod round_trips;
 mod status;
@@ -60,7 +61,7 @@ pub(crate) use turn::{Alarm, Turn};
 
 use crate::{
     archive::Archive,
-    consensus::{Answer, Engine, GroupLog, Links, Start, Timing, message_of},
+    consensus::{Answer, Engine, GroupLog, Leases, Links, Start, Timing, message_of},
     ids::{CellId, NodeId, RaftId},
     machine::Machine,
     mesh::{Incoming, Kind, Mesh},
@@ -100,6 +101,7 @@ pub struct Host<M: Machine> {
     starved: AtomicBool,
     /// Peers that are to be handed nothing: they are leaving, have no room, are starved, or their clock is ahead.
     declining: Mutex<BTreeSet<NodeId>>,
+    leases: Arc<Leases>,
     reach: reach::Reach,
     round_trips: round_trips::RoundTrips,
     tasks: Mutex<Vec<JoinHandle<()>>>,
@@ -141,6 +143,7 @@ impl<M: Machine> Host<M> {
         let here = placement.iter().filter(|(_, replicas)| replicas.contains(&world.node)).map(|(cell, _)| *cell);
         let standings = incarnation::settle(&world, &wal, &snapshots, recovered, here, config.found).await?;
 
+        let leases = Arc::new(Leases::new(config.election.1));
         let mut groups = BTreeMap::new();
         let mut logs = BTreeMap::new();
         let mut beginnings = BTreeMap::new();
@@ -162,6 +165,7 @@ impl<M: Machine> Host<M> {
                     snapshot_every: config.snapshot_every,
                     keep_log: config.keep_log,
                 },
+                leases: leases.clone(),
                 links: Links {
                     mesh: mesh.clone(),
                     group: cell.0,
@@ -217,6 +221,7 @@ impl<M: Machine> Host<M> {
                 draining: AtomicBool::new(false),
                 starved: AtomicBool::new(false),
                 declining: Mutex::default(),
+                leases,
                 reach: reach::Reach::new(clocks::stale_after(&config)),
                 round_trips: round_trips::RoundTrips::default(),
                 tasks: Mutex::default(),

@@ -98,13 +98,11 @@ impl Setup {
         if !range(disk.write_us) || !range(disk.sync_us) {
             return wrong("`disk` takes from the first to the second number of microseconds, at most a minute");
         }
-        let (least, most) = tuning.election_ms;
-        if most > MS_MAX {
+        if tuning.election_ms.1 > MS_MAX {
             return wrong(&format!("`election_ms` is at most {MS_MAX}"));
         }
-        let ms = Duration::from_millis;
-        if let Err(why) = HostConfig::check_timers(ms(tuning.heartbeat_ms), (ms(least), ms(most))) {
-            return wrong(&format!("no node starts with this `heartbeat_ms` and `election_ms`: {why}"));
+        if let Err(why) = tuning.allows(tuning.heartbeat_ms, tuning.election_ms) {
+            return wrong(&why);
         }
         if tuning.segment_bytes < 4_096 || tuning.snapshot_every == 0 || tuning.snapshot_chunk == 0 {
             return wrong("`segment_bytes` is at least 4096, and `snapshot_every` and `snapshot_chunk` at least 1");
@@ -168,6 +166,16 @@ impl Tuning {
     /// A time that is enough with the usual elections, for these. It is never less: other timers stay as they are.
     pub fn stretched(&self, time: u64) -> u64 {
         time * self.election_ms.1.div_ceil(USUAL_ELECTION_MS)
+    }
+
+    /// Why no node of this cluster can have these timers, if none can.
+    fn allows(&self, heartbeat_ms: u64, (least, most): (u64, u64)) -> Result<(), String> {
+        if heartbeat_ms > self.heartbeat_ms || most > self.election_ms.1 {
+            return Err("the setup's `heartbeat_ms` and `election_ms` have to be the longest of any node".into());
+        }
+        let ms = Duration::from_millis;
+        HostConfig::check_timers(ms(heartbeat_ms), (ms(least), ms(most)))
+            .map_err(|why| format!("no node starts with this `heartbeat_ms` and `election_ms`: {why}"))
     }
 }
 
@@ -278,6 +286,13 @@ pub enum Fault {
         node: u16,
         format: u16,
     },
+    /// The node's configuration gets other timers, which it goes by when it is started again; at time 0, from its first
+    /// start on. None is longer than the setup's: oracles go by those.
+    Retune {
+        node: u16,
+        heartbeat_ms: u64,
+        election_ms: (u64, u64),
+    },
     /// Frames from one node to another do not arrive.
     Cut {
         from: u16,
@@ -381,6 +396,7 @@ impl Fault {
             | Fault::Throttle { node, .. }
             | Fault::Drain { node }
             | Fault::Install { node, .. }
+            | Fault::Retune { node, .. }
             | Fault::CutClients { node }
             | Fault::HealClients { node }
             | Fault::Clock { node, .. }
@@ -456,6 +472,12 @@ impl Plan {
         if let Some(step) = steps.iter().find(stranger) {
             return Err(failed(number, format!("it has {nodes} nodes, and a step names another: {:?}", step.what)));
         }
+        for step in &steps {
+            if let What::Fault(fault @ Fault::Retune { heartbeat_ms, election_ms, .. }) = &step.what {
+                let allowed = setup.tuning.allows(*heartbeat_ms, *election_ms);
+                allowed.map_err(|why| failed(number, format!("{why}: {fault:?}")))?;
+            }
+        }
         steps.sort_by_key(|step| step.at);
         Ok(Self { setup, steps })
     }
@@ -464,6 +486,15 @@ impl Plan {
     pub fn calm_until(&self) -> u64 {
         let fault = self.steps.iter().find(|step| matches!(step.what, What::Fault(_)));
         if self.setup.seldom > 0 { 0 } else { fault.map_or(u64::MAX, |step| step.at) }
+    }
+
+    /// The longest election timeout of the node that has the shortest, at any time, in milliseconds.
+    pub fn quickest_election_ms(&self) -> u64 {
+        let retuned = self.faults().filter_map(|(_, fault)| match fault {
+            Fault::Retune { election_ms: (_, most), .. } => Some(*most),
+            _ => None,
+        });
+        retuned.fold(self.setup.tuning.election_ms.1, u64::min)
     }
 
     pub fn calls(&self) -> impl Iterator<Item = (u64, &PlannedCall)> {
@@ -505,11 +536,17 @@ mod tests {
         let text = plan.to_string();
         let stranger = format!("{text}{{\"at\":5,\"fault\":{{\"kill\":{{\"node\":9}}}}}}\n");
         let typo = text.replacen("\"nodes\":3", "\"nodez\":3", 1);
+        let retuned = |heartbeat_ms, election_ms| {
+            let what = What::Fault(Fault::Retune { node: 1, heartbeat_ms, election_ms });
+            Plan { setup: plan.setup.clone(), steps: vec![Step { at: 0, what }] }.to_string()
+        };
         for (text, part) in [
             ("", "it is empty"),
             ("{}", "line 1"),
             (typo.as_str(), "nodez"),
             (stranger.as_str(), "a step names another"),
+            (&retuned(100, (250, 501)), "the longest of any node"),
+            (&retuned(100, (200, 500)), "no node starts"),
             (&text.replacen("\"format\":1", "\"format\":2", 1), "format 2"),
         ] {
             let error = Plan::parse(text).unwrap_err().to_string();

@@ -16,7 +16,7 @@ use openraft::{ServerState, async_runtime::WatchReceiver};
 use tokio::time::Instant;
 
 use super::Engine;
-use crate::{mistake, reached, seam::Transport, timer};
+use crate::{ids::RaftId, mistake, reached, seam::Transport, timer};
 
 /// A leader that was silent for so many heartbeats is missed. It leaves one out only after an append.
 const MISSED_AFTER: u32 = 2;
@@ -45,7 +45,7 @@ impl Engine {
                     let (by, at) = *self.led_last();
                     let beats = if mistake!("beat.silent_leader_missed_late") { 20 } else { MISSED_AFTER };
                     let silent = at.elapsed() > every * beats && !mistake!("beat.silent_leader_not_missed");
-                    leader != Some(by) || silent
+                    leader != Some(by) || (silent && !self.may_be_silent(by, at.elapsed()))
                 }
             };
             self.raft.runtime_config().tick(missed);
@@ -60,6 +60,12 @@ impl Engine {
                 return;
             }
         }
+    }
+
+    /// Whether a leader has [slower timers](super::leases) than this replica, by which that is not long.
+    fn may_be_silent(&self, leader: RaftId, for_so_long: Duration) -> bool {
+        self.leases.longer(leader.node()).is_some_and(|lease| for_so_long <= lease)
+            && !mistake!("beat.slower_leader_deposed")
     }
 
     /// On the leader: whether his lease is over although he is connected with a quorum. Without one he has to beat on:

@@ -27,11 +27,10 @@ use std::{
     time::Duration,
 };
 
-use bytes::Buf;
 use futures::future::join_all;
 use tokio::time::Instant;
 
-use super::{Host, HostConfig, formats, lead};
+use super::{Host, HostConfig, lead, report::Report};
 use crate::{
     ids::{CellId, NodeId},
     machine::Machine,
@@ -210,27 +209,19 @@ const IS_BEHIND: [u8; 2] = [DECLINES, 0];
 
 /// Answers a peer that asks the time, and says what this node knows.
 pub(super) fn tell<M: Machine>(host: &Host<M>, incoming: &Incoming) {
-    let (format, reaches, slow_disk) = (host.turn.formats.own(), host.reaches(), host.wal.slow_for().is_some());
-    host.mesh.reply(incoming.reply, |to| put_answer(to, host.world.clock.now_ms(), format, reaches, slow_disk));
+    let report = Report {
+        now_ms: host.world.clock.now_ms(),
+        format: host.turn.formats.own(),
+        reaches: Some(host.reaches()),
+        slow_disk: host.wal.slow_for().is_some(),
+        lease: Some(host.config.election.1),
+    };
+    host.mesh.reply(incoming.reply, |to| report.put(to));
 }
 
 /// Whether the peer that asks the time is to be handed nothing.
 pub(super) fn declines(question: &Incoming) -> bool {
     question.body[..] == [DECLINES]
-}
-
-fn put_answer(to: &mut Vec<u8>, now_ms: u64, format: u16, reaches: u16, slow_disk: bool) {
-    to.extend_from_slice(&now_ms.to_le_bytes());
-    to.extend_from_slice(&format.to_le_bytes());
-    to.extend_from_slice(&reaches.to_le_bytes());
-    to.push(u8::from(slow_disk));
-}
-
-/// The time, the newest format that the peer's program knows, how many nodes it [reaches](super::reach), and whether
-/// its disk is slow. Older programs say less; whatever follows is of a newer one.
-fn take_answer(mut body: impl Buf) -> Option<(u64, u16, Option<u16>, bool)> {
-    let (now_ms, format) = (body.try_get_u64_le().ok()?, body.try_get_u16_le().unwrap_or(formats::FIRST));
-    Some((now_ms, format, body.try_get_u16_le().ok(), body.try_get_u8() == Ok(1)))
 }
 
 /// Compares clocks, and what nodes know, for as long as the host lives.
@@ -322,39 +313,26 @@ async fn ask<M: Machine>(host: &Host<M>, peer: NodeId, patience: Duration) {
         );
     }
     if let Ok(Ok(body)) = answer
-        && let Some((theirs, format, reaches, slow_disk)) = take_answer(body)
+        && let Some(Report { now_ms: theirs, format, reaches, slow_disk, lease }) = Report::take(body)
     {
         host.turn.clocks.learn(peer, sent, theirs, clock.now_ms(), offset);
         host.turn.formats.learn(peer, format);
         host.reach.learn(peer, reaches, host.reaches());
         host.round_trips.learn(peer, slow_disk);
+        if host.leases.learn(peer, lease) {
+            tracing::warn!(
+                %peer,
+                theirs = ?lease.unwrap_or_default(),
+                own = ?host.config.election.1,
+                "this peer has another `raft.election_max_ms`, and an election may take as long as the longer one: give all nodes the same timers"
+            );
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::{super::turn::tests::Still, *};
-
-    #[test]
-    fn programs_of_all_times_understand_each_other() {
-        let mut answer = Vec::new();
-        put_answer(&mut answer, 1_700_000_000_000, 2, 4, true);
-        assert_eq!(
-            answer,
-            [0, 0x68, 0xe5, 0xcf, 0x8b, 1, 0, 0, 2, 0, 4, 0, 1],
-            "a program of another version reads this"
-        );
-        assert_eq!(take_answer(&answer[..]), Some((1_700_000_000_000, 2, Some(4), true)));
-        assert_eq!(take_answer(&[&answer[..], b"more"].concat()[..]), Some((1_700_000_000_000, 2, Some(4), true)));
-        assert_eq!(take_answer(&answer[..12]), Some((1_700_000_000_000, 2, Some(4), false)), "it times no syncs yet");
-        assert_eq!(take_answer(&answer[..10]), Some((1_700_000_000_000, 2, None, false)), "nor counts peers");
-        assert_eq!(
-            take_answer(&answer[..8]),
-            Some((1_700_000_000_000, formats::FIRST, None, false)),
-            "nor knows formats"
-        );
-        assert_eq!(take_answer(&answer[..7]), None);
-    }
 
     #[tokio::test(start_paused = true)]
     async fn only_what_is_certain_counts() {

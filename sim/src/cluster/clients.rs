@@ -204,7 +204,7 @@ impl Clients {
             calm_until: plan.calm_until(),
             beyond: BTreeMap::new(),
             room: Room::new(&plan.setup),
-            service: Service::new(&plan.setup),
+            service: Service::new(plan),
             missed: Missed::new(plan),
             clocks_wrong: plan.setup.drift > 0 || plan.faults().any(|(_, fault)| matches!(fault, Fault::Clock { .. })),
             counts: Counts::default(),

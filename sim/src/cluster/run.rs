@@ -58,7 +58,7 @@ use super::{
 use crate::{
     books::CONGESTED_AT,
     oracles::Violation,
-    plan::{Plan, Setup, Step, What},
+    plan::{Fault, Plan, Setup, Step, Tuning, What},
     rng,
     trace::{Event, Trace},
 };
@@ -128,7 +128,10 @@ pub struct Run {
     leading: BTreeMap<(NodeId, CellId), (u64, bool)>,
     /// Nodes whose log could not be written, and since when that is seen.
     failing: BTreeMap<NodeId, u64>,
+    /// Of every node, but for its program and its timers.
     config: HostConfig,
+    /// Nodes that start with other timers than the setup's.
+    retuned: BTreeMap<NodeId, Tuning>,
     now: u64,
     faults: u64,
     /// Nodes through which everything was audited at the end.
@@ -190,8 +193,6 @@ impl Run {
         config.keep_log = tuning.keep_log;
         config.segment_bytes = tuning.segment_bytes;
         config.reserve_bytes = tuning.segment_bytes;
-        config.heartbeat = Duration::from_millis(tuning.heartbeat_ms);
-        config.election = (Duration::from_millis(tuning.election_ms.0), Duration::from_millis(tuning.election_ms.1));
         config.max_queue = tuning.max_queue;
         config.congested_at = CONGESTED_AT;
         config.snapshot_chunk = tuning.snapshot_chunk;
@@ -232,9 +233,13 @@ impl Run {
             damaged: false,
             rotten: BTreeMap::new(),
             config,
+            retuned: BTreeMap::new(),
             setup,
             watch,
         };
+        for (_, fault) in plan.faults().filter(|(at, fault)| *at == 0 && matches!(fault, Fault::Retune { .. })) {
+            run.fault(fault);
+        }
         for id in ids {
             run.start(id);
         }
@@ -378,7 +383,15 @@ impl Run {
         self.watch.note("start", Some(id), &[node.lives + 1], String::new);
         self.moved();
         let up = self.nodes.iter().filter(|(_, node)| node.life.is_some()).map(|(id, _)| *id);
-        let config = HostConfig { format: self.programs.start(id, up), ..self.config.clone() };
+        let Tuning { heartbeat_ms, election_ms: (least, most), .. } =
+            *self.retuned.get(&id).unwrap_or(&self.setup.tuning);
+        let ms = Duration::from_millis;
+        let config = HostConfig {
+            format: self.programs.start(id, up),
+            heartbeat: ms(heartbeat_ms),
+            election: (ms(least), ms(most)),
+            ..self.config.clone()
+        };
         let node = self.nodes.get_mut(&id).expect("a node of the plan");
         node.start(self.now, self.setup.choices, config, limits, record);
     }

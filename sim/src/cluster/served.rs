@@ -14,7 +14,7 @@ use stakehold_raft::{CellId, Cells, NodeId, ids::kind};
 use super::asked::{GRAIN_MS, once};
 use crate::{
     oracles::Violation,
-    plan::{Setup, Tuning},
+    plan::{Plan, Tuning},
 };
 
 /// After so long without a change everything is led, and leaders are where they stay.
@@ -56,12 +56,13 @@ pub struct Try<'a> {
 }
 
 impl Service {
-    pub fn new(setup: &Setup) -> Self {
+    pub fn new(plan: &Plan) -> Self {
+        let setup = &plan.setup;
         let turn_us = setup.net.most_us + setup.disk.sync_us.1 + setup.disk.write_us.1 + WINDOW_US;
         Self {
             prompt_us: (setup.net.lost == 0).then_some(TURNS * turn_us),
             cells: Cells::new(setup.cells).expect("the plan was checked"),
-            election_us: setup.tuning.election_ms.1 * 4 * 1_000,
+            election_us: plan.quickest_election_ms() * 4 * 1_000,
             tuning: setup.tuning,
             promptly: true,
             nodes: BTreeSet::new(),
@@ -227,8 +228,8 @@ mod tests {
     use super::*;
     use crate::generate::{self, Scenario, Wish};
 
-    fn setup() -> Setup {
-        generate::plan(Scenario::named("quiet-day").expect("it is one"), 7, &Wish::default()).setup
+    fn plan() -> Plan {
+        generate::plan(Scenario::named("quiet-day").expect("it is one"), 7, &Wish::default())
     }
 
     const READ: Request = Request::GetAccount { account: AccountId(1) };
@@ -239,7 +240,7 @@ mod tests {
 
     #[test]
     fn an_answer_is_owed_where_nothing_has_happened_for_a_while() {
-        let mut service = Service::new(&setup());
+        let mut service = Service::new(&plan());
         let unserved = |service: &Service, asked| service.gave_up(asked).is_err();
         assert!(!unserved(&service, asked(&READ, 9_000_000)));
         service.goes_on(1_000_000, [NodeId(1), NodeId(2)].into(), true);
@@ -257,9 +258,10 @@ mod tests {
 
     #[test]
     fn an_answer_takes_as_long_as_its_way_and_the_bet_delay() {
-        let mut setup = setup();
+        let mut plan = plan();
+        let setup = &mut plan.setup;
         (setup.net.most_us, setup.net.lost, setup.disk.sync_us.1, setup.disk.write_us.1) = (4_000, 0, 6_000, 0);
-        let mut service = Service::new(&setup);
+        let mut service = Service::new(&plan);
         let late = |service: &Service, took: u64, delay_ms| {
             service.prompt(asked(&READ, 9_000_000), 9_000_000 + took, delay_ms)
         };
@@ -267,17 +269,17 @@ mod tests {
         service.goes_on(1_000_000, [NodeId(1)].into(), true);
         assert!(late(&service, 400_000, 0).is_ok() && late(&service, 400_001, 0).is_err());
         assert!(late(&service, 1_400_000, 1_000).is_ok());
-        setup.net.lost = 1;
-        let mut lossy = Service::new(&setup);
+        plan.setup.net.lost = 1;
+        let mut lossy = Service::new(&plan);
         lossy.goes_on(1_000_000, [NodeId(1)].into(), true);
         assert!(late(&lossy, 500_000, 0).is_ok(), "a packet that is lost is sent again some time");
     }
 
     #[test]
     fn whoever_waits_for_an_election_waits_where_somebody_has_led_until_it() {
-        let setup = setup();
-        let election = setup.tuning.election_ms.1 * 4 * 1_000;
-        let mut service = Service::new(&setup);
+        let plan = plan();
+        let election = plan.setup.tuning.election_ms.1 * 4 * 1_000;
+        let mut service = Service::new(&plan);
         assert!(service.refused(asked(&READ, 0), 1_000).is_ok(), "nobody has led yet");
         service.answered(asked(&READ, 5_000), &Ok(Response::Done), 6_000, false).unwrap();
         assert!(service.refused(asked(&READ, 9_000), 10_000).is_err());

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use super::{faults::QUIET_MS, scenarios::Profile};
 use crate::{
-    plan::{Fault, Step, What},
+    plan::{Fault, Step, Tuning, What},
     rng::Rng,
 };
 
@@ -14,6 +14,8 @@ use crate::{
 pub enum Promise {
     /// Every node drains, stops and starts again, one after the other, over the whole run.
     EveryNodeInTurn,
+    /// The same, and they come back with other timers: the day's own in the place of these, or the other way round.
+    NewTimersInTurn(Tuning),
     /// The whole cluster loses its power twice, and stands in between.
     TwoPowerLosses,
     /// A node dies while most is asked of the cluster.
@@ -36,6 +38,7 @@ pub fn steps(profile: &Profile, surge: &Range<u64>, random: &[Step], rng: &mut R
     match profile.promise {
         None => {}
         Some(Promise::EveryNodeInTurn) => maker.every_node_in_turn(),
+        Some(Promise::NewTimersInTurn(quicker)) => maker.new_timers_in_turn(quicker),
         Some(Promise::TwoPowerLosses) => maker.two_power_losses(),
         Some(Promise::DeathInTheSurge) => maker.death_in(surge, random),
     }
@@ -57,6 +60,18 @@ impl Maker<'_> {
             let at = QUIET_MS + u64::from(nth) * turn_ms + self.rng.below(turn_ms / 4);
             // A node that has drained stops, and is started again by whoever watches over it.
             self.at(at, Fault::Drain { node: 1 + (first + nth) % nodes });
+        }
+    }
+
+    fn new_timers_in_turn(&mut self, quicker: Tuning) {
+        let (old, new) = *self.rng.pick(&[(quicker, self.profile.tuning), (self.profile.tuning, quicker)]);
+        self.every_node_in_turn();
+        for turn in std::mem::take(&mut self.steps) {
+            let What::Fault(Fault::Drain { node }) = turn.what else { continue };
+            for (at, Tuning { heartbeat_ms, election_ms, .. }) in [(0, old), (turn.at, new)] {
+                self.steps.push(Step { at, what: What::Fault(Fault::Retune { node, heartbeat_ms, election_ms }) });
+            }
+            self.steps.push(turn);
         }
     }
 

@@ -77,7 +77,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 15] = [
+pub const SCENARIOS: [Scenario; 16] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -132,6 +132,11 @@ pub const SCENARIOS: [Scenario; 15] = [
         name: "odd-timers",
         what: "a swarm with long election timeouts, at the edges of what a node accepts",
         make: odd_timers,
+    },
+    Scenario {
+        name: "new-timers",
+        what: "a swarm in which every node in turn drains, and comes back with far slower or far quicker timers",
+        make: new_timers,
     },
 ];
 
@@ -463,4 +468,16 @@ fn odd_timers(rng: &mut Rng) -> Profile {
     *heartbeat_ms = *rng.pick(&[usual, *heartbeat_ms]);
     *least = *rng.pick(&[2 * *heartbeat_ms + 1, *least, *most - *heartbeat_ms]);
     profile
+}
+
+fn new_timers(rng: &mut Rng) -> Profile {
+    let mut profile = Profile { far_apart: 0, hasty: 0, short_handed: 0, ..swarm(rng) };
+    // Each turn is long enough for everybody to have to serve again.
+    profile.until_ms = 6_000 * u64::from(profile.nodes);
+    let quicker = profile.tuning;
+    profile.slow_down(*rng.pick(&[3, 6, 12]));
+    if rng.percent(50) {
+        profile.nothing_else_is_wrong();
+    }
+    Profile { promise: Some(Promise::NewTimersInTurn(quicker)), ..profile }
 }

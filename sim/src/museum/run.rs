@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 29] = [
+const PLANS: [&str; 31] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/call-that-was-stuck-past-its-deadline-is-not-done.plan"),
     include_str!("../../corpus/cancel-finds-an-order-that-the-last-leader-had.plan"),
@@ -30,8 +30,10 @@ const PLANS: [&str; 29] = [
     include_str!("../../corpus/leader-again-waits-for-no-old-tick.plan"),
     include_str!("../../corpus/leader-who-is-answered-just-within-his-lease-gives-way.plan"),
     include_str!("../../corpus/leader-with-a-long-lease-gives-way.plan"),
+    include_str!("../../corpus/leader-with-slower-timers-is-not-deposed.plan"),
     include_str!("../../corpus/log-that-fails-ends-the-node.plan"),
     include_str!("../../corpus/log-written-to-the-wrong-place-is-missed.plan"),
+    include_str!("../../corpus/node-serves-under-a-leader-with-slower-timers.plan"),
     include_str!("../../corpus/node-whose-disk-hangs-hands-over-what-it-leads.plan"),
     include_str!("../../corpus/node-with-unreadable-disk-does-not-start.plan"),
     include_str!("../../corpus/purge-that-was-forgotten-gets-a-newer-snapshot.plan"),

@@ -140,6 +140,7 @@ impl History {
             | Fault::PowerLossOfAll
             | Fault::Drain { .. }
             | Fault::Install { .. }
+            | Fault::Retune { .. }
             | Fault::Reset { .. }
             | Fault::ResetBulk { .. }
             | Fault::Rot { .. }

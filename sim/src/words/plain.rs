@@ -23,6 +23,9 @@ pub fn fault(fault: &Fault) -> String {
         Fault::Throttle { node, percent: 100.. } => format!("n{node} gets all the time it needs again"),
         Fault::Throttle { node, percent } => format!("n{node} gets {percent} % of its time"),
         Fault::Drain { node } => format!("n{node} is asked to leave"),
+        Fault::Retune { node, heartbeat_ms, election_ms: (least, most) } => {
+            format!("n{node} is set to a heartbeat of {heartbeat_ms} ms and elections after {least} to {most}")
+        }
         Fault::Install { node, format } => format!("n{node} gets a program that knows format {format}"),
         Fault::Cut { from, to } => format!("n{from} no longer reaches n{to}"),
         Fault::Heal { from, to } => format!("n{from} reaches n{to} again"),

@@ -66,7 +66,7 @@ impl Run {
             Fault::Start { .. } | Fault::Resume { .. } | Fault::Heal { .. } | Fault::HealAll if !*eventful => {
                 staying.retain(|cell, (leader, _)| self.placement[cell].first() == Some(leader));
             }
-            Fault::Install { .. } => {}
+            Fault::Install { .. } | Fault::Retune { .. } => {}
             _ => {
                 staying.clear();
                 *eventful = true;

@@ -11,7 +11,7 @@ use super::{Run, usual};
 use crate::{
     cluster::node::{End, Life},
     disk::harm,
-    plan::Fault,
+    plan::{Fault, Tuning},
     rng,
 };
 
@@ -46,6 +46,9 @@ impl Run {
                 if let Some(life) = self.life(node) {
                     life.leaves |= life.drain(limit);
                 }
+            }
+            Fault::Retune { node, heartbeat_ms, election_ms } => {
+                self.retuned.insert(NodeId(node), Tuning { heartbeat_ms, election_ms, ..self.setup.tuning });
             }
             Fault::Install { node, format } => self.programs.install(NodeId(node), format),
             Fault::Cut { from, to } => self.wires.cut(now, NodeId(from), NodeId(to)),

@@ -42,7 +42,7 @@ impl Run {
                 }
             }
             // Nobody notices before the node starts again. In an upgrade it comes right before each drain.
-            Fault::Install { .. } => return,
+            Fault::Install { .. } | Fault::Retune { .. } => return,
             Fault::Start { .. } => {}
             _ => self.leaving.hindered = true,
         }
