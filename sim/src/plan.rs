@@ -7,12 +7,12 @@
 //! ([`crate::rng::of`]), not of what was chosen before it. So a step that is taken out changes nothing
 //! for the others.
 
-use std::time::Duration;
+mod tuning;
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::{api::Request, domain::format};
-use stakehold_raft::host::HostConfig;
 
+pub use self::tuning::{Pipes, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS};
 use crate::museum::catalogue;
 
 /// Version of the text format.
@@ -80,6 +80,11 @@ const MS_MAX: u64 = 100 * 86_400_000;
 const US_MAX: u64 = 60_000_000;
 
 impl Setup {
+    /// Whether nothing but faults gets in the way: nothing seldom happens, and no pipe is narrow.
+    pub fn is_smooth(&self) -> bool {
+        self.seldom == 0 && self.tuning.pipes.is_none()
+    }
+
     /// # Errors
     /// A sentence, when no cluster can be set up like this.
     pub fn check(&self) -> Result<(), String> {
@@ -106,6 +111,9 @@ impl Setup {
         }
         if tuning.segment_bytes < 4_096 || tuning.snapshot_every == 0 || tuning.snapshot_chunk == 0 {
             return wrong("`segment_bytes` is at least 4096, and `snapshot_every` and `snapshot_chunk` at least 1");
+        }
+        if !tuning.pipes.is_none_or(Pipes::are_possible) {
+            return wrong(&format!("each of the `pipes` is from 1 to {}", Pipes::WIDEST));
         }
         if self.drift > DRIFT_MAX {
             return wrong(&format!("`drift` is at most {DRIFT_MAX}"));
@@ -141,54 +149,6 @@ pub struct Net {
 pub struct Disk {
     pub write_us: (u64, u64),
     pub sync_us: (u64, u64),
-}
-
-/// The node's own settings: small ones make rare paths common.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Tuning {
-    pub snapshot_every: u64,
-    pub keep_log: u64,
-    pub segment_bytes: u64,
-    pub heartbeat_ms: u64,
-    pub election_ms: (u64, u64),
-    pub calls_per_cell: usize,
-    pub max_queue: usize,
-    /// Bytes in one chunk of a snapshot on its way to a peer.
-    #[serde(default = "whole_snapshots", skip_serializing_if = "are_whole_snapshots")]
-    pub snapshot_chunk: usize,
-}
-
-/// The longest election timeout of a node that is not told otherwise.
-pub const USUAL_ELECTION_MS: u64 = 500;
-
-impl Tuning {
-    /// A time that is enough with the usual elections, for these. It is never less: other timers stay as they are.
-    pub fn stretched(&self, time: u64) -> u64 {
-        time * self.election_ms.1.div_ceil(USUAL_ELECTION_MS)
-    }
-
-    /// Why no node of this cluster can have these timers, if none can.
-    fn allows(&self, heartbeat_ms: u64, (least, most): (u64, u64)) -> Result<(), String> {
-        if heartbeat_ms > self.heartbeat_ms || most > self.election_ms.1 {
-            return Err("the setup's `heartbeat_ms` and `election_ms` have to be the longest of any node".into());
-        }
-        let ms = Duration::from_millis;
-        HostConfig::check_timers(ms(heartbeat_ms), (ms(least), ms(most)))
-            .map_err(|why| format!("no node starts with this `heartbeat_ms` and `election_ms`: {why}"))
-    }
-}
-
-/// As much as all snapshots of a simulation have.
-pub const WHOLE_SNAPSHOTS: usize = 512 << 10;
-
-fn whole_snapshots() -> usize {
-    WHOLE_SNAPSHOTS
-}
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde wants it so")]
-fn are_whole_snapshots(chunk: &usize) -> bool {
-    *chunk == WHOLE_SNAPSHOTS
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -482,10 +442,10 @@ impl Plan {
         Ok(Self { setup, steps })
     }
 
-    /// When the first fault begins; at once if anything seldom happens.
+    /// When the first fault begins; at once if [anything else](Setup::is_smooth) gets in the way.
     pub fn calm_until(&self) -> u64 {
         let fault = self.steps.iter().find(|step| matches!(step.what, What::Fault(_)));
-        if self.setup.seldom > 0 { 0 } else { fault.map_or(u64::MAX, |step| step.at) }
+        if self.setup.is_smooth() { fault.map_or(u64::MAX, |step| step.at) } else { 0 }
     }
 
     /// The longest election timeout of the node that has the shortest, at any time, in milliseconds.

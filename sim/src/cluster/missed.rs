@@ -34,7 +34,7 @@ pub struct Missed {
 /// has lost touch and finds it again knows nothing of what has waited for it elsewhere.
 fn one_by_one(plan: &Plan) -> bool {
     let Plan { setup, .. } = plan;
-    let quiet = setup.nodes == 3 && setup.seldom == 0 && setup.drift == 0 && setup.net.lost == 0;
+    let quiet = setup.nodes == 3 && setup.is_smooth() && setup.drift == 0 && setup.net.lost == 0;
     let leaves = |fault: &Fault| matches!(fault, Fault::Drain { .. });
     let others = plan.faults().any(|(_, fault)| !leaves(fault) && !matches!(fault, Fault::Install { .. }));
     let left: Vec<u64> = plan.faults().filter(|(_, fault)| leaves(fault)).map(|(at, _)| at).collect();

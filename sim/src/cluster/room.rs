@@ -57,7 +57,7 @@ pub struct Room {
 impl Room {
     pub fn new(setup: &Setup) -> Self {
         let tuning = &setup.tuning;
-        let alone = setup.seldom == 0 && tuning.max_queue >= tuning.calls_per_cell;
+        let alone = setup.is_smooth() && tuning.max_queue >= tuning.calls_per_cell;
         Self { most: if alone { tuning.calls_per_cell } else { 0 }, served: BTreeMap::new() }
     }
 

@@ -58,7 +58,7 @@ use super::{
 use crate::{
     books::CONGESTED_AT,
     oracles::Violation,
-    plan::{Fault, Plan, Setup, Step, Tuning, What},
+    plan::{Fault, Pipes, Plan, Setup, Step, Tuning, What},
     rng,
     trace::{Event, Trace},
 };
@@ -197,6 +197,12 @@ impl Run {
         config.congested_at = CONGESTED_AT;
         config.snapshot_chunk = tuning.snapshot_chunk;
         config.snapshot_stall = SNAPSHOT_STALL;
+        if let Some(Pipes { max_in_flight, gather, max_round, max_run, max_runs, max_pending, effects_kept }) =
+            tuning.pipes
+        {
+            config =
+                HostConfig { max_in_flight, gather, max_round, max_run, max_runs, max_pending, effects_kept, ..config };
+        }
         let choice = |what: u64, id: &NodeId| rng::of(setup.choices, &[what, u64::from(id.0)]);
         let pace = |id: &NodeId| EVEN_PACE - drift + choice(0xD21F, id) % (2 * drift + 1);
         let node = |id: &NodeId| (*id, SimNode::new(*id, choice(0xD15C, id), pace(id)));
@@ -426,7 +432,8 @@ impl Run {
     }
 
     fn run_node(&mut self, id: NodeId, to: u64) {
-        let calm = self.work_until().is_some();
+        // Where few effects are kept, a node misses some of its own.
+        let calm = self.work_until().is_some() && self.setup.tuning.pipes.is_none();
         let node = self.nodes.get_mut(&id).expect("a node of the plan");
         let Some(life) = node.life.as_mut().filter(|life| !life.paused) else { return };
         if life.skip(to) {
@@ -565,8 +572,11 @@ impl Run {
         if let Some(serves) = serves {
             self.clients.is_served(ask.attempt, serves);
             self.watch.asked(|asked| asked.hear(&ask.request, good_until, self.now));
-            let until_us = self.now + ask.patience_ms * 1_000;
-            self.watch.overdue(|overdue| overdue.hear(&ask.request, until_us));
+            // Where a queue holds many rounds, the log does not tell when something was taken in.
+            if self.setup.tuning.pipes.is_none() {
+                let until_us = self.now + ask.patience_ms * 1_000;
+                self.watch.overdue(|overdue| overdue.hear(&ask.request, until_us));
+            }
         } else {
             self.clients.refused(self.now, ask.attempt);
         }

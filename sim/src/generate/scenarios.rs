@@ -6,7 +6,7 @@ use super::{
     programs::Upgrade,
 };
 use crate::{
-    plan::{Disk, FORMAT, Net, Setup, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
+    plan::{Disk, FORMAT, Net, Pipes, Setup, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
     rng::{self, Rng},
 };
 
@@ -77,7 +77,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 16] = [
+pub const SCENARIOS: [Scenario; 17] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -137,6 +137,11 @@ pub const SCENARIOS: [Scenario; 16] = [
         name: "new-timers",
         what: "a swarm in which every node in turn drains, and comes back with far slower or far quicker timers",
         make: new_timers,
+    },
+    Scenario {
+        name: "narrow-pipes",
+        what: "a swarm in which so little may be under way that rounds, streams and links are often full",
+        make: narrow_pipes,
     },
 ];
 
@@ -218,6 +223,7 @@ fn tuning(rng: &mut Rng) -> Tuning {
         snapshot_every: *rng.pick(&[20, 50, 200]),
         keep_log: *rng.pick(&[20, 100, 400]),
         segment_bytes: *rng.pick(&[256 << 10, 512 << 10, 1 << 20]),
+        pipes: None,
         heartbeat_ms: 100,
         election_ms: (USUAL_ELECTION_MS / 2, USUAL_ELECTION_MS),
         calls_per_cell: *rng.pick(&[256, 1_024, 4_096]),
@@ -480,4 +486,21 @@ fn new_timers(rng: &mut Rng) -> Profile {
         profile.nothing_else_is_wrong();
     }
     Profile { promise: Some(Promise::NewTimersInTurn(quicker)), ..profile }
+}
+
+fn narrow_pipes(rng: &mut Rng) -> Profile {
+    let mut profile = Profile { short_handed: 0, ..swarm(rng) };
+    let pipes = Pipes {
+        max_in_flight: *rng.pick(&[4, 16]),
+        gather: *rng.pick(&[1, 2]),
+        max_round: *rng.pick(&[4, 16]),
+        max_run: *rng.pick(&[2, 8]),
+        max_runs: *rng.pick(&[1, 4]),
+        max_pending: *rng.pick(&[32, 128]),
+        effects_kept: *rng.pick(&[1, 4, 64]),
+    };
+    // Two round trips long, as a real node's. A queue that takes longer than clients wait is kept full by their retries.
+    profile.tuning.max_queue = 2 * pipes.max_in_flight * pipes.max_round;
+    profile.tuning.pipes = Some(pipes);
+    profile
 }

@@ -17,8 +17,9 @@ const DELAY_MS: u64 = 10;
 /// degrees is called again.
 pub type Change = fn(&mut Plan) -> bool;
 
-pub const OF_ALL: [Change; 11] = [
+pub const OF_ALL: [Change; 12] = [
     no_seldom,
+    wide_pipes,
     no_drift,
     no_hang_ups,
     no_tokens,
@@ -39,6 +40,10 @@ fn set<T: PartialEq>(place: &mut T, value: T) -> bool {
 
 fn no_seldom(plan: &mut Plan) -> bool {
     set(&mut plan.setup.seldom, 0)
+}
+
+fn wide_pipes(plan: &mut Plan) -> bool {
+    set(&mut plan.setup.tuning.pipes, None)
 }
 
 fn no_drift(plan: &mut Plan) -> bool {

@@ -90,7 +90,8 @@ impl Run {
     /// The nodes that see each other, or at least one who can lead for them, if there is a quorum of them for every
     /// cell; None where anything else is wrong than that the others are away.
     fn together(&self) -> Option<BTreeSet<NodeId>> {
-        if (self.setup.seldom > 0 && !self.resting) || self.damaged || self.throttled.is_anybody() {
+        let hindered = (self.setup.seldom > 0 && !self.resting) || self.setup.tuning.pipes.is_some();
+        if hindered || self.damaged || self.throttled.is_anybody() {
             return None;
         }
         let up: Vec<NodeId> = self.nodes.iter().filter(|(_, node)| runs(node)).map(|(id, _)| *id).collect();

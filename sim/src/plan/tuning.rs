@@ -1,0 +1,82 @@
+//! What the nodes of a plan are set to. What never lives here: what is done to them.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use stakehold_raft::HostConfig;
+
+/// The node's own settings: small ones make rare paths common.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Tuning {
+    pub snapshot_every: u64,
+    pub keep_log: u64,
+    pub segment_bytes: u64,
+    pub heartbeat_ms: u64,
+    pub election_ms: (u64, u64),
+    pub calls_per_cell: usize,
+    pub max_queue: usize,
+    /// Bytes in one chunk of a snapshot on its way to a peer.
+    #[serde(default = "whole_snapshots", skip_serializing_if = "are_whole_snapshots")]
+    pub snapshot_chunk: usize,
+    /// None: as wide as a real node's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pipes: Option<Pipes>,
+}
+
+/// How much may be under way at once: see [`HostConfig`]. A real node's are full only under more load than a plan has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Pipes {
+    pub max_in_flight: usize,
+    pub gather: usize,
+    pub max_round: usize,
+    pub max_run: usize,
+    pub max_runs: usize,
+    pub max_pending: usize,
+    pub effects_kept: usize,
+}
+
+impl Pipes {
+    /// No pipe is wider: what a node keeps of effects, it has room for from its start on.
+    pub(super) const WIDEST: usize = 1 << 16;
+
+    /// Whether each lets something through, and none is too wide.
+    pub(super) fn are_possible(self) -> bool {
+        let Self { max_in_flight, gather, max_round, max_run, max_runs, max_pending, effects_kept } = self;
+        let all = [max_in_flight, gather, max_round, max_run, max_runs, max_pending, effects_kept];
+        all.iter().all(|width| (1..=Self::WIDEST).contains(width))
+    }
+}
+
+/// The longest election timeout of a node that is not told otherwise.
+pub const USUAL_ELECTION_MS: u64 = 500;
+
+impl Tuning {
+    /// A time that is enough with the usual elections, for these. It is never less: other timers stay as they are.
+    pub fn stretched(&self, time: u64) -> u64 {
+        time * self.election_ms.1.div_ceil(USUAL_ELECTION_MS)
+    }
+
+    /// Why no node of this cluster can have these timers, if none can.
+    pub(super) fn allows(&self, heartbeat_ms: u64, (least, most): (u64, u64)) -> Result<(), String> {
+        if heartbeat_ms > self.heartbeat_ms || most > self.election_ms.1 {
+            return Err("the setup's `heartbeat_ms` and `election_ms` have to be the longest of any node".into());
+        }
+        let ms = Duration::from_millis;
+        HostConfig::check_timers(ms(heartbeat_ms), (ms(least), ms(most)))
+            .map_err(|why| format!("no node starts with this `heartbeat_ms` and `election_ms`: {why}"))
+    }
+}
+
+/// As much as all snapshots of a simulation have.
+pub const WHOLE_SNAPSHOTS: usize = 512 << 10;
+
+fn whole_snapshots() -> usize {
+    WHOLE_SNAPSHOTS
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde wants it so")]
+fn are_whole_snapshots(chunk: &usize) -> bool {
+    *chunk == WHOLE_SNAPSHOTS
+}
