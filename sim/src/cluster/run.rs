@@ -58,7 +58,7 @@ use super::{
 use crate::{
     books::CONGESTED_AT,
     oracles::Violation,
-    plan::{Fault, Pipes, Plan, Setup, Step, Tuning, What},
+    plan::{Fault, Plan, Setup, Step, Tuning, What},
     rng,
     trace::{Event, Trace},
 };
@@ -128,7 +128,7 @@ pub struct Run {
     leading: BTreeMap<(NodeId, CellId), (u64, bool)>,
     /// Nodes whose log could not be written, and since when that is seen.
     failing: BTreeMap<NodeId, u64>,
-    /// Of every node, but for its program and its timers.
+    /// Of every node, but for its program and its tuning.
     config: HostConfig,
     /// Nodes that start with other timers than the setup's.
     retuned: BTreeMap<NodeId, Tuning>,
@@ -186,23 +186,12 @@ impl Run {
         let drift = u64::from(setup.drift);
         watch.asked(|asked| asked.delays.drift = drift);
         let ids: Vec<NodeId> = (1..=setup.nodes).map(NodeId).collect();
-        let tuning = setup.tuning;
-        let mut config = HostConfig::new(cells, ids.iter().copied());
-        config.extra = vec![CellId::META];
-        config.snapshot_every = tuning.snapshot_every;
-        config.keep_log = tuning.keep_log;
-        config.segment_bytes = tuning.segment_bytes;
-        config.reserve_bytes = tuning.segment_bytes;
-        config.max_queue = tuning.max_queue;
-        config.congested_at = CONGESTED_AT;
-        config.snapshot_chunk = tuning.snapshot_chunk;
-        config.snapshot_stall = SNAPSHOT_STALL;
-        if let Some(Pipes { max_in_flight, gather, max_round, max_run, max_runs, max_pending, effects_kept }) =
-            tuning.pipes
-        {
-            config =
-                HostConfig { max_in_flight, gather, max_round, max_run, max_runs, max_pending, effects_kept, ..config };
-        }
+        let config = HostConfig {
+            extra: vec![CellId::META],
+            congested_at: CONGESTED_AT,
+            snapshot_stall: SNAPSHOT_STALL,
+            ..HostConfig::new(cells, ids.iter().copied())
+        };
         let choice = |what: u64, id: &NodeId| rng::of(setup.choices, &[what, u64::from(id.0)]);
         let pace = |id: &NodeId| EVEN_PACE - drift + choice(0xD21F, id) % (2 * drift + 1);
         let node = |id: &NodeId| (*id, SimNode::new(*id, choice(0xD15C, id), pace(id)));
@@ -389,15 +378,8 @@ impl Run {
         self.watch.note("start", Some(id), &[node.lives + 1], String::new);
         self.moved();
         let up = self.nodes.iter().filter(|(_, node)| node.life.is_some()).map(|(id, _)| *id);
-        let Tuning { heartbeat_ms, election_ms: (least, most), .. } =
-            *self.retuned.get(&id).unwrap_or(&self.setup.tuning);
-        let ms = Duration::from_millis;
-        let config = HostConfig {
-            format: self.programs.start(id, up),
-            heartbeat: ms(heartbeat_ms),
-            election: (ms(least), ms(most)),
-            ..self.config.clone()
-        };
+        let tuning = self.retuned.get(&id).unwrap_or(&self.setup.tuning);
+        let config = tuning.applied_to(HostConfig { format: self.programs.start(id, up), ..self.config.clone() });
         let node = self.nodes.get_mut(&id).expect("a node of the plan");
         node.start(self.now, self.setup.choices, config, limits, record);
     }

@@ -58,6 +58,25 @@ impl Tuning {
         time * self.election_ms.1.div_ceil(USUAL_ELECTION_MS)
     }
 
+    /// A node's settings, with these in the place of its own.
+    pub fn applied_to(&self, config: HostConfig) -> HostConfig {
+        let ms = Duration::from_millis;
+        let config = HostConfig {
+            snapshot_every: self.snapshot_every,
+            keep_log: self.keep_log,
+            segment_bytes: self.segment_bytes,
+            reserve_bytes: self.segment_bytes,
+            heartbeat: ms(self.heartbeat_ms),
+            election: (ms(self.election_ms.0), ms(self.election_ms.1)),
+            max_queue: self.max_queue,
+            snapshot_chunk: self.snapshot_chunk,
+            ..config
+        };
+        let Some(pipes) = self.pipes else { return config };
+        let Pipes { max_in_flight, gather, max_round, max_run, max_runs, max_pending, effects_kept } = pipes;
+        HostConfig { max_in_flight, gather, max_round, max_run, max_runs, max_pending, effects_kept, ..config }
+    }
+
     /// Why no node of this cluster can have these timers, if none can.
     pub(super) fn allows(&self, heartbeat_ms: u64, (least, most): (u64, u64)) -> Result<(), String> {
         if heartbeat_ms > self.heartbeat_ms || most > self.election_ms.1 {
