@@ -369,11 +369,12 @@ impl Exchange {
         if let Some(told) = waiting.iter().find_map(|cell| notices.remove(cell)) {
             return Err(told);
         }
-        if !self.knows_tokens() {
-            return Err("the meta cell's records are not here yet".into());
+        // Before the tokens: without a leader they are in doubt too, and that is not what the operator has to mend.
+        if !waiting.is_empty() {
+            let names: Vec<String> = waiting.iter().map(CellId::to_string).collect();
+            return Err(format!("no leader for {}", names.join(", ")));
         }
-        let names: Vec<String> = waiting.iter().map(CellId::to_string).collect();
-        if names.is_empty() { Ok(()) } else { Err(format!("no leader for {}", names.join(", "))) }
+        if self.knows_tokens() { Ok(()) } else { Err("the meta cell's records are not here yet".into()) }
     }
 
     /// Of a cell without a live replica here it is known only who is said to lead it.
