@@ -139,7 +139,7 @@ impl Setup {
 pub struct Net {
     pub least_us: u64,
     pub most_us: u64,
-    /// Frames in a thousand that come late because a packet was lost and sent again.
+    /// Frames in a thousand that come late because a packet was lost and sent again, until faults stop.
     pub lost: u32,
 }
 

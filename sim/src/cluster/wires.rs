@@ -244,6 +244,11 @@ impl Wires {
         }
     }
 
+    /// No packet that is sent from now on is lost.
+    pub fn lose_no_more(&mut self) {
+        self.net.lost = 0;
+    }
+
     pub fn slow(&mut self, a: NodeId, b: NodeId, more_us: u64) {
         if let Some(pair) = self.pairs.get_mut(&pair(a, b)) {
             pair.more_us = more_us;

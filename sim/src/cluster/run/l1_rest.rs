@@ -121,6 +121,8 @@ impl Run {
         self.clients.close();
         self.watch.faults_end();
         self.wires.heal_all(self.now);
+        // Some late answers in a row are a reason to hand a cell over: while they can come, no rest lasts.
+        self.wires.lose_no_more();
         self.cut_off.clear();
         self.throttle_nobody();
         for id in self.nodes.keys().copied().collect::<Vec<_>>() {
