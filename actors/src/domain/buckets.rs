@@ -16,6 +16,8 @@ const BUCKETS: usize = 1_024;
 const RUN_MAX: usize = 256;
 /// Buckets in one chunk of a snapshot.
 const TOGETHER: usize = 64;
+/// All that a snapshot has of an empty bucket: the number of its entries.
+const EMPTY: u8 = 0;
 
 /// A key that says where it belongs: taken modulo the number of buckets.
 pub trait Keyed: Ord + Copy {
@@ -24,6 +26,7 @@ pub trait Keyed: Ord + Copy {
 
 #[derive(Clone, Debug)]
 pub struct Buckets<K, V> {
+    /// Up to the last that holds anything: a small map is quickly copied, written and gone through.
     buckets: Vec<Bucket<K, V>>,
     len: u64,
 }
@@ -102,30 +105,33 @@ impl<K: Serialize, V: Serialize> Serialize for Bucket<K, V> {
 
 impl<K, V> Default for Buckets<K, V> {
     fn default() -> Self {
-        Self { buckets: (0..BUCKETS).map(|_| Bucket(SmallVec::new())).collect(), len: 0 }
+        Self { buckets: Vec::new(), len: 0 }
     }
 }
 
 impl<K: Keyed, V: Clone> Buckets<K, V> {
     pub fn get(&self, key: &K) -> Option<&V> {
-        // Each bet looks into one that is mostly empty, and would wait for the memory to learn that.
-        if self.len == 0 { None } else { self.buckets[key.bucket() % BUCKETS].get(key) }
+        self.buckets.get(key.bucket() % BUCKETS)?.get(key)
     }
 
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
-        self.buckets[key.bucket() % BUCKETS].get_mut(key)
+        self.buckets.get_mut(key.bucket() % BUCKETS)?.get_mut(key)
     }
 
     /// The value that was there before, if any.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
-        let before = self.buckets[key.bucket() % BUCKETS].insert(key, value);
+        let place = key.bucket() % BUCKETS;
+        if self.buckets.len() <= place {
+            self.buckets.resize_with(place + 1, || Bucket(SmallVec::new()));
+        }
+        let before = self.buckets[place].insert(key, value);
         self.len += u64::from(before.is_none());
         before
     }
 
     /// The key's bucket, its run, the keys there, and its value.
     pub(super) fn prefetch(&self, key: &K, depth: u8) {
-        let bucket = &self.buckets[key.bucket() % BUCKETS];
+        let Some(bucket) = self.buckets.get(key.bucket() % BUCKETS) else { return };
         let run = || bucket.0.get(bucket.run_of(key)).into_iter();
         match depth {
             0 => prefetch::value(bucket),
@@ -168,8 +174,13 @@ impl<K: Serialize + DeserializeOwned + Keyed, V: Serialize + DeserializeOwned + 
         K: Send + Sync,
         V: Send + Sync,
     {
-        self.buckets.chunks(TOGETHER).map(|buckets| {
-            buckets.iter().fold(Vec::with_capacity(TOGETHER), |bytes, bucket| plain::write(bucket, bytes))
+        let mut kept = self.buckets.chunks(TOGETHER);
+        (0..BUCKETS / TOGETHER).map(move |_| {
+            let buckets = kept.next().unwrap_or_default();
+            let mut bytes =
+                buckets.iter().fold(Vec::with_capacity(TOGETHER), |bytes, bucket| plain::write(bucket, bytes));
+            bytes.resize(bytes.len() + TOGETHER - buckets.len(), EMPTY);
+            bytes
         })
     }
 
@@ -228,6 +239,20 @@ mod tests {
         let bytes: Vec<u8> = map.chunks().flatten().collect();
         assert!(bytes.starts_with(&postcard::to_stdvec(&plain).unwrap()));
         assert!(Buckets::<u64, u64>::read(&mut &bytes[..]).unwrap().iter().eq(&plain));
+    }
+
+    #[test]
+    fn all_buckets_are_written_however_few_are_kept() {
+        for keys in [&[][..], &[0], &[63], &[64, 3], &[1_023], &[1_024, 700]] {
+            let (mut map, mut plain) = (Buckets::default(), vec![BTreeMap::new(); BUCKETS]);
+            for key in keys {
+                assert_eq!((map.get(key).copied(), map.get_mut(key)), (None, None));
+                map.insert(*key, 7_u8);
+                plain[u64::bucket(key) % BUCKETS].insert(*key, 7_u8);
+            }
+            let written: Vec<Vec<u8>> = plain.iter().map(|bucket| postcard::to_stdvec(bucket).unwrap()).collect();
+            assert!(map.chunks().eq(written.chunks(TOGETHER).map(<[_]>::concat)), "{keys:?}");
+        }
     }
 
     #[test]
