@@ -15,8 +15,9 @@ mod rules;
 mod views;
 mod wallet;
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, mem::take};
 
+use smallvec::SmallVec;
 use stakehold_actors::{
     api::StatementLine,
     domain::{
@@ -78,38 +79,7 @@ impl Exchange {
         }
         told(&mut naive.told, entry.effects)?;
         sent(&naive.sent, &facts.sent)?;
-        for account in &facts.accounts {
-            wallet(naive, real, *account)?;
-            views::account(naive, real, *account)?;
-            noted(naive, real, *account)?;
-        }
-        for (market, account) in &facts.stakes {
-            stake(naive, real, *market, *account)?;
-        }
-        for id in &facts.markets {
-            market(naive, real, *id)?;
-            views::market(naive, real, *id)?;
-        }
-        for effect in entry.effects {
-            if let Effect::Order { order: view, .. } = effect {
-                order(naive, real, view.market, view.order)?;
-            }
-        }
-        // And what should have changed, whether it did or not.
-        for account in std::mem::take(&mut naive.wallets_touched) {
-            wallet(naive, real, account)?;
-            noted(naive, real, account)?;
-        }
-        for id in std::mem::take(&mut naive.markets_touched) {
-            let Some(touched) = naive.markets.get_mut(&id).map(|market| std::mem::take(&mut market.touched)) else {
-                continue;
-            };
-            for at in touched {
-                let Some(other) = naive.markets.get(&id).and_then(|market| market.orders.get(at)) else { continue };
-                order(naive, real, id, other.id)?;
-                stake(naive, real, id, other.account)?;
-            }
-        }
+        touched(naive, real, facts)?;
         house(naive, real)?;
         self.needed(books, facts)
     }
@@ -129,14 +99,14 @@ impl Exchange {
     /// All of a cell.
     pub fn cell(&self, books: &Books, id: CellId) -> Result<(), Violation> {
         let (real, Some(naive)) = (books.cell(id), self.naive.get(&id)) else { return Ok(()) };
-        for account in naive.wallets.keys().copied().chain(real.accounts()) {
+        for account in each_once(naive.wallets.keys().copied().chain(real.accounts())) {
             wallet(naive, real, account)?;
             statements(naive, real, account)?;
         }
-        for id in naive.markets.keys().copied().chain(real.market_ids()) {
+        for id in each_once(naive.markets.keys().copied().chain(real.market_ids())) {
             market(naive, real, id)?;
             let (Some(other), Some(market)) = (real.market(id), naive.markets.get(&id)) else { continue };
-            for account in other.accounts().chain(market.stakes.iter().map(|stake| stake.account)) {
+            for account in each_once(other.accounts().chain(market.stakes.iter().map(|stake| stake.account))) {
                 stake(naive, real, id, account)?;
             }
             for id in market.orders.iter().map(|order| order.id) {
@@ -175,6 +145,45 @@ impl Exchange {
     pub fn at_rest(&self, books: &Books) -> Result<(), Violation> {
         self.naive.iter().try_for_each(|(id, naive)| views::pages(naive, books.cell(*id)))
     }
+}
+
+/// In their order. What either exchange names is compared, and mostly both name the same.
+fn each_once<T: Ord>(named: impl IntoIterator<Item = T>) -> SmallVec<[T; 8]> {
+    let mut named: SmallVec<[T; 8]> = named.into_iter().collect();
+    named.sort_unstable();
+    named.dedup();
+    named
+}
+
+/// Compares what an entry has changed, and what it should have changed, whether it did or not.
+fn touched(naive: &mut Cell, real: &Real, facts: &Facts<'_>) -> Result<(), Violation> {
+    let mut due = Vec::new();
+    for id in take(&mut naive.markets_touched) {
+        let Some(market) = naive.markets.get_mut(&id) else { continue };
+        let orders = take(&mut market.touched).into_iter().filter_map(|at| market.orders.get(at));
+        due.extend(orders.map(|order| (id, order.id, order.account)));
+    }
+    for account in each_once(facts.accounts.iter().copied().chain(take(&mut naive.wallets_touched))) {
+        wallet(naive, real, account)?;
+        views::account(naive, real, account)?;
+        noted(naive, real, account)?;
+    }
+    let stakes = due.iter().map(|(market, _, account)| (*market, *account));
+    for (market, account) in each_once(facts.stakes.iter().copied().chain(stakes)) {
+        stake(naive, real, market, account)?;
+    }
+    for id in &facts.markets {
+        market(naive, real, *id)?;
+        views::market(naive, real, *id)?;
+    }
+    let shown = facts.entry.effects.iter().filter_map(|effect| match effect {
+        Effect::Order { order, .. } => Some((order.market, order.order)),
+        _ => None,
+    });
+    for (market, id) in each_once(shown.chain(due.iter().map(|(market, id, _)| (*market, *id)))) {
+        order(naive, real, market, id)?;
+    }
+    Ok(())
 }
 
 /// Whom it concerns: what is told to one must come in its order; of others it does not matter.

@@ -61,7 +61,7 @@ pub(super) fn orders(naive: &Cell, real: &Real) -> Result<(), Violation> {
             let is = real.orders_of(account, Some(market.id));
             let id = market.id;
             ensure!(is == must, "Reference", "the orders of {account} in {id} are {is:?} and must be {must:?}");
-            together.extend(of(&market.orders));
+            together.extend(if market.finalised { of(&market.orders) } else { must });
         }
         let is = real.orders_of(account, None);
         ensure!(is == together, "Reference", "the orders of {account} are {is:?} and must be {together:?}");
