@@ -25,7 +25,10 @@ use self::{
     facts::Facts, i1_money::Money, i3_streams::Streams, i4_references::Answers, i5_book::Pitches, i6_suspension::Times,
     i9_ledger::Ledgers, reference::Exchange,
 };
-use crate::books::{Books, Entry};
+use crate::{
+    books::{Books, Entry},
+    table::Table,
+};
 
 /// Everybody who sees violations: the invariants, rest, and those that are named for what they watch.
 #[rustfmt::skip]
@@ -76,6 +79,8 @@ pub(crate) use ensure;
 
 /// How often what happened.
 pub type Counts = BTreeMap<&'static str, u64>;
+/// The same while it is counted, several times for each entry.
+type Tally = Table<&'static str, u64>;
 
 /// Entries of a cell after which all of it is looked at, at the earliest.
 const DEEP_EVERY: u64 = 512;
@@ -94,7 +99,7 @@ pub struct Oracles {
     exchange: Option<Exchange>,
     /// Entries of each cell until all of it is looked at.
     until_deep: BTreeMap<CellId, u64>,
-    counts: Counts,
+    counts: Tally,
 }
 
 impl Oracles {
@@ -108,7 +113,7 @@ impl Oracles {
             ledgers: Ledgers::new(cells),
             exchange: Some(Exchange::new(cells)),
             until_deep: BTreeMap::new(),
-            counts: Counts::new(),
+            counts: Tally::default(),
         }
     }
 
@@ -182,8 +187,8 @@ impl Oracles {
     }
 
     /// How often what happened, so that a run that tests nothing is noticed.
-    pub fn counts(&self) -> &Counts {
-        &self.counts
+    pub fn counts(&self) -> Counts {
+        self.counts.clone().into_iter().collect()
     }
 
     fn note(&mut self, books: &Books, facts: &Facts<'_>) {

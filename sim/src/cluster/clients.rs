@@ -247,10 +247,6 @@ impl Clients {
         self.net.least_us + rng::of(self.choices, &[0xC11E, attempt, way]) % (self.net.most_us - self.net.least_us + 1)
     }
 
-    pub fn next_due(&self) -> Option<u64> {
-        self.todo.first_key_value().map(|((due, _), _)| *due)
-    }
-
     /// The markets that clients know of, the newest last.
     pub fn markets(&self) -> impl DoubleEndedIterator<Item = MarketId> + '_ {
         self.markets.values().copied()

@@ -58,7 +58,9 @@ struct Pair {
     half_open: Option<(NodeId, u64)>,
     more_us: u64,
     /// When the last frame of each direction and class arrives: the next comes no earlier.
-    last: BTreeMap<(NodeId, u8), u64>,
+    last: [[u64; Class::ALL.len()]; 2],
+    /// Frames so far, in each direction.
+    sent: [u64; 2],
 }
 
 #[derive(Debug)]
@@ -76,13 +78,19 @@ pub struct Wires {
     paused: BTreeSet<NodeId>,
     /// Frames that never arrive, until somebody asks.
     lost: VecDeque<Flight>,
-    sent: BTreeMap<(NodeId, NodeId), u64>,
     count: u64,
     connections: u64,
 }
 
 fn pair(a: NodeId, b: NodeId) -> (NodeId, NodeId) {
     (a.min(b), a.max(b))
+}
+
+/// How long a frame takes on a link that was not made slower.
+fn latency_us(net: Net, choice: u64) -> u64 {
+    let us = net.least_us + choice % (net.most_us - net.least_us + 1);
+    let is_lost = (choice >> 32) % 1_000 < u64::from(net.lost);
+    if is_lost { us + RESEND_US * (1 + (choice >> 48) % 4) } else { us }
 }
 
 impl Wires {
@@ -100,21 +108,9 @@ impl Wires {
             stuck: BTreeMap::new(),
             paused: BTreeSet::new(),
             lost: VecDeque::new(),
-            sent: BTreeMap::new(),
             count: 0,
             connections: 0,
         }
-    }
-
-    /// How long the `n`-th frame from `from` to `to` takes.
-    fn latency(&self, from: NodeId, to: NodeId, n: u64) -> u64 {
-        let key = [u64::from(from.0), u64::from(to.0), n];
-        let choice = rng::of(self.choices, &key);
-        let mut us = self.net.least_us + choice % (self.net.most_us - self.net.least_us + 1);
-        if (choice >> 32) % 1_000 < u64::from(self.net.lost) {
-            us += RESEND_US * (1 + (choice >> 48) % 4);
-        }
-        us + self.more_us(from, to)
     }
 
     pub fn send(&mut self, now: u64, from: NodeId, to: NodeId, class: Class, frame: Bytes) {
@@ -127,12 +123,12 @@ impl Wires {
 
     fn schedule(&mut self, now: u64, flight: Flight) {
         let (from, to) = (flight.from, flight.to);
-        let n = self.sent.entry((from, to)).or_default();
-        *n += 1;
-        let n = *n;
-        let due = now + self.latency(from, to, n);
         let pair = self.pairs.get_mut(&pair(from, to)).expect("both are nodes");
-        let last = pair.last.entry((from, flight.class as u8)).or_default();
+        let way = usize::from(from > to);
+        pair.sent[way] += 1;
+        let choice = rng::of(self.choices, &[u64::from(from.0), u64::from(to.0), pair.sent[way]]);
+        let due = now + latency_us(self.net, choice) + pair.more_us;
+        let last = &mut pair.last[way][flight.class as usize];
         *last = due.max(*last);
         let due = *last;
         self.count += 1;
@@ -165,11 +161,6 @@ impl Wires {
     /// The next frame of which it is known now that it never arrives.
     pub fn lost(&mut self) -> Option<Flight> {
         self.lost.pop_front()
-    }
-
-    /// When the next frame arrives.
-    pub fn next_due(&self) -> Option<u64> {
-        self.flights.first_key_value().map(|((due, _), _)| *due)
     }
 
     /// Whether neither hears the other.
@@ -261,7 +252,7 @@ impl Wires {
         let pair = self.pairs.get_mut(&pair(a, b))?;
         pair.up.take()?;
         pair.retry_at = retry;
-        pair.last.clear();
+        pair.last = Default::default();
         let half_open = pair.half_open.take();
         pair.bulk_lost = None;
         for key in [(a, b), (b, a)] {

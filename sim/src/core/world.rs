@@ -6,6 +6,7 @@ use stakehold_actors::domain::{cell::Cell, command::Command, statement::Filing, 
 use stakehold_raft::{
     CellId, Cells, Machine,
     ids::kind,
+    plain,
     replica::{Applied, Batch, FrozenReplica, Replica},
 };
 
@@ -16,6 +17,8 @@ use crate::{
 
 /// Entries after the last snapshot at which another is taken: what a restart replays is bounded.
 const SNAPSHOT_EVERY: usize = 200;
+/// Most entries are no longer.
+const ENTRY_BYTES: usize = 128;
 /// Settlements take so few accounts a step that much gets in between.
 const ACCOUNTS_PER_STEP: u32 = 3;
 /// So few lines stay with a wallet that most are read from the history.
@@ -60,7 +63,7 @@ impl World {
 
     /// Commits one entry; its number in the log, and what it did.
     pub fn commit(&mut self, id: CellId, batch: &Batch<Command>) -> (u64, Applied<Cell>) {
-        let bytes = postcard::to_stdvec(batch).expect("a batch is plain data");
+        let bytes = plain::write(batch, Vec::with_capacity(ENTRY_BYTES));
         let applied = self.books.apply(id, postcard::from_bytes(&bytes).expect("it was written just now"));
         let log = &mut self.logs[usize::from(id.0)];
         log.entries.push(bytes);

@@ -21,7 +21,7 @@ pub enum Kind {
     Clients,
     /// Clients go away in the middle of their calls: all day long, and not at some moment as everything else.
     HangUp,
-    /// Packets are lost and sent again, so that frames come late: all day long, too.
+    /// Packets are lost and sent again, so that frames come late: all day long too, until faults stop.
     Loss,
     Kill,
     PowerLoss,

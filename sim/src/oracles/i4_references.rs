@@ -17,7 +17,7 @@ use stakehold_raft::{
     replica::{Item, Outcome},
 };
 
-use super::{Counts, Violation, ensure, facts::Facts};
+use super::{Tally, Violation, ensure, facts::Facts};
 use crate::{
     books::Books,
     table::{Set, Table},
@@ -67,7 +67,7 @@ impl Answers {
         }
     }
 
-    pub fn entry(&mut self, facts: &mut Facts<'_>, counts: &mut Counts) -> Result<(), Violation> {
+    pub fn entry(&mut self, facts: &mut Facts<'_>, counts: &mut Tally) -> Result<(), Violation> {
         let entry = facts.entry;
         ensure!(entry.items.len() == entry.outcomes.len(), "I4", "{} did not answer each item once", entry.cell);
         let finalised = entry.items.iter().zip(entry.outcomes).filter_map(|(item, outcome)| match (item, outcome) {
@@ -128,7 +128,7 @@ impl Answers {
         key: &OrderKey,
         content: u64,
         outcome: &Result<OrderView, Refusal>,
-        counts: &mut Counts,
+        counts: &mut Tally,
     ) -> Result<bool, Violation> {
         let mut count = |what| *counts.entry(what).or_default() += 1;
         if *outcome == Err(Refusal::MarketFinal) {
@@ -189,7 +189,7 @@ impl Answers {
         command: &Command,
         verdict: &Verdict,
         new: &BTreeSet<OrderKey>,
-        counts: &mut Counts,
+        counts: &mut Tally,
     ) -> Result<bool, Violation> {
         if let Command::Execute { instruction, .. } = command {
             let key = instruction.key();
