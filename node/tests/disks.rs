@@ -455,3 +455,31 @@ async fn what_is_not_this_nodes_own_is_refused_in_a_sentence_and_left_alone() {
     ours.launch(0).expect("it can be started");
     assert_eq!(available(&client(&ours, 0), 7).await, Minor(100));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_without_peers_refuses_a_rotten_log_and_throws_nothing_away() {
+    let mut cluster = cluster(1).await;
+    fill(&client(&cluster, 0)).await;
+    assert!(cluster.stop(0).await, "it stops by itself when asked");
+    let (segment, places) = batches(&cluster.data(0));
+    let place = places[places.len() / 2];
+    let flip = || {
+        let mut bytes = fs::read(&segment).expect("it can be read");
+        bytes[place + 90] ^= 0x10;
+        fs::write(&segment, bytes).expect("it can be written");
+    };
+
+    flip();
+    // Whoever watches over it starts it again.
+    for _ in 0..2 {
+        let free = [("--listen-http", "127.0.0.1:0"), ("--listen-quic", "127.0.0.1:0")];
+        let said = refusal(&cluster.founded().join("n1/node.toml"), &free).await;
+        assert!(said.contains(&format!("offset {place}")) && said.contains("no other node has it"), "{said}");
+    }
+
+    flip();
+    cluster.launch(0).expect("it can be started");
+    for account in 1..=40 {
+        assert_eq!(available(&client(&cluster, 0), account).await, Minor(100));
+    }
+}

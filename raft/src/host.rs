@@ -121,9 +121,10 @@ impl<M: Machine> Host<M> {
     /// by the transport, from the same runtime.
     ///
     /// # Errors
-    /// When the settings do not fit together, or the log or a snapshot cannot be read. A cell that halts
-    /// on a committed entry is left out; one whose log or snapshot is damaged or gone comes back under
-    /// a new incarnation, empty, and asks to be taken in. Both are named in [`Host::status`].
+    /// When the settings do not fit together, the log or a snapshot cannot be read, or a cell's only replica is
+    /// damaged. A cell that halts on a committed entry is left out; one that others have too, and whose log or snapshot
+    /// is damaged or gone, comes back under a new incarnation, empty, and asks to be taken in. Both are named in
+    /// [`Host::status`].
     pub async fn start(
         world: World,
         config: HostConfig,
@@ -140,8 +141,7 @@ impl<M: Machine> Host<M> {
         let turn = Arc::new(Turn::new(&world, &config));
         let mesh = Arc::new(Mesh::new(world.net.clone(), turn.wake.clone(), config.max_pending, turn.life));
         let placement = config.placement();
-        let here = placement.iter().filter(|(_, replicas)| replicas.contains(&world.node)).map(|(cell, _)| *cell);
-        let standings = incarnation::settle(&world, &wal, &snapshots, recovered, here, config.found).await?;
+        let standings = incarnation::settle(&world, &wal, &snapshots, recovered, &placement, config.found).await?;
 
         let leases = Arc::new(Leases::new(config.election.1));
         let mut groups = BTreeMap::new();

@@ -58,7 +58,7 @@ pub struct SnapshotMeta {
 pub enum SnapshotError {
     #[error("{file}: {source}")]
     Io { file: String, source: io::Error },
-    #[error("{file} is damaged ({what}): this replica must be rebuilt from another one")]
+    #[error("{file} is damaged ({what})")]
     Damaged { file: String, what: String },
     #[error(
         "{file} was written in format {found}, and this program knows formats up to {VERSION}: run the newer program on this directory"

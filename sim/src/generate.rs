@@ -77,6 +77,10 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     profile.clients = wish.clients.unwrap_or(profile.clients);
     profile.until_ms = wish.until_ms.unwrap_or(profile.until_ms);
     profile.rate = wish.rate.unwrap_or(profile.rate);
+    if profile.nodes == 1 {
+        profile.faults.retain(|kind| !kind.needs_peers());
+        profile.short_handed = 0;
+    }
     let mut absent = Rng::new(rng::of(seed, &[0xAB5E]));
     let short_handed = absent.percent(profile.short_handed);
     if short_handed {

@@ -72,6 +72,8 @@ pub struct Setup {
     pub guards: Option<String>,
 }
 
+/// The largest cluster. The smallest has one node; two are refused, as `stakehold init` refuses them.
+pub const NODES_MAX: u16 = 63;
 /// Timers are not off by more thousandths than this.
 const DRIFT_MAX: u32 = 500;
 /// The longest run, and the longest rest after it: a hundred virtual days.
@@ -91,7 +93,7 @@ impl Setup {
         let Self { nodes, cells, net, disk, tuning, .. } = self;
         let wrong = |what: &str| Err(format!("the setup is none: {what}"));
         let range = |(least, most): (u64, u64)| least <= most && most <= US_MAX;
-        if *nodes == 0 || *nodes > 63 || !(cells.is_power_of_two() && *cells <= 1_024) {
+        if !matches!(nodes, 1 | 3..=NODES_MAX) || !(cells.is_power_of_two() && *cells <= 1_024) {
             return Err(format!("{nodes} nodes and {cells} cells are no cluster"));
         }
         if self.until_ms > MS_MAX || self.rest_ms > MS_MAX {

@@ -15,6 +15,10 @@ pub enum HostError {
         "cell {cell} cannot be read from the data directory ({reason}): look at its disk, then start this node again"
     )]
     Cell { cell: CellId, reason: String },
+    #[error(
+        "cell {cell} is not whole ({why}), and no other node has it: move the data directory aside, and restore it from a backup"
+    )]
+    OnlyReplica { cell: CellId, why: String },
     #[error("the replication settings do not fit together: {0}")]
     Config(String),
 }

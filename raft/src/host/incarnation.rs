@@ -4,7 +4,8 @@
 //! campaigns again under its old id, for with an empty memory it could help elect a leader that
 //! lacks an acknowledged command. Its log and its snapshots are forgotten and it gets a later
 //! incarnation, which is on disk before anything uses it; it learns, and votes when the others
-//! have made it a voter ([`super::rejoin`]).
+//! have made it a voter ([`super::rejoin`]). Unless there are no others: what is left of a cell's only
+//! replica is all that anybody has, so it is kept, and the node does not start.
 //!
 //! A later incarnation is the number of seconds since the epoch, and more than any that is noted.
 //! It is always higher than those before: founding uses 0, and a directory that was wiped, note and
@@ -21,7 +22,9 @@ use tokio::sync::oneshot;
 use super::error::HostError;
 use crate::{
     ids::CellId,
-    mistake, reached,
+    mistake,
+    placement::Placement,
+    reached,
     seam::{Clock, World},
     snapshots::{SnapshotError, SnapshotStore},
     wal::{GroupState, Record, Recovered, Wal},
@@ -54,20 +57,20 @@ pub(super) fn second(clock: &dyn Clock) -> u32 {
 /// Decides for every cell of this node, and makes it durable.
 ///
 /// # Errors
-/// When the disk cannot be read or written, or a snapshot is of a newer program.
+/// When the disk cannot be read or written, a snapshot is of a newer program, or a cell's only replica is damaged.
 pub(super) async fn settle(
     world: &World,
     wal: &Wal,
     snapshots: &SnapshotStore,
     mut recovered: Recovered,
-    cells: impl Iterator<Item = CellId>,
+    placement: &Placement,
     found: bool,
 ) -> Result<BTreeMap<CellId, Standing>, HostError> {
     // A founding permit is good for an empty directory, and for nothing else.
     let founding = found && recovered.groups.is_empty() && recovered.damaged.is_empty() && recovered.lost.is_none();
     let mut standings = BTreeMap::new();
     let mut notes = Vec::new();
-    for cell in cells {
+    for (&cell, replicas) in placement.iter().filter(|(_, replicas)| replicas.contains(&world.node)) {
         let state = recovered.groups.remove(&cell.0);
         let note = state.as_ref().map(noted).transpose();
         let new = state.is_none();
@@ -90,6 +93,9 @@ pub(super) async fn settle(
             _ => known.unwrap_or(0),
         };
         if let Some(why) = &lost {
+            if replicas.len() == 1 && !mistake!("start.only_replica_thrown_away") {
+                return Err(HostError::OnlyReplica { cell, why: why.clone() });
+            }
             reached!("rejoin.new_incarnation");
             tracing::error!(%cell, incarnation, why, "the replica lost its data and comes back as a new incarnation");
             // Before the log forgets: a snapshot without its log is never taken for a state.

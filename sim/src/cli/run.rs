@@ -15,7 +15,7 @@ use super::{OK, code_of, museum::exhibit, progress, summary, values::TraceFile};
 use crate::{
     cluster::{run::Outcome, watch},
     generate::{self, KINDS, Kind, SCENARIOS, Scenario, Wish},
-    plan::Plan,
+    plan::{NODES_MAX, Plan},
 };
 
 /// Client calls in a virtual second, at most: more has no room in memory.
@@ -29,8 +29,8 @@ pub struct What {
     /// What kind of day it is.
     #[arg(long, default_value = "swarm", value_parser = scenario_names())]
     pub scenario: String,
-    /// Nodes of the cluster, 3 to 7; the scenario decides if it is left out.
-    #[arg(long, value_parser = clap::value_parser!(u16).range(3..=7))]
+    /// Nodes of the cluster: 1, or 3 to 63; the scenario decides if it is left out.
+    #[arg(long)]
     pub nodes: Option<u16>,
     /// Cells, a power of two up to 64.
     #[arg(long)]
@@ -120,6 +120,11 @@ impl What {
     /// A sentence when something in it cannot be meant.
     pub fn plan(&self, seed: u64) -> Result<Plan> {
         let scenario = Scenario::named(&self.scenario).context("there is no such scenario")?;
+        if let Some(nodes) = self.nodes
+            && !matches!(nodes, 1 | 3..=NODES_MAX)
+        {
+            bail!("{nodes} nodes: choose 1, or from 3 to {NODES_MAX}");
+        }
         if let Some(cells) = self.cells
             && !(cells.is_power_of_two() && cells <= 64)
         {

@@ -8,7 +8,7 @@
 //!   nothing had happened.
 //! - `service`: who has to serve meanwhile. `alone`: what a node says that hears nobody. `throttled`: who is slow.
 //!   `tokens`: who is given some, and loses them again. `elections`: that they come when they are needed, and only then.
-//!   `followers`: that they catch up.
+//!   `followers`: that they catch up. `only_copy`: what becomes of a damaged disk where there is no other.
 //! - `state`: where it all stands, for people; `entity`: one market or wallet.
 
 mod alone;
@@ -23,6 +23,7 @@ mod l1_work;
 mod leave;
 mod looks;
 mod newcomers;
+mod only_copy;
 mod programs;
 mod ruin;
 mod service;
@@ -156,6 +157,7 @@ pub struct Run {
     damaged: bool,
     /// Volumes of histories that have rotted on a disk, and what they were.
     rotten: BTreeMap<(NodeId, String), Vec<u8>>,
+    flips: only_copy::Flips,
 }
 
 impl std::fmt::Debug for Run {
@@ -227,6 +229,7 @@ impl Run {
             voting: Voting::default(),
             damaged: false,
             rotten: BTreeMap::new(),
+            flips: Vec::new(),
             config,
             retuned: BTreeMap::new(),
             setup,
@@ -443,6 +446,7 @@ impl Run {
             if !was_up && life.kernel().is_some() {
                 (node.log_harmed, node.silent_since) = (false, to);
                 self.watch.note_here("up", &[], String::new);
+                self.look_at_only_copy(id);
                 for change in self.wires.joined(to, id) {
                     self.changed(&change);
                 }
@@ -466,8 +470,10 @@ impl Run {
         self.look_at_start(id, &end);
         self.end(id, false);
         // What the sentence says to do is done.
-        if matches!(&end, End::NoStart(reason) if reason.contains("let it rejoin")) {
-            self.empty(id);
+        match &end {
+            End::NoStart(reason) if self.is_one_node() && reason.contains("restore it") => self.restore(id),
+            End::NoStart(reason) if reason.contains("let it rejoin") => self.empty(id),
+            _ => {}
         }
         self.restarts.insert(id, self.now + RESTART_US);
     }

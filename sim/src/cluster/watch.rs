@@ -346,9 +346,9 @@ impl Watch {
         self.seldom.set(0);
     }
 
-    /// A node's clock is set; so many are wrong now, and so many were.
-    pub fn clocks_changed(&self, now_us: u64, wrong: usize, were: usize) {
-        self.clocks.borrow_mut().changed(now_us, wrong, were);
+    /// A node's clock is set; so many are wrong now, and so many were, of so many nodes.
+    pub fn clocks_changed(&self, now_us: u64, wrong: usize, were: usize, nodes: usize) {
+        self.clocks.borrow_mut().changed(now_us, wrong, were, nodes);
     }
 
     /// What was synced on a node's disk is no longer sure to be there.

@@ -66,6 +66,7 @@ impl<'a> Teller<'a> {
             "end" => format!("the process of {node} is gone"),
             "ended" => format!("{node} ends itself: {}", plain(&parse(text).0)),
             "rot" => format!("{node}: a bit of {text} has changed"),
+            "restore" => format!("{node}: a bit of {text} is put back"),
             "lead" => format!("{node} leads {} (term {})", cell(), number(1)),
             "unlead" => format!("{node} no longer leads {} (term {})", cell(), number(1)),
             "connect" => format!("{node} and n{} are connected", number(0)),

@@ -113,6 +113,13 @@ impl Kind {
         matches!(self, Kind::HangUp | Kind::Loss)
     }
 
+    /// Whether it is done only where there are other nodes: to the links between them, or to data that only they could
+    /// give back.
+    pub(super) fn needs_peers(self) -> bool {
+        use Kind::*;
+        matches!(self, Slow | Cut | CutOneWay | Clog | Flap | Reset | Misdirect | Wipe)
+    }
+
     /// Whether it destroys data that was synced.
     pub(super) fn destroys(self) -> bool {
         matches!(self, Kind::Misdirect | Kind::Rot | Kind::RotSnapshot | Kind::Wipe | Kind::WipeMost)

@@ -77,7 +77,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 17] = [
+pub const SCENARIOS: [Scenario; 19] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -142,6 +142,12 @@ pub const SCENARIOS: [Scenario; 17] = [
         name: "narrow-pipes",
         what: "a swarm in which so little may be under way that rounds, streams and links are often full",
         make: narrow_pipes,
+    },
+    Scenario { name: "one-node", what: "a swarm of one node: no replica makes up for what it loses", make: one_node },
+    Scenario {
+        name: "many-nodes",
+        what: "a swarm of 8 to 16 nodes, of which most have no cell in common, and some have none",
+        make: many_nodes,
     },
 ];
 
@@ -503,4 +509,12 @@ fn narrow_pipes(rng: &mut Rng) -> Profile {
     profile.tuning.max_queue = 2 * pipes.max_in_flight * pipes.max_round;
     profile.tuning.pipes = Some(pipes);
     profile
+}
+
+fn one_node(rng: &mut Rng) -> Profile {
+    Profile { nodes: 1, far_apart: 0, ..swarm(rng) }
+}
+
+fn many_nodes(rng: &mut Rng) -> Profile {
+    Profile { nodes: *rng.pick(&[8, 9, 12, 16]), ..swarm(rng) }
 }

@@ -31,6 +31,8 @@ pub enum Need {
     ShortHanded,
     /// The same of a link between two nodes.
     BrokenLink,
+    /// There is no other node.
+    OneNode,
     /// There are more nodes than cells to lead.
     FewCells,
     /// There are so many that what is seldom in one of them is not in all.

@@ -211,6 +211,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
             }
             Need::ShortHanded => profile.short_handed = 100,
             Need::BrokenLink => (profile.short_handed, profile.broken_links, profile.until_ms) = (100, 100, 24_000),
+            Need::OneNode => profile.nodes = 1,
             Need::FewCells => (profile.nodes, profile.cells) = (5, 1),
             Need::ManyCells => profile.cells = 16,
             Need::Upgrades => profile.upgrade = Some(Upgrade::Somewhen),

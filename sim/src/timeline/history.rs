@@ -64,7 +64,7 @@ impl History {
                 self.marks.push((node, at, if event.numbers[0] == 1 { "power" } else { "kill" }, told));
             }
             "ended" => self.marks.push((node, at, "ended", told)),
-            "rot" => self.marks.push((node, at, "disk", told)),
+            "rot" | "restore" => self.marks.push((node, at, "disk", told)),
             "seldom" => self.marks.push((node, at, "seldom", told)),
             "lead" | "unlead" => {
                 let Some(cell) = place(cells, event.numbers[0]) else { return };

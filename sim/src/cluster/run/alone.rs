@@ -40,7 +40,7 @@ fn says(node: &SimNode, kernel: &Kernel, tuning: Tuning, silent_us: u64, clocks_
 
 impl Run {
     pub(super) fn look_at_who_is_alone(&mut self) {
-        if self.nodes.len() == 1 {
+        if self.is_one_node() {
             return;
         }
         let clocks_right = !self.clients.clocks_wrong();

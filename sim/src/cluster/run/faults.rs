@@ -7,7 +7,7 @@ use stakehold_raft::{
     disk::{Faults, MemDisk},
 };
 
-use super::{Run, usual};
+use super::{Run, only_copy::Flip, usual};
 use crate::{
     cluster::node::{End, Life},
     disk::harm,
@@ -78,7 +78,7 @@ impl Run {
                 if let Some(node) = self.nodes.get(&NodeId(node)) {
                     node.ahead_ms.store(ahead_ms, Ordering::Relaxed);
                 }
-                self.watch.clocks_changed(self.now, self.wrong_clocks(), were);
+                self.watch.clocks_changed(self.now, self.wrong_clocks(), were, self.nodes.len());
             }
             Fault::FailWrite { node, after } => self.disk(node, |faults| faults.fail_write = Some(after)),
             Fault::FailSync { node, after } => self.disk(node, |faults| faults.fail_sync = Some(after)),
@@ -167,7 +167,12 @@ impl Run {
 
     /// A few bits change in something that was written: in the log, or in a snapshot and in a volume of a history.
     fn rot(&mut self, id: NodeId, snapshot: bool, place: u64) {
-        let dirs: &[&str] = if snapshot { &["snapshots/", "archive/"] } else { &["wal/"] };
+        let dirs: &[&str] = match snapshot {
+            // A node starts without a volume, and could get it from nobody.
+            true if self.is_one_node() => &["snapshots/"],
+            true => &["snapshots/", "archive/"],
+            false => &["wal/"],
+        };
         dirs.iter().for_each(|dir| self.rot_in(dir, id, place));
     }
 
@@ -205,6 +210,11 @@ impl Run {
                     bit = harm::bit_to_flip(&contents, at, bit);
                 }
                 node.disk.flip(name, at, 1 << bit);
+                if self.is_one_node()
+                    && let Some(now) = node.disk.contents(name)
+                {
+                    self.flips.push(Flip { file: name.clone(), at, mask: 1 << bit, rotten: now[at] });
+                }
                 self.watch.note("rot", Some(id), &[at as u64], || name.clone());
             }
         }

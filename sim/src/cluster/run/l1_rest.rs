@@ -48,6 +48,9 @@ const SEGMENTS: u64 = 4;
 /// Nodes look every two seconds for markets that are to be final; their clocks are not quite right.
 const FINAL_WITHIN_MS: u64 = 4_000;
 
+/// By so many milliseconds any leader's clock may be ahead, and so the time of his cells.
+const AHEAD_MS: u64 = 500;
+
 /// Of so many volumes of a history each is looked at before the time for rest is over.
 const VOLUMES: usize = 30;
 
@@ -249,6 +252,12 @@ impl Run {
         self.watch.not_final(long_ago)
     }
 
+    /// A cell that clocks have taken along while nobody could tell that they were ahead: its time stands still.
+    fn in_the_future(&self) -> Option<CellId> {
+        let latest = EPOCH_MS + self.now / 1_000 + AHEAD_MS;
+        self.watch.books(|books| books.cells.all().find(|id| books.replica(*id).stamp() > latest))
+    }
+
     /// What is not at rest yet, in a sentence.
     fn unrest(&self) -> Option<String> {
         if let Some((cell, known)) = self.programs.behind(self.formats().into_iter()) {
@@ -316,6 +325,9 @@ impl Run {
                     ));
                 }
             }
+        }
+        if let Some(cell) = self.in_the_future() {
+            return Some(format!("the time of {cell} is still ahead of the clocks"));
         }
         if let Some(why) = self.nodes.iter().find_map(|(id, node)| busy(*id, node)) {
             return Some(why);

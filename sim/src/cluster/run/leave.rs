@@ -37,7 +37,7 @@ impl Run {
             Fault::Drain { node } => {
                 let quiet = self.now >= self.leaving.moved + self.setup.tuning.stretched(QUIET_US);
                 self.leaving.since.remove(&NodeId(node));
-                if quiet && self.unhindered() {
+                if quiet && self.unhindered() && !self.is_one_node() {
                     self.leaving.since.insert(NodeId(node), self.faults);
                 }
             }

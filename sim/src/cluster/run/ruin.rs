@@ -85,6 +85,9 @@ impl Run {
 
     /// The other cells go on, on all nodes: what is not so, in a sentence.
     pub(super) fn beside_the_ruins(&self) -> Option<String> {
+        if self.is_one_node() {
+            return None;
+        }
         for (id, node) in &self.nodes {
             let Some(kernel) = node.kernel() else { return Some(format!("{id} does not run")) };
             if let Some(group) = kernel.host.cells().find(|group| group.status().halted.is_some()) {

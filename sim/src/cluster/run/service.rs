@@ -95,11 +95,9 @@ impl Run {
             return None;
         }
         let up: Vec<NodeId> = self.nodes.iter().filter(|(_, node)| runs(node)).map(|(id, _)| *id).collect();
-        let together: BTreeSet<NodeId> = up
-            .iter()
-            .copied()
-            .filter(|id| !self.is_lost(*id, &up) && !self.is_far(*id, &up) && !self.has_slow_disk(*id))
-            .collect();
+        let in_touch = |id: NodeId| self.is_one_node() || !(self.is_lost(id, &up) || self.is_far(id, &up));
+        let together: BTreeSet<NodeId> =
+            up.iter().copied().filter(|id| in_touch(*id) && !self.has_slow_disk(*id)).collect();
         let troubled = |id: &NodeId| {
             let node = &self.nodes[id];
             let slow = |other: &NodeId| self.wires.more_us(*id, *other) > 0;

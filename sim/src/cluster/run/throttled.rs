@@ -66,6 +66,7 @@ impl Run {
         let mut starved = self.throttled.nodes.iter().filter(|(_, (percent, _))| *percent <= TOO_LITTLE);
         let (Some((id, (_, since))), None) = (starved.next(), starved.next()) else { return };
         if self.throttled.hindered
+            || self.is_one_node()
             || self.setup.seldom > 0
             || self.now < since + self.setup.tuning.stretched(NOTICED_US)
         {

@@ -23,14 +23,14 @@ pub struct Clocks {
 }
 
 impl Clocks {
-    /// A node's clock is set; so many are wrong now, and so many were.
+    /// A node's clock is set; so many are wrong now, and so many were, of so many nodes.
     ///
-    /// Nobody can tell who is right when several are wrong, and peers remember one for a while that has been set
-    /// right; and two that were wrong together may vouch for each other. But the first that goes wrong, and is alone in
-    /// it, notices before it says what time it is.
-    pub fn changed(&mut self, now_us: u64, wrong: usize, were: usize) {
+    /// Nobody can tell who is right when several are wrong, or the only one, and peers remember one for a while that has
+    /// been set right; and two that were wrong together may vouch for each other. But the first that goes wrong, and is
+    /// alone in it, notices before it says what time it is.
+    pub fn changed(&mut self, now_us: u64, wrong: usize, were: usize, nodes: usize) {
         self.doubtful |= wrong > 0;
-        if wrong > 1 {
+        if wrong > 1 || wrong == nodes {
             self.right_from_us = u64::MAX;
         } else if were > 0 && (wrong == 0 || self.right_from_us != u64::MAX) {
             self.right_from_us = now_us + NOTICED_US;
@@ -69,8 +69,8 @@ mod tests {
         let (cell, far_ahead, later_us) = (CellId(1), EPOCH_MS + 60_000, 2 * NOTICED_US);
         let mut clocks = Clocks::default();
         // One clock is set right, and the next goes wrong while that is remembered.
-        clocks.changed(1, 0, 1);
-        clocks.changed(2, 1, 0);
+        clocks.changed(1, 0, 1, 3);
+        clocks.changed(2, 1, 0, 3);
         clocks.kept(NOTICED_US, cell, (3, 7));
         clocks.kept(later_us, cell, (3, 8));
         let passes = |cell, entry, stamp| clocks.committed(later_us, cell, entry, stamp).is_ok();

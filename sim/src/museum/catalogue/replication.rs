@@ -127,6 +127,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A new leader answers reads before it has applied what the one before has acknowledged." },
     Exhibit { name: "lead.spins_without_quorum", layer: "consensus", level: Cluster, oracle: "Crash", also: &[], needs: &[HandOvers, InPlay],
         what: "A leader that has lost its quorum proposes a due deadline again, and again, without a pause." },
+    Exhibit { name: "start.only_replica_thrown_away", layer: "consensus", level: Cluster, oracle: "Raft", also: &[], needs: &[OneNode, LogRot],
+        what: "A cell's only replica is damaged, and all that is left of it is forgotten, to be rebuilt by nobody." },
     Exhibit { name: "incarnation.not_noted", layer: "consensus", level: Cluster, oracle: "L1", also: &["Raft"], needs: &[Wipe, Restarts],
         what: "A new incarnation is not written down." },
     Exhibit { name: "incarnation.same_again", layer: "consensus", level: Cluster, oracle: "Raft", also: &["L1", "I8"], needs: &[Wipe, Restarts],

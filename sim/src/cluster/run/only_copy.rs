@@ -1,0 +1,49 @@
+//! A cluster of one node, whose disk rots. Nobody can rebuild it, so it must refuse to start, and throw nothing away.
+//!
+//! Its operator then puts back the very bits that have changed, and nothing else. If the node has made anything worse
+//! meanwhile, the other oracles miss what was acknowledged.
+
+use stakehold_raft::NodeId;
+
+use super::Run;
+use crate::oracles::Violation;
+
+/// A byte of a file that has rotted.
+#[derive(Debug)]
+pub(super) struct Flip {
+    pub file: String,
+    pub at: usize,
+    /// The bits that have changed.
+    pub mask: u8,
+    /// What it has become.
+    pub rotten: u8,
+}
+
+/// What has rotted and was not put back, the oldest first.
+pub(super) type Flips = Vec<Flip>;
+
+impl Run {
+    pub(super) fn is_one_node(&self) -> bool {
+        self.setup.nodes == 1
+    }
+
+    /// A node has started: not as a newcomer, if there is nobody to take it in.
+    pub(super) fn look_at_only_copy(&self, id: NodeId) {
+        let Some(kernel) = self.nodes[&id].kernel().filter(|_| self.is_one_node()) else { return };
+        if let Some(group) = kernel.host.cells().find(|group| group.raft_id().incarnation() > 0) {
+            let message = format!("{id} has thrown away what was left of {}, and nobody else has it", group.id());
+            self.watch.violated(Violation::new("Raft", message));
+        }
+    }
+
+    /// What has rotted is as it was, unless it has been written anew since.
+    pub(super) fn restore(&mut self, id: NodeId) {
+        let disk = &self.nodes[&id].disk;
+        for Flip { file, at, mask, rotten } in self.flips.drain(..).rev() {
+            if disk.contents(&file).is_some_and(|contents| contents.get(at) == Some(&rotten)) {
+                disk.flip(&file, at, mask);
+                self.watch.note("restore", Some(id), &[at as u64], || file.clone());
+            }
+        }
+    }
+}
