@@ -84,4 +84,6 @@ async fn who_follows_on_a_node_that_is_cut_off_is_sent_elsewhere() {
     let ended = async { while feed.next_in_touch().await.is_some() {} };
     tokio::time::timeout(Duration::from_secs(30), ended).await.expect("it ends");
     assert_eq!(cluster.exchange(lone).feed(market).err(), Some(ApiError::Unavailable));
+    let why = cluster.exchange(lone).ready().expect_err("it cannot serve");
+    assert!(why.starts_with("no leader for") && why.contains(&cell.to_string()), "{why}");
 }
