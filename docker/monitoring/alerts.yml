@@ -36,7 +36,7 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} leaves its cells to others: {{ $labels.kind }}. `stakehold ctl cluster status` says what to do."
+          summary: "{{ $labels.instance }} cannot lead its cells well: {{ $labels.kind }}. `stakehold ctl cluster status` says what to do."
       - alert: AccountsOweMore
         expr: sum(max by (cell) (stakehold_owed) - max by (cell) (stakehold_owed offset 10m)) > 0
         labels: {severity: ticket}

@@ -279,7 +279,7 @@ fn node(to: &mut Encoder<'_>, gauges: &Gauges) -> fmt::Result {
     to.by_cell("owed", "Minor units that accounts owe", gauges, |cell| cell.owed)?;
     to.by_cell("halted", "1 if the replica stopped on an entry", gauges, |cell| i64::from(cell.halted))?;
     to.by_cell("format", "Format of what the cell writes and does", gauges, |cell| i64::from(cell.format))?;
-    to.family("trouble", "1 if the node leaves its cells to others for it", MetricType::Gauge, None, &|encoder| {
+    to.family("trouble", "1 if it keeps the node from leading well", MetricType::Gauge, None, &|encoder| {
         for (kind, is_so) in &gauges.troubles {
             encoder.encode_family(&[("kind", *kind)])?.encode_gauge(&i64::from(*is_so))?;
         }

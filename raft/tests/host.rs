@@ -98,6 +98,19 @@ async fn a_node_whose_clock_is_behind_leads_nothing_while_others_can() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_leader_says_how_far_clocks_that_were_ahead_together_have_taken_its_cell() {
+    let cluster = Cluster::start(Cluster::config(1, 3)).await;
+    let set_all = |ms| cluster.clocks.values().for_each(|clock| clock.ahead_ms.store(ms, Ordering::Relaxed));
+    let said = || cluster.hosts.values().filter_map(|host| host.cells_ahead_ms()).collect::<Vec<_>>();
+    set_all(5_000);
+    cluster.commit(CELL, Command::Add { reference: 1, n: 1 }).await;
+    assert!(said().is_empty(), "nobody can tell");
+    set_all(0);
+    assert!(matches!(said()[..], [4_900..=5_000]), "{:?}", said());
+    cluster.until("the clocks have caught up", |_| said().is_empty()).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_clock_that_is_set_forward_takes_no_cell_with_it() {
     let cluster = Cluster::start(Cluster::config(1, 3)).await;
     cluster.until("the clocks are compared", |cluster| cluster.clock.now_ms() > 1_002_200).await;

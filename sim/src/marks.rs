@@ -115,6 +115,7 @@ pub const MARKS: &[Mark] = &[
     mark("read.no_quorum", "A leader asks for its confirmation, and no quorum answers."),
     mark("clock.not_compared_yet", "A node that has just started leads, and knows nothing of its peers' clocks yet."),
     mark("clock.ahead_so_leads_nothing", "A node's clock is too far ahead, and it leads nothing."),
+    mark("clock.set_back_behind_its_cells", "Clocks that were ahead together are set back, and the time of cells stands still."),
     mark("rejoin.new_incarnation", "A replica that lost its data comes back under another name."),
     mark("rejoin.voter_replaced", "A rebuilt replica votes in the place of its former incarnation."),
     mark("rejoin.former_incarnation_ignored", "Something was said to or by a former incarnation, or to another one than this."),

@@ -116,13 +116,14 @@ impl Exchange {
             .collect()
     }
 
-    /// Each thing that makes a node leave its cells to others, by name, and whether it is so with this one. Clients
-    /// notice none of it until a second node fails, so somebody has to be told.
-    pub fn troubles(&self) -> [(&'static str, bool); 6] {
+    /// Each thing that keeps a node from leading its cells well, by name, and whether it is so with this one. Clients
+    /// notice most of it only when a second node fails, so somebody has to be told.
+    pub fn troubles(&self) -> [(&'static str, bool); 7] {
         let status = self.host.status();
         [
             ("clock_ahead", status.clock_ahead_ms.is_some()),
             ("clock_behind", self.host.clock_behind_ms().is_some()),
+            ("clock_set_back", self.host.cells_ahead_ms().is_some()),
             ("disk_full", status.log.full),
             ("disk_slow", status.log.slow),
             ("starved", status.starved),

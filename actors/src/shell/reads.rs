@@ -247,6 +247,12 @@ impl Exchange {
         let behind =
             |ms: u64| format!("its clock is {ms} ms behind the others': others lead its cells until that is right");
         let clock = status.clock_ahead_ms.map(ahead).or_else(|| self.host.clock_behind_ms().map(behind));
+        let set_back = |ms: u64| {
+            format!(
+                "its clock was set back, and is {ms} ms behind cells that it leads: for so long their deadlines do not fire, and bets may be refused as expired"
+            )
+        };
+        let clock = clock.or_else(|| self.host.cells_ahead_ms().map(set_back));
         let note = match (clock, told) {
             (Some(clock), _) => Some(clock),
             (None, Some((cell, sentence))) => Some(format!("{cell}: {sentence}")),

@@ -85,7 +85,7 @@ pub struct Gauges {
     pub cells: Vec<CellGauges>,
     /// Mailboxes and channels: name and entries waiting.
     pub queues: Vec<(String, u64)>,
-    /// What may make the node leave its cells to others: name, and whether it is so.
+    /// What may keep the node from leading its cells well: name, and whether it is so.
     pub troubles: Vec<(&'static str, bool)>,
     pub fsyncs: u64,
     pub log_bytes: u64,

@@ -10,6 +10,9 @@
 //! markets do not start and nothing expires. So whoever is more than [`SLOW`] behind most others hands over what it
 //! leads as well, and is handed nothing; but it goes on leading what nobody better can.
 //!
+//! Clocks that are ahead together look right, and so does that of a node without peers. When they are set back, the
+//! cells stay where they were taken, and no other leader would help: all a node can do is [say so](Host::cells_ahead_ms).
+//!
 //! Nodes ask each other the time. An answer says something for certain, however long it took: the
 //! peer's clock was read after the question was sent and before the answer came. Only what is
 //! certain counts, so a slow network makes nobody look fast. And since everybody is asked anyway, a node
@@ -36,6 +39,7 @@ use crate::{
     machine::Machine,
     mesh::{Incoming, Kind},
     mistake, reached,
+    replica::Replica,
     seam::Clock,
     timer,
 };
@@ -190,6 +194,15 @@ impl<M: Machine> Host<M> {
     pub fn clock_behind_ms(&self) -> Option<u64> {
         self.turn.clocks.behind()
     }
+
+    /// Milliseconds by which the time of a cell that this node leads is too far ahead of its clock, if any is, though
+    /// that clock is not [behind the others'](Self::clock_behind_ms). For so long the cell's time stands still.
+    pub fn cells_ahead_ms(&self) -> Option<u64> {
+        let led = self.groups.values().filter(|group| group.is_leader());
+        let latest = led.map(|group| group.read(Replica::stamp)).max()?;
+        let ahead = latest.saturating_sub(self.world.clock.now_ms());
+        (ahead > SLOW.unsigned_abs() && self.clock_behind_ms().is_none()).then_some(ahead)
+    }
 }
 
 /// The clock that only goes on, in milliseconds.
@@ -226,7 +239,7 @@ pub(super) fn declines(question: &Incoming) -> bool {
 
 /// Compares clocks, and what nodes know, for as long as the host lives.
 pub(super) async fn watch<M: Machine>(host: Weak<Host<M>>) {
-    let (mut was_ahead, mut was_behind) = (false, false);
+    let (mut was_ahead, mut was_behind, mut stood_still) = (false, false, false);
     loop {
         let Some(host) = host.upgrade() else { return };
         ask_all(&host, patience(&host.config)).await;
@@ -260,6 +273,17 @@ pub(super) async fn watch<M: Machine>(host: Weak<Host<M>>) {
             _ => {}
         }
         was_behind = behind.is_some();
+        let cells_ahead = host.cells_ahead_ms();
+        reached!("clock.set_back_behind_its_cells", cells_ahead.is_some());
+        match cells_ahead {
+            Some(ms) if !stood_still => tracing::error!(
+                ms,
+                "the clock was set back, and the time of cells that this node leads stands still until it has caught up: set it by NTP; if it is right, wait for so long"
+            ),
+            None if stood_still => tracing::info!("this node leads no cell whose time stands still any more"),
+            _ => {}
+        }
+        stood_still = cells_ahead.is_some();
         if was_ahead {
             lead::give_up(&host).await;
         }

@@ -92,6 +92,9 @@ fn busy(id: NodeId, node: &SimNode) -> Option<String> {
     if let Some(ms) = kernel.host.clock_behind_ms() {
         return Some(format!("{id} says that its clock is {ms} ms behind, and by now it is right"));
     }
+    if let Some(ms) = kernel.host.cells_ahead_ms() {
+        return Some(format!("{id} says that its cells are {ms} ms ahead of its clock"));
+    }
     if starved {
         return Some(format!("{id} says that it gets too little processor time, and it gets all it needs"));
     }
