@@ -143,6 +143,12 @@ impl What {
         };
         self.bug()?;
         let mut plan = generate::plan(scenario, seed, &wish);
+        let mut named = wish.faults.iter().filter(|kinds| **kinds != KINDS).flatten();
+        if plan.setup.nodes == 1
+            && let Some(kind) = named.find(|kind| kind.needs_peers())
+        {
+            bail!("`{}` is not done to a node without peers: leave it out, or choose 3 nodes or more", kind.name());
+        }
         plan.setup.mistake.clone_from(&self.bug);
         Ok(plan)
     }

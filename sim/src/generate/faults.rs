@@ -115,7 +115,7 @@ impl Kind {
 
     /// Whether it is done only where there are other nodes: to the links between them, or to data that only they could
     /// give back.
-    pub(super) fn needs_peers(self) -> bool {
+    pub fn needs_peers(self) -> bool {
         use Kind::*;
         matches!(self, Slow | Cut | CutOneWay | Clog | Flap | Reset | Misdirect | Wipe)
     }

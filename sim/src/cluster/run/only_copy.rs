@@ -27,6 +27,11 @@ impl Run {
         self.setup.nodes == 1
     }
 
+    /// Whether the only disk was wiped: its node never starts again.
+    pub(super) fn has_lost_the_only_copy(&self) -> bool {
+        self.is_one_node() && self.ruin.cells() > 0
+    }
+
     /// A node has started: not as a newcomer, if there is nobody to take it in.
     pub(super) fn look_at_only_copy(&self, id: NodeId) {
         let Some(kernel) = self.nodes[&id].kernel().filter(|_| self.is_one_node()) else { return };

@@ -85,7 +85,7 @@ impl Run {
 
     /// The other cells go on, on all nodes: what is not so, in a sentence.
     pub(super) fn beside_the_ruins(&self) -> Option<String> {
-        if self.is_one_node() {
+        if self.has_lost_the_only_copy() {
             return None;
         }
         for (id, node) in &self.nodes {
