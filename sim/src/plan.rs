@@ -93,7 +93,7 @@ impl Setup {
         let Self { nodes, cells, net, disk, tuning, .. } = self;
         let wrong = |what: &str| Err(format!("the setup is none: {what}"));
         let range = |(least, most): (u64, u64)| least <= most && most <= US_MAX;
-        if !matches!(nodes, 1 | 3..=NODES_MAX) || !(cells.is_power_of_two() && *cells <= 1_024) {
+        if !(matches!(nodes, 1 | 3..=NODES_MAX) && cells.is_power_of_two() && *cells <= 1_024) {
             return Err(format!("{nodes} nodes and {cells} cells are no cluster"));
         }
         if self.until_ms > MS_MAX || self.rest_ms > MS_MAX {
