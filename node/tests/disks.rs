@@ -483,3 +483,38 @@ async fn a_node_without_peers_refuses_a_rotten_log_and_throws_nothing_away() {
         assert_eq!(available(&client(&cluster, 0), account).await, Minor(100));
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nodes_that_are_started_without_their_logs_or_snapshots_keep_the_rest() {
+    let settings =
+        [("WAL_SEGMENT_BYTES", "4194304"), ("SNAPSHOT_EVERY_ENTRIES", "10"), ("SNAPSHOT_KEEP_ENTRIES", "10")];
+    let mut cluster = Cluster::start(program(), 3, &settings).await.unwrap_or_else(|error| panic!("{error}"));
+    let first = client(&cluster, 0);
+    fill(&first).await;
+    for again in 1..100 {
+        deposit(&first, 7, &format!("again-{again}")).await;
+    }
+    until(&first, "all agree", |status| status.agrees(3)).await;
+    for node in 0..3 {
+        assert!(cluster.stop(node).await, "it stops by itself when asked");
+    }
+
+    let free = [("--listen-http", "127.0.0.1:0"), ("--listen-quic", "127.0.0.1:0")];
+    for (half, missing) in [("wal", "the whole log is missing"), ("snapshots", "every snapshot is missing")] {
+        for node in 0..3 {
+            let (place, aside) = (cluster.data(node).join(half), cluster.data(node).with_extension("aside"));
+            fs::rename(&place, &aside).expect("it can be moved");
+            // As where a volume is not mounted.
+            fs::create_dir(&place).expect("it can be created");
+            for _ in 0..2 {
+                let said = refusal(&cluster.founded().join(format!("n{}/node.toml", node + 1)), &free).await;
+                assert!(said.contains(missing), "{said}");
+            }
+            fs::remove_dir_all(&place).expect("it is there");
+            fs::rename(aside, place).expect("it can be moved");
+        }
+    }
+
+    cluster.launch_all().await.unwrap_or_else(|error| panic!("{error}"));
+    assert_eq!(available(&client(&cluster, 2), 7).await, Minor(100 * 100));
+}

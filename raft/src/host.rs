@@ -121,10 +121,10 @@ impl<M: Machine> Host<M> {
     /// by the transport, from the same runtime.
     ///
     /// # Errors
-    /// When the settings do not fit together, the log or a snapshot cannot be read, or a cell's only replica is
-    /// damaged. A cell that halts on a committed entry is left out; one that others have too, and whose log or snapshot
-    /// is damaged or gone, comes back under a new incarnation, empty, and asks to be taken in. Both are named in
-    /// [`Host::status`].
+    /// When the settings do not fit together, the log or a snapshot cannot be read, there is only the log or only the
+    /// snapshots where both are needed, or a cell's only replica is damaged. A cell that halts on a committed entry is
+    /// left out; one that others have too, and whose log or snapshot is damaged or gone, comes back under a new
+    /// incarnation, empty, and asks to be taken in. Both are named in [`Host::status`].
     pub async fn start(
         world: World,
         config: HostConfig,

@@ -229,6 +229,11 @@ impl SnapshotStore {
         self.there().get(&group)?.last_key_value().map(|(id, _)| *id)
     }
 
+    /// Whether no group has a snapshot, good or damaged.
+    pub fn is_empty(&self) -> bool {
+        self.there().values().all(BTreeMap::is_empty)
+    }
+
     /// How large the newest snapshots of all groups are together.
     pub fn bytes(&self) -> u64 {
         self.there().values().filter_map(|group| group.values().next_back()).sum()

@@ -171,6 +171,13 @@ pub struct Recovered {
     pub lost: Option<String>,
 }
 
+impl Recovered {
+    /// Whether there is no trace of any group, not even damage.
+    pub fn is_empty(&self) -> bool {
+        self.groups.is_empty() && self.damaged.is_empty() && self.lost.is_none()
+    }
+}
+
 /// A group as the log remembers it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupState {

@@ -19,6 +19,10 @@ pub enum HostError {
         "cell {cell} is not whole ({why}), and no other node has it: move the data directory aside, and restore it from a backup"
     )]
     OnlyReplica { cell: CellId, why: String },
+    #[error(
+        "{missing} is missing from the data directory: mount or restore it or, if other nodes have the cells, empty this node's data directory and let it rejoin"
+    )]
+    HalfMissing { missing: &'static str },
     #[error("the replication settings do not fit together: {0}")]
     Config(String),
 }

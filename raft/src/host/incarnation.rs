@@ -57,7 +57,8 @@ pub(super) fn second(clock: &dyn Clock) -> u32 {
 /// Decides for every cell of this node, and makes it durable.
 ///
 /// # Errors
-/// When the disk cannot be read or written, a snapshot is of a newer program, or a cell's only replica is damaged.
+/// When the disk cannot be read or written, a snapshot is of a newer program, the whole log or all snapshots are
+/// missing, or a cell's only replica is damaged.
 pub(super) async fn settle(
     world: &World,
     wal: &Wal,
@@ -66,8 +67,9 @@ pub(super) async fn settle(
     placement: &Placement,
     found: bool,
 ) -> Result<BTreeMap<CellId, Standing>, HostError> {
+    has_both_halves(&recovered, snapshots)?;
     // A founding permit is good for an empty directory, and for nothing else.
-    let founding = found && recovered.groups.is_empty() && recovered.damaged.is_empty() && recovered.lost.is_none();
+    let founding = found && recovered.is_empty();
     let mut standings = BTreeMap::new();
     let mut notes = Vec::new();
     for (&cell, replicas) in placement.iter().filter(|(_, replicas)| replicas.contains(&world.node)) {
@@ -78,11 +80,8 @@ pub(super) async fn settle(
             (Some(damage), _) => Some(damage),
             (None, Some(state)) if note.is_ok() => missing_snapshot(snapshots, cell, state).await?,
             (None, Some(_)) => Some("the note of its incarnation is unreadable".into()),
-            (None, None) => match recovered.lost.clone() {
-                Some(lost) => Some(lost),
-                None if !founding => Some("this node's data directory holds nothing of it".into()),
-                None => leftover(snapshots, cell).await,
-            },
+            (None, None) if founding => None,
+            (None, None) => recovered.lost.clone().or(Some("this node's data directory holds nothing of it".into())),
         };
         let known = note.ok().flatten();
         let incarnation = match &lost {
@@ -111,6 +110,21 @@ pub(super) async fn settle(
     notes.extend(recovered.damaged.keys().map(|group| (*group, true, None)));
     write(wal, notes).await?;
     Ok(standings)
+}
+
+/// Refuses snapshots without any log, and a log that needs some without any snapshot. That is a volume which is not
+/// mounted, or a copy that is not complete, and likely so on all nodes: were each to forget the half that it has, putting
+/// the other back would bring back nothing.
+fn has_both_halves(recovered: &Recovered, snapshots: &SnapshotStore) -> Result<(), HostError> {
+    // A damaged one's may have been removed by a start that did not get to its end.
+    let mut whole = recovered.groups.iter().filter(|(group, _)| !recovered.damaged.contains_key(group));
+    if snapshots.is_empty() && whole.any(|(_, state)| state.purged.is_some()) {
+        Err(HostError::HalfMissing { missing: "every snapshot" })
+    } else if recovered.is_empty() && !snapshots.is_empty() {
+        Err(HostError::HalfMissing { missing: "the whole log" })
+    } else {
+        Ok(())
+    }
 }
 
 /// Forgets and notes, in one go: the log writes what is submitted together in one batch, so that a
@@ -175,12 +189,4 @@ async fn missing_snapshot(
         return Ok(None);
     }
     Ok(Some(damage))
-}
-
-/// A sentence if there is a snapshot where there should be nothing.
-async fn leftover(snapshots: &SnapshotStore, cell: CellId) -> Option<String> {
-    match snapshots.latest(cell.0).await {
-        Ok(None) => None,
-        Ok(Some(_)) | Err(_) => Some("its log is gone and its snapshot is still there".into()),
-    }
 }
