@@ -103,7 +103,7 @@ pub enum IdentityError {
     )]
     Foreign { path: String },
     #[error(
-        "{path} is damaged ({error}); restore it or, if the cluster has other nodes, move the whole data directory away so that the node can rejoin with an empty one."
+        "{path} is damaged ({error}); restore it or, only if the cluster is ready without this node, move the whole data directory away so that the node can rejoin with an empty one."
     )]
     Damaged { path: String, error: String },
     #[error(

@@ -24,6 +24,7 @@ use tokio::time::{Instant, sleep, timeout};
 const LIVENESS: Duration = Duration::from_secs(40);
 const BLOCK: usize = 4096;
 const BATCH: &[u8] = b"STAKEWAL";
+const ANY_PORTS: [(&str, &str); 2] = [("--listen-http", "127.0.0.1:0"), ("--listen-quic", "127.0.0.1:0")];
 
 fn program() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_stakehold"))
@@ -416,7 +417,6 @@ async fn refusal(config: &Path, changes: &[(&str, &str)]) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_is_not_this_nodes_own_is_refused_in_a_sentence_and_left_alone() {
-    let free = [("--listen-http", "127.0.0.1:0"), ("--listen-quic", "127.0.0.1:0")];
     let mut ours = cluster(1).await;
     let mut theirs = cluster(1).await;
     let config = |cluster: &Cluster| cluster.founded().join("n1/node.toml");
@@ -424,7 +424,7 @@ async fn what_is_not_this_nodes_own_is_refused_in_a_sentence_and_left_alone() {
     deposit(&client(&ours, 0), 7, "first").await;
 
     // In use.
-    let said = refusal(&config(&ours), &free).await;
+    let said = refusal(&config(&ours), &ANY_PORTS).await;
     let pid = ours.nodes()[0].pid().expect("it runs").to_string();
     assert!(said.contains(&format!("in use by process {pid}")), "{said}");
     // Ports that are taken.
@@ -441,13 +441,13 @@ async fn what_is_not_this_nodes_own_is_refused_in_a_sentence_and_left_alone() {
     assert!(ours.stop(0).await);
     let before = contents(&ours.data(0));
     let data = ours.data(0).display().to_string();
-    let said = refusal(&config(&theirs), &[free[0], free[1], ("--data", &data)]).await;
+    let said = refusal(&config(&theirs), &[ANY_PORTS[0], ANY_PORTS[1], ("--data", &data)]).await;
     assert!(said.contains("belongs to cluster") && said.contains(&data), "{said}");
     assert!(contents(&ours.data(0)) == before, "another cluster's data was touched");
     let identity = ours.data(0).join("identity.json");
     let text = fs::read_to_string(&identity).expect("it is there");
     fs::write(&identity, text.replace("\"format\": 1", "\"format\": 99")).expect("it can be written");
-    let said = refusal(&config(&ours), &free).await;
+    let said = refusal(&config(&ours), &ANY_PORTS).await;
     assert!(said.contains("newer version") && said.contains("99"), "{said}");
     // And as it was, it goes on.
     fs::write(&identity, text).expect("it can be written");
@@ -472,8 +472,7 @@ async fn a_node_without_peers_refuses_a_rotten_log_and_throws_nothing_away() {
     flip();
     // Whoever watches over it starts it again.
     for _ in 0..2 {
-        let free = [("--listen-http", "127.0.0.1:0"), ("--listen-quic", "127.0.0.1:0")];
-        let said = refusal(&cluster.founded().join("n1/node.toml"), &free).await;
+        let said = refusal(&cluster.founded().join("n1/node.toml"), &ANY_PORTS).await;
         assert!(said.contains(&format!("offset {place}")) && said.contains("no other node has it"), "{said}");
     }
 
@@ -499,7 +498,6 @@ async fn nodes_that_are_started_without_their_logs_or_snapshots_keep_the_rest() 
         assert!(cluster.stop(node).await, "it stops by itself when asked");
     }
 
-    let free = [("--listen-http", "127.0.0.1:0"), ("--listen-quic", "127.0.0.1:0")];
     for (half, missing) in [("wal", "the whole log is missing"), ("snapshots", "every snapshot is missing")] {
         for node in 0..3 {
             let (place, aside) = (cluster.data(node).join(half), cluster.data(node).with_extension("aside"));
@@ -507,7 +505,7 @@ async fn nodes_that_are_started_without_their_logs_or_snapshots_keep_the_rest() 
             // As where a volume is not mounted.
             fs::create_dir(&place).expect("it can be created");
             for _ in 0..2 {
-                let said = refusal(&cluster.founded().join(format!("n{}/node.toml", node + 1)), &free).await;
+                let said = refusal(&cluster.founded().join(format!("n{}/node.toml", node + 1)), &ANY_PORTS).await;
                 assert!(said.contains(missing), "{said}");
             }
             fs::remove_dir_all(&place).expect("it is there");

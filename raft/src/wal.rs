@@ -203,7 +203,7 @@ pub enum WalError {
     )]
     OtherOwner { file: String, found: String, wanted: String },
     #[error(
-        "{file} is damaged or missing beside existing segments: restore it or, if other nodes have the cells, empty this node's data directory and let it rejoin"
+        "{file} is damaged or missing beside existing segments: restore it; only if the cluster is ready without this node, empty its data directory and let it rejoin"
     )]
     Superblock { file: String },
 }

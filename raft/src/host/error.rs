@@ -20,7 +20,7 @@ pub enum HostError {
     )]
     OnlyReplica { cell: CellId, why: String },
     #[error(
-        "{missing} is missing from the data directory: mount or restore it or, if other nodes have the cells, empty this node's data directory and let it rejoin"
+        "{missing} is missing from the data directory: mount or restore it; only if the cluster is ready without this node, empty its data directory and let it rejoin"
     )]
     HalfMissing { missing: &'static str },
     #[error("the replication settings do not fit together: {0}")]

@@ -67,7 +67,7 @@ pub(super) async fn settle(
     placement: &Placement,
     found: bool,
 ) -> Result<BTreeMap<CellId, Standing>, HostError> {
-    has_both_halves(&recovered, snapshots)?;
+    refuse_half_a_directory(&recovered, snapshots)?;
     // A founding permit is good for an empty directory, and for nothing else.
     let founding = found && recovered.is_empty();
     let mut standings = BTreeMap::new();
@@ -115,8 +115,8 @@ pub(super) async fn settle(
 /// Refuses snapshots without any log, and a log that needs some without any snapshot. That is a volume which is not
 /// mounted, or a copy that is not complete, and likely so on all nodes: were each to forget the half that it has, putting
 /// the other back would bring back nothing.
-fn has_both_halves(recovered: &Recovered, snapshots: &SnapshotStore) -> Result<(), HostError> {
-    // A damaged one's may have been removed by a start that did not get to its end.
+fn refuse_half_a_directory(recovered: &Recovered, snapshots: &SnapshotStore) -> Result<(), HostError> {
+    // A damaged group's snapshots may have been removed by a start that did not get to its end.
     let mut whole = recovered.groups.iter().filter(|(group, _)| !recovered.damaged.contains_key(group));
     if snapshots.is_empty() && whole.any(|(_, state)| state.purged.is_some()) {
         Err(HostError::HalfMissing { missing: "every snapshot" })

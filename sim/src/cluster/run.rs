@@ -8,7 +8,7 @@
 //!   nothing had happened.
 //! - `service`: who has to serve meanwhile. `alone`: what a node says that hears nobody. `throttled`: who is slow.
 //!   `tokens`: who is given some, and loses them again. `elections`: that they come when they are needed, and only then.
-//!   `followers`: that they catch up. `only_copy`: what becomes of a damaged disk where there is no other.
+//!   `followers`: that they catch up. `only_replica`: what becomes of a damaged disk where there is no other.
 //! - `state`: where it all stands, for people; `entity`: one market or wallet.
 
 mod alone;
@@ -23,7 +23,7 @@ mod l1_work;
 mod leave;
 mod looks;
 mod newcomers;
-mod only_copy;
+mod only_replica;
 mod programs;
 mod ruin;
 mod service;
@@ -157,7 +157,8 @@ pub struct Run {
     damaged: bool,
     /// Volumes of histories that have rotted on a disk, and what they were.
     rotten: BTreeMap<(NodeId, String), Vec<u8>>,
-    flips: only_copy::Flips,
+    /// What has rotted on the only node's disk and was not put back, the oldest first.
+    flips: Vec<only_replica::Flip>,
 }
 
 impl std::fmt::Debug for Run {
@@ -446,7 +447,7 @@ impl Run {
             if !was_up && life.kernel().is_some() {
                 (node.log_harmed, node.silent_since) = (false, to);
                 self.watch.note_here("up", &[], String::new);
-                self.look_at_only_copy(id);
+                self.look_at_only_replica(id);
                 for change in self.wires.joined(to, id) {
                     self.changed(&change);
                 }

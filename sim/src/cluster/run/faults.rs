@@ -7,7 +7,7 @@ use stakehold_raft::{
     disk::{Faults, MemDisk},
 };
 
-use super::{Run, only_copy::Flip, usual};
+use super::{Run, only_replica::Flip, usual};
 use crate::{
     cluster::node::{End, Life},
     disk::harm,

@@ -127,7 +127,7 @@ impl Run {
             End::Fate(reason) => ("ends itself", reason),
             End::Panic(_) | End::Drained(_) => return,
         };
-        if !self.nodes[&id].is_excused() && !self.has_lost_the_only_copy() {
+        if !self.nodes[&id].is_excused() && !self.has_lost_the_only_replica() {
             let full = if self.nodes[&id].capacity.is_some() { " but that it is full" } else { "" };
             let message = format!("{id} {what}, and nothing is wrong with its disk{full}: {reason}");
             self.watch.violated(Violation::new("Raft", message));

@@ -85,7 +85,7 @@ impl Run {
 
     /// The other cells go on, on all nodes: what is not so, in a sentence.
     pub(super) fn beside_the_ruins(&self) -> Option<String> {
-        if self.has_lost_the_only_copy() {
+        if self.has_lost_the_only_replica() {
             return None;
         }
         for (id, node) in &self.nodes {

@@ -1,7 +1,7 @@
 //! A cluster of one node, whose disk rots. Nobody can rebuild it, so it must refuse to start, and throw nothing away.
 //!
 //! Its operator then puts back the very bits that have changed, and nothing else. If the node has made anything worse
-//! meanwhile, the other oracles miss what was acknowledged.
+//! meanwhile, the other oracles find that something acknowledged is gone.
 
 use stakehold_raft::NodeId;
 
@@ -19,21 +19,18 @@ pub(super) struct Flip {
     pub rotten: u8,
 }
 
-/// What has rotted and was not put back, the oldest first.
-pub(super) type Flips = Vec<Flip>;
-
 impl Run {
     pub(super) fn is_one_node(&self) -> bool {
         self.setup.nodes == 1
     }
 
     /// Whether the only disk was wiped: its node never starts again.
-    pub(super) fn has_lost_the_only_copy(&self) -> bool {
+    pub(super) fn has_lost_the_only_replica(&self) -> bool {
         self.is_one_node() && self.ruin.cells() > 0
     }
 
     /// A node has started: not as a newcomer, if there is nobody to take it in.
-    pub(super) fn look_at_only_copy(&self, id: NodeId) {
+    pub(super) fn look_at_only_replica(&self, id: NodeId) {
         let Some(kernel) = self.nodes[&id].kernel().filter(|_| self.is_one_node()) else { return };
         if let Some(group) = kernel.host.cells().find(|group| group.raft_id().incarnation() > 0) {
             let message = format!("{id} has thrown away what was left of {}, and nobody else has it", group.id());
