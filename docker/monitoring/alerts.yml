@@ -37,6 +37,11 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} cannot lead its cells well: {{ $labels.kind }}. `stakehold ctl cluster status` says what to do."
+      - alert: DiskLosesData
+        expr: stakehold_disk_damage_total > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has not kept what was written. The node's log names the files. Replace the disk."
       - alert: AccountsOweMore
         expr: sum(max by (cell) (stakehold_owed) - max by (cell) (stakehold_owed offset 10m)) > 0
         labels: {severity: ticket}

@@ -230,6 +230,7 @@ impl Backend for Fake {
             troubles: vec![("disk_full", false), ("disk_slow", true)],
             fsyncs: 12,
             log_bytes: 4096,
+            disk_damage: 0,
         }
     }
 }

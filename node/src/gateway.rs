@@ -99,6 +99,7 @@ impl Backend for Gateway {
             troubles: self.0.troubles().into(),
             fsyncs: load.fsyncs,
             log_bytes: load.log_bytes,
+            disk_damage: load.disk_damage,
         }
     }
 }

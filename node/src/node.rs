@@ -239,6 +239,7 @@ fn host_config(config: &Config, founding: &Founding, found: bool) -> HostConfig 
     host.identity = founding.cluster.bytes();
     host.segment_bytes = config.wal.segment_bytes;
     host.reserve_bytes = config.wal.reserve_bytes;
+    host.scrub_every = config.scrub_every;
     host.heartbeat = Duration::from_millis(config.raft.heartbeat_ms);
     host.election =
         (Duration::from_millis(config.raft.election_min_ms), Duration::from_millis(config.raft.election_max_ms));

@@ -2,10 +2,14 @@
 //! use. Real processes and real files; the log's own tests try every byte, these show what people
 //! and the rest of the cluster see of it.
 
+#[path = "support/metrics.rs"]
+mod metrics;
+
 use std::{
     collections::BTreeMap,
     fs,
     net::{TcpListener, UdpSocket},
+    os::unix::fs::FileExt,
     path::{Path, PathBuf},
     process::{Command, Stdio},
     time::Duration,
@@ -483,17 +487,27 @@ async fn a_node_without_peers_refuses_a_rotten_log_and_throws_nothing_away() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nodes_that_are_started_without_their_logs_or_snapshots_keep_the_rest() {
-    let settings =
-        [("WAL_SEGMENT_BYTES", "4194304"), ("SNAPSHOT_EVERY_ENTRIES", "10"), ("SNAPSHOT_KEEP_ENTRIES", "10")];
-    let mut cluster = Cluster::start(program(), 3, &settings).await.unwrap_or_else(|error| panic!("{error}"));
+/// Three nodes, of which none has all of account 7's hundred deposits in its log.
+async fn with_snapshots(scrub_every_s: &str) -> Cluster {
+    let settings = [
+        ("WAL_SEGMENT_BYTES", "4194304"),
+        ("SNAPSHOT_EVERY_ENTRIES", "10"),
+        ("SNAPSHOT_KEEP_ENTRIES", "10"),
+        ("SCRUB_EVERY_S", scrub_every_s),
+    ];
+    let cluster = Cluster::start(program(), 3, &settings).await.unwrap_or_else(|error| panic!("{error}"));
     let first = client(&cluster, 0);
     fill(&first).await;
     for again in 1..100 {
         deposit(&first, 7, &format!("again-{again}")).await;
     }
     until(&first, "all agree", |status| status.agrees(3)).await;
+    cluster
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nodes_that_are_started_without_their_logs_or_snapshots_keep_the_rest() {
+    let mut cluster = with_snapshots("3600").await;
     for node in 0..3 {
         assert!(cluster.stop(node).await, "it stops by itself when asked");
     }
@@ -514,5 +528,55 @@ async fn nodes_that_are_started_without_their_logs_or_snapshots_keep_the_rest() 
     }
 
     cluster.launch_all().await.unwrap_or_else(|error| panic!("{error}"));
+    assert_eq!(available(&client(&cluster, 2), 7).await, Minor(100 * 100));
+}
+
+/// Changes a byte under a node that runs, unless the file has been unlinked.
+fn rot(file: &Path, at: u64) {
+    let Ok(file) = fs::File::options().read(true).write(true).open(file) else { return };
+    let mut byte = [0];
+    file.read_exact_at(&mut byte, at).expect("it can be read");
+    file.write_all_at(&[!byte[0]], at).expect("it can be written");
+}
+
+fn snapshots(data: &Path) -> Vec<PathBuf> {
+    let names = fs::read_dir(data.join("snapshots")).expect("there are some");
+    let files = names.map(|entry| entry.expect("it can be listed").path());
+    files.filter(|path| path.extension().is_some_and(|e| e == "snap")).collect()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_wiped_node_is_rebuilt_by_peers_whose_snapshots_have_rotted() {
+    let mut cluster = with_snapshots("3600").await;
+    cluster.kill(2);
+    fs::remove_dir_all(cluster.data(2)).expect("it is there");
+    for file in [0, 1].into_iter().flat_map(|node| snapshots(&cluster.data(node))) {
+        rot(&file, BLOCK as u64);
+    }
+    cluster.launch(2).expect("it can be started");
+    let whole = |status: &ClusterStatus| status.agrees(3) && status.nodes.iter().all(|node| node.note.is_none());
+    until(&client(&cluster, 0), "it is rebuilt", whole).await;
+    assert_eq!(available(&client(&cluster, 2), 7).await, Minor(100 * 100));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_rots_on_all_nodes_while_they_run_is_mended_and_a_power_cut_takes_nothing() {
+    let mut cluster = with_snapshots("1").await;
+    let datas = (0..3).map(|node| cluster.data(node));
+    let files: Vec<PathBuf> = datas.flat_map(|data| snapshots(&data).into_iter().chain([batches(&data).0])).collect();
+    files.iter().for_each(|file| rot(file, 0));
+    let started = Instant::now();
+    while let Some(file) = files.iter().find(|file| fs::read(file).is_ok_and(|bytes| !bytes.starts_with(b"STAKE"))) {
+        assert!(started.elapsed() < LIVENESS, "{} is not mended", file.display());
+        sleep(Duration::from_millis(20)).await;
+    }
+    let told = metrics::of(&cluster.target().http).await;
+    let found = told.lines().find_map(|line| line.strip_prefix("stakehold_disk_damage_total "));
+    assert!(found.is_some_and(|times| times != "0"), "the operator is not told: {found:?}");
+    (0..3).for_each(|node| cluster.kill(node));
+
+    cluster.launch_all().await.unwrap_or_else(|error| panic!("{error}"));
+    let status = until(&client(&cluster, 0), "all agree", |status| status.agrees(3)).await;
+    assert!(status.nodes.iter().all(|node| node.incarnation == 0), "a replica was lost: {:?}", status.nodes);
     assert_eq!(available(&client(&cluster, 2), 7).await, Minor(100 * 100));
 }

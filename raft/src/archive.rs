@@ -70,6 +70,7 @@ impl Archive {
             return Ok(None);
         }
         let file = file(group, volume);
+        self.disk.uncache(&file);
         let body = match self.disk.read(&file, 0, u64::MAX).await {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             read => read?,

@@ -285,8 +285,14 @@ impl Engine {
         if facts.snapshot > facts.purged && !in_vain {
             let _ = self.raft.trigger().purge_log(facts.snapshot).await;
         } else {
-            let _ = self.raft.trigger().snapshot().await;
+            self.make_snapshot().await;
         }
+    }
+
+    /// Has a snapshot written, even if nothing was applied since the last one; unless one is being written.
+    pub async fn make_snapshot(&self) {
+        // A group that has stopped writes none.
+        let _ = self.raft.trigger().snapshot().await;
     }
 
     /// Lets go of a snapshot that a leader has begun to send, and will not go on with. `stall` is how long a transfer

@@ -5,8 +5,10 @@
 //! whole moving: `turn` gathers, `lead` founds groups and spreads leaders, `leaders` knows who they are, `incarnation`
 //! and `rejoin` bring back replicas that lost their data, `volumes` keeps histories whole, `clocks` keeps wrong clocks
 //! from leading, `pulse` starved nodes and `reach` those behind a broken link, `round_trips` tells when nodes are too
-//! far apart, `compact` keeps the log small, `formats` knows what all nodes can read, and [`crate::pump`] carries
-//! messages between cells. What must never live here: openraft's names, sockets, betting.
+//! far apart, `compact` keeps the log small, `scrub` finds what rots on the disk, `formats` knows what all nodes can
+//! read, and [`crate::pump`] carries messages between cells.
+//!
+//! What must never live here: openraft's names, sockets, betting.
 
 mod clocks;
 mod compact;
@@ -24,6 +26,7 @@ mod rejoin;
 mod report;
 mod requests;
 mod round_trips;
+mod scrub;
 mod status;
 mod turn;
 mod volumes;
@@ -237,6 +240,7 @@ impl<M: Machine> Host<M> {
         host.spawn(clocks::watch(Arc::downgrade(&host)));
         host.spawn(pulse::watch(Arc::downgrade(&host)));
         lead::spawn(&host, beginnings);
+        host.spawn(scrub::scrub(Arc::downgrade(&host)));
         let inbound = Arc::new(Inlet { host: host.clone() });
         Ok((host, inbound))
     }
@@ -299,6 +303,11 @@ impl<M: Machine> Host<M> {
     /// prepared for what must get through.
     pub fn disk_is_full(&self) -> bool {
         self.wal.stats().full
+    }
+
+    /// How often a file of the log or a snapshot was read back and found damaged, since this node started.
+    pub fn damage_found(&self) -> u64 {
+        self.wal.stats().damage_found + self.snapshots.damage_found()
     }
 
     pub fn status(&self) -> HostStatus {

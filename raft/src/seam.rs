@@ -42,6 +42,8 @@ pub trait Disk: Send + Sync + 'static {
     /// Reads up to `len` bytes; fewer at the end of the file. `InvalidData` if the disk has lost what some of them
     /// were: reading once more does not help. Any other error says nothing about what is there.
     fn read(&self, name: &str, offset: u64, len: u64) -> BoxFuture<'static, io::Result<Vec<u8>>>;
+    /// Lets go of what is in memory of this file: the next read finds out what the disk itself has under its name.
+    fn uncache(&self, name: &str);
     /// The file's length; `NotFound` if it is not there.
     fn len(&self, name: &str) -> BoxFuture<'static, io::Result<u64>>;
     /// Replaces `name` by the given bytes: temporary file, sync, rename, sync of the directory.

@@ -29,7 +29,12 @@ use std::{
 use bytes::Bytes;
 use thiserror::Error;
 
-use crate::{mistake, seam::Disk, wal::Group};
+use crate::{
+    disk::{self, PIECE},
+    mistake,
+    seam::Disk,
+    wal::Group,
+};
 
 const MAGIC: &[u8; 8] = b"STAKESNP";
 const VERSION: u16 = 1;
@@ -37,8 +42,6 @@ const FIXED: usize = 80;
 const BLOCK: u64 = 4096;
 /// No log id and no membership is longer; a header that claims so is damaged.
 const IDS_BYTES_MAX: usize = 1 << 20;
-/// So much of a body is read and hashed at once: a millisecond of work, or less.
-const PIECE: u64 = 1 << 20;
 /// So much of a body is flushed at once: one long flush would hold up the log's short ones.
 const BETWEEN_SYNCS: u64 = 1 << 20;
 
@@ -70,6 +73,16 @@ pub enum SnapshotError {
 /// has looked.
 type Listing = BTreeMap<Group, BTreeMap<(u64, u64), u64>>;
 
+/// What a snapshot is read for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    /// Its body is needed.
+    Use,
+    Verify,
+    /// The same, and nobody waits for it.
+    Scrub,
+}
+
 /// The snapshots in one directory; clones share it.
 #[derive(Clone)]
 pub struct SnapshotStore {
@@ -77,6 +90,7 @@ pub struct SnapshotStore {
     dir: Arc<str>,
     there: Arc<Mutex<Listing>>,
     attempts: Arc<AtomicU64>,
+    damage_found: Arc<AtomicU64>,
 }
 
 impl SnapshotStore {
@@ -102,7 +116,13 @@ impl SnapshotStore {
                 disk.remove(&file).await.map_err(failed(&file))?;
             }
         }
-        Ok(Self { disk, dir: dir.into(), there: Arc::new(Mutex::new(there)), attempts: Arc::default() })
+        Ok(Self {
+            disk,
+            dir: dir.into(),
+            there: Arc::new(Mutex::new(there)),
+            attempts: Arc::default(),
+            damage_found: Arc::default(),
+        })
     }
 
     /// Begins to write a snapshot; nobody sees it before [`Writer::finish`].
@@ -138,7 +158,7 @@ impl SnapshotStore {
     /// # Errors
     /// When anything of it is damaged or of a newer format, or the disk fails.
     pub async fn read(&self, group: Group) -> Result<Option<(SnapshotMeta, Vec<u8>)>, SnapshotError> {
-        self.verified(group, true).await
+        self.verified(group, Purpose::Use).await
     }
 
     /// The same without its body, of which only a piece at a time is in memory.
@@ -146,28 +166,66 @@ impl SnapshotStore {
     /// # Errors
     /// As for [`read`](Self::read).
     pub async fn verify(&self, group: Group) -> Result<Option<SnapshotMeta>, SnapshotError> {
-        Ok(self.verified(group, false).await?.map(|(meta, _)| meta))
+        Ok(self.verified(group, Purpose::Verify).await?.map(|(meta, _)| meta))
     }
 
-    /// The body stays empty unless it is to be kept.
-    async fn verified(&self, group: Group, keep_body: bool) -> Result<Option<(SnapshotMeta, Vec<u8>)>, SnapshotError> {
+    /// Reads the group's newest snapshot back from the disk itself, slowly. One that takes its place meanwhile is left
+    /// for the next time: they may come faster than this reads.
+    ///
+    /// # Errors
+    /// As for [`read`](Self::read).
+    pub async fn scrub(&self, group: Group) -> Result<(), SnapshotError> {
+        let Some(id) = self.newest(group) else { return Ok(()) };
+        let file = self.file(group, id);
+        self.disk.uncache(&file);
+        let read = self.unless_replaced(group, id, Purpose::Scrub).await;
+        self.disk.uncache(&file);
+        read.map(|_| ())
+    }
+
+    /// How often a snapshot was read and found damaged or gone.
+    pub fn damage_found(&self) -> u64 {
+        self.damage_found.load(Ordering::Relaxed)
+    }
+
+    /// The body stays empty unless it is to be used.
+    async fn verified(&self, group: Group, purpose: Purpose) -> Result<Option<(SnapshotMeta, Vec<u8>)>, SnapshotError> {
         while let Some(id) = self.newest(group) {
-            match self.whole(group, id, keep_body).await {
-                // A newer one was finished meanwhile, and this one removed. The newer one was listed before.
-                Err(SnapshotError::Io { source, .. })
-                    if source.kind() == io::ErrorKind::NotFound && self.newest(group) != Some(id) => {}
-                read => return read.map(Some),
+            if let Some(read) = self.unless_replaced(group, id, purpose).await? {
+                return Ok(Some(read));
             }
         }
         Ok(None)
+    }
+
+    /// None if a newer one was finished meanwhile, and this one removed. The newer one was listed before.
+    async fn unless_replaced(
+        &self,
+        group: Group,
+        id: (u64, u64),
+        purpose: Purpose,
+    ) -> Result<Option<(SnapshotMeta, Vec<u8>)>, SnapshotError> {
+        let damage = match self.whole(group, id, purpose).await {
+            Err(SnapshotError::Io { file, source }) if source.kind() == io::ErrorKind::NotFound => {
+                if self.newest(group) != Some(id) {
+                    return Ok(None);
+                }
+                SnapshotError::Damaged { file, what: "it is gone".into() }
+            }
+            Err(damage @ SnapshotError::Damaged { .. }) => damage,
+            read => return read.map(Some),
+        };
+        self.damage_found.fetch_add(1, Ordering::Relaxed);
+        Err(damage)
     }
 
     async fn whole(
         &self,
         group: Group,
         id: (u64, u64),
-        keep_body: bool,
+        purpose: Purpose,
     ) -> Result<(SnapshotMeta, Vec<u8>), SnapshotError> {
+        let keep_body = purpose == Purpose::Use;
         let header = self.header(group, id).await?;
         let file = self.file(group, id);
         // At its full length at once: to grow it would copy all that is there.
@@ -175,8 +233,12 @@ impl SnapshotStore {
         let mut hasher = Box::new(blake3::Hasher::new());
         let mut read = 0;
         while read < header.body_len {
-            let len = PIECE.min(header.body_len - read);
-            let piece = self.disk.read(&file, header.body_at + read, len).await.map_err(failed(&file))?;
+            let (offset, len) = (header.body_at + read, PIECE.min(header.body_len - read));
+            let piece = match purpose {
+                Purpose::Use | Purpose::Verify => self.disk.read(&file, offset, len).await,
+                Purpose::Scrub => disk::read_slowly(&*self.disk, &file, offset, len).await,
+            };
+            let piece = piece.map_err(failed(&file))?;
             if piece.is_empty() {
                 let what = format!("{read} of {} bytes are there", header.body_len);
                 return Err(SnapshotError::Damaged { file, what });

@@ -9,6 +9,7 @@
 //! | `labels` | superblock (whose log is this) and mark (how far is it durable) |
 //! | `recover` | reads it all back; tells a torn tail from bit rot |
 //! | `fold` | what was read, batch by batch: what each group has, what is missing and whose it was |
+//! | `scrub` | reads it back while it is in use, and gives up segments that are damaged |
 //! | `writer` | the one task that writes, and the one that prepares and unlinks segments |
 //!
 //! Promises:
@@ -29,6 +30,7 @@ mod fold;
 mod frame;
 mod labels;
 mod recover;
+mod scrub;
 mod writer;
 
 #[cfg(test)]
@@ -45,7 +47,7 @@ use bytes::Bytes;
 use thiserror::Error;
 use tokio::{sync::Mutex, task::JoinHandle};
 
-use self::writer::Shared;
+use self::{scrub::Scrubber, writer::Shared};
 use crate::seam::World;
 
 /// A group's number: its cell, `u16::MAX` for the meta cell.
@@ -150,6 +152,10 @@ pub struct WalStats {
     /// The next segment could not be prepared, for lack of space. What is prepared (and the rest
     /// of the current segment) still takes records: refuse new orders, let the rest through.
     pub full: bool,
+    /// How often a [scrub](Wal::scrub) has found a segment damaged.
+    pub damage_found: u64,
+    /// A segment that was given up for that is still there: a node that stopped now would miss what it held.
+    pub mending: bool,
 }
 
 /// What was found when the log was opened.
@@ -212,6 +218,7 @@ pub enum WalError {
 #[derive(Clone)]
 pub struct Wal {
     shared: Arc<Shared>,
+    scrubber: Arc<Scrubber>,
     tasks: Arc<Mutex<Vec<JoinHandle<()>>>>,
 }
 
@@ -225,8 +232,9 @@ impl Wal {
     pub async fn open(world: &World, config: WalConfig) -> Result<(Self, Recovered), WalError> {
         let opened = recover::open(world, &config).await?;
         let recovered = opened.recovered;
-        let (shared, tasks) = writer::start(world, config, opened.start);
-        Ok((Self { shared, tasks: Arc::new(Mutex::new(tasks)) }, recovered))
+        let (shared, tasks) = writer::start(world, config.clone(), opened.start);
+        let scrubber = Arc::new(Scrubber::new(world.disk.clone(), &config, shared.clone()));
+        Ok((Self { shared, scrubber, tasks: Arc::new(Mutex::new(tasks)) }, recovered))
     }
 
     /// Queues a record. Order is kept over all groups. A record without `done` forces no sync: it
@@ -253,8 +261,8 @@ impl Wal {
     }
 
     /// The groups whose live entries keep the oldest segments from being unlinked, once more than
-    /// `keep` sealed segments are there: the host lets them take a snapshot and purge, or carry forward what
-    /// they cannot let go.
+    /// `keep` sealed segments are there or a [scrub](Self::scrub) has given one up: the host lets them take a snapshot
+    /// and purge, or carry forward what they cannot let go.
     pub fn pinning(&self, keep: usize) -> Vec<Group> {
         self.shared.pinning(keep)
     }
@@ -263,6 +271,12 @@ impl Wal {
     /// [`Record::Carry`].
     pub fn oldest_entry(&self, group: Group) -> Option<u64> {
         self.shared.oldest_entry(group)
+    }
+
+    /// Reads every segment back from the disk, slowly, while writing goes on. One that is damaged or gone is given up,
+    /// unless the disk is full: the log goes on in a new one, and unlinks it when nobody is [pinning](Self::pinning) it.
+    pub async fn scrub(&self) {
+        self.scrubber.scrub().await;
     }
 
     /// Takes nothing more. What waits for room on a full disk fails at once.

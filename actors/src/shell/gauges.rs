@@ -72,6 +72,8 @@ pub struct Load {
     pub wallets: usize,
     pub fsyncs: u64,
     pub log_bytes: u64,
+    /// How often a file of the log or a snapshot was read back and found damaged.
+    pub disk_damage: u64,
 }
 
 impl Exchange {
@@ -139,7 +141,8 @@ impl Exchange {
     /// Calls and awake actors on this node's desks, and what the log has done.
     pub fn load(&self) -> Load {
         let log = self.host.status().log;
-        let mut load = Load { fsyncs: log.syncs, log_bytes: log.bytes, ..Load::default() };
+        let mut load =
+            Load { fsyncs: log.syncs, log_bytes: log.bytes, disk_damage: self.host.damage_found(), ..Load::default() };
         for desk in self.desks.values() {
             let (markets, wallets) = desk.actors();
             load.calls += desk.admission.under_way();

@@ -118,6 +118,13 @@ pub const KEYS: &[Key] = &[
         "Disk kept back for cancels and settlement when the disk is full",
     ),
     key(
+        "scrub_every_s",
+        Kind::Integer { min: 1, max: 31_536_000 },
+        "3600",
+        "Between two times that the log and the snapshots are read back from the disk, seconds. What is damaged is \
+         written anew from memory",
+    ),
+    key(
         "format",
         Kind::Integer { min: format::FIRST as i64, max: format::NEWEST as i64 },
         "7",

@@ -67,6 +67,8 @@ pub struct Config {
     pub raft: Raft,
     pub snapshot: Snapshot,
     pub wal: Wal,
+    /// Between two times that the log and the snapshots are read back.
+    pub scrub_every: Duration,
     /// The newest format of what cells write and do that this node says it knows.
     pub format: u16,
     /// `format` was set, and not left to its default: whoever did so may want to go back to an older program.
@@ -144,6 +146,7 @@ struct Raw {
     raft: Raft,
     snapshot: Snapshot,
     wal: Wal,
+    scrub_every_s: u64,
     format: u16,
     final_after_days: u64,
     drain_ms: u64,
@@ -298,6 +301,7 @@ impl Config {
             raft: raw.raft,
             snapshot: raw.snapshot,
             wal: raw.wal,
+            scrub_every: Duration::from_secs(raw.scrub_every_s),
             format: raw.format,
             format_held,
             final_after_ms: (raw.final_after_days > 0).then_some(raw.final_after_days * 24 * 3_600_000),

@@ -90,6 +90,24 @@ impl Applier {
         }
         writer.finish().await.map(|_| ())
     }
+
+    /// The newest snapshot; a new one if that is damaged and this replica has its state.
+    ///
+    /// It is read for a peer, who may well have lost everything. An error would end this node, which would come back
+    /// without its replica too, and the cell would never have a quorum again.
+    async fn read_or_mend(&mut self) -> Result<Option<(StoredMeta, Vec<u8>)>, io::Error> {
+        let mut read = self.snapshots.read(self.cell.0).await;
+        if let Err(damage @ SnapshotError::Damaged { .. }) = &read
+            && self.replica.applied().0.is_some()
+            && !mistake!("snapshot.damaged_one_ends_the_leader")
+        {
+            reached!("snapshot.mended_for_a_peer");
+            tracing::error!(cell = %self.cell, "{damage}: it is written anew; look at the disk");
+            self.get_snapshot_builder().await.build_snapshot().await?;
+            read = self.snapshots.read(self.cell.0).await;
+        }
+        read.map_err(io::Error::other)
+    }
 }
 
 /// Returns when it is worth another try.
@@ -186,8 +204,7 @@ impl RaftStateMachine<Types> for Applier {
         {
             return Ok(Some(snapshot));
         }
-        let found = self.snapshots.read(self.cell.0).await.map_err(io::Error::other)?;
-        let Some((meta, data)) = found else { return Ok(None) };
+        let Some((meta, data)) = self.read_or_mend().await? else { return Ok(None) };
         reached!("snapshot.read_back");
         let meta = codec::decode_meta(&meta.membership)
             .ok_or_else(|| io::Error::other("the snapshot's membership is unreadable"))?;

@@ -153,6 +153,11 @@ impl MemDisk {
         }
     }
 
+    /// Every sector that was [spoilt](Self::spoil) can be read again.
+    pub fn unspoil(&self) {
+        self.inner().files.values_mut().for_each(|file| file.spoilt.clear());
+    }
+
     /// Everything from `offset` on becomes zeros, as if it had never been written.
     pub fn cut(&self, name: &str, offset: usize) {
         if let Some(file) = self.inner().files.get_mut(name) {
@@ -390,6 +395,8 @@ impl Disk for MemDisk {
             read.await?
         })
     }
+
+    fn uncache(&self, _name: &str) {}
 
     fn len(&self, name: &str) -> BoxFuture<'static, io::Result<u64>> {
         self.look(name, |file| file.data.len() as u64)

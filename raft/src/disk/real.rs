@@ -28,8 +28,6 @@ use crate::seam::Disk;
 
 /// Writes below this directory have a thread of their own.
 const LOG_DIR: &str = "wal/";
-/// Whoever reads what is below this one wants to know whether the disk still has it.
-const ARCHIVE_DIR: &str = "archive/";
 /// Zeros are written so many bytes at a time, and made durable in between: a sync of the log waits for all that the
 /// disk has been given before, which for a few megabytes is as long as dozens of its own take.
 const ZEROS: usize = 256 << 10;
@@ -144,6 +142,18 @@ impl Disk for RealDisk {
     fn read(&self, name: &str, offset: u64, len: u64) -> BoxFuture<'static, io::Result<Vec<u8>>> {
         let name = name.to_owned();
         self.inner.files.run(move |worker| worker.read(&name, offset, len))
+    }
+
+    fn uncache(&self, name: &str) {
+        let name = name.to_owned();
+        self.inner.files.post(Box::new(move |worker| {
+            // A handle would go on reading a file that somebody has removed.
+            worker.open.retain(|(open, _)| *open != name);
+            if let Ok(file) = File::open(worker.path(&name)) {
+                // A file system that does not heed this loses nothing.
+                let _ = fadvise(file, 0, None, Advice::DontNeed);
+            }
+        }));
     }
 
     fn len(&self, name: &str) -> BoxFuture<'static, io::Result<u64>> {
@@ -381,10 +391,6 @@ impl Worker {
     fn read(&mut self, name: &str, offset: u64, len: u64) -> io::Result<Vec<u8>> {
         let lock = self.path("LOCK");
         let file = self.handle(name)?;
-        if name.starts_with(ARCHIVE_DIR) {
-            // What is still in memory says nothing about the disk. A file system that does not heed this loses nothing.
-            let _ = fadvise(file, 0, None, Advice::DontNeed);
-        }
         let there = file.metadata()?.len().saturating_sub(offset).min(len);
         let mut data = vec![0; there as usize];
         let read_at = |to: &mut [u8], at: usize| file.read_at(to, offset + at as u64);

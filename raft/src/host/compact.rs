@@ -38,9 +38,10 @@ fn segments_kept(snapshots: u64, segment: u64, full: bool) -> usize {
 /// Whether the log is large enough to have written once more at its end what nobody can let go. When it is four times
 /// as large, it grows no further: to make room for three bytes of others, one is written again. On a full disk all of
 /// it must fit in what is prepared: else that is used up before an old segment is given back, and everybody waits.
+/// To get rid of a damaged segment is worth it however small the log is.
 fn may_carry(held: u64, log: &WalStats, segment: u64) -> bool {
     let prepared = if log.spares > 0 { segment } else { segment.saturating_sub(log.durable.offset) };
-    4 * held <= log.segments * segment && (!log.full || 2 * held <= prepared)
+    (log.mending || 4 * held <= log.segments * segment) && (!log.full || 2 * held <= prepared)
 }
 
 /// Groups whose old entries keep segments of the log from being deleted make a snapshot and let go. Those that
@@ -62,7 +63,7 @@ pub(super) async fn compact<M: Machine>(host: Weak<Host<M>>) {
         }
         let log = host.wal.stats();
         let kept = host.segments_kept(log.full);
-        let urgent = log.full || log.segments > (kept * FOR_FOLLOWERS) as u64;
+        let urgent = log.full || log.mending || log.segments > (kept * FOR_FOLLOWERS) as u64;
         let pinning = host.wal.pinning(kept);
         let segment = host.config.segment_bytes;
         let carries = host.config.carry_forward && !pinning.is_empty() && may_carry(host.held_bytes(), &log, segment);
@@ -95,6 +96,11 @@ mod tests {
             let log = WalStats { segments, ..WalStats::default() };
             assert_eq!(may_carry(held, &log, 1_000), may, "{held} bytes in {segments} segments");
         }
+    }
+
+    #[test]
+    fn out_of_a_damaged_segment_it_is_taken_however_much_it_is() {
+        assert!(may_carry(1_000, &WalStats { segments: 2, mending: true, ..WalStats::default() }, 1_000));
     }
 
     #[test]

@@ -39,6 +39,9 @@ pub struct HostConfig {
     /// Kept prepared ahead of what is written, in bytes: what cancels and settlement live on when the
     /// disk is full.
     pub reserve_bytes: u64,
+    /// Between two times that the log and the snapshots are read back. For about so long damage stays unseen, and costs
+    /// the replica if the node stops.
+    pub scrub_every: Duration,
     /// Between two heartbeats of a leader. An answer that takes longer comes too late: where no quorum is nearer
     /// than that, leaders refuse all writes.
     pub heartbeat: Duration,
@@ -91,6 +94,7 @@ impl HostConfig {
             log_dir: "wal".into(),
             segment_bytes: 16 << 20,
             reserve_bytes: 16 << 20,
+            scrub_every: Duration::from_secs(3_600),
             heartbeat: Duration::from_millis(100),
             election: (Duration::from_millis(250), Duration::from_millis(500)),
             snapshot_every: 50_000,

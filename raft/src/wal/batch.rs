@@ -204,7 +204,7 @@ fn is_zero(bytes: &[u8]) -> bool {
 }
 
 /// Where the zeros begin that nothing follows. By the block first: a segment is mostly zeros.
-fn zeros_from(data: &[u8]) -> usize {
+pub(super) fn zeros_from(data: &[u8]) -> usize {
     let block = BLOCK as usize;
     let blocks = data.chunks(block).rposition(|block| !is_zero(block)).map_or(0, |at| at + 1);
     let used = &data[..(blocks * block).min(data.len())];
@@ -288,6 +288,27 @@ pub(super) fn scan(data: &mut Vec<u8>, segment: u64, seed: Seed) -> Result<Scan,
         at = end;
     }
     Ok(Scan { items, end: at as u64 })
+}
+
+/// How many bytes the batches take that are all there in a piece of a segment, which begins with the one at `place`.
+///
+/// # Errors
+/// The offset in the segment of one that is damaged.
+pub(super) fn whole(piece: &[u8], place: Position, seed: Seed) -> Result<usize, u64> {
+    let mut at = 0;
+    while let Some(header) = piece.get(at..at + HEADER) {
+        let offset = place.offset + at as u64;
+        let header = match Header::decode(header, seed) {
+            Parsed::Header(header) if header.place == (Position { offset, ..place }) => header,
+            _ => return Err(offset),
+        };
+        let Some(through) = piece.get(..at + header.extent() as usize) else { break };
+        if let Item::Bad(_) = judge(through, at, header, seed) {
+            return Err(offset);
+        }
+        at = through.len();
+    }
+    Ok(at)
 }
 
 /// Headers from `place` to `end` that belong elsewhere: disks write whole sectors, wherever they write them.

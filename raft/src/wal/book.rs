@@ -48,6 +48,8 @@ pub(super) struct Book {
     damaged: BTreeSet<Group>,
     /// The newest segment in which, or behind which, something is missing; 0 if nothing is.
     hole: u64,
+    /// The newest segment that is to go as soon as it can, with all before it; 0 if none is.
+    given_up: u64,
 }
 
 impl Book {
@@ -165,6 +167,21 @@ impl Book {
         self.hole == segment
     }
 
+    /// The segment is damaged, and what it holds is still known: whoever has entries in it, or before, is
+    /// [in the way](Self::pinning).
+    pub fn give_up(&mut self, segment: u64) {
+        self.given_up = self.given_up.max(segment);
+    }
+
+    pub fn is_given_up(&self, segment: u64) -> bool {
+        segment <= self.given_up
+    }
+
+    /// How many segments are given up, and still there.
+    pub fn given_up(&self) -> usize {
+        self.segments.range(..=self.given_up).count()
+    }
+
     pub fn damage(&mut self, group: Group) {
         self.damaged.insert(group);
     }
@@ -191,14 +208,15 @@ impl Book {
         self.segments.values().find_map(|line| line.get(&group)).map(|(first, _)| *first)
     }
 
-    /// Nobody, unless more than `keep` segments lie before the newest. Then the groups with live entries in those that
-    /// are too many, and at least in the oldest that has any.
+    /// Nobody, unless more than `keep` segments lie before the newest, or some are given up. Then the groups with live
+    /// entries in those that are too many, and at least in the oldest that has any.
     pub fn pinning(&self, keep: usize) -> Vec<Group> {
-        if self.segments.len() <= keep + 1 {
+        let too_many = self.segments.len().saturating_sub(keep + 1).max(self.given_up());
+        if too_many == 0 {
             return Vec::new();
         }
         let unneeded = self.segments.values().take_while(|line| line.is_empty()).count();
-        let old = self.segments.values().take((self.segments.len() - keep - 1).max(unneeded + 1));
+        let old = self.segments.values().take(too_many.max(unneeded + 1));
         let mut groups: Vec<Group> = old.flat_map(|line| line.keys().copied()).collect();
         groups.sort_unstable();
         groups.dedup();

@@ -34,6 +34,8 @@ pub(super) struct Fold<'a> {
     expected: Option<u64>,
     /// The end of the last intact batch.
     pub last_good: Option<Position>,
+    /// The same of each segment.
+    pub ends: BTreeMap<u64, u64>,
     pub last_groups: BTreeSet<Group>,
     pub last_batch: Vec<u8>,
     /// What did not read back since the last intact batch.
@@ -59,6 +61,7 @@ impl<'a> Fold<'a> {
             book: Book::default(),
             expected: None,
             last_good: None,
+            ends: BTreeMap::new(),
             last_groups: BTreeSet::new(),
             last_batch: Vec::new(),
             pending: Vec::new(),
@@ -137,6 +140,7 @@ impl<'a> Fold<'a> {
         self.pending.clear();
         self.expected = Some(number + 1);
         self.last_good = Some(Position { segment: place.segment, offset: end });
+        self.ends.insert(place.segment, end);
         self.book.touch(place.segment);
         for (group, frame) in frames {
             self.frame(place, base, group, frame);

@@ -190,10 +190,11 @@ async fn settle(
         }
         next_segment = file.id + 1;
     }
-    let Fold { groups, book, last_groups, damaged, lost, telling, .. } = fold;
+    let Fold { groups, book, ends, last_groups, damaged, lost, telling, .. } = fold;
     let recovered = Recovered { groups, cut_bytes: tail.cut_bytes, damaged, lost };
     let start = Start {
         book,
+        ends,
         active,
         spares,
         next_segment,

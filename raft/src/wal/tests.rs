@@ -5,6 +5,7 @@ mod damage;
 mod golden;
 mod life;
 mod model;
+mod scrub;
 
 use std::{
     collections::BTreeMap,

@@ -3,11 +3,12 @@
 //!
 //! Records are encoded where they are submitted, straight into the batch that is gathering.
 
+mod health;
 mod keeper;
 mod pace;
 
 use std::{
-    collections::{BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     io,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
@@ -50,6 +51,8 @@ pub(super) struct Active {
 #[derive(Debug)]
 pub(super) struct Start {
     pub book: Book,
+    /// By segment, where its last intact batch ends.
+    pub ends: BTreeMap<u64, u64>,
     /// `None`: begin a new one.
     pub active: Option<Active>,
     pub spares: VecDeque<u64>,
@@ -71,13 +74,28 @@ struct Gathering {
     dones: Vec<Done>,
     records: u64,
     entries: u64,
+    /// Even where it fits into the one that is being written.
+    begins_segment: bool,
 }
 
 impl Gathering {
     fn new(capacity: usize) -> Self {
         let mut buf = Vec::with_capacity(capacity.max(BLOCK as usize));
         buf.resize(HEADER, 0);
-        Self { buf, groups: BTreeSet::new(), ops: Vec::new(), dones: Vec::new(), records: 0, entries: 0 }
+        Self {
+            buf,
+            groups: BTreeSet::new(),
+            ops: Vec::new(),
+            dones: Vec::new(),
+            records: 0,
+            entries: 0,
+            begins_segment: false,
+        }
+    }
+
+    /// Bytes that it takes on the disk.
+    fn extent(&self) -> u64 {
+        batch::extent(self.buf.len() - HEADER, self.groups.len())
     }
 }
 
@@ -85,6 +103,10 @@ struct State {
     /// Batches in order; only the last one takes records.
     queue: VecDeque<Gathering>,
     book: Book,
+    /// By segment, where its durable batches end.
+    ends: BTreeMap<u64, u64>,
+    /// Behind the last batch that was begun.
+    blank_from: Position,
     spares: VecDeque<u64>,
     next_segment: u64,
     unneeded: VecDeque<u64>,
@@ -119,9 +141,15 @@ pub(super) struct Shared {
 
 /// Starts both tasks on the current runtime.
 pub(super) fn start(world: &World, config: WalConfig, start: Start) -> (Arc<Shared>, Vec<JoinHandle<()>>) {
+    let blank_from = match &start.active {
+        Some(active) => Position { segment: active.id, offset: active.next },
+        None => Position { segment: start.spares.front().copied().unwrap_or(start.next_segment), offset: 0 },
+    };
     let state = State {
         queue: VecDeque::new(),
         book: start.book,
+        ends: start.ends,
+        blank_from,
         spares: start.spares,
         next_segment: start.next_segment,
         unneeded: VecDeque::new(),
@@ -214,7 +242,7 @@ impl Shared {
         let state = self.state();
         let (segments, spares) = (state.book.segments(), state.spares.len() as u64);
         let full = (state.full || state.cramped) && !mistake!("wal.full_not_told");
-        WalStats { segments, spares, full, ..state.stats.clone() }
+        WalStats { segments, spares, full, mending: state.book.given_up() > 0, ..state.stats.clone() }
     }
 
     pub fn slow_for(&self) -> Option<Duration> {
@@ -345,10 +373,8 @@ impl Writer {
 
     /// False when the log has failed.
     async fn write(&mut self, mut batch: Gathering) -> bool {
-        let fits = |active: &Active, batch: &Gathering| {
-            active.next + batch::extent(batch.buf.len() - HEADER, batch.groups.len()) <= active.len
-        };
-        if !self.active.as_ref().is_some_and(|active| fits(active, &batch)) {
+        let fits = |active: &Active| active.next + batch.extent() <= active.len;
+        if batch.begins_segment || !self.active.as_ref().is_some_and(fits) {
             match self.begin_segment(&mut batch).await {
                 Ok(active) => self.active = Some(active),
                 Err(error) => {
@@ -359,7 +385,7 @@ impl Writer {
         }
         let Some(active) = &mut self.active else { return false };
         let place = Position { segment: active.id, offset: active.next };
-        if let Err(sentence) = self.shared.enter(active.id, &batch) {
+        if let Err(sentence) = self.shared.enter(place, &batch) {
             self.shared.fail(&self.world, Some(batch), &io::Error::other(sentence), "the log was misused");
             return false;
         }
@@ -412,7 +438,7 @@ impl Writer {
         }
         buf.extend_from_slice(&batch.buf[HEADER..]);
         batch.buf = buf;
-        let needed = batch::extent(batch.buf.len() - HEADER, batch.groups.len());
+        let needed = batch.extent();
         let file = segment_file(&self.config.dir, id);
         if needed > self.config.segment_bytes {
             let disk = &self.world.disk;
@@ -439,8 +465,9 @@ impl Writer {
 
 impl Shared {
     /// Enters a batch into the book, before it is written.
-    fn enter(&self, segment: u64, batch: &Gathering) -> Result<(), String> {
+    fn enter(&self, Position { segment, offset }: Position, batch: &Gathering) -> Result<(), String> {
         let mut state = self.state();
+        state.blank_from = Position { segment, offset: offset + batch.extent() };
         state.book.touch(segment);
         batch.ops.iter().try_for_each(|(group, op)| state.book.apply(segment, *group, op))
     }
@@ -449,6 +476,7 @@ impl Shared {
     fn durable(&self, batch: &Gathering, bytes: u64, durable: Position) {
         let mut state = self.state();
         state.last_batch_bytes = bytes as usize;
+        state.ends.insert(durable.segment, durable.offset);
         let stats = &mut state.stats;
         stats.bytes += bytes;
         stats.batches += 1;
@@ -465,6 +493,7 @@ impl Shared {
         let mut state = self.state();
         let mut any = false;
         while let Some(segment) = state.book.pop_unneeded(current) {
+            state.ends.remove(&segment);
             state.unneeded.push_back(segment);
             any = true;
         }

@@ -193,6 +193,10 @@ impl Disk for TracedDisk {
         self.disk.read(name, offset, len)
     }
 
+    fn uncache(&self, name: &str) {
+        self.disk.uncache(name);
+    }
+
     fn len(&self, name: &str) -> BoxFuture<'static, io::Result<u64>> {
         self.disk.len(name)
     }

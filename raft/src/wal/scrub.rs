@@ -1,0 +1,103 @@
+//! Reads the log back while it is written, to find what recovery could stumble over: a batch that is no longer whole, or
+//! anything but zeros where the next ones are to go. Nothing is written here, and nothing is mended in its place: a
+//! damaged segment is given up, and goes as any other does once nobody needs it.
+
+use std::{io, sync::Arc};
+
+use super::{
+    Position, WalConfig,
+    batch::{self, Seed, segment_file},
+    writer::Shared,
+};
+use crate::{
+    disk::{self, PIECE},
+    mistake, reached,
+    seam::Disk,
+};
+
+pub(super) struct Scrubber {
+    disk: Arc<dyn Disk>,
+    dir: String,
+    seed: Seed,
+    log: Arc<Shared>,
+}
+
+impl Scrubber {
+    pub fn new(disk: Arc<dyn Disk>, config: &WalConfig, log: Arc<Shared>) -> Self {
+        Self { disk, dir: config.dir.clone(), seed: Seed::new(&config.identity), log }
+    }
+
+    /// See [`Wal::scrub`](super::Wal::scrub).
+    pub async fn scrub(&self) {
+        // The newest first: all that are older than a damaged one go with it.
+        for segment in self.log.segments_in_use().into_iter().rev() {
+            let Some(end) = self.log.end_of(segment) else { continue };
+            let file = segment_file(&self.dir, segment);
+            self.disk.uncache(&file);
+            let read = self.read(&file, Position { segment, offset: end }).await;
+            self.disk.uncache(&file);
+            match read {
+                Ok(()) => {}
+                // It was unlinked meanwhile.
+                Err(_) if self.log.end_of(segment).is_none() => {}
+                Err(error) if matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::NotFound) => {
+                    reached!("scrub.log_damaged");
+                    let next = match self.log.give_up(segment) {
+                        true => "what is still needed of it is written anew; look at the disk",
+                        false => "make room for another, and do not stop this node before the next scrub",
+                    };
+                    tracing::error!(file, %error, "a segment of the log is damaged: {next}");
+                }
+                Err(error) => tracing::warn!(file, %error, "a segment of the log could not be read back"),
+            }
+        }
+    }
+
+    /// A segment whose durable batches reach to `end`. `InvalidData` if it is damaged.
+    async fn read(&self, file: &str, end: Position) -> io::Result<()> {
+        self.read_batches(file, end).await?;
+        // What lies behind the last batch of an older one says nothing: no number is missing.
+        if end.segment >= self.log.blank_from().segment && !mistake!("scrub.only_what_was_written") {
+            self.read_blank(file, end).await?;
+        }
+        Ok(())
+    }
+
+    async fn read_batches(&self, file: &str, end: Position) -> io::Result<()> {
+        let mut next = Position { offset: 0, ..end };
+        // From `next` on, as far as it was read.
+        let mut data = Vec::new();
+        while next < end {
+            let from = next.offset + data.len() as u64;
+            let piece = disk::read_slowly(&*self.disk, file, from, PIECE.min(end.offset - from)).await?;
+            data.extend_from_slice(&piece);
+            let whole = batch::whole(&data, next, self.seed).map_err(damaged_at)?;
+            if piece.is_empty() {
+                return Err(damaged_at(from));
+            }
+            data.drain(..whole);
+            next.offset += whole as u64;
+        }
+        Ok(())
+    }
+
+    async fn read_blank(&self, file: &str, mut next: Position) -> io::Result<()> {
+        loop {
+            let piece = disk::read_slowly(&*self.disk, file, next.offset, PIECE).await?;
+            if piece.is_empty() {
+                return Ok(());
+            }
+            // Asked only now: the writer has gone on while this was read.
+            let blank_from = self.log.blank_from().max(next);
+            let zeros_from = Position { offset: next.offset + batch::zeros_from(&piece) as u64, ..next };
+            if zeros_from > blank_from {
+                return Err(damaged_at(zeros_from.offset - 1));
+            }
+            next.offset += piece.len() as u64;
+        }
+    }
+}
+
+fn damaged_at(offset: u64) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, format!("at offset {offset} it is not what was written"))
+}
