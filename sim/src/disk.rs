@@ -14,7 +14,13 @@ use std::{
     sync::{Arc, atomic::AtomicU64},
 };
 
-use stakehold_raft::{NodeId, disk::MemDisk, seam::World};
+use stakehold_raft::{
+    HostConfig, NodeId,
+    disk::{Faults, MemDisk},
+    seam::World,
+    snapshots::SnapshotStore,
+    wal::{Wal, WalConfig},
+};
 use tokio::{
     runtime::{Builder, RngSeed, Runtime},
     time::Instant,
@@ -82,6 +88,24 @@ fn told(seed: u64, mistake: Option<&'static str>) -> Result<Episode, Failure> {
         Err(panic) => Violation::of_panic(&*panic),
     };
     Err(Failure { seed, violation, told })
+}
+
+/// What a node would find damaged, in its log or a snapshot, if it started on a copy of this disk.
+pub(crate) fn damage_on(disk: &MemDisk, node: NodeId, config: &HostConfig) -> Option<String> {
+    let copy = disk.copy();
+    copy.set_faults(Faults::default());
+    let start = async {
+        let world = World { node, ..world(&copy, Arc::default()) };
+        let (_, found) = Wal::open(&world, WalConfig::new(config.identity)).await.map_err(|e| e.to_string())?;
+        let snapshots = SnapshotStore::open(world.disk, "snapshots").await.map_err(|e| e.to_string())?;
+        for group in found.groups.keys() {
+            snapshots.verify(*group).await.map_err(|e| e.to_string())?;
+        }
+        found.damaged.into_values().next().map_or(Ok(()), Err)
+    };
+    // On a thread of its own no hooks are attached: none of this is in a trace, and no mistake is made.
+    let found = std::thread::scope(|scope| scope.spawn(|| runtime(0).block_on(start)).join());
+    found.unwrap_or_else(|_| Err("to read it ends in a panic".into())).err()
 }
 
 /// A life of the node: it ends with its runtime, and every task of it ends then.

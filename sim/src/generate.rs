@@ -4,9 +4,10 @@
 //!   they do seldom. `faults`: what goes wrong, and `fixed`: what does so in every plan of a scenario.
 //!   `programs`: which program nodes run, and when they get another. `absences`: who is missing on a day on which
 //!   nothing else is wrong. `onlookers`: who looks where something is wrong, and `echoes`: who says it twice.
-//!   `relapses`: who dies again while he starts.
+//!   `relapses`: who dies again while he starts. `decay`: what rots under nodes that run.
 
 mod absences;
+mod decay;
 mod echoes;
 mod faults;
 mod fixed;
@@ -91,6 +92,8 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     if profile.faults.contains(&Kind::Loss) {
         profile.net.lost = LATE;
     }
+    let mut rot = Rng::new(rng::of(seed, &[0xDECA]));
+    let decays = profile.faults.contains(&Kind::Decay) || rot.percent(profile.decaying);
     profile.faults.retain(|kind| !kind.lasts_all_day());
     let workload::Work { mut steps, surge } = workload::work(&profile, &mut Rng::new(rng.draw()));
     let random = faults::steps(&profile, &mut Rng::new(rng.draw()));
@@ -115,6 +118,10 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     steps.extend(looks);
     let twice = echoes::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0xEC40])));
     steps.extend(twice);
+    if decays {
+        profile.tuning.scrub_ms = Some(*rot.pick(&decay::SCRUB_MS));
+        steps.extend(decay::steps(&profile, &steps, &mut rot));
+    }
     steps.sort_by_key(|step| step.at);
     let mut setup = Setup { knows: upgrade.knows(), ..profile.setup(scenario.name, seed, rng.draw()) };
     if Rng::new(rng::of(seed, &[0xD21F])).percent(profile.drifting) {

@@ -88,6 +88,9 @@ pub const MARKS: &[Mark] = &[
     mark("snapshot.disk_full", "A snapshot finds no room."),
     mark("snapshot.received", "A whole snapshot has come from a peer."),
     mark("snapshot.read_back", "A snapshot is read back: a replica starts from it, or a peer needs it."),
+    mark("snapshot.mended_for_a_peer", "The snapshot that a peer needs is damaged, and another is written."),
+    mark("scrub.snapshot_damaged", "A node that runs reads a snapshot back, and finds it damaged."),
+    mark("scrub.log_damaged", "A node that runs reads its log back, and finds a segment damaged."),
 
     // -- histories --
     mark("statement.filed", "Lines of a statement go from the wallet into the cell's history."),

@@ -114,6 +114,9 @@ impl Setup {
         if tuning.segment_bytes < 4_096 || tuning.snapshot_every == 0 || tuning.snapshot_chunk == 0 {
             return wrong("`segment_bytes` is at least 4096, and `snapshot_every` and `snapshot_chunk` at least 1");
         }
+        if tuning.scrub_ms.is_some_and(|ms| !(1..=MS_MAX).contains(&ms)) {
+            return wrong(&format!("`scrub_ms` is from 1 to {MS_MAX}"));
+        }
         if !tuning.pipes.is_none_or(Pipes::are_possible) {
             return wrong(&format!("each of the `pipes` is from 1 to {}", Pipes::WIDEST));
         }
@@ -329,6 +332,13 @@ pub enum Fault {
         snapshot: bool,
         place: u64,
     },
+    /// Some bytes change, or cannot be read, on the disk of a node that runs: in a segment of its log, or in each of its
+    /// snapshots. They are put back if it ends before it has mended them.
+    Decay {
+        node: u16,
+        snapshots: bool,
+        place: u64,
+    },
     /// The node comes back with an empty disk.
     Wipe {
         node: u16,
@@ -340,6 +350,11 @@ pub enum Fault {
 }
 
 impl Fault {
+    /// Whether anybody but the node's operator may notice it.
+    pub fn is_an_excuse(&self) -> bool {
+        !matches!(self, Fault::Decay { .. })
+    }
+
     /// The nodes that it names.
     pub fn nodes(&self) -> Vec<u16> {
         match *self {
@@ -370,6 +385,7 @@ impl Fault {
             | Fault::FullDisk { node, .. }
             | Fault::HealDisk { node }
             | Fault::Rot { node, .. }
+            | Fault::Decay { node, .. }
             | Fault::Wipe { node }
             | Fault::NewDisk { node } => vec![node],
         }
@@ -446,8 +462,8 @@ impl Plan {
 
     /// When the first fault begins; at once if [anything else](Setup::is_smooth) gets in the way.
     pub fn calm_until(&self) -> u64 {
-        let fault = self.steps.iter().find(|step| matches!(step.what, What::Fault(_)));
-        if self.setup.is_smooth() { fault.map_or(u64::MAX, |step| step.at) } else { 0 }
+        let fault = self.faults().find(|(_, fault)| fault.is_an_excuse());
+        if self.setup.is_smooth() { fault.map_or(u64::MAX, |(at, _)| at) } else { 0 }
     }
 
     /// The longest election timeout of the node that has the shortest, at any time, in milliseconds.

@@ -36,7 +36,9 @@ fn one_by_one(plan: &Plan) -> bool {
     let Plan { setup, .. } = plan;
     let quiet = setup.nodes == 3 && setup.is_smooth() && setup.drift == 0 && setup.net.lost == 0;
     let leaves = |fault: &Fault| matches!(fault, Fault::Drain { .. });
-    let others = plan.faults().any(|(_, fault)| !leaves(fault) && !matches!(fault, Fault::Install { .. }));
+    let others = plan
+        .faults()
+        .any(|(_, fault)| fault.is_an_excuse() && !leaves(fault) && !matches!(fault, Fault::Install { .. }));
     let left: Vec<u64> = plan.faults().filter(|(_, fault)| leaves(fault)).map(|(at, _)| at).collect();
     quiet && !others && left.windows(2).all(|pair| pair[1] >= pair[0] + setup.tuning.stretched(BACK_US))
 }

@@ -9,10 +9,12 @@
 //! - `service`: who has to serve meanwhile. `alone`: what a node says that hears nobody. `throttled`: who is slow.
 //!   `tokens`: who is given some, and loses them again. `elections`: that they come when they are needed, and only then.
 //!   `followers`: that they catch up. `only_replica`: what becomes of a damaged disk where there is no other.
+//!   `decay`: and of one that rots under a node that runs.
 //! - `state`: where it all stands, for people; `entity`: one market or wallet.
 
 mod alone;
 mod board;
+mod decay;
 mod elections;
 pub mod entity;
 mod faults;
@@ -59,7 +61,7 @@ use super::{
 use crate::{
     books::CONGESTED_AT,
     oracles::Violation,
-    plan::{Fault, Plan, Setup, Step, Tuning, What},
+    plan::{Fault, Plan, Setup, Step, Tuning},
     rng,
     trace::{Event, Trace},
 };
@@ -159,6 +161,7 @@ pub struct Run {
     rotten: BTreeMap<(NodeId, String), Vec<u8>>,
     /// What has rotted on the only node's disk and was not put back, the oldest first.
     flips: Vec<only_replica::Flip>,
+    decayed: decay::Decayed,
 }
 
 impl std::fmt::Debug for Run {
@@ -231,6 +234,7 @@ impl Run {
             damaged: false,
             rotten: BTreeMap::new(),
             flips: Vec::new(),
+            decayed: BTreeMap::new(),
             config,
             retuned: BTreeMap::new(),
             setup,
@@ -293,6 +297,7 @@ impl Run {
         }
         if look(READY_US) {
             self.look_at_readiness();
+            self.look_at_scrubs();
         }
         if look(BEHIND_US) {
             self.look_at_followers();
@@ -410,6 +415,7 @@ impl Run {
         self.watch.enter(Some(id), 0);
         node.end();
         self.watch.enter(None, 0);
+        self.undo_decay(id);
         self.feeds.end(id);
         self.wires.left(self.now, id);
         if !power {
@@ -568,21 +574,6 @@ impl Run {
             }
         } else {
             self.clients.refused(self.now, ask.attempt);
-        }
-    }
-
-    // -- the plan --
-
-    fn plan_steps(&mut self) {
-        while let Some(step) = self.steps.next_if(|step| step.at <= self.now) {
-            if let What::Fault(fault) = step.what
-                && !self.resting
-            {
-                self.faults += 1;
-                self.before_fault(&fault);
-                self.watch.note("fault", None, &[], || format!("{fault:?}"));
-                self.fault(&fault);
-            }
         }
     }
 }

@@ -38,12 +38,14 @@ pub enum Kind {
     Misdirect,
     Rot,
     RotSnapshot,
+    /// Logs and snapshots rot under nodes that run, all day long.
+    Decay,
     Wipe,
     /// More than anybody can survive: never among all faults, only if it is asked for.
     WipeMost,
 }
 
-pub const KINDS: [Kind; 25] = [
+pub const KINDS: [Kind; 26] = [
     Kind::Slow,
     Kind::Cut,
     Kind::CutOneWay,
@@ -68,6 +70,7 @@ pub const KINDS: [Kind; 25] = [
     Kind::Misdirect,
     Kind::Rot,
     Kind::RotSnapshot,
+    Kind::Decay,
     Kind::Wipe,
 ];
 
@@ -99,6 +102,7 @@ impl Kind {
             Kind::Misdirect => "misdirect",
             Kind::Rot => "rot",
             Kind::RotSnapshot => "rot-snapshot",
+            Kind::Decay => "decay",
             Kind::Wipe => "wipe",
             Kind::WipeMost => "wipe-most",
         }
@@ -108,9 +112,9 @@ impl Kind {
         KINDS.into_iter().chain([Kind::WipeMost]).find(|kind| kind.name() == name)
     }
 
-    /// Whether a plan's setup says it, for the whole day, and no step does.
+    /// Whether it goes on for the whole day, beside those that are drawn one at a time.
     pub fn lasts_all_day(self) -> bool {
-        matches!(self, Kind::HangUp | Kind::Loss)
+        matches!(self, Kind::HangUp | Kind::Loss | Kind::Decay)
     }
 
     /// Whether it is done only where there are other nodes: to the links between them, or to data that only they could
@@ -253,8 +257,8 @@ impl Maker<'_> {
                 self.at(at, Fault::CutClients { node });
                 self.at(then, Fault::HealClients { node });
             }
-            // No step of a plan says it, but its setup.
-            Kind::HangUp | Kind::Loss => {}
+            // They last all day.
+            Kind::HangUp | Kind::Loss | Kind::Decay => {}
             Kind::Kill => {
                 self.at(at, Fault::Kill { node });
                 self.at(then, Fault::Start { node });

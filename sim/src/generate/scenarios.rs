@@ -49,6 +49,8 @@ pub struct Profile {
     pub hanging_up: u64,
     /// Of a hundred plans, those in which nodes die again while they start.
     pub relapsing: u64,
+    /// Of a hundred plans, those in which disks rot under nodes that run.
+    pub decaying: u64,
     /// Of a hundred plans, those in which nodes are [in several regions](Self::spread_over_regions).
     pub far_apart: u64,
     /// Of a hundred others, those in which they are [quick to elect](Self::hurry_elections).
@@ -167,7 +169,7 @@ impl Profile {
     /// The day is as it stands here: the dice make no other kind of day of it.
     pub fn no_surprises(&mut self) {
         (self.short_handed, self.broken_links, self.drifting, self.hanging_up) = (0, 0, 0, 0);
-        (self.relapsing, self.far_apart, self.hasty) = (0, 0, 0);
+        (self.relapsing, self.decaying, self.far_apart, self.hasty) = (0, 0, 0, 0);
     }
 
     /// There and back takes longer than the usual heartbeat, and the operator has done what nodes tell him then.
@@ -230,6 +232,7 @@ fn tuning(rng: &mut Rng) -> Tuning {
         keep_log: *rng.pick(&[20, 100, 400]),
         segment_bytes: *rng.pick(&[256 << 10, 512 << 10, 1 << 20]),
         pipes: None,
+        scrub_ms: None,
         heartbeat_ms: 100,
         election_ms: (USUAL_ELECTION_MS / 2, USUAL_ELECTION_MS),
         calls_per_cell: *rng.pick(&[256, 1_024, 4_096]),
@@ -265,6 +268,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         drifting: 0,
         hanging_up: 0,
         relapsing: 0,
+        decaying: 0,
         far_apart: 0,
         hasty: 0,
         upgrade: Some(Upgrade::Over),
@@ -332,6 +336,7 @@ fn swarm(rng: &mut Rng) -> Profile {
         drifting: 25,
         hanging_up: 25,
         relapsing: 12,
+        decaying: 20,
         far_apart: 8,
         hasty: 8,
         upgrade: None,
@@ -393,6 +398,7 @@ fn bad_disks(rng: &mut Rng) -> Profile {
             Kind::FullDisk,
             Kind::Rot,
             Kind::RotSnapshot,
+            Kind::Decay,
             Kind::Wipe,
         ],
         fault_rate: 60,

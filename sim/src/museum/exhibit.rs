@@ -47,6 +47,8 @@ pub enum Need {
     LogRot,
     /// Bytes change in a snapshot at rest.
     SnapshotRot,
+    /// Bytes change in both while their node runs.
+    Decay,
     /// Leaders are cut off from the others, or followers fall behind.
     Partitions,
     /// Frames are lost or late, so that messages between cells are sent again.

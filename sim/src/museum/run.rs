@@ -190,6 +190,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
             // Most of the faults: a bit that nobody reads again shows nothing.
             Need::LogRot => &[Kind::Rot; 4],
             Need::SnapshotRot => &[Kind::RotSnapshot],
+            Need::Decay => &[Kind::Decay],
             Need::Partitions => &[Kind::Cut, Kind::CutOneWay, Kind::Clog],
             Need::Loss => &[Kind::Reset, Kind::Flap],
             Need::HandOvers | Need::Leaving | Need::Upgrades => &[Kind::Drain],

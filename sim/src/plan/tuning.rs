@@ -22,6 +22,9 @@ pub struct Tuning {
     /// None: as wide as a real node's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pipes: Option<Pipes>,
+    /// Between two times that a node reads its disk back. None: as long as a real node's, and longer than most plans.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scrub_ms: Option<u64>,
 }
 
 /// How much may be under way at once: see [`HostConfig`]. A real node's are full only under more load than a plan has.
@@ -70,6 +73,7 @@ impl Tuning {
             election: (ms(self.election_ms.0), ms(self.election_ms.1)),
             max_queue: self.max_queue,
             snapshot_chunk: self.snapshot_chunk,
+            scrub_every: self.scrub_ms.map_or(config.scrub_every, ms),
             ..config
         };
         let Some(pipes) = self.pipes else { return config };

@@ -144,6 +144,7 @@ impl History {
             | Fault::Reset { .. }
             | Fault::ResetBulk { .. }
             | Fault::Rot { .. }
+            | Fault::Decay { .. }
             | Fault::Wipe { .. }
             | Fault::NewDisk { .. } => self.faults.push(Span(at, at, "moment", said)),
         }

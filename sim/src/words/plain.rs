@@ -48,6 +48,8 @@ pub fn fault(fault: &Fault) -> String {
         Fault::HealDisk { node } => format!("the disk of n{node} is as usual again"),
         Fault::Rot { node, snapshot: true, .. } => format!("a bit of a snapshot of n{node} changes"),
         Fault::Rot { node, .. } => format!("a bit of the log of n{node} changes"),
+        Fault::Decay { node, snapshots: true, .. } => format!("the snapshots of n{node} rot while it runs"),
+        Fault::Decay { node, .. } => format!("the log of n{node} rots while it runs"),
         Fault::Wipe { node } => format!("n{node} comes back with an empty disk"),
         Fault::NewDisk { node } => format!("n{node} gets an empty disk, if all others are whole"),
     }

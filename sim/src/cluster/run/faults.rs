@@ -11,7 +11,7 @@ use super::{Run, only_replica::Flip, usual};
 use crate::{
     cluster::node::{End, Life},
     disk::harm,
-    plan::{Fault, Tuning},
+    plan::{Fault, Tuning, What},
     rng,
 };
 
@@ -21,6 +21,20 @@ const DRAIN_MS: u64 = 2_000;
 const LOG_END: usize = 4_096;
 
 impl Run {
+    /// Carries out those that are due.
+    pub(super) fn plan_steps(&mut self) {
+        while let Some(step) = self.steps.next_if(|step| step.at <= self.now) {
+            if let What::Fault(fault) = step.what
+                && !self.resting
+            {
+                self.faults += 1;
+                self.before_fault(&fault);
+                self.watch.note("fault", None, &[], || format!("{fault:?}"));
+                self.fault(&fault);
+            }
+        }
+    }
+
     pub(super) fn fault(&mut self, fault: &Fault) {
         let now = self.now;
         match *fault {
@@ -99,6 +113,7 @@ impl Run {
             }
             Fault::HealDisk { node } => self.disk(node, |_| ()),
             Fault::Rot { node, snapshot, place } => self.rot(NodeId(node), snapshot, place),
+            Fault::Decay { node, snapshots, place } => self.decay(NodeId(node), snapshots, place),
             Fault::Wipe { node } => self.wipe(NodeId(node)),
             Fault::NewDisk { node } => {
                 if self.can_spare(NodeId(node)) {

@@ -354,6 +354,7 @@ impl Run {
             })
         });
         held.map(|cell| format!("{cell} still holds money, settles, or files the orders of a market that is final"))
+            .or_else(|| self.unmended())
     }
 
     /// Every node knows whose the operator's token is and what the cluster was founded with.

@@ -31,6 +31,9 @@ impl Leaving {
 impl Run {
     /// To be told of every fault before it is carried out.
     pub(super) fn before_fault(&mut self, fault: &Fault) {
+        if !fault.is_an_excuse() {
+            return;
+        }
         self.throttled.before_fault(fault);
         self.excuse_elections(fault);
         match *fault {

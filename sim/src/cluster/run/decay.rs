@@ -1,0 +1,108 @@
+//! Disks that rot under nodes that run. Such a node has everything in memory, so this is an excuse for nothing: it may
+//! not end, must serve and rebuild its peers, and at rest could start on its disk and miss nothing (L1).
+//!
+//! What a node has not mended when something else ends it is put back, as if it had never rotted: that it would find at
+//! its start is [`Fault::Rot`](crate::plan::Fault::Rot)'s story. So all disks can decay at once, beside any other fault.
+
+use std::collections::BTreeMap;
+
+use stakehold_raft::{NodeId, disk::MemDisk};
+
+use super::Run;
+use crate::{disk, oracles::Violation, rng};
+
+/// So many bytes rot together: nothing that is written over them later is the same by chance.
+const WORD: usize = 8;
+
+/// What has rotted in the present life of each node.
+pub(super) type Decayed = BTreeMap<NodeId, Vec<Spot>>;
+
+#[derive(Debug)]
+pub(super) struct Spot {
+    file: String,
+    at: usize,
+    /// The bits that have changed.
+    mask: [u8; WORD],
+    /// What it has become.
+    rotten: [u8; WORD],
+}
+
+impl Spot {
+    /// Where in the file, and how, `place` decides. None if the file has no such place.
+    fn of(disk: &MemDisk, file: String, place: u64) -> Option<Self> {
+        let contents = disk.contents(&file)?;
+        let mut words: Vec<_> = contents.as_chunks::<WORD>().0.iter().enumerate().collect();
+        // Mostly not in zeros and filler, which is most of what there is.
+        let says_something = |(_, word): &(usize, &[u8; WORD])| word[1..] != word[..WORD - 1];
+        if !place.is_multiple_of(4) && words.iter().any(says_something) {
+            words.retain(says_something);
+        } else if file.ends_with(".wal") && (place >> 2).is_multiple_of(2) {
+            // Just where the next batch is to begin: further on it looks like a write that was stopped.
+            let written = words.iter().rposition(says_something).map_or(0, |last| last + 1);
+            words = words.get(written..=written)?.to_vec();
+        }
+        let (nth, word) = words[((place >> 8) as usize).checked_rem(words.len())?];
+        let mask = rng::of(place, &[0]).to_le_bytes();
+        Some(Self { file, at: nth * WORD, mask, rotten: std::array::from_fn(|n| word[n] ^ mask[n]) })
+    }
+
+    fn flip(&self, disk: &MemDisk) {
+        for (at, mask) in (self.at..).zip(self.mask) {
+            disk.flip(&self.file, at, mask);
+        }
+    }
+
+    fn is_on(&self, disk: &MemDisk) -> bool {
+        disk.contents(&self.file).is_some_and(|contents| contents.get(self.at..self.at + WORD) == Some(&self.rotten))
+    }
+}
+
+impl Run {
+    /// Some bytes change in each of a node's snapshots, or in one segment of its log. Every other time their sector
+    /// cannot be read at all.
+    pub(super) fn decay(&mut self, id: NodeId, snapshots: bool, place: u64) {
+        let Some(node) = self.nodes.get(&id).filter(|node| node.kernel().is_some()) else { return };
+        let mut files = node.disk.names();
+        files.retain(|name| name.ends_with(if snapshots { ".snap" } else { ".wal" }));
+        if !snapshots && !files.is_empty() {
+            files = vec![files.swap_remove(place as usize % files.len())];
+        }
+        for (nth, file) in (0..).zip(files) {
+            let Some(spot) = Spot::of(&node.disk, file, rng::of(place, &[nth])) else { continue };
+            spot.flip(&node.disk);
+            if (place >> 32).is_multiple_of(2) {
+                node.disk.spoil(&spot.file, spot.at);
+            }
+            self.watch.note("rot", Some(id), &[spot.at as u64], || spot.file.clone());
+            self.decayed.entry(id).or_default().push(spot);
+        }
+    }
+
+    /// The node has ended.
+    pub(super) fn undo_decay(&mut self, id: NodeId) {
+        let disk = &self.nodes[&id].disk;
+        disk.unspoil();
+        for spot in self.decayed.remove(&id).into_iter().flatten().rev().filter(|spot| spot.is_on(disk)) {
+            spot.flip(disk);
+            self.watch.note("restore", Some(id), &[spot.at as u64], || spot.file.clone());
+        }
+    }
+
+    /// Nobody finds damage where there is none: an operator would replace that disk.
+    pub(super) fn look_at_scrubs(&self) {
+        let finds = |id: &&NodeId| self.nodes[id].kernel().is_some_and(|kernel| kernel.host.damage_found() > 0);
+        if let Some(id) = self.nodes.keys().filter(|id| !self.damaged && !self.decayed.contains_key(id)).find(finds) {
+            self.watch.violated(Violation::new("L1", format!("{id} says that its disk is damaged, and it is whole")));
+        }
+    }
+
+    /// What a node would miss if it started now, in a sentence.
+    pub(super) fn unmended(&self) -> Option<String> {
+        self.decayed.iter().find_map(|(id, spots)| {
+            let disk = &self.nodes[id].disk;
+            let rotten = spots.iter().any(|spot| spot.is_on(disk));
+            let damage = rotten.then(|| disk::damage_on(disk, *id, &self.config))??;
+            Some(format!("{id} has not mended its disk: {damage}"))
+        })
+    }
+}

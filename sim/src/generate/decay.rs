@@ -1,0 +1,33 @@
+//! Disks that rot under nodes that run: all of them, all day long, and most of all when a peer comes back and may need
+//! a snapshot.
+
+use super::scenarios::Profile;
+use crate::{
+    plan::{Fault, Step, What},
+    rng::Rng,
+};
+
+/// Nodes read their disks back after one of these: damage is found at once, or met by whoever needs the file.
+pub const SCRUB_MS: [u64; 3] = [500, 2_000, 8_000];
+/// Something rots so often, on average.
+const EVERY_MS: u64 = 2_000;
+
+/// Decay on a day with these `steps`.
+pub fn steps(profile: &Profile, steps: &[Step], rng: &mut Rng) -> Vec<Step> {
+    let until = profile.until_ms * 1_000;
+    let mut hits = Vec::new();
+    for _ in 0..profile.until_ms / EVERY_MS {
+        hits.push((rng.below(until), 1 + rng.below(u64::from(profile.nodes)) as u16, rng.percent(30)));
+    }
+    let comes_back = |step: &&Step| {
+        matches!(step.what, What::Fault(Fault::Start { .. } | Fault::Wipe { .. } | Fault::NewDisk { .. }))
+    };
+    for node in 1..=profile.nodes {
+        hits.extend(steps.iter().filter(comes_back).map(|step| (step.at, node, true)));
+        // Earlier damage may go by itself, with a file that is replaced anyway.
+        hits.push((until.saturating_sub(20_000), node, rng.percent(30)));
+    }
+    let step =
+        |(at, node, snapshots)| Step { at, what: What::Fault(Fault::Decay { node, snapshots, place: rng.draw() }) };
+    hits.into_iter().map(step).collect()
+}
