@@ -91,22 +91,20 @@ impl Applier {
         writer.finish().await.map(|_| ())
     }
 
-    /// The newest snapshot; a new one if that is damaged and this replica has its state.
-    ///
-    /// It is read for a peer, who may well have lost everything. An error would end this node, which would come back
-    /// without its replica too, and the cell would never have a quorum again.
-    async fn read_or_mend(&mut self) -> Result<Option<(StoredMeta, Vec<u8>)>, io::Error> {
-        let mut read = self.snapshots.read(self.cell.0).await;
-        if let Err(damage @ SnapshotError::Damaged { .. }) = &read
-            && self.replica.applied().0.is_some()
-            && !mistake!("snapshot.damaged_one_ends_the_leader")
-        {
-            reached!("snapshot.mended_for_a_peer");
-            tracing::error!(cell = %self.cell, "{damage}: it is written anew; look at the disk");
-            self.get_snapshot_builder().await.build_snapshot().await?;
-            read = self.snapshots.read(self.cell.0).await;
+    /// Writes a snapshot in the place of a damaged one. What is returned comes from memory: a disk that has lost the one
+    /// may lose the other.
+    async fn mend(&mut self) -> Result<Snapshot, io::Error> {
+        reached!("snapshot.mended_for_a_peer");
+        // Nothing is applied before this returns, so the state that is saved is the one that is sent.
+        self.get_snapshot_builder().await.build_snapshot().await?;
+        let (meta, frozen) = self.replica.freeze();
+        let frozen = frozen.ok_or_else(halted)?;
+        let (mut chunks, mut data) = (frozen.snapshot(), Vec::new());
+        while let Some(piece) = next_piece(&mut chunks) {
+            data.extend_from_slice(&piece);
+            tokio::task::yield_now().await;
         }
-        read.map_err(io::Error::other)
+        Ok(Snapshot { meta, snapshot: data.into() })
     }
 }
 
@@ -204,7 +202,17 @@ impl RaftStateMachine<Types> for Applier {
         {
             return Ok(Some(snapshot));
         }
-        let Some((meta, data)) = self.read_or_mend().await? else { return Ok(None) };
+        let read = self.snapshots.read(self.cell.0).await;
+        // It is for a peer, who may well have lost everything. An error would end this node, which would come back
+        // without its replica too, and the cell would never have a quorum again.
+        if let Err(damage @ SnapshotError::Damaged { .. }) = &read
+            && self.replica.applied().0.is_some()
+            && !mistake!("snapshot.damaged_one_ends_the_leader")
+        {
+            tracing::error!(cell = %self.cell, "{damage}: it is written anew; look at the disk");
+            return self.mend().await.map(Some);
+        }
+        let Some((meta, data)) = read.map_err(io::Error::other)? else { return Ok(None) };
         reached!("snapshot.read_back");
         let meta = codec::decode_meta(&meta.membership)
             .ok_or_else(|| io::Error::other("the snapshot's membership is unreadable"))?;
@@ -233,6 +241,20 @@ const PIECE: usize = 64 << 10;
 /// Until a snapshot that found no room on the disk is tried again.
 const FULL_RETRY: Duration = Duration::from_secs(1);
 
+fn next_piece(chunks: &mut Chunks<'_>) -> Option<Vec<u8>> {
+    let mut piece = Vec::with_capacity(PIECE);
+    while piece.len() < PIECE
+        && let Some(chunk) = chunks.next()
+    {
+        piece.extend_from_slice(&chunk);
+    }
+    (!piece.is_empty()).then_some(piece)
+}
+
+fn halted() -> io::Error {
+    io::Error::other("a halted replica has no snapshot")
+}
+
 impl Builder {
     /// Others run in between: a piece is a few hundred microseconds of work.
     async fn save(&self, frozen: &dyn Frozen) -> Result<(), SnapshotError> {
@@ -249,16 +271,7 @@ impl Builder {
         }
         let mut writer = self.snapshots.begin(self.cell.0, stored(&meta)).await?;
         let mut chunks = frozen.snapshot();
-        loop {
-            let mut piece = Vec::with_capacity(PIECE);
-            while piece.len() < PIECE
-                && let Some(chunk) = chunks.next()
-            {
-                piece.extend_from_slice(&chunk);
-            }
-            if piece.is_empty() {
-                break;
-            }
+        while let Some(piece) = next_piece(&mut chunks) {
             if let Err(error) = writer.push(piece.into()).await {
                 if !mistake!("snapshot.without_room_keeps_what_it_had") {
                     writer.abandon().await?;
@@ -277,7 +290,7 @@ impl RaftSnapshotBuilder<Types> for Builder {
     type SnapshotData = Bytes;
 
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
-        let frozen = self.frozen.take().ok_or_else(|| io::Error::other("a halted replica has no snapshot"))?;
+        let frozen = self.frozen.take().ok_or_else(halted)?;
         // An error here would end the group. A full disk only means that the log grows meanwhile.
         while let Err(error) = self.save(&*frozen).await {
             await_room(error).await?;
