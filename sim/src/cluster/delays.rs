@@ -15,6 +15,10 @@ use stakehold_raft::CellId;
 use super::{EVEN_PACE, asked::GRAIN_MS};
 use crate::{books::Books, table::Table};
 
+/// So long after a follower a leader may apply a new bet delay, where it is made to be late twice in a row. Until then it
+/// admits orders with the old one, and has told nobody of the new.
+const APPLIED_LATE_US: u64 = 60_000;
+
 #[derive(Debug, Default)]
 pub struct Delays {
     /// Who has ordered something in each market.
@@ -25,6 +29,8 @@ pub struct Delays {
     epochs: BTreeMap<(MarketId, u64), Vec<(u64, u64)>>,
     /// By so many thousandths nodes' timers may run too fast.
     pub drift: u64,
+    /// Whether replicas are now and then made to apply late.
+    pub applied_late: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,7 +105,8 @@ impl Delays {
     /// When an order that was first asked for at `since_us` may be taken at the earliest: the bet delay that
     /// its market had at some moment since then has to be over. Virtual microseconds.
     pub fn earliest(&self, market: MarketId, since_us: u64) -> u64 {
-        let served = self.delays_since(market, since_us).into_iter();
+        let seen_us = since_us.saturating_sub(if self.applied_late { APPLIED_LATE_US } else { 0 });
+        let served = self.delays_since(market, seen_us).into_iter();
         served
             .map(|(from, delay_ms)| {
                 since_us.max(from.saturating_sub(GRAIN_MS * 1_000)) + self.at_least(delay_ms) * 1_000
@@ -161,6 +168,23 @@ impl Cancels {
     fn note(&mut self, so_often: u64, now_us: u64) {
         if self.last.replace(so_often).is_some_and(|before| before != so_often) {
             self.since.entry(so_often).or_insert(now_us);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_longer_delay_holds_at_once_unless_the_leader_may_not_have_applied_it_yet() {
+        let (market, raised_us) = (MarketId(1), 5_000_000);
+        for (applied_late, after_us, waits_us) in
+            [(false, 11_000, 1_000_000), (true, 11_000, 0), (true, 61_000, 1_000_000)]
+        {
+            let epochs = [((market, 1), vec![(0, 0), (raised_us, 1_000)])].into();
+            let delays = Delays { epochs, applied_late, ..Delays::default() };
+            assert_eq!(delays.earliest(market, raised_us + after_us), raised_us + after_us + waits_us);
         }
     }
 }

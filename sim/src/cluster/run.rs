@@ -190,7 +190,7 @@ impl Run {
         let cells = Cells::new(setup.cells).expect("the plan was checked");
         let watch = Watch::attach(cells, setup.choices, setup.seldom, setup.mistake.clone(), trace);
         let drift = u64::from(setup.drift);
-        watch.asked(|asked| asked.delays.drift = drift);
+        watch.asked(|asked| (asked.delays.drift, asked.delays.applied_late) = (drift, setup.seldom > 0));
         let ids: Vec<NodeId> = (1..=setup.nodes).map(NodeId).collect();
         let config = HostConfig {
             extra: vec![CellId::META],
