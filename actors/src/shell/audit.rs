@@ -6,7 +6,7 @@ use std::{
     sync::{Arc, atomic::Ordering},
 };
 
-use stakehold_raft::{CellId, NodeId, mistake};
+use stakehold_raft::{CellId, NodeId, host::CellStatus, mistake};
 
 use super::{
     exchange::Exchange,
@@ -15,24 +15,56 @@ use super::{
 };
 use crate::{
     api::{ApiError, AuditView, LedgerView, Response},
-    domain::command::{AuditPart, Command},
+    domain::{
+        cell::Cell,
+        command::{AuditPart, Command},
+    },
 };
+
+/// An audit's number is a time, and in so many bits behind it the node that has begun it.
+const NODE_BITS: u32 = 12;
 
 impl Exchange {
     pub(super) async fn audit(self: &Arc<Self>, good_until: u64) -> Result<Response, ApiError> {
+        if !mistake!("audit.number_used_again") {
+            self.recall_audits(good_until).await?;
+        }
         let audit = self.next_audit();
         let parts =
             futures::future::try_join_all(self.cells.all().map(|cell| self.part(cell, audit, good_until))).await?;
         Ok(Response::Audit(Box::new(add_up(&parts))))
     }
 
+    /// Goes on behind the audits that the cells here know. While their time stands still, ahead of a clock that was set
+    /// back, a node that has restarted would come to a number of its last life, and be told the books of then.
+    async fn recall_audits(&self, good_until: u64) -> Result<(), ApiError> {
+        for desk in self.desks.values() {
+            let group = desk.group();
+            let logged = group.status().last_log;
+            let lags = |now: CellStatus| now.halted.is_none() && now.applied < logged.min(now.last_log);
+            while group.read(|replica| replica.stamp()) > self.host.now_ms() && lags(group.status()) {
+                if self.world.clock.now_ms() >= good_until {
+                    return Err(ApiError::Unavailable);
+                }
+                self.breathe().await;
+            }
+            self.audit_from((desk.read(Cell::last_audit) >> NODE_BITS) + 1);
+        }
+        Ok(())
+    }
+
     /// Numbers rise from audit to audit, also between nodes: the time comes first. Cells know the highest numbers only,
     /// so it is not that of a clock which runs ahead, nor earlier than what the cells here have seen.
     fn next_audit(&self) -> u64 {
         let seen = self.desks.values().map(|desk| desk.group().read(|replica| replica.stamp() + 1));
-        let by_time = seen.fold(self.host.now_ms(), u64::max) << 12 | u64::from(self.world.node.0 & 0xfff);
-        self.audits.fetch_max(by_time, Ordering::Relaxed);
-        self.audits.fetch_add(1 << 12, Ordering::Relaxed)
+        self.audit_from(seen.fold(self.host.now_ms(), u64::max));
+        self.audits.fetch_add(1 << NODE_BITS, Ordering::Relaxed)
+    }
+
+    /// The number of this node's next audit is of this millisecond, or of a later one.
+    fn audit_from(&self, ms: u64) {
+        let node = u64::from(self.world.node.0) % (1 << NODE_BITS);
+        self.audits.fetch_max(ms << NODE_BITS | node, Ordering::Relaxed);
     }
 
     /// One cell's part: starts the audit there and asks until its streams have brought the markers.

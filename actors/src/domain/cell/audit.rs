@@ -93,6 +93,11 @@ impl Cell {
         }
     }
 
+    /// The highest number of any audit that has begun here; 0 if none has.
+    pub fn last_audit(&self) -> u64 {
+        self.head.audits.running.last_key_value().map_or(0, |(number, _)| *number)
+    }
+
     /// This cell's part of an audit, once all markers have come.
     pub fn audit(&self, number: u64) -> Option<AuditPart> {
         self.head.audits.part(self.head.id, number)

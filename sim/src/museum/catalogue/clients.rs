@@ -181,6 +181,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A node without a replica of a cell goes on asking whom it once knew to lead it." },
     Exhibit { name: "audit.commission_left_out", layer: "actors", level: Cluster, oracle: "I8", also: &[], needs: &[Audits, Settlements],
         what: "An audit's answer leaves out the commission." },
+    Exhibit { name: "audit.number_used_again", layer: "actors", level: Plan, oracle: "I8", also: &[], needs: &[Audits, ClockJumps, Restarts],
+        what: "While the cells' time stands still, a node that has restarted is told the result of an audit of its last life." },
     Exhibit { name: "orders.of_a_market_left_out", layer: "actors", level: Cluster, oracle: "I8", also: &[], needs: &[],
         what: "The list of an account's orders lacks a market." },
     Exhibit { name: "feed.delta_out_of_order", layer: "feeds", level: Cluster, oracle: "Feed", also: &[], needs: &[Feeds],
