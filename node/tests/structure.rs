@@ -244,7 +244,9 @@ const WORLD: [&str; 9] = [
 
 #[test]
 fn replication_touches_the_world_only_through_the_seam() {
-    assert_absent("raft/src", &WORLD, &["raft/src/disk/real"], "go through raft/src/seam.rs");
+    // A test of the scrub removes a file behind the seam's back, as an operator would.
+    let allowed = ["raft/src/disk/real", "raft/src/wal/tests/scrub.rs"];
+    assert_absent("raft/src", &WORLD, &allowed, "go through raft/src/seam.rs");
     assert_absent("raft/src", &["HashMap", "HashSet"], &[], "use ordered maps: iteration order is traced");
 }
 
