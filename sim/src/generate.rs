@@ -5,12 +5,14 @@
 //!   `programs`: which program nodes run, and when they get another. `absences`: who is missing on a day on which
 //!   nothing else is wrong. `onlookers`: who looks where something is wrong, and `echoes`: who says it twice.
 //!   `relapses`: who dies again while he starts. `decay`: what rots under nodes that run.
+//!   `herds`: many who ask for the same at once.
 
 mod absences;
 mod decay;
 mod echoes;
 mod faults;
 mod fixed;
+mod herds;
 mod oddities;
 mod onlookers;
 mod programs;
@@ -118,6 +120,10 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     steps.extend(looks);
     let twice = echoes::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0xEC40])));
     steps.extend(twice);
+    let mut herd = Rng::new(rng::of(seed, &[0x4E2D]));
+    if herd.percent(profile.herding) {
+        steps.extend(herds::steps(&profile, &steps, &mut herd));
+    }
     if decays {
         profile.tuning.scrub_ms = Some(*rot.pick(&decay::SCRUB_MS));
         steps.extend(decay::steps(&profile, &steps, &mut rot));

@@ -49,6 +49,8 @@ pub const MARKS: &[Mark] = &[
     mark("money.paid_a_debt", "Money that comes back pays what the account owes."),
     mark("money.collected", "A market takes money back from a wallet."),
     mark("money.owed", "A market takes more back than there is, and the account owes the rest."),
+    mark("accounts.asked_for_again", "A cell has more of a page of accounts than it was asked for."),
+    mark("audit.shared", "One audit answers several who have asked."),
     mark("audit.crossed_by_money", "An audit counts money that crosses its cut."),
 
     // -- a market's life --
@@ -167,6 +169,7 @@ pub const SELDOM: &[Mark] = &[
     mark("busy.at_once", "A call is refused as if too many were under way."),
     mark("busy.queue_full", "A command or a message is refused as if too much waited."),
     mark("actor.passivated_at_once", "Actors are put to sleep as soon as they have nothing to do."),
+    mark("accounts.asked_for_few", "Each cell is asked for about half of its part of a page of accounts."),
     mark("gateway.answer_lost", "The answer of another node is lost, and the gateway asks again."),
     mark("fund.answer_lost", "That money is on its way is not heard, and it is sent again."),
     mark("feed.image_at_once", "Whoever follows a market gets the whole book in place of the next change."),

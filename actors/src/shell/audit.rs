@@ -1,14 +1,19 @@
 //! The books, summed at a consistent cut while bets flow: markers travel through every stream
 //! between cells, so that each penny is counted exactly once, at rest or on its way.
+//!
+//! Cells remember a few audits only, so audits that ran side by side would push each other out. The leader of the first
+//! cell makes them for the whole cluster, one at a time, and all who have asked meanwhile share the next.
 
 use std::{
     pin::pin,
-    sync::{Arc, atomic::Ordering},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use stakehold_raft::{CellId, NodeId, host::CellStatus, mistake};
+use futures::future::{BoxFuture, FutureExt, Shared, WeakShared};
+use stakehold_raft::{CellId, NodeId, mistake, reached};
 
 use super::{
+    desk::Desk,
     exchange::Exchange,
     patience::in_time,
     wire::{Answer, Ask, Failure},
@@ -21,93 +26,159 @@ use crate::{
     },
 };
 
-/// An audit's number is a time, and in so many bits behind it the node that has begun it.
-const NODE_BITS: u32 = 12;
+/// Audits begin in this cell, and its markers take them to the others: so it knows every number that was used.
+const FIRST: CellId = CellId(0);
+/// No audit is waited for longer, whatever time its callers have.
+const LONGEST_MS: u64 = 60_000;
+
+type Making = BoxFuture<'static, Result<Response, Failure>>;
+
+/// The audits that this node makes, while it leads the first cell.
+#[derive(Default)]
+pub(super) struct Auditor {
+    /// The one that has not begun yet. It belongs to all who wait for it: if it ended with the deadline of the first,
+    /// who has the least time left, a long queue would never see one finished.
+    next: Mutex<Option<WeakShared<Making>>>,
+    /// Held by the one that is under way.
+    turn: tokio::sync::Mutex<()>,
+}
+
+impl Auditor {
+    fn next(&self) -> MutexGuard<'_, Option<WeakShared<Making>>> {
+        self.next.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
 
 impl Exchange {
+    /// The books at a cut that is made after this was called.
     pub(super) async fn audit(self: &Arc<Self>, good_until: u64) -> Result<Response, ApiError> {
-        if !mistake!("audit.number_used_again") {
-            self.recall_audits(good_until).await?;
+        if mistake!("audit.each_makes_his_own") {
+            return self.audit_alone(good_until).await;
         }
-        let audit = self.next_audit();
-        let parts =
-            futures::future::try_join_all(self.cells.all().map(|cell| self.part(cell, audit, good_until))).await?;
-        Ok(Response::Audit(Box::new(add_up(&parts))))
-    }
-
-    /// Goes on behind the audits that the cells here know. While their time stands still, ahead of a clock that was set
-    /// back, a node that has restarted would come to a number of its last life, and be told the books of then.
-    async fn recall_audits(&self, good_until: u64) -> Result<(), ApiError> {
-        for desk in self.desks.values() {
-            let group = desk.group();
-            let logged = group.status().last_log;
-            let lags = |now: CellStatus| now.halted.is_none() && now.applied < logged.min(now.last_log);
-            while group.read(|replica| replica.stamp()) > self.host.now_ms() && lags(group.status()) {
-                if self.world.clock.now_ms() >= good_until {
-                    return Err(ApiError::Unavailable);
-                }
-                self.breathe().await;
+        loop {
+            let within_ms = good_until.saturating_sub(self.world.clock.now_ms());
+            let leader = self.host.leader_of(FIRST);
+            let answer = match leader {
+                Some(node) if node == self.world.node => self.audit_for_all(within_ms).await.map(Answer::Response),
+                _ => self.ask_leader(FIRST, leader, &Ask::WholeAudit { within_ms }, good_until).await,
+            };
+            match answer {
+                Ok(Answer::Response(audit)) => return Ok(audit),
+                Err(Failure::Api(ApiError::Invalid(_))) => return self.audit_alone(good_until).await,
+                other => self.before_asking_again(FIRST, leader, other.err(), good_until).await?,
             }
-            self.audit_from((desk.read(Cell::last_audit) >> NODE_BITS) + 1);
         }
-        Ok(())
     }
 
-    /// Numbers rise from audit to audit, also between nodes: the time comes first. Cells know the highest numbers only,
-    /// so it is not that of a clock which runs ahead, nor earlier than what the cells here have seen.
-    fn next_audit(&self) -> u64 {
+    /// As the leader of the first cell: an audit that begins after this was called, whoever begins it.
+    pub(super) async fn audit_for_all(self: &Arc<Self>, within_ms: u64) -> Result<Response, Failure> {
+        self.led_desk(FIRST)?;
+        let now = self.world.clock.now_ms();
+        in_time(now, now + within_ms.min(LONGEST_MS), pin!(self.next_audit())).await
+    }
+
+    fn next_audit(self: &Arc<Self>) -> Shared<Making> {
+        let mut next = self.auditor.next();
+        let joined = next.as_ref().and_then(WeakShared::upgrade);
+        reached!("audit.shared", joined.is_some());
+        let audit = joined.unwrap_or_else(|| self.clone().make_audit().boxed().shared());
+        *next = audit.downgrade();
+        audit
+    }
+
+    async fn make_audit(self: Arc<Self>) -> Result<Response, Failure> {
+        let _turn = self.auditor.turn.lock().await;
+        if !mistake!("audit.shared_with_who_came_later") {
+            *self.auditor.next() = None;
+        }
+        let desk = self.led_desk(FIRST)?;
+        desk.fresh().await?;
+        let number = if mistake!("audit.number_used_again") {
+            desk.group().read(|replica| replica.stamp() + 1)
+        } else {
+            desk.read(Cell::last_audit) + 1
+        };
+        desk.propose(Command::Marker { audit: number }).await?;
+        let audit = self.collect(number, false, self.world.clock.now_ms() + LONGEST_MS).await;
+        // That another cell has no leader is no reason to doubt this one's.
+        audit.map_err(|_| ApiError::Unknown.into())
+    }
+
+    /// During an upgrade the first cell may be led by a program that makes no audits for others. This is what that does
+    /// itself: the time and the node make the number.
+    async fn audit_alone(&self, good_until: u64) -> Result<Response, ApiError> {
         let seen = self.desks.values().map(|desk| desk.group().read(|replica| replica.stamp() + 1));
-        self.audit_from(seen.fold(self.host.now_ms(), u64::max));
-        self.audits.fetch_add(1 << NODE_BITS, Ordering::Relaxed)
+        let number = seen.fold(self.host.now_ms(), u64::max) << 12 | u64::from(self.world.node.0 & 0xfff);
+        self.collect(number, true, good_until).await
     }
 
-    /// The number of this node's next audit is of this millisecond, or of a later one.
-    fn audit_from(&self, ms: u64) {
-        let node = u64::from(self.world.node.0) % (1 << NODE_BITS);
-        self.audits.fetch_max(ms << NODE_BITS | node, Ordering::Relaxed);
+    async fn collect(&self, audit: u64, begin: bool, good_until: u64) -> Result<Response, ApiError> {
+        let parts = self.cells.all().map(|cell| self.part(cell, audit, begin, good_until));
+        Ok(Response::Audit(Box::new(add_up(&futures::future::try_join_all(parts).await?))))
     }
 
-    /// One cell's part: starts the audit there and asks until its streams have brought the markers.
-    async fn part(self: &Arc<Self>, cell: CellId, audit: u64, good_until: u64) -> Result<AuditPart, ApiError> {
-        let mut begin = true;
+    /// One cell's part: asks until its streams have brought the markers. `begin` starts the audit there.
+    async fn part(&self, cell: CellId, audit: u64, mut begin: bool, good_until: u64) -> Result<AuditPart, ApiError> {
         loop {
             let leader = self.host.leader_of(cell);
             let answer = match leader {
                 Some(node) if node == self.world.node => {
-                    in_time(self.world.clock.now_ms(), good_until, pin!(self.audit_here(cell, audit, begin))).await
+                    let here = pin!(self.audit_here(cell, audit, begin));
+                    in_time(self.world.clock.now_ms(), good_until, here).await.map(Answer::Audit)
                 }
-                Some(node) => match self.ask(node, &Ask::Audit { cell, audit, begin }, good_until).await {
-                    Ok(Answer::Audit(part)) => Ok(part),
-                    Ok(Answer::Failed(failure)) => Err(failure),
-                    Ok(_) => Err(Failure::Api(ApiError::Unavailable)),
-                    Err(failure) => Err(failure),
-                },
-                None => Err(Failure::NotLeader(None)),
+                _ => self.ask_leader(cell, leader, &Ask::Audit { cell, audit, begin }, good_until).await,
             };
-            match answer {
-                Ok(Some(part)) => return Ok(part),
-                Ok(None) => begin = false,
-                Err(Failure::NotLeader(Some(next))) if leader != Some(NodeId(next)) => {
-                    self.remember_leader(cell, NodeId(next));
-                }
-                Err(Failure::NotLeader(_) | Failure::Api(ApiError::Unavailable)) => {
-                    leader.into_iter().for_each(|node| self.host.doubt_leader(cell, node));
-                }
-                // It leads, and has no room or no answer now.
-                Err(Failure::Api(_)) => {}
+            if let Ok(Answer::Audit(Some(part))) = answer {
+                return Ok(part);
             }
-            if self.world.clock.now_ms() >= good_until {
-                return Err(ApiError::Unavailable);
-            }
-            self.breathe().await;
+            begin &= answer.is_err();
+            self.before_asking_again(cell, leader, answer.err(), good_until).await?;
         }
     }
 
-    pub(super) async fn audit_here(&self, cell: CellId, audit: u64, begin: bool) -> Result<Option<AuditPart>, Failure> {
+    async fn ask_leader(&self, cell: CellId, leader: Option<NodeId>, ask: &Ask, until: u64) -> Result<Answer, Failure> {
+        let node = leader.ok_or(Failure::NotLeader(None))?;
+        match self.while_leading(cell, node, pin!(self.ask(node, ask, until))).await? {
+            Answer::Failed(failure) => Err(failure),
+            answer => Ok(answer),
+        }
+    }
+
+    /// Learns what a failure says of who leads, and waits a moment. An error if there is no time left.
+    async fn before_asking_again(
+        &self,
+        cell: CellId,
+        asked: Option<NodeId>,
+        failure: Option<Failure>,
+        good_until: u64,
+    ) -> Result<(), ApiError> {
+        match failure {
+            Some(Failure::NotLeader(Some(next))) if asked != Some(NodeId(next)) => {
+                self.remember_leader(cell, NodeId(next));
+            }
+            Some(Failure::NotLeader(_) | Failure::Api(ApiError::Unavailable)) => {
+                asked.into_iter().for_each(|node| self.host.doubt_leader(cell, node));
+            }
+            // It leads, and has no room or no answer now.
+            Some(Failure::Api(_)) | None => {}
+        }
+        if self.world.clock.now_ms() >= good_until {
+            return Err(ApiError::Unavailable);
+        }
+        self.breathe().await;
+        Ok(())
+    }
+
+    fn led_desk(&self, cell: CellId) -> Result<&Desk, Failure> {
         let desk = self.desk(cell)?;
         if !desk.group().is_leader() {
             return Err(Failure::NotLeader(self.host.leader_of(cell).map(|NodeId(n)| n)));
         }
+        Ok(desk)
+    }
+
+    pub(super) async fn audit_here(&self, cell: CellId, audit: u64, begin: bool) -> Result<Option<AuditPart>, Failure> {
+        let desk = self.led_desk(cell)?;
         if begin {
             desk.propose(Command::Marker { audit }).await?;
         }

@@ -2,18 +2,14 @@
 //! (itself, or over the mesh, see `routing`), and retries inside the caller's deadline when
 //! leadership moves, so that a client sees a slow answer rather than an error.
 
-use std::{
-    collections::BTreeMap,
-    fmt,
-    sync::{Arc, atomic::AtomicU64},
-    time::Duration,
-};
+use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
 use stakehold_raft::{CellId, Cells, NodeId, host::Host, mistake, seam::World, timer};
 use tokio::sync::{Semaphore, oneshot};
 
 use super::{
     admission::{Limits, Urgency},
+    audit::Auditor,
     desk::{Desk, ExchangeMachine, Landing, MostlyOne},
     feed::{MarketFeed, OUT_OF_TOUCH},
     market::MarketMessage,
@@ -47,7 +43,7 @@ pub struct Exchange {
     pub(super) desks: BTreeMap<CellId, Arc<Desk>>,
     /// For cells without a live replica here.
     relays: BTreeMap<CellId, Arc<Relay>>,
-    pub(super) audits: AtomicU64,
+    pub(super) auditor: Auditor,
     pub(super) looking_back: Arc<Semaphore>,
 }
 
@@ -66,8 +62,8 @@ impl Exchange {
             .map(|group| (group.id(), Arc::new(Desk::new(group.clone(), world.clone(), limits.clone()))))
             .collect();
         let relays = Relay::all(cells.all());
-        let (audits, looking_back) = (AtomicU64::new(0), Arc::new(Semaphore::new(LOOKING_BACK_MAX)));
-        let exchange = Arc::new(Self { world, host, cells, limits, desks, relays, audits, looking_back });
+        let (auditor, looking_back) = (Auditor::default(), Arc::new(Semaphore::new(LOOKING_BACK_MAX)));
+        let exchange = Arc::new(Self { world, host, cells, limits, desks, relays, auditor, looking_back });
         for desk in exchange.desks.values() {
             exchange.host.run_vital(desk.clone().follow());
             exchange.host.run_vital(desk.clone().follow_leadership());

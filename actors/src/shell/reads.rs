@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use stakehold_raft::{
     CellId, NodeId,
     history::{self, Gather},
-    mistake, reached, timer,
+    mistake, reached, seldom, timer,
 };
 
 use super::{
@@ -159,7 +159,9 @@ impl Exchange {
         mut after: Option<AccountId>,
         limit: u32,
     ) -> Result<Response, ApiError> {
-        let part = limit.min((limit / u32::from(self.cells.count())).saturating_add(MORE_ACCOUNTS));
+        let share = limit / u32::from(self.cells.count());
+        let few = seldom!("accounts.asked_for_few");
+        let part = limit.min(if few { share / 2 + 1 } else { share.saturating_add(MORE_ACCOUNTS) });
         let mut page: Vec<AccountSummary> = Vec::new();
         while page.len() < limit as usize {
             let call = Call { request: Request::ListAccounts { after, limit: part }, ..call.clone() };
@@ -171,9 +173,10 @@ impl Exchange {
             let full = told.iter().filter(|accounts| accounts.len() >= part as usize);
             let known = full.filter_map(|accounts| accounts.last()).map(|last| last.account).min();
             page.extend(told.into_iter().flatten().filter(|one| known.is_none_or(|known| one.account <= known)));
-            if known.is_none() {
+            if known.is_none() || mistake!("accounts.asked_for_once") {
                 break;
             }
+            reached!("accounts.asked_for_again", page.len() < limit as usize);
             after = known;
         }
         page.sort_unstable_by_key(|one| one.account);

@@ -179,6 +179,7 @@ impl Exchange {
             }
             Ask::Meta(_) | Ask::Revoke { .. } => Box::pin(self.meta_here(ask)).await.map(Answer::Meta),
             Ask::Audit { cell, audit, begin } => Box::pin(self.audit_here(cell, audit, begin)).await.map(Answer::Audit),
+            Ask::WholeAudit { within_ms } => Box::pin(self.audit_for_all(within_ms)).await.map(Answer::Response),
             Ask::Status => Ok(Answer::Status(self.report())),
             Ask::Follow { cell, after } => Box::pin(self.tell(cell, after)).await.map(Answer::Told),
         };

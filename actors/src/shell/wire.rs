@@ -25,6 +25,8 @@ pub(super) enum Ask {
     Follow { cell: CellId, after: Option<u64> },
     /// The tokens of a principal are to end, all but the one with this hash.
     Revoke { principal: Principal, but: Option<[u8; 32]> },
+    /// An audit of all cells, for the leader of the first. Whoever asks waits so long.
+    WholeAudit { within_ms: u64 },
 }
 
 #[derive(Debug, Serialize, Deserialize)]

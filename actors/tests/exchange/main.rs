@@ -2,6 +2,7 @@
 //! and paid, through any node, while nodes die.
 
 mod all_markets;
+mod audits;
 mod bet_delay;
 mod final_markets;
 mod leaders;

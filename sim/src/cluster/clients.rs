@@ -343,6 +343,7 @@ impl Clients {
         let patience = call.patience_ms() * 1_000;
         watch.note("ask", Some(node), &[id, call.attempts], || format!("client {}: {request:?}", call.planned.client));
         let asked = self.history.asked(call.planned.client, now, request);
+        self.service.asked(request, now);
         self.attempts.insert(attempt, Attempt { call: id, node, asked, at: now, served: None });
         let latency = self.latency(attempt, 0);
         if intrudes {

@@ -7,7 +7,10 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::{
-    api::{ApiError, AuditView, ClusterStatus, LedgerView, MarketSummary, OrdersPage, Request, Response},
+    api::{
+        AccountSummary, AccountView, ApiError, AuditView, ClusterStatus, LedgerView, MarketSummary, OrdersPage,
+        Request, Response,
+    },
     domain::{
         cell::Cell,
         ledger::Totals,
@@ -80,6 +83,10 @@ fn value(cell: &Cell, request: &Request) -> Option<Response> {
         Request::GetMarket { market } => cell.market_view(*market).map(|view| Response::Market(Box::new(view))),
         Request::Book { market } => cell.book(*market).map(Response::Book),
         Request::ListMarkets => Some(Response::Markets(cell.market_summaries())),
+        // All of them: which belong on the page is not for the cell to say.
+        Request::ListAccounts { .. } => {
+            Some(Response::Accounts(cell.accounts().filter_map(|account| summary(cell, account)).collect()))
+        }
         Request::ListOrders { account, market: Some(market) } => {
             Some(Response::Orders(cell.orders_of(*account, Some(*market))))
         }
@@ -91,6 +98,11 @@ fn value(cell: &Cell, request: &Request) -> Option<Response> {
         }
         request => everywhere(request).and_then(|account| cell.account_view(account)).map(Response::Account),
     }
+}
+
+fn summary(cell: &Cell, account: AccountId) -> Option<AccountSummary> {
+    let AccountView { name, available, in_markets, owed, .. } = cell.account_view(account)?;
+    Some(AccountSummary { account, name, available, in_markets, owed })
 }
 
 /// Whether an order belongs on a page, if there is room for it.
@@ -119,6 +131,11 @@ fn audit_of(books: &Books) -> AuditView {
     }
 }
 
+/// A cut is of no one moment, but it has all that was posted before it was asked for.
+fn is_no_older(told: &AuditView, asked: &AuditView) -> bool {
+    told.ledgers.iter().zip(&asked.ledgers).all(|(told, asked)| told.postings >= asked.postings)
+}
+
 impl Reads {
     /// A client asks.
     pub fn begin(&mut self, call: u64, request: &Request, books: &Books) {
@@ -127,7 +144,7 @@ impl Reads {
         }
         let part = |cell| Part::new(cell, request.clone(), books);
         let mut parts: Vec<Part> = match request {
-            Request::ListMarkets => books.cells.all().map(part).collect(),
+            Request::ListMarkets | Request::ListAccounts { .. } => books.cells.all().map(part).collect(),
             // Every cell has a part in it, and what matters is whether anything changes.
             Request::Audit => vec![],
             request => cell_of(books.cells, request).map(part).into_iter().collect(),
@@ -186,6 +203,7 @@ impl Reads {
 fn items(answer: &Response) -> Vec<String> {
     match answer {
         Response::Markets(markets) => markets.iter().map(|market| format!("{market:?}")).collect(),
+        Response::Accounts(accounts) => accounts.iter().map(|account| format!("{account:?}")).collect(),
         Response::Orders(orders) => orders.iter().map(|order| format!("{order:?}")).collect(),
         Response::Statement { lines } => lines.iter().map(|line| format!("{line:?}")).collect(),
         other => vec![format!("{other:?}")],
@@ -208,7 +226,8 @@ fn agrees_with_itself(status: &ClusterStatus) -> bool {
 
 impl Read {
     fn note_audit(&mut self, books: &Books) {
-        if self.request != Request::Audit {
+        // How it was at first, and whether anything has changed since.
+        if self.request != Request::Audit || self.parts.first().is_some_and(|part| part.values.len() > 1) {
             return;
         }
         let now = Some(Response::Audit(Box::new(audit_of(books))));
@@ -252,8 +271,14 @@ impl Read {
             (Request::Status, told) => matches!(told, Some(Response::Status(status)) if agrees_with_itself(status)),
             (Request::Audit, told) => match &self.parts[0].values[..] {
                 [only] => told == only.as_ref(),
-                _ => matches!(told, Some(Response::Audit(_))),
+                [Some(Response::Audit(first)), ..] => {
+                    matches!(told, Some(Response::Audit(told)) if is_no_older(told, first))
+                }
+                _ => false,
             },
+            (Request::ListAccounts { after, limit }, told) => {
+                matches!(told, Some(Response::Accounts(accounts)) if self.has_accounts(accounts, *after, *limit))
+            }
             (Request::ListMarkets, told) => {
                 matches!(told, Some(Response::Markets(markets)) if self.has_markets(markets))
             }
@@ -277,6 +302,23 @@ impl Read {
         let parts = |part: &Part| part.values.contains(&Some(Response::Markets(of(part.cell))));
         let counted: usize = self.parts.iter().map(|part| of(part.cell).len()).sum();
         counted == told.len() && told.is_sorted_by_key(|market| market.market) && self.parts.iter().all(parts)
+    }
+
+    /// Accounts from all cells by their numbers, as each was at some moment, and none left out that was there before.
+    fn has_accounts(&self, told: &[AccountSummary], after: Option<AccountId>, limit: u32) -> bool {
+        fn accounts(value: &Option<Response>) -> &[AccountSummary] {
+            if let Some(Response::Accounts(accounts)) = value { accounts } else { &[] }
+        }
+        let numbers: Vec<AccountId> = told.iter().map(|one| one.account).collect();
+        let full = told.len() >= limit as usize;
+        let belongs = |account: &AccountId| Some(*account) > after && (!full || Some(account) <= numbers.last());
+        let before = self.parts.iter().flat_map(|part| accounts(&part.values[0])).map(|one| one.account);
+        let was_so = |one| self.parts.iter().flat_map(|part| &part.values).any(|value| accounts(value).contains(one));
+        told.len() <= limit as usize
+            && numbers.is_sorted_by(|one, next| one < next)
+            && numbers.iter().all(belongs)
+            && before.filter(belongs).all(|account| numbers.contains(&account))
+            && told.iter().all(was_so)
     }
 
     /// Orders from all markets by their numbers, as each was at some moment, and none left out that belonged there

@@ -43,6 +43,8 @@ pub struct Service {
     since: Option<u64>,
     /// When the last call was made that a cell has answered through a node: somebody led the cell then.
     led: BTreeMap<(NodeId, CellId), u64>,
+    /// When audits were asked for, the earliest first.
+    audits: Vec<u64>,
 }
 
 /// One try of a call.
@@ -68,6 +70,7 @@ impl Service {
             nodes: BTreeSet::new(),
             since: None,
             led: BTreeMap::new(),
+            audits: Vec::new(),
         }
     }
 
@@ -89,6 +92,19 @@ impl Service {
 
     fn is_owed(&self, asked: Try<'_>) -> bool {
         asked.patience_ms >= self.tuning.stretched(PATIENT_MS) && self.has_to_serve(asked.node, asked.at)
+    }
+
+    /// A client asks.
+    pub fn asked(&mut self, request: &Request, now: u64) {
+        if matches!(request, Request::Audit) {
+            self.audits.push(now);
+        }
+    }
+
+    /// Audits are made one at a time. Whether another than the one that was asked for `at` may have been under way.
+    fn may_be_behind_another_audit(&self, at: u64) -> bool {
+        let longest = 2 * self.prompt_us.unwrap_or_default();
+        self.audits.iter().nth_back(1).is_some_and(|other| other + longest >= at)
     }
 
     /// The client has an answer. Where there was no room (`no_room`) for what was asked again, or for a part of what
@@ -127,6 +143,7 @@ impl Service {
         let times = match asked.request {
             Request::Place { orders, .. } => 3 * orders.len().max(1) as u64,
             Request::Replace { .. } => 3,
+            Request::Audit if self.may_be_behind_another_audit(asked.at) => 2,
             _ => 1,
         };
         match self.prompt_us.map(|once| once * times) {
@@ -269,6 +286,11 @@ mod tests {
         service.goes_on(1_000_000, [NodeId(1)].into(), true);
         assert!(late(&service, 400_000, 0).is_ok() && late(&service, 400_001, 0).is_err());
         assert!(late(&service, 1_400_000, 1_000).is_ok());
+        for (at, most) in [(5_000_000, 400_000), (5_100_000, 800_000), (6_000_000, 400_000)] {
+            service.asked(&Request::Audit, at);
+            let took = |us: u64| service.prompt(asked(&Request::Audit, at), at + us, 0);
+            assert!(took(most).is_ok() && took(most + 1).is_err(), "only behind another an audit has twice as long");
+        }
         plan.setup.net.lost = 1;
         let mut lossy = Service::new(&plan);
         lossy.goes_on(1_000_000, [NodeId(1)].into(), true);

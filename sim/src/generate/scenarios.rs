@@ -51,6 +51,8 @@ pub struct Profile {
     pub relapsing: u64,
     /// Of a hundred plans, those in which disks rot under nodes that run.
     pub decaying: u64,
+    /// Of a hundred plans, those in which many ask for the same at once.
+    pub herding: u64,
     /// Of a hundred plans, those in which nodes are [in several regions](Self::spread_over_regions).
     pub far_apart: u64,
     /// Of a hundred others, those in which they are [quick to elect](Self::hurry_elections).
@@ -79,7 +81,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 19] = [
+pub const SCENARIOS: [Scenario; 20] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -104,6 +106,11 @@ pub const SCENARIOS: [Scenario; 19] = [
         name: "thundering-retry",
         what: "the whole cluster loses power, twice at least, and every client comes back at once, again and again",
         make: thundering_retry,
+    },
+    Scenario {
+        name: "herds",
+        what: "a swarm in which many ask for the same at the same moment, through all nodes",
+        make: herds,
     },
     Scenario {
         name: "beyond-repair",
@@ -170,6 +177,10 @@ impl Profile {
     pub fn no_surprises(&mut self) {
         (self.short_handed, self.broken_links, self.drifting, self.hanging_up) = (0, 0, 0, 0);
         (self.relapsing, self.decaying, self.far_apart, self.hasty) = (0, 0, 0, 0);
+        // Where they come every day they are the load, and go with any faults.
+        if self.herding < 100 {
+            self.herding = 0;
+        }
     }
 
     /// There and back takes longer than the usual heartbeat, and the operator has done what nodes tell him then.
@@ -269,6 +280,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         hanging_up: 0,
         relapsing: 0,
         decaying: 0,
+        herding: 0,
         far_apart: 0,
         hasty: 0,
         upgrade: Some(Upgrade::Over),
@@ -337,6 +349,7 @@ fn swarm(rng: &mut Rng) -> Profile {
         hanging_up: 25,
         relapsing: 12,
         decaying: 20,
+        herding: 25,
         far_apart: 8,
         hasty: 8,
         upgrade: None,
@@ -445,6 +458,10 @@ fn thundering_retry(rng: &mut Rng) -> Profile {
         seldom: 2,
         ..quiet_day(rng)
     }
+}
+
+fn herds(rng: &mut Rng) -> Profile {
+    Profile { herding: 100, ..swarm(rng) }
 }
 
 fn beyond_repair(rng: &mut Rng) -> Profile {

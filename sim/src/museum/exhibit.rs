@@ -108,6 +108,8 @@ pub enum Need {
     Discounts,
     Resettlements,
     Audits,
+    /// Many ask for the same at once.
+    Herds,
     /// Somebody follows the markets' changes.
     Feeds,
     /// Somebody follows them on nodes without a replica.

@@ -235,6 +235,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
             Need::SmallQueues => (profile.tuning.calls_per_cell, profile.tuning.max_queue) = (16, 16),
             Need::Congestion => (profile.rate, profile.cells) = (400, 2),
             Need::Retries => profile.repeats = 40,
+            Need::Herds => profile.herding = 100,
             // Of two in one call, one is to find no room, or no answer.
             Need::Reductions | Need::Mishaps => profile.seldom = 20,
             Need::LateOrders => profile.patience_ms = 100,

@@ -91,6 +91,7 @@ fn a_question_is_what_it_ever_was() {
             "status": Ask::Status => Ask::Status,
             "follow": Ask::Follow { .. } => Ask::Follow { cell: CELL, after: Some(1_000) },
             "revoke": Ask::Revoke { .. } => Ask::Revoke { principal: Principal::Account(ACCOUNT), but: Some([7; 32]) },
+            "whole audit": Ask::WholeAudit { .. } => Ask::WholeAudit { within_ms: 300 },
         });
     });
 }

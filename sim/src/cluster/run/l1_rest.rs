@@ -36,6 +36,8 @@ pub(super) const STATUSES: u64 = AUDITS - 64;
 const STATEMENTS: u64 = STATUSES - 64;
 /// As many that ask for somebody's orders in a market that is final.
 const ORDERS: u64 = STATEMENTS - 64;
+/// As many that ask for the first accounts: for that a node has to find every cell.
+const ACCOUNTS: u64 = ORDERS - 64;
 /// So long they wait for an answer, in virtual milliseconds.
 const PATIENCE_MS: u64 = 10_000;
 /// They begin when all else is at rest, be it in the last moment: by then they are answered, or given up.
@@ -194,7 +196,13 @@ impl Run {
 
     /// All is at rest: whatever can be held against something else.
     fn compare_all(&mut self) {
-        for (calls, what) in [(AUDITS, "an audit"), (STATEMENTS, "a statement"), (ORDERS, "a list of orders")] {
+        let asked = [
+            (AUDITS, "an audit"),
+            (STATEMENTS, "a statement"),
+            (ORDERS, "a list of orders"),
+            (ACCOUNTS, "a list of accounts"),
+        ];
+        for (calls, what) in asked {
             if let Some(id) = self.audited.iter().find(|id| self.clients.gave_up(calls - u64::from(id.0))) {
                 let message = format!("all is at rest, and {what} through {id} had no answer in 10 s");
                 self.watch.violated(Violation::new("L1", message));
@@ -383,7 +391,7 @@ impl Run {
         }
     }
 
-    /// The books, summed by the cluster itself, through the next node: each can find every cell.
+    /// The books, summed by the cluster itself, and whatever else is read at the end, through the next node.
     fn audit(&mut self) {
         let Some(id) = self.nodes.keys().copied().find(|id| !self.audited.contains(id)) else { return };
         self.audited.insert(id);
@@ -419,6 +427,7 @@ impl Run {
             (STATUSES, Some(Request::Status)),
             (STATEMENTS, statement),
             (ORDERS, orders),
+            (ACCOUNTS, Some(Request::ListAccounts { after: None, limit: 100 })),
         ];
         for (calls, request) in requests.into_iter().filter_map(|(calls, request)| Some((calls, request?))) {
             let call = PlannedCall {
