@@ -131,9 +131,17 @@ impl Exchange {
             if let Ok(Answer::Audit(Some(part))) = answer {
                 return Ok(part);
             }
+            if self.is_overtaken(audit) && !mistake!("audit.waited_for_when_forgotten") {
+                return Err(ApiError::Unavailable);
+            }
             begin &= answer.is_err();
             self.before_asking_again(cell, leader, answer.err(), good_until).await?;
         }
+    }
+
+    /// While this node stood still or was cut off, another has made audits. To wait on would keep the next from its turn.
+    fn is_overtaken(&self, audit: u64) -> bool {
+        self.desks.get(&FIRST).is_some_and(|desk| desk.read(|cell| cell.has_forgotten_audit(audit)))
     }
 
     async fn ask_leader(&self, cell: CellId, leader: Option<NodeId>, ask: &Ask, until: u64) -> Result<Answer, Failure> {

@@ -98,6 +98,11 @@ impl Cell {
         self.head.audits.running.last_key_value().map_or(0, |(number, _)| *number)
     }
 
+    /// Whether later audits have pushed this one out: its part will never be told.
+    pub fn has_forgotten_audit(&self, number: u64) -> bool {
+        number <= self.head.audits.forgotten
+    }
+
     /// This cell's part of an audit, once all markers have come.
     pub fn audit(&self, number: u64) -> Option<AuditPart> {
         self.head.audits.part(self.head.id, number)

@@ -187,6 +187,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "Everybody who asks begins an audit, and cells forget the first before they are complete." },
     Exhibit { name: "audit.shared_with_who_came_later", layer: "actors", level: Cluster, oracle: "I8", also: &[], needs: &[Herds],
         what: "Who asks while an audit is under way is told the result of that one." },
+    Exhibit { name: "audit.waited_for_when_forgotten", layer: "actors", level: Plan, oracle: "L1", also: &[], needs: &[Audits, Pauses],
+        what: "A leader wakes up and waits on for an audit that the cells have forgotten, and all later ones wait behind it." },
     Exhibit { name: "accounts.asked_for_once", layer: "actors", level: Cluster, oracle: "I8", also: &[], needs: &[Herds, Mishaps, ManyCells],
         what: "A page of accounts ends where the part ends that the fullest cell was asked for." },
     Exhibit { name: "orders.of_a_market_left_out", layer: "actors", level: Cluster, oracle: "I8", also: &[], needs: &[],
