@@ -64,6 +64,7 @@ impl Exchange {
             };
             match answer {
                 Ok(Answer::Response(audit)) => return Ok(audit),
+                // An older program does not know the question.
                 Err(Failure::Api(ApiError::Invalid(_))) => return self.audit_alone(good_until).await,
                 other => self.before_asking_again(FIRST, leader, other.err(), good_until).await?,
             }
@@ -104,8 +105,9 @@ impl Exchange {
         audit.map_err(|_| ApiError::Unknown.into())
     }
 
-    /// During an upgrade the first cell may be led by a program that makes no audits for others. This is what that does
-    /// itself: the time and the node make the number.
+    /// During an upgrade the first cell may be led by a program that makes no audits for others. Then the time and
+    /// the node make the number, as there. While the cells' time stands still, ahead of a clock that was set back, the
+    /// number is the same again, and so is the answer.
     async fn audit_alone(&self, good_until: u64) -> Result<Response, ApiError> {
         let seen = self.desks.values().map(|desk| desk.group().read(|replica| replica.stamp() + 1));
         let number = seen.fold(self.host.now_ms(), u64::max) << 12 | u64::from(self.world.node.0 & 0xfff);
