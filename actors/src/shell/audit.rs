@@ -4,13 +4,15 @@
 //! Cells remember a few audits only, so audits that ran side by side would push each other out. The leader of the first
 //! cell makes them for the whole cluster, one at a time, and all who have asked meanwhile share the next.
 
+mod alone;
+
 use std::{
     pin::pin,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicU64},
 };
 
 use futures::future::{BoxFuture, FutureExt, Shared, WeakShared};
-use stakehold_raft::{CellId, NodeId, mistake, reached};
+use stakehold_raft::{CellId, NodeId, mistake, reached, seldom};
 
 use super::{
     desk::Desk,
@@ -30,10 +32,12 @@ use crate::{
 const FIRST: CellId = CellId(0);
 /// No audit is waited for longer, whatever time its callers have.
 const LONGEST_MS: u64 = 60_000;
+/// The last so many bits of an audit's number name the node that has made it [`alone`], or none.
+const NODE_BITS: u32 = 12;
 
 type Making = BoxFuture<'static, Result<Response, Failure>>;
 
-/// The audits that this node makes, while it leads the first cell.
+/// The audits that this node makes: for all, while it leads the first cell.
 #[derive(Default)]
 pub(super) struct Auditor {
     /// The one that has not begun yet. It belongs to all who wait for it: if it ended with the deadline of the first,
@@ -41,6 +45,8 @@ pub(super) struct Auditor {
     next: Mutex<Option<WeakShared<Making>>>,
     /// Held by the one that is under way.
     turn: tokio::sync::Mutex<()>,
+    /// The least number of the next that it makes [`alone`], without its name.
+    own: AtomicU64,
 }
 
 impl Auditor {
@@ -73,6 +79,9 @@ impl Exchange {
 
     /// As the leader of the first cell: an audit that begins after this was called, whoever begins it.
     pub(super) async fn audit_for_all(self: &Arc<Self>, within_ms: u64) -> Result<Response, Failure> {
+        if seldom!("audit.question_not_known") {
+            return Err(Failure::question_not_known());
+        }
         self.led_desk(FIRST)?;
         let now = self.world.clock.now_ms();
         in_time(now, now + within_ms.min(LONGEST_MS), pin!(self.next_audit())).await
@@ -97,21 +106,12 @@ impl Exchange {
         let number = if mistake!("audit.number_used_again") {
             desk.group().read(|replica| replica.stamp() + 1)
         } else {
-            desk.read(Cell::last_audit) + 1
+            number_behind(desk.read(Cell::last_audit))
         };
         desk.propose(Command::Marker { audit: number }).await?;
         let audit = self.collect(number, false, self.world.clock.now_ms() + LONGEST_MS).await;
         // That another cell has no leader is no reason to doubt this one's.
         audit.map_err(|_| ApiError::Unknown.into())
-    }
-
-    /// During an upgrade the first cell may be led by a program that makes no audits for others. Then the time and
-    /// the node make the number, as there. While the cells' time stands still, ahead of a clock that was set back, the
-    /// number is the same again, and so is the answer.
-    async fn audit_alone(&self, good_until: u64) -> Result<Response, ApiError> {
-        let seen = self.desks.values().map(|desk| desk.group().read(|replica| replica.stamp() + 1));
-        let number = seen.fold(self.host.now_ms(), u64::max) << 12 | u64::from(self.world.node.0 & 0xfff);
-        self.collect(number, true, good_until).await
     }
 
     async fn collect(&self, audit: u64, begin: bool, good_until: u64) -> Result<Response, ApiError> {
@@ -194,6 +194,11 @@ impl Exchange {
         }
         Ok(desk.read(|cell| cell.audit(audit)))
     }
+}
+
+/// The next number that names no node: one that does may have begun in another cell already.
+fn number_behind(last: u64) -> u64 {
+    ((last >> NODE_BITS) + 1) << NODE_BITS
 }
 
 fn add_up(parts: &[AuditPart]) -> AuditView {

@@ -170,7 +170,7 @@ impl Exchange {
     /// Answers another node. What is rare is in a box, or every bet would take the room for it.
     pub(super) async fn answer(self: &Arc<Self>, body: &[u8]) -> Answer {
         let Some(ask) = &decode(body) else {
-            return Answer::Failed(Failure::Api(ApiError::Invalid("this node does not know that question".into())));
+            return Answer::Failed(Failure::question_not_known());
         };
         let answer = match *ask {
             Ask::Call { cell, ref call } => self.serve_in_time(cell, call).await.map(Answer::Response),

@@ -50,6 +50,11 @@ pub(super) enum Failure {
 }
 
 impl Failure {
+    /// What a program says to a question of a newer one.
+    pub(super) fn question_not_known() -> Self {
+        Failure::Api(ApiError::Invalid("this node does not know that question".into()))
+    }
+
     /// What this is where a part of the call, or an earlier try, may have been carried out: the outcome is open.
     pub(super) fn if_open(self, open: bool) -> Self {
         if open { Failure::Api(ApiError::Unknown) } else { self }
