@@ -5,7 +5,7 @@
 //!   `programs`: which program nodes run, and when they get another. `absences`: who is missing on a day on which
 //!   nothing else is wrong. `onlookers`: who looks where something is wrong, and `echoes`: who says it twice.
 //!   `relapses`: who dies again while he starts. `decay`: what rots under nodes that run.
-//!   `herds`: many who ask for the same at once.
+//!   `herds`: many who ask for the same at once, and `pollers`: who asks for it all day.
 
 mod absences;
 mod decay;
@@ -15,6 +15,7 @@ mod fixed;
 mod herds;
 mod oddities;
 mod onlookers;
+mod pollers;
 mod programs;
 mod relapses;
 pub mod scenarios;
@@ -123,6 +124,10 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     let mut herd = Rng::new(rng::of(seed, &[0x4E2D]));
     if herd.percent(profile.herding) {
         steps.extend(herds::steps(&profile, &steps, &mut herd));
+    }
+    let mut poll = Rng::new(rng::of(seed, &[0x9011]));
+    if poll.percent(profile.polling) {
+        steps.extend(pollers::steps(&profile, &steps, &mut poll));
     }
     if decays {
         profile.tuning.scrub_ms = Some(*rot.pick(&decay::SCRUB_MS));

@@ -339,6 +339,16 @@ pub enum Fault {
         snapshots: bool,
         place: u64,
     },
+    /// The log of a node that is down, or its snapshots, are not there until it asks for them.
+    Unmount {
+        node: u16,
+        snapshots: bool,
+    },
+    /// Of a node that is down a folder is gone for good, or a file, or the end of one.
+    LoseFiles {
+        node: u16,
+        place: u64,
+    },
     /// The node comes back with an empty disk.
     Wipe {
         node: u16,
@@ -385,6 +395,8 @@ impl Fault {
             | Fault::FullDisk { node, .. }
             | Fault::HealDisk { node }
             | Fault::Rot { node, .. }
+            | Fault::Unmount { node, .. }
+            | Fault::LoseFiles { node, .. }
             | Fault::Decay { node, .. }
             | Fault::Wipe { node }
             | Fault::NewDisk { node } => vec![node],

@@ -6,7 +6,7 @@
 //! virtual in the simulator).
 //!
 //! What it never does: lose or change what a successful sync answered for. [`MemDisk::flip`],
-//! [`MemDisk::cut`] and [`MemDisk::spoil`] do, on demand.
+//! [`MemDisk::cut`], [`MemDisk::take`] and [`MemDisk::spoil`] do, on demand.
 
 mod contents;
 
@@ -178,6 +178,21 @@ impl MemDisk {
                 old.truncate(offset - sector * SECTOR);
             }
         }
+    }
+
+    /// These files are gone, to a disk of their own.
+    pub fn take(&self, which: impl Fn(&str) -> bool) -> Self {
+        let (taken, mut inner) = (Self::new(0), self.inner());
+        (taken.inner().files, inner.files) =
+            std::mem::take(&mut inner.files).into_iter().partition(|(name, _)| which(name));
+        inner.new_names.retain(|name, _| !which(name));
+        taken
+    }
+
+    /// What was [taken](Self::take) is here again.
+    pub fn put_back(&self, taken: &Self) {
+        let mut files = std::mem::take(&mut taken.inner().files);
+        self.inner().files.append(&mut files);
     }
 
     /// What a running program would read.

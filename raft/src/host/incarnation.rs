@@ -118,9 +118,9 @@ pub(super) async fn settle(
 fn refuse_half_a_directory(recovered: &Recovered, snapshots: &SnapshotStore) -> Result<(), HostError> {
     // A damaged group's snapshots may have been removed by a start that did not get to its end.
     let mut whole = recovered.groups.iter().filter(|(group, _)| !recovered.damaged.contains_key(group));
-    if snapshots.is_empty() && whole.any(|(_, state)| state.purged.is_some()) {
+    if snapshots.is_empty() && whole.any(|(_, state)| state.purged.is_some()) && !mistake!("start.without_snapshots") {
         Err(HostError::HalfMissing { missing: "every snapshot" })
-    } else if recovered.is_empty() && !snapshots.is_empty() {
+    } else if recovered.is_empty() && !snapshots.is_empty() && !mistake!("start.without_the_log") {
         Err(HostError::HalfMissing { missing: "the whole log" })
     } else {
         Ok(())

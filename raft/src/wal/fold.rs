@@ -10,7 +10,7 @@ use super::{
     batch::{BLOCK, Bad, Item, segment_file},
     book::{Book, Op},
     frame::{self, Checkpoint, Frame},
-    labels::Mark,
+    labels::{Mark, SLOTS},
 };
 use crate::{mistake, reached};
 
@@ -44,9 +44,9 @@ pub(super) struct Fold<'a> {
     strays: BTreeMap<u64, Option<BTreeSet<Group>>>,
     /// Segments without a readable beginning, while nothing good was found.
     headless: Vec<(u64, Vec<Item>, Vec<u8>)>,
-    pub marks: [Option<Mark>; 2],
+    pub marks: [Option<Mark>; SLOTS],
     /// Marks that say whose something was that is missing. Perhaps nothing else does.
-    pub telling: [bool; 2],
+    pub telling: [bool; SLOTS],
     pub damaged: BTreeMap<Group, String>,
     pub lost: Option<String>,
     /// Groups that were forgotten, and so began anew, after `lost`.
@@ -54,7 +54,7 @@ pub(super) struct Fold<'a> {
 }
 
 impl<'a> Fold<'a> {
-    pub fn new(dir: &'a str, marks: [Option<Mark>; 2]) -> Self {
+    pub fn new(dir: &'a str, marks: [Option<Mark>; SLOTS]) -> Self {
         Self {
             dir,
             groups: BTreeMap::new(),
@@ -68,7 +68,7 @@ impl<'a> Fold<'a> {
             strays: BTreeMap::new(),
             headless: Vec::new(),
             marks,
-            telling: [false; 2],
+            telling: [false; SLOTS],
             damaged: BTreeMap::new(),
             lost: None,
             renewed: BTreeSet::new(),
@@ -224,8 +224,8 @@ impl<'a> Fold<'a> {
         }
     }
 
-    /// The end: is what follows the last intact batch a stopped write?
-    pub fn finish(&mut self) -> Tail {
+    /// The end: is what follows the last intact batch a stopped write? Not if its file is `cut_short`.
+    pub fn finish(&mut self, cut_short: bool) -> Tail {
         for (segment, items, data) in std::mem::take(&mut self.headless) {
             self.take(segment, items, &data);
             if self.expected.is_some() {
@@ -237,7 +237,8 @@ impl<'a> Fold<'a> {
         let first = self.expected.unwrap_or(numbers().min().unwrap_or(1));
         let highest = numbers().max().unwrap_or(0);
         let marked = self.marks.iter().flatten().map(|mark| mark.number).max().unwrap_or(0);
-        let proven = marked.max(highest.saturating_sub(1));
+        // One number more than anything tells of: it is nobody's, so every later recovery says that it may be anybody's.
+        let proven = if cut_short { marked.max(highest).max(first) + 1 } else { marked.max(highest.saturating_sub(1)) };
         // What was written to the wrong place is not in its own.
         let blind = mistake!("wal.written_elsewhere_and_not_missed");
         let elsewhere = self.strays.range(first..).map(|(number, _)| *number);

@@ -8,15 +8,16 @@
 //! ```
 //! `mark`: how far the log is durable, for the last batch, after which no other one tells. Written
 //! in place when the log has been idle for a moment (not synced: it outlives a killed process, and
-//! a power cut loses nothing but the proof) and synced when it is closed.
+//! a power cut loses nothing but the proof) and synced when it is opened or closed, and before the
+//! first batch of a segment is answered: so the newest segment is missed, too, if it is gone or cut short.
 //! ```text
 //! two slots, at 0 and 4096, taken in turn by batch number, but where one is kept because it alone says
-//! whose a missing batch was:
+//! whose a missing batch was; a third, at 8192, only once both were:
 //!  0 magic "STAKEMRK" | 8 checksum of 12..end | 12 segment u64 | 20 offset u64 | 28 batch number u64
-//! | 36 count u16 | 38 group ids u16 ...   (the last batch's groups)
+//! | 36 count u16 | 38 group ids u16 ... (the last batch's groups) | the segment's length u64, or 0
 //! ```
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, io};
 
 use bytes::Bytes;
 
@@ -24,7 +25,7 @@ use super::{
     Group, Position, WalError,
     batch::{BLOCK, Seed},
 };
-use crate::{ids::NodeId, mistake};
+use crate::{ids::NodeId, mistake, seam::Disk};
 
 const VERSION: u16 = 1;
 const SUPERBLOCK_MAGIC: &[u8; 8] = b"STAKESUP";
@@ -34,7 +35,9 @@ pub(super) fn mark_file(dir: &str) -> String {
     format!("{dir}/mark")
 }
 
-/// Bytes of the mark's file.
+/// Places for a mark. Older programs know the first two.
+pub(super) const SLOTS: usize = 3;
+/// Bytes of the mark's file, until its last place is needed.
 pub(super) const MARK_FILE: u64 = 2 * BLOCK;
 
 pub(super) fn superblock(identity: &[u8; 32], node: NodeId) -> Bytes {
@@ -82,14 +85,33 @@ pub(super) struct Mark {
     pub durable: Position,
     pub number: u64,
     pub groups: BTreeSet<Group>,
+    /// Up to which byte of this segment the log may have gone on since. 0 if it writes no more there, and from older
+    /// programs.
+    pub open_to: u64,
 }
 
 impl Mark {
     /// Of two places in the file each takes the one where the one before the last was, unless what is there
-    /// is `kept`. None if both are.
-    pub fn place(&self, kept: [bool; 2]) -> Option<u64> {
+    /// is `kept`. None if all are.
+    pub fn place(&self, kept: [bool; SLOTS]) -> Option<u64> {
         let next = self.number % 2;
-        [next, 1 - next].into_iter().find(|slot| !kept[*slot as usize]).map(|slot| slot * BLOCK)
+        [next, 1 - next, 2].into_iter().find(|slot| !kept[*slot as usize]).map(|slot| slot * BLOCK)
+    }
+
+    /// Writes it over none that is `kept`. Where there is no room for it, nothing is missing but a proof.
+    pub async fn write(
+        &self,
+        disk: &dyn Disk,
+        dir: &str,
+        seed: Seed,
+        kept: [bool; SLOTS],
+        sync: bool,
+    ) -> io::Result<()> {
+        let Some(offset) = self.place(kept) else { return Ok(()) };
+        match disk.write(&mark_file(dir), offset, self.encode(seed), sync).await {
+            Err(error) if error.kind() == io::ErrorKind::StorageFull => Ok(()),
+            written => written,
+        }
     }
 
     pub fn encode(&self, seed: Seed) -> Bytes {
@@ -105,16 +127,17 @@ impl Mark {
         for group in self.groups.iter().take(named as usize) {
             out.extend_from_slice(&group.to_le_bytes());
         }
+        out.extend_from_slice(&self.open_to.to_le_bytes());
         out.resize(BLOCK as usize, 0);
         let crc = seed.checksum(&[&out[12..]]);
         out[8..12].copy_from_slice(&crc.to_le_bytes());
         Bytes::from(out)
     }
 
-    /// What is intact in each of the two places.
-    pub fn read(data: &[u8], seed: Seed) -> [Option<Self>; 2] {
+    /// What is intact in each place.
+    pub fn read(data: &[u8], seed: Seed) -> [Option<Self>; SLOTS] {
         let mut slots = data.chunks_exact(BLOCK as usize).map(|slot| Self::decode(slot, seed));
-        [slots.next().flatten(), slots.next().flatten()]
+        std::array::from_fn(|_| slots.next().flatten())
     }
 
     fn decode(slot: &[u8], seed: Seed) -> Option<Self> {
@@ -123,11 +146,12 @@ impl Mark {
         }
         let u64_at = |at: usize| u64::from_le_bytes(slot[at..at + 8].try_into().expect("eight bytes"));
         let count = u16::from_le_bytes([slot[36], slot[37]]) as usize;
-        let ids = slot.get(38..38 + 2 * count)?;
+        let (ids, rest) = slot[38..].split_at_checked(2 * count)?;
         Some(Self {
             durable: Position { segment: u64_at(12), offset: u64_at(20) },
             number: u64_at(28),
             groups: ids.chunks_exact(2).map(|id| Group::from_le_bytes([id[0], id[1]])).collect(),
+            open_to: u64::from_le_bytes(*rest.first_chunk()?),
         })
     }
 }

@@ -8,7 +8,8 @@
 //! place, and is missing in its own. And a segment that is gone was unlinked when the batch that made it
 //! superfluous was durable; groups whose live entries were in it have lost that batch (`fold`).
 //!
-//! A block that the disk cannot read counts as damage, too.
+//! A block that the disk cannot read counts as damage, too, and so does a newest segment that is gone or cut short.
+//! What nobody can tell: zeros in place of all that was written since the last mark.
 //!
 //! Nothing is written before all of it is read and judged. What the judgement rests on is made durable then,
 //! and kept until nobody needs the segments around what is missing: the last batch, what is left of what
@@ -26,7 +27,7 @@ use super::{
     Recovered, WalConfig, WalError,
     batch::{self, BLOCK, Bad, Seed, UNREADABLE, segment_file},
     fold::{Fold, Tail},
-    labels::{self, MARK_FILE, Mark, mark_file},
+    labels::{self, MARK_FILE, Mark, SLOTS, mark_file},
     writer::{Active, Start},
 };
 use crate::{
@@ -86,9 +87,9 @@ pub(super) async fn open(world: &World, config: &WalConfig) -> Result<Opened, Wa
     let marks = match names.iter().any(|name| name == "mark") {
         true if !mistake!("wal.mark_not_read") => {
             let file = mark_file(dir);
-            Mark::read(&read(disk, &file, MARK_FILE).await?, seed)
+            Mark::read(&read(disk, &file, SLOTS as u64 * BLOCK).await?, seed)
         }
-        _ => [None, None],
+        _ => Default::default(),
     };
 
     let mut fold = Fold::new(dir, marks);
@@ -105,7 +106,7 @@ pub(super) async fn open(world: &World, config: &WalConfig) -> Result<Opened, Wa
         files.push(Segment { id: segment, len, end: scan.end, empty: scan.items.is_empty() });
         fold.segment(segment, scan.items, data);
     }
-    let tail = fold.finish();
+    let tail = fold.finish(is_cut_short(&fold, &files) && !mistake!("wal.short_file_not_noticed"));
 
     if !label_whole || mistake!("log.label_written_at_every_start") {
         if founded {
@@ -130,6 +131,18 @@ struct Segment {
     len: u64,
     end: u64,
     empty: bool,
+}
+
+/// Whether the segment that was being written has lost its end, or everything. A busy log's mark is old: nobody knows
+/// what was behind it. Segments have their whole length before they are written to, so no crash does that.
+fn is_cut_short(fold: &Fold<'_>, files: &[Segment]) -> bool {
+    // A log that was closed and opened again may have two of the same batch.
+    let Some(mark) = fold.marks.iter().flatten().max_by_key(|mark| (mark.number, mark.open_to)) else { return false };
+    let segment = mark.durable.segment;
+    let was_written = mark.open_to > 0 && fold.last_good.is_none_or(|last| last.segment <= segment);
+    // A block that was never written says that none behind it was.
+    let has_its_end = |file: &Segment| !file.empty && file.len >= mark.open_to.min(file.end + BLOCK);
+    was_written && !files.iter().any(|file| file.id == segment && has_its_end(file))
 }
 
 /// Makes the end of the log fit to be written on.
@@ -189,6 +202,12 @@ async fn settle(
             fold.book.touch(file.id);
         }
         next_segment = file.id + 1;
+    }
+    // The last life may have ended between a segment's first batch and the mark that tells of it.
+    if let Some(durable) = last.filter(|_| tail.cut && !mistake!("wal.segment_found_and_not_marked")) {
+        let open_to = active.as_ref().map_or(0, |active| active.len);
+        let mark = Mark { durable, number: tail.next - 1, groups: fold.last_groups.clone(), open_to };
+        mark.write(disk, dir, seed, fold.telling, true).await.map_err(failed(&mark_file(dir)))?;
     }
     let Fold { groups, book, ends, last_groups, damaged, lost, telling, .. } = fold;
     let recovered = Recovered { groups, cut_bytes: tail.cut_bytes, damaged, lost };

@@ -26,7 +26,7 @@ use super::{
     batch::{self, BLOCK, HEADER, Seed, segment_file},
     book::{Book, Op},
     frame,
-    labels::{Mark, mark_file},
+    labels::{Mark, SLOTS, mark_file},
 };
 use crate::{mistake, reached, seam::World, seldom, timer};
 
@@ -62,7 +62,7 @@ pub(super) struct Start {
     /// Of the last batch; empty if the mark is not to be written.
     pub last_groups: BTreeSet<Group>,
     /// Marks that no other may take the place of.
-    pub kept_marks: [bool; 2],
+    pub kept_marks: [bool; SLOTS],
 }
 
 /// Records that will be written together.
@@ -329,7 +329,7 @@ struct Writer {
     durable: Position,
     /// Of the last batch, for the mark; empty while there is none to write.
     last_groups: BTreeSet<Group>,
-    kept_marks: [bool; 2],
+    kept_marks: [bool; SLOTS],
 }
 
 impl Writer {
@@ -367,6 +367,7 @@ impl Writer {
             }
         }
         if !self.last_groups.is_empty() && !self.shared.has_failed() {
+            self.active = None;
             self.mark(true).await;
         }
     }
@@ -418,8 +419,16 @@ impl Writer {
         active.next += bytes;
         self.number += 1;
         self.durable = Position { segment: active.id, offset: active.next };
+        self.last_groups = std::mem::take(&mut batch.groups);
+        // Nothing in the older segments tells of this one: were its file lost, the log would seem to end with them.
+        if place.offset == 0
+            && !mistake!("wal.segment_not_marked")
+            && let Err(error) = self.shared.timed(self.write_mark(true)).await
+        {
+            self.mark_failed(Some(batch), &error);
+            return false;
+        }
         self.shared.durable(&batch, bytes, self.durable);
-        self.last_groups = batch.groups;
         for done in batch.dones {
             done(Ok(()));
         }
@@ -449,17 +458,17 @@ impl Writer {
 
     /// Notes how far the log is durable. False when the log has failed.
     async fn mark(&self, sync: bool) -> bool {
-        let mark = Mark { durable: self.durable, number: self.number - 1, groups: self.last_groups.clone() };
-        let Some(offset) = mark.place(self.kept_marks) else { return true };
-        let file = mark_file(&self.config.dir);
-        match self.world.disk.write(&file, offset, mark.encode(self.seed), sync).await {
-            // Without it nothing is missing but a proof.
-            Err(error) if error.kind() != io::ErrorKind::StorageFull => {
-                self.shared.fail(&self.world, None, &error, &format!("writing {file}"));
-                false
-            }
-            _ => true,
-        }
+        self.write_mark(sync).await.inspect_err(|error| self.mark_failed(None, error)).is_ok()
+    }
+
+    async fn write_mark(&self, sync: bool) -> io::Result<()> {
+        let open_to = self.active.as_ref().map_or(0, |active| active.len);
+        let mark = Mark { durable: self.durable, number: self.number - 1, groups: self.last_groups.clone(), open_to };
+        mark.write(&*self.world.disk, &self.config.dir, self.seed, self.kept_marks, sync).await
+    }
+
+    fn mark_failed(&self, batch: Option<Gathering>, error: &io::Error) {
+        self.shared.fail(&self.world, batch, error, &format!("writing {}", mark_file(&self.config.dir)));
     }
 }
 

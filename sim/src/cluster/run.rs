@@ -18,6 +18,7 @@ mod decay;
 mod elections;
 pub mod entity;
 mod faults;
+mod files;
 mod followers;
 pub(super) mod i7_replicas;
 mod l1_rest;
@@ -162,6 +163,7 @@ pub struct Run {
     /// What has rotted on the only node's disk and was not put back, the oldest first.
     flips: Vec<only_replica::Flip>,
     decayed: decay::Decayed,
+    unmounted: files::Unmounted,
 }
 
 impl std::fmt::Debug for Run {
@@ -235,6 +237,7 @@ impl Run {
             rotten: BTreeMap::new(),
             flips: Vec::new(),
             decayed: BTreeMap::new(),
+            unmounted: BTreeMap::new(),
             config,
             retuned: BTreeMap::new(),
             setup,
@@ -453,6 +456,7 @@ impl Run {
             if !was_up && life.kernel().is_some() {
                 (node.log_harmed, node.silent_since) = (false, to);
                 self.watch.note_here("up", &[], String::new);
+                self.unmounted.remove(&id);
                 self.look_at_only_replica(id);
                 for change in self.wires.joined(to, id) {
                     self.changed(&change);
@@ -474,10 +478,14 @@ impl Run {
         }
         self.moved();
         self.look_at_reading(id, &end);
-        self.look_at_start(id, &end);
+        let mounted = self.mount(id, &end);
+        if !mounted {
+            self.look_at_start(id, &end);
+        }
         self.end(id, false);
         // What the sentence says to do is done.
         match &end {
+            _ if mounted => {}
             End::NoStart(reason) if self.is_one_node() && reason.contains("restore it") => self.restore(id),
             End::NoStart(reason) if reason.contains("let it rejoin") => self.empty(id),
             _ => {}

@@ -61,6 +61,23 @@ pub fn cut(disk: &MemDisk, rng: &mut Rng, which: impl Fn(&str) -> bool) -> Optio
     Some(format!("the end of {name}, which has {at} bytes left,"))
 }
 
+/// One of these files is gone, or its end is.
+pub fn lose(disk: &MemDisk, rng: &mut Rng, which: impl Fn(&str) -> bool) -> Option<String> {
+    let (name, _) = pick(disk, rng, which)?;
+    Some(lose_file(disk, rng, &name))
+}
+
+/// This file is gone, or has nothing in it, or ends too soon as a copy does that was stopped. Says what is missing.
+pub fn lose_file(disk: &MemDisk, rng: &mut Rng, name: &str) -> String {
+    let any = rng.below(written_bytes(&disk.contents(name).unwrap_or_default()) as u64) as usize;
+    let Some(left) = *rng.pick(&[None, None, Some(0), Some(any), Some(any - any % (8 * SECTOR))]) else {
+        disk.take(|other| other == name);
+        return format!("all of {name}");
+    };
+    disk.shorten(name, left);
+    format!("all but {left} bytes of {name}")
+}
+
 /// Where the zeros begin that nobody wrote.
 pub fn written_bytes(data: &[u8]) -> usize {
     data.iter().rposition(|byte| *byte != 0).map_or(0, |at| at + 1)

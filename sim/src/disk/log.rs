@@ -83,6 +83,8 @@ struct Story<'a> {
     /// The newest segment that there was then: their names are in the order of their numbers.
     harmed_through: Option<String>,
     label_harmed: bool,
+    /// The mark has rotted since the log was last opened.
+    mark_harmed: bool,
     /// The log was closed, and has noted how far it was durable.
     proven: bool,
     /// The log came to rest, nothing was asked of it since, and so has noted the same, for as long as the
@@ -123,6 +125,7 @@ pub fn live(seed: u64, counts: &mut Counts, told: &mut Vec<String>) -> Result<()
         was_harmed: false,
         harmed_through: None,
         label_harmed: false,
+        mark_harmed: false,
         proven: false,
         rested: false,
         relies_on_rest: false,
@@ -298,7 +301,7 @@ impl Story<'_> {
         }
         (self.states, self.certain) = (vec![State::of(found)], 0);
         (self.harmed, self.label_harmed, self.proven) = (false, false, false);
-        (self.rested, self.relies_on_rest) = (false, false);
+        (self.rested, self.relies_on_rest, self.mark_harmed) = (false, false, false);
         Ok(())
     }
 

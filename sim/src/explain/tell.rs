@@ -66,6 +66,8 @@ impl<'a> Teller<'a> {
             "end" => format!("the process of {node} is gone"),
             "ended" => format!("{node} ends itself: {}", plain(&parse(text).0)),
             "rot" => format!("{node}: a bit of {text} has changed"),
+            "gone" => format!("{node}: {text} is gone"),
+            "mount" => format!("{node}: {text} is mounted"),
             "restore" => format!("{node}: a bit of {text} is put back"),
             "lead" => format!("{node} leads {} (term {})", cell(), number(1)),
             "unlead" => format!("{node} no longer leads {} (term {})", cell(), number(1)),

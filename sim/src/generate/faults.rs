@@ -1,5 +1,5 @@
 //! What goes wrong, and when it is mended. Never more damage than the replication must survive: what
-//! destroys data that was synced (rot, a misdirected write, a wiped disk) hits one node of a plan only,
+//! destroys data that was synced (rot, a misdirected write, lost files, a wiped disk) hits one node of a plan only,
 //! and gives it time to be rebuilt in between; if it is nothing but disks that are replaced, that may be one after
 //! the other. Everything else may hit any number of nodes at once: it costs time, not data.
 
@@ -40,12 +40,14 @@ pub enum Kind {
     RotSnapshot,
     /// Logs and snapshots rot under nodes that run, all day long.
     Decay,
+    Unmount,
+    LoseFiles,
     Wipe,
     /// More than anybody can survive: never among all faults, only if it is asked for.
     WipeMost,
 }
 
-pub const KINDS: [Kind; 26] = [
+pub const KINDS: [Kind; 28] = [
     Kind::Slow,
     Kind::Cut,
     Kind::CutOneWay,
@@ -71,6 +73,8 @@ pub const KINDS: [Kind; 26] = [
     Kind::Rot,
     Kind::RotSnapshot,
     Kind::Decay,
+    Kind::Unmount,
+    Kind::LoseFiles,
     Kind::Wipe,
 ];
 
@@ -103,6 +107,8 @@ impl Kind {
             Kind::Rot => "rot",
             Kind::RotSnapshot => "rot-snapshot",
             Kind::Decay => "decay",
+            Kind::Unmount => "unmount",
+            Kind::LoseFiles => "lose-files",
             Kind::Wipe => "wipe",
             Kind::WipeMost => "wipe-most",
         }
@@ -121,12 +127,12 @@ impl Kind {
     /// give back.
     pub fn needs_peers(self) -> bool {
         use Kind::*;
-        matches!(self, Slow | Cut | CutOneWay | Clog | Flap | Reset | Misdirect | Wipe)
+        matches!(self, Slow | Cut | CutOneWay | Clog | Flap | Reset | Misdirect | LoseFiles | Wipe)
     }
 
     /// Whether it destroys data that was synced.
     pub(super) fn destroys(self) -> bool {
-        matches!(self, Kind::Misdirect | Kind::Rot | Kind::RotSnapshot | Kind::Wipe | Kind::WipeMost)
+        matches!(self, Kind::Misdirect | Kind::Rot | Kind::RotSnapshot | Kind::LoseFiles | Kind::Wipe | Kind::WipeMost)
     }
 }
 
@@ -336,6 +342,22 @@ impl Maker<'_> {
                 let (snapshot, place) = (kind == Kind::RotSnapshot, self.rng.draw());
                 self.at(at, Fault::Kill { node: victim });
                 self.at(at + 10, Fault::Rot { node: victim, snapshot, place });
+                let then = at + 20 + self.rng.below(1_000);
+                self.at(then, Fault::Start { node: victim });
+            }
+            Kind::Unmount => {
+                let snapshots = self.rng.percent(50);
+                // Or on all nodes, which were set up alike.
+                for node in if self.rng.percent(30) { 1..=self.profile.nodes } else { node..=node } {
+                    self.at(at, Fault::PowerLoss { node });
+                    self.at(at + 10, Fault::Unmount { node, snapshots });
+                    self.at(then, Fault::Start { node });
+                }
+            }
+            Kind::LoseFiles => {
+                let place = self.rng.draw();
+                self.at(at, Fault::PowerLoss { node: victim });
+                self.at(at + 10, Fault::LoseFiles { node: victim, place });
                 let then = at + 20 + self.rng.below(1_000);
                 self.at(then, Fault::Start { node: victim });
             }

@@ -57,7 +57,7 @@ fn by_kind<'a>(calls: &[(u64, &'a PlannedCall)]) -> Vec<Vec<(u64, &'a PlannedCal
 }
 
 /// What a back office asks of all cells or all nodes.
-fn of_the_whole(profile: &Profile, rng: &mut Rng) -> Request {
+pub(super) fn of_the_whole(profile: &Profile, rng: &mut Rng) -> Request {
     match rng.below(5) {
         0 => Request::Status,
         1 | 2 => Request::Audit,

@@ -53,6 +53,8 @@ pub struct Profile {
     pub decaying: u64,
     /// Of a hundred plans, those in which many ask for the same at once.
     pub herding: u64,
+    /// Of a hundred plans, those in which some ask for the same all day.
+    pub polling: u64,
     /// Of a hundred plans, those in which nodes are [in several regions](Self::spread_over_regions).
     pub far_apart: u64,
     /// Of a hundred others, those in which they are [quick to elect](Self::hurry_elections).
@@ -81,7 +83,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 20] = [
+pub const SCENARIOS: [Scenario; 21] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -91,7 +93,7 @@ pub const SCENARIOS: [Scenario; 20] = [
         make: cup_final,
     },
     Scenario { name: "bad-network", what: "cuts, flaps, resets, slow links, lost packets", make: bad_network },
-    Scenario { name: "bad-disks", what: "failed, slow, full, rotten and misdirected", make: bad_disks },
+    Scenario { name: "bad-disks", what: "failed, slow, full, rotten, misdirected and missing", make: bad_disks },
     Scenario {
         name: "rolling-upgrade",
         what: "every node in turn drains, stops and comes back with a newer program while bets flow",
@@ -111,6 +113,11 @@ pub const SCENARIOS: [Scenario; 20] = [
         name: "herds",
         what: "a swarm in which many ask for the same at the same moment, through all nodes",
         make: herds,
+    },
+    Scenario {
+        name: "pollers",
+        what: "a swarm in which audits, statuses and lists of accounts are asked for all day",
+        make: pollers,
     },
     Scenario {
         name: "beyond-repair",
@@ -178,8 +185,8 @@ impl Profile {
         (self.short_handed, self.broken_links, self.drifting, self.hanging_up) = (0, 0, 0, 0);
         (self.relapsing, self.decaying, self.far_apart, self.hasty) = (0, 0, 0, 0);
         // Where they come every day they are the load, and go with any faults.
-        if self.herding < 100 {
-            self.herding = 0;
+        for days in [&mut self.herding, &mut self.polling].into_iter().filter(|days| **days < 100) {
+            *days = 0;
         }
     }
 
@@ -281,6 +288,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         relapsing: 0,
         decaying: 0,
         herding: 0,
+        polling: 0,
         far_apart: 0,
         hasty: 0,
         upgrade: Some(Upgrade::Over),
@@ -310,7 +318,12 @@ fn busy_day(rng: &mut Rng) -> Profile {
 }
 
 fn swarm(rng: &mut Rng) -> Profile {
-    let faults = KINDS.into_iter().filter(|kind| !kind.lasts_all_day() && rng.percent(35)).collect();
+    let mut files = Rng::new(rng::of(rng.clone().draw(), &[0xF11E]));
+    let comes = |kind: &Kind| match kind {
+        Kind::Unmount | Kind::LoseFiles => files.percent(15),
+        _ => !kind.lasts_all_day() && rng.percent(35),
+    };
+    let faults = KINDS.into_iter().filter(comes).collect();
     Profile {
         nodes: *rng.pick(&[3, 3, 3, 4, 5, 5, 7]),
         // Rarely one: nothing travels between cells then, and that is where money is lost.
@@ -350,6 +363,7 @@ fn swarm(rng: &mut Rng) -> Profile {
         relapsing: 12,
         decaying: 20,
         herding: 25,
+        polling: 15,
         far_apart: 8,
         hasty: 8,
         upgrade: None,
@@ -412,6 +426,8 @@ fn bad_disks(rng: &mut Rng) -> Profile {
             Kind::Rot,
             Kind::RotSnapshot,
             Kind::Decay,
+            Kind::Unmount,
+            Kind::LoseFiles,
             Kind::Wipe,
         ],
         fault_rate: 60,
@@ -462,6 +478,10 @@ fn thundering_retry(rng: &mut Rng) -> Profile {
 
 fn herds(rng: &mut Rng) -> Profile {
     Profile { herding: 100, ..swarm(rng) }
+}
+
+fn pollers(rng: &mut Rng) -> Profile {
+    Profile { polling: 100, ..swarm(rng) }
 }
 
 fn beyond_repair(rng: &mut Rng) -> Profile {

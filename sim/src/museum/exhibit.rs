@@ -49,6 +49,8 @@ pub enum Need {
     SnapshotRot,
     /// Bytes change in both while their node runs.
     Decay,
+    /// A node is started without its log, or without its snapshots.
+    Unmounted,
     /// Leaders are cut off from the others, or followers fall behind.
     Partitions,
     /// Frames are lost or late, so that messages between cells are sent again.

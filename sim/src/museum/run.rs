@@ -194,6 +194,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
             Need::LogRot => &[Kind::Rot; 4],
             Need::SnapshotRot => &[Kind::RotSnapshot],
             Need::Decay => &[Kind::Decay],
+            Need::Unmounted => &[Kind::Unmount],
             Need::Partitions => &[Kind::Cut, Kind::CutOneWay, Kind::Clog],
             Need::Loss => &[Kind::Reset, Kind::Flap],
             Need::HandOvers | Need::Leaving | Need::Upgrades => &[Kind::Drain],

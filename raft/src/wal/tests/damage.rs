@@ -446,6 +446,8 @@ fn what_is_written_after_damage_outlives_the_segments_before_it() {
         // Something good follows, so that the segment could be written on.
         put(&wal, 1, vote("before it")).await.unwrap();
         wal.close().await;
+        // It would know the groups.
+        remove_mark(&disk).await;
         disk.boot().write(SECOND, 0, vec![0; first_batch].into(), true).await.unwrap();
         let (wal, found) = open(&disk, tiny()).await;
         assert!(found.lost.is_some() && damaged(&found) == [1], "{found:?}");

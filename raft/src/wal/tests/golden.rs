@@ -80,12 +80,12 @@ fn a_batch_and_the_labels_are_what_they_ever_were() {
             let of = |node| labels::check_superblock(line, "superblock", &IDENTITY, NodeId(node));
             expect(of(300).is_ok() && matches!(of(3), Err(WalError::OtherOwner { .. })), of(300))
         });
-        for number in [41, 42] {
+        for (number, open_to) in [(41, 0), (42, 0), (43, 16 << 20)] {
             let durable = Position { segment: 12, offset: 8_192 };
-            let mark = Mark { durable, number, groups: groups() };
-            assert_eq!(mark.place([false; 2]), Some(number % 2 * batch::BLOCK));
+            let mark = Mark { durable, number, groups: groups(), open_to };
+            assert_eq!(mark.place([false; labels::SLOTS]), Some(number % 2 * batch::BLOCK));
             lines.read(&format!("mark {number}"), &mark.encode(seed), |line| {
-                let [read, _] = Mark::read(line, seed);
+                let [read, ..] = Mark::read(line, seed);
                 expect(read.as_ref() == Some(&mark), read)
             });
         }

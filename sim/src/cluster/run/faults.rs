@@ -114,6 +114,8 @@ impl Run {
             Fault::HealDisk { node } => self.disk(node, |_| ()),
             Fault::Rot { node, snapshot, place } => self.rot(NodeId(node), snapshot, place),
             Fault::Decay { node, snapshots, place } => self.decay(NodeId(node), snapshots, place),
+            Fault::Unmount { node, snapshots } => self.unmount(NodeId(node), snapshots),
+            Fault::LoseFiles { node, place } => self.lose_files(NodeId(node), place),
             Fault::Wipe { node } => self.wipe(NodeId(node)),
             Fault::NewDisk { node } => {
                 if self.can_spare(NodeId(node)) {
@@ -170,7 +172,7 @@ impl Run {
     }
 
     /// What was synced on the node's disk, and not in its log alone, is no longer sure to be there.
-    fn harmed(&mut self, id: NodeId, snapshots: bool) {
+    pub(super) fn harmed(&mut self, id: NodeId, snapshots: bool) {
         self.watch.disk_damaged(id);
         self.damaged = true;
         self.founded.remove(&id);
@@ -249,6 +251,7 @@ impl Run {
         node.disk = MemDisk::new(seed);
         node.capacity = None;
         (node.member, node.disk_harmed, node.log_harmed) = (true, false, false);
+        self.unmounted.remove(&id);
         self.rotten.retain(|(other, _), _| *other != id);
         self.watch.disk_damaged(id);
         self.damaged = true;

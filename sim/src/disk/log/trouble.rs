@@ -50,7 +50,7 @@ impl Story<'_> {
         if !rots || !self.rng.percent(35) {
             return;
         }
-        let (kind, label_harmed) = (self.rng.below(10), self.label_harmed);
+        let (kind, label_harmed) = (self.rng.below(12), self.label_harmed);
         // Who lost two things may not be able to tell.
         let may_harm = !self.was_harmed;
         let rotted = match kind {
@@ -61,7 +61,7 @@ impl Story<'_> {
             }
             // The mark proves something while it is there, and may be all that says what is missing.
             1 if may_harm => {
-                (self.proven, self.rested) = (false, false);
+                (self.proven, self.rested, self.mark_harmed) = (false, false, true);
                 harm::rot(&self.disk, &mut self.rng, true, |name| name.ends_with("mark"))
             }
             2 | 3 if may_harm && (self.proven || self.rested) => {
@@ -72,8 +72,18 @@ impl Story<'_> {
                 self.harmed = true;
                 harm::spoil(&self.disk, &mut self.rng, is_segment)
             }
+            10 | 11 if may_harm && !self.mark_harmed => {
+                self.harmed = true;
+                harm::lose(&self.disk, &mut self.rng, is_segment)
+            }
             _ if may_harm => {
                 self.harmed = true;
+                // A bit that has flipped tells of itself, and older programs leave no mark of a busy log.
+                if self.rng.percent(50) {
+                    (self.proven, self.rested, self.mark_harmed) = (false, false, true);
+                    self.disk.take(|name| name.ends_with("mark"));
+                    self.tell("the mark is gone");
+                }
                 // Without the mark nobody can tell a sector of zeros from one that a stopped write left out.
                 harm::rot(&self.disk, &mut self.rng, self.proven, is_segment)
             }

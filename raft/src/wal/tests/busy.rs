@@ -1,0 +1,80 @@
+//! A log that was too busy to write its mark after each batch, and whose newest segment is gone or cut short.
+
+use super::*;
+
+const NEWEST: &str = "wal/0000000000000002.wal";
+const BLOCK: usize = 4096;
+
+/// After a power loss: group 1 has the first batch of the second segment, and group 2 nothing but the next.
+async fn busy_to_the_end() -> MemDisk {
+    let disk = MemDisk::new(1);
+    let (wal, _) = open(&disk, tiny()).await;
+    for index in (1..).take_while(|_| wal.stats().durable.segment < 2) {
+        put(&wal, 1, entries(index, index, 1, 100)).await.unwrap();
+    }
+    put(&wal, 2, vote("once")).await.unwrap();
+    disk.crash(1);
+    disk
+}
+
+/// Also by the next life, after this one has written on.
+async fn misses_everything(disk: &MemDisk, what: &str) {
+    for _ in 0..2 {
+        let (wal, found) = open(disk, tiny()).await;
+        assert!(found.lost.is_some() && found.damaged.contains_key(&1), "{what}: {found:?}");
+        put(&wal, 3, vote("later")).await.unwrap();
+        wal.close().await;
+    }
+}
+
+#[test]
+fn a_segment_that_is_gone_is_missed() {
+    run(async {
+        let disk = busy_to_the_end().await;
+        disk.take(|name| name == NEWEST);
+        misses_everything(&disk, "gone").await;
+    });
+}
+
+#[test]
+fn what_may_have_been_behind_the_end_of_a_file_is_missed() {
+    run(async {
+        let whole = busy_to_the_end().await;
+        for len in (0..=2 * BLOCK).step_by(32) {
+            let disk = whole.copy();
+            disk.shorten(NEWEST, len);
+            misses_everything(&disk, &format!("{len} bytes left")).await;
+        }
+    });
+}
+
+#[test]
+fn room_that_was_never_used_is_not_missed_when_the_rest_is_filled_either() {
+    run(async {
+        let disk = busy_to_the_end().await;
+        disk.shorten(NEWEST, 3 * BLOCK);
+        for _ in 0..3 {
+            let (wal, found) = open(&disk, tiny()).await;
+            assert!(found.lost.is_none() && found.damaged.is_empty() && found.groups.len() == 2, "{found:?}");
+            put(&wal, 1, vote("later")).await.unwrap();
+            disk.crash(1);
+        }
+    });
+}
+
+#[test]
+fn it_is_missed_again_while_both_marks_are_kept_for_what_was_missed_before() {
+    run(async {
+        let disk = busy_to_the_end().await;
+        open(&disk, tiny()).await.0.close().await;
+        disk.take(|name| name == NEWEST);
+        let (wal, _) = open(&disk, tiny()).await;
+        wal.submit(1, Record::Forget, None);
+        for what in ["anew", "and again"] {
+            put(&wal, 1, vote(what)).await.unwrap();
+        }
+        disk.crash(1);
+        disk.shorten(&format!("wal/{:016}.wal", wal.stats().durable.segment), BLOCK);
+        misses_everything(&disk, "the second time").await;
+    });
+}
