@@ -8,6 +8,8 @@ use crate::rng::Rng;
 const YOUNG: u64 = 8 << 10;
 /// What a disk writes whole or not at all.
 const SECTOR: usize = 512;
+/// What a file system gives a file, and a log its batches, whole numbers of.
+const BLOCK: usize = 4096;
 
 /// Flips a bit in one of these files, if there are any with anything in them, and says where. Never in zeros
 /// at the end, which nobody wrote. Only if it `may_zero` one, a sector can be all zeros then.
@@ -26,6 +28,16 @@ pub fn rot(disk: &MemDisk, rng: &mut Rng, may_zero: bool, which: impl Fn(&str) -
         bit = bit_to_flip(&data, at as usize, bit);
     }
     disk.flip(&name, at as usize, 1 << bit).then(|| format!("bit {bit} of byte {at} of {name}"))
+}
+
+/// Flips a bit of what was written last to the youngest of these files, and says where.
+pub fn rot_last(disk: &MemDisk, rng: &mut Rng, which: impl Fn(&str) -> bool) -> Option<String> {
+    let (name, data) = written(disk, which).pop()?;
+    let end = data.len().saturating_sub(BLOCK)..data.len();
+    let places: Vec<usize> = end.filter(|at| ![0, FILLER].contains(&data[*at])).collect();
+    let at = *places.get(rng.below(places.len() as u64) as usize)?;
+    let bit = bit_to_flip(&data, at, rng.below(8) as u8);
+    disk.flip(&name, at, 1 << bit).then(|| format!("bit {bit} of byte {at} of {name}"))
 }
 
 /// A sector of one of these files cannot be read any more, if there is any with anything in it, and where that is.
@@ -70,7 +82,7 @@ pub fn lose(disk: &MemDisk, rng: &mut Rng, which: impl Fn(&str) -> bool) -> Opti
 /// This file is gone, or has nothing in it, or ends too soon as a copy does that was stopped. Says what is missing.
 pub fn lose_file(disk: &MemDisk, rng: &mut Rng, name: &str) -> String {
     let any = rng.below(written_bytes(&disk.contents(name).unwrap_or_default()) as u64) as usize;
-    let Some(left) = *rng.pick(&[None, None, Some(0), Some(any), Some(any - any % (8 * SECTOR))]) else {
+    let Some(left) = *rng.pick(&[None, None, Some(0), Some(any), Some(any - any % BLOCK)]) else {
         disk.take(|other| other == name);
         return format!("all of {name}");
     };
@@ -83,16 +95,19 @@ pub fn written_bytes(data: &[u8]) -> usize {
     data.iter().rposition(|byte| *byte != 0).map_or(0, |at| at + 1)
 }
 
-/// One of these files, and what was ever written in it.
-fn pick(disk: &MemDisk, rng: &mut Rng, which: impl Fn(&str) -> bool) -> Option<(String, Vec<u8>)> {
-    let mut written: Vec<(String, Vec<u8>)> = Vec::new();
-    for name in disk.names().into_iter().filter(|name| which(name)) {
+/// Those of these files in which anything was ever written, and what.
+fn written(disk: &MemDisk, which: impl Fn(&str) -> bool) -> Vec<(String, Vec<u8>)> {
+    let with_contents = |name: String| {
         let mut data = disk.contents(&name)?;
         data.truncate(written_bytes(&data));
-        if !data.is_empty() {
-            written.push((name, data));
-        }
-    }
+        (!data.is_empty()).then_some((name, data))
+    };
+    disk.names().into_iter().filter(|name| which(name)).filter_map(with_contents).collect()
+}
+
+/// One of them.
+fn pick(disk: &MemDisk, rng: &mut Rng, which: impl Fn(&str) -> bool) -> Option<(String, Vec<u8>)> {
+    let written = written(disk, which);
     let any = rng.below(written.len() as u64) as usize;
     // The last is the youngest. Behind the first there is nothing that tells of it.
     let number = match rng.below(4) {

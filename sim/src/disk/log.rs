@@ -85,6 +85,8 @@ struct Story<'a> {
     label_harmed: bool,
     /// The mark has rotted since the log was last opened.
     mark_harmed: bool,
+    /// The process has ended after a write or a sync of a segment had failed, and the machine goes on.
+    unsynced: bool,
     /// The log was closed, and has noted how far it was durable.
     proven: bool,
     /// The log came to rest, nothing was asked of it since, and so has noted the same, for as long as the
@@ -126,6 +128,7 @@ pub fn live(seed: u64, counts: &mut Counts, told: &mut Vec<String>) -> Result<()
         harmed_through: None,
         label_harmed: false,
         mark_harmed: false,
+        unsynced: false,
         proven: false,
         rested: false,
         relies_on_rest: false,
@@ -427,6 +430,7 @@ impl Story<'_> {
             return self.lose_power();
         }
         self.answers.clear();
+        self.unsynced = self.disk.failed().iter().any(|name| is_segment(name));
         self.disk.kill();
         self.count("killed");
         self.tell(format!("the process is gone; {} are certain", self.certain));

@@ -47,13 +47,19 @@ impl Story<'_> {
 
     /// What becomes of the disk while nobody runs on it.
     pub fn between_lives(&mut self, rots: bool) {
-        if !rots || !self.rng.percent(35) {
+        // Damage that a power loss may yet change: who has judged it must make it last.
+        let unsure = std::mem::take(&mut self.unsynced) && !self.was_harmed && self.rng.percent(50);
+        if !rots || !(unsure || self.rng.percent(35)) {
             return;
         }
         let (kind, label_harmed) = (self.rng.below(12), self.label_harmed);
         // Who lost two things may not be able to tell.
         let may_harm = !self.was_harmed;
         let rotted = match kind {
+            _ if unsure => {
+                self.harmed = true;
+                harm::rot_last(&self.disk, &mut self.rng, is_segment)
+            }
             // Of its two copies the label needs one.
             0 => {
                 self.label_harmed = true;
