@@ -518,10 +518,16 @@ async fn nodes_that_are_started_without_their_logs_or_snapshots_keep_the_rest() 
             fs::rename(&place, &aside).expect("it can be moved");
             // As where a volume is not mounted.
             fs::create_dir(&place).expect("it can be created");
-            for _ in 0..2 {
-                let said = refusal(&cluster.founded().join(format!("n{}/node.toml", node + 1)), &ANY_PORTS).await;
-                assert!(said.contains(missing), "{said}");
+            let config = cluster.founded().join(format!("n{}/node.toml", node + 1));
+            let said = refusal(&config, &ANY_PORTS).await;
+            assert!(said.contains(missing), "{said}");
+            assert_eq!(fs::read_dir(&place).expect("it is there").count(), 0, "nothing is begun in place of {half}");
+            if half == "wal" {
+                // As a copy that was broken off leaves it, or an older program that was started here.
+                fs::copy(aside.join("superblock"), place.join("superblock")).expect("it can be copied");
             }
+            let said = refusal(&config, &ANY_PORTS).await;
+            assert!(said.contains(missing), "{said}");
             fs::remove_dir_all(&place).expect("it is there");
             fs::rename(aside, place).expect("it can be moved");
         }

@@ -78,6 +78,8 @@ use crate::{
     wal::{Wal, WalConfig},
 };
 
+const SNAPSHOT_DIR: &str = "snapshots";
+
 /// All cells of one node.
 pub struct Host<M: Machine> {
     world: World,
@@ -134,10 +136,11 @@ impl<M: Machine> Host<M> {
         make: impl Fn(CellId) -> M,
     ) -> Result<(Arc<Self>, Arc<dyn Inbound>), HostError> {
         config.check(world.node).map_err(HostError::Config)?;
+        incarnation::refuse_a_missing_log(&*world.disk, &config.log_dir).await?;
         let (wal, recovered) =
             Wal::open(&world, wal_config(&config)).await.map_err(|e| HostError::Log(e.to_string()))?;
         let wal = Arc::new(wal);
-        let snapshots = SnapshotStore::open(world.disk.clone(), "snapshots")
+        let snapshots = SnapshotStore::open(world.disk.clone(), SNAPSHOT_DIR)
             .await
             .map_err(|e| HostError::Snapshots(e.to_string()))?;
         let archive = Archive::open(world.disk.clone()).await.map_err(|e| HostError::Snapshots(e.to_string()))?;

@@ -125,6 +125,11 @@ impl SnapshotStore {
         })
     }
 
+    /// Whether there is a snapshot in `dir`. Changes nothing, unlike [`Self::open`].
+    pub(crate) async fn any_in(disk: &dyn Disk, dir: &str) -> io::Result<bool> {
+        Ok(disk.list(dir).await?.iter().any(|name| parse(name).is_some()))
+    }
+
     /// Begins to write a snapshot; nobody sees it before [`Writer::finish`].
     ///
     /// # Errors

@@ -19,13 +19,13 @@ use std::{collections::BTreeMap, io};
 use bytes::Bytes;
 use tokio::sync::oneshot;
 
-use super::error::HostError;
+use super::{SNAPSHOT_DIR, error::HostError};
 use crate::{
     ids::CellId,
     mistake,
     placement::Placement,
     reached,
-    seam::{Clock, World},
+    seam::{Clock, Disk, World},
     snapshots::{SnapshotError, SnapshotStore},
     wal::{GroupState, Record, Recovered, Wal},
 };
@@ -125,6 +125,19 @@ fn refuse_half_a_directory(recovered: &Recovered, snapshots: &SnapshotStore) -> 
     } else {
         Ok(())
     }
+}
+
+/// The same, before a log is founded where there is none. A place to mount a volume at is often full or not ours to write
+/// in, and who is told that mends the wrong thing. What cannot be listed is left to those who open it.
+pub(super) async fn refuse_a_missing_log(disk: &dyn Disk, log_dir: &str) -> Result<(), HostError> {
+    if disk.list(log_dir).await.is_ok_and(|names| names.is_empty())
+        && SnapshotStore::any_in(disk, SNAPSHOT_DIR).await.is_ok_and(|any| any)
+        && !mistake!("start.without_the_log")
+        && !mistake!("start.log_founded_before_it_is_missed")
+    {
+        return Err(HostError::HalfMissing { missing: "the whole log" });
+    }
+    Ok(())
 }
 
 /// Forgets and notes, in one go: the log writes what is submitted together in one batch, so that a

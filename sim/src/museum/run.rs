@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 34] = [
+const PLANS: [&str; 35] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -34,6 +34,7 @@ const PLANS: [&str; 34] = [
     include_str!("../../corpus/leader-who-is-answered-just-within-his-lease-gives-way.plan"),
     include_str!("../../corpus/leader-with-a-long-lease-gives-way.plan"),
     include_str!("../../corpus/leader-with-slower-timers-is-not-deposed.plan"),
+    include_str!("../../corpus/log-is-missed-where-there-is-no-room-for-a-new-one.plan"),
     include_str!("../../corpus/log-that-fails-ends-the-node.plan"),
     include_str!("../../corpus/log-written-to-the-wrong-place-is-missed.plan"),
     include_str!("../../corpus/node-serves-under-a-leader-with-slower-timers.plan"),

@@ -147,6 +147,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "The log goes on in a segment that is known to be damaged." },
     Exhibit { name: "start.without_the_log", layer: "consensus", level: Cluster, oracle: "Raft", also: &[], needs: &[Unmounted, Snapshots],
         what: "A node whose log is not mounted throws its snapshots away, to be rebuilt by peers that may do the same." },
+    Exhibit { name: "start.log_founded_before_it_is_missed", layer: "consensus", level: Plan, oracle: "Raft", also: &[], needs: &[Unmounted, Snapshots],
+        what: "A node whose log is not mounted begins a new one in its place, and says that there is no room for it." },
     Exhibit { name: "start.without_snapshots", layer: "consensus", level: Cluster, oracle: "Raft", also: &[], needs: &[Unmounted, Snapshots],
         what: "A node whose snapshots are not mounted forgets its log." },
     Exhibit { name: "incarnation.not_noted", layer: "consensus", level: Cluster, oracle: "L1", also: &["Raft"], needs: &[Wipe, Restarts],
