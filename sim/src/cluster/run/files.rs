@@ -14,6 +14,8 @@ use crate::{cluster::node::End, disk::harm, rng::Rng};
 const LOG: &str = "wal/";
 const SNAPSHOTS: &str = "snapshots/";
 const HISTORIES: &str = "archive/";
+/// Bytes of a log without segments: its superblock and its mark.
+const EMPTY_LOG: u64 = 16 << 10;
 
 /// The folder that a node starts without, and what is in it.
 pub(super) type Unmounted = BTreeMap<NodeId, (&'static str, MemDisk)>;
@@ -23,6 +25,11 @@ impl Run {
     fn disk_at_rest(&self, id: NodeId) -> Option<MemDisk> {
         let node = self.nodes.get(&id).filter(|node| node.life.is_none() && !self.unmounted.contains_key(&id))?;
         Some(node.disk.clone())
+    }
+
+    /// The node has no log, here or unmounted, and its whole disk is too small for an empty one.
+    pub(super) fn cannot_begin_a_log(&self, id: NodeId) -> bool {
+        !self.unmounted.contains_key(&id) && self.nodes[&id].capacity.is_some_and(|bytes| bytes < EMPTY_LOG)
     }
 
     pub(super) fn unmount(&mut self, id: NodeId, snapshots: bool) {

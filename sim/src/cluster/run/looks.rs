@@ -120,9 +120,10 @@ impl Run {
     }
 
     /// Every node starts on what it has written and goes on, unless its disk is at fault. One that is full only
-    /// makes it wait.
+    /// makes it wait, if it has a log or room to begin one.
     pub(super) fn look_at_start(&self, id: NodeId, end: &End) {
         let (what, reason) = match end {
+            End::NoStart(reason) if self.cannot_begin_a_log(id) && reason.contains("no storage space") => return,
             End::NoStart(reason) => ("does not start", reason),
             End::Fate(reason) => ("ends itself", reason),
             End::Panic(_) | End::Drained(_) => return,
