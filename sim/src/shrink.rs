@@ -16,10 +16,14 @@ use crate::{
 /// So long after the violation a candidate may still show it, in milliseconds.
 const SLACK_MS: u64 = 1_000;
 
-/// The plan does not fail: there is nothing that a smaller one could show.
+/// There is nothing that a smaller plan could show.
 #[derive(Debug, thiserror::Error)]
-#[error("the plan does not fail: nothing to look for in a smaller one")]
-pub struct Passes;
+pub enum Futile {
+    #[error("the plan does not fail: nothing to look for in a smaller one")]
+    Passes,
+    #[error("the plan fails in the same way without {0}: take that \"mistake\" out of its first line")]
+    NotTheMistake(String),
+}
 
 /// What stands so far.
 #[derive(Clone, Debug)]
@@ -45,8 +49,8 @@ fn words(text: &str) -> impl Iterator<Item = char> {
 /// Makes the plan smaller. `go_on` hears of every run, and ends it with false.
 ///
 /// # Errors
-/// When the plan does not fail.
-pub fn shrink(plan: &Plan, go_on: &mut dyn FnMut(&Smaller) -> bool) -> Result<Smaller, Passes> {
+/// When the plan does not fail, or not because of the mistake that it names.
+pub fn shrink(plan: &Plan, go_on: &mut dyn FnMut(&Smaller) -> bool) -> Result<Smaller, Futile> {
     shrink_by(plan, &fails, go_on)
 }
 
@@ -54,8 +58,14 @@ pub fn shrink(plan: &Plan, go_on: &mut dyn FnMut(&Smaller) -> bool) -> Result<Sm
 /// one that is given nobody waits for a violation.
 type Judge = dyn Fn(&Plan, u64) -> Option<(Violation, u64)>;
 
-fn shrink_by(plan: &Plan, judge: &Judge, go_on: &mut dyn FnMut(&Smaller) -> bool) -> Result<Smaller, Passes> {
-    let (violation, at) = judge(plan, u64::MAX).ok_or(Passes)?;
+fn shrink_by(plan: &Plan, judge: &Judge, go_on: &mut dyn FnMut(&Smaller) -> bool) -> Result<Smaller, Futile> {
+    let (violation, at) = judge(plan, u64::MAX).ok_or(Futile::Passes)?;
+    let mut right = plan.clone();
+    if let Some(mistake) = right.setup.mistake.take()
+        && judge(&right, at + SLACK_MS * 1_000).is_some_and(|(found, _)| same(&found, &violation))
+    {
+        return Err(Futile::NotTheMistake(mistake));
+    }
     let best = Smaller { plan: plan.clone(), violation, at, runs: 1 };
     let mut search = Search { best, earlier: Vec::new(), judge, go_on, over: false };
     if search.best.violation.oracle == "L1" {

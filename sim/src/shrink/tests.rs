@@ -111,6 +111,14 @@ fn a_plan_that_does_not_fail_is_refused() {
 }
 
 #[test]
+fn a_plan_that_fails_without_its_mistake_too_is_refused_at_once() {
+    let mut plan = with_a_slow_link();
+    plan.setup.mistake = Some("pump.receipt_before_commit".to_owned());
+    let refused = shrink_by(&plan, &slow_link_then_order, &mut |_| panic!("nothing is tried"));
+    assert!(matches!(refused, Err(Futile::NotTheMistake(_))));
+}
+
+#[test]
 fn panics_are_the_same_up_to_numbers_and_others_by_their_oracle() {
     let crash = |message: &str| Violation::new("Crash", message);
     assert!(same(&crash("no room for 7 (a.rs:12)"), &crash("no room for 31 (a.rs:9)")));
