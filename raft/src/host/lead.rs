@@ -50,6 +50,13 @@ impl<M: Machine> Host<M> {
         self.is_draining() || self.disk_is_full() || self.is_starved() || self.turn.clocks.ahead().is_some()
     }
 
+    /// Whether this node is to give up what it leads. What is left of a disk is for what must get through, and others
+    /// may have room for new orders, too; what waits for a starved node, or for a clock that is behind, need not wait
+    /// for another.
+    fn is_unfit(&self) -> bool {
+        self.declines() || self.clock_behind_ms().is_some()
+    }
+
     /// Whether this node is about to leave.
     pub fn is_draining(&self) -> bool {
         self.draining.load(Ordering::Relaxed)
@@ -194,10 +201,7 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
         if host.is_draining() || mistake!("lead.never_spread") {
             return;
         }
-        // What is left of the disk is for what must get through. Others may have room for new orders, too; and what
-        // waits for a starved node, or for a clock that is behind, need not wait for another.
-        let unfit = host.declines() || host.clock_behind_ms().is_some();
-        if unfit && host.groups.values().any(|group| group.is_leader()) {
+        if host.is_unfit() && host.groups.values().any(|group| group.is_leader()) {
             reached!("lead.given_up_on_a_full_disk", host.disk_is_full());
             reached!("lead.given_up_when_starved", host.is_starved());
             retire(&host).await;
@@ -286,9 +290,13 @@ async fn hand_over<M: Machine>(host: &Host<M>, group: &Group<M>, to: RaftId) {
     }
 }
 
-/// Hands over every cell this node leads, if there is somebody to take it.
+/// Hands over every cell this node leads, if there is somebody to take it, for as long as it is unfit.
 pub(super) async fn give_up<M: Machine>(host: &Host<M>) {
     for group in host.groups.values().filter(|group| group.on_leadership().borrow().leading) {
+        // A hand-over can take seconds. What goes when the reason is gone comes back, and its clients wait twice.
+        if !host.is_unfit() && !mistake!("lead.given_up_when_fit_again") {
+            return;
+        }
         let (Some(engine), Some(replicas)) = (group.engine(), host.placement.get(&group.id())) else { continue };
         match heir(host, &engine.facts(), replicas) {
             Some(to) => hand_over(host, group, to).await,

@@ -117,6 +117,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A node that drains keeps what it leads until it stops." },
     Exhibit { name: "lead.kept_while_starved", layer: "raft", level: Cluster, oracle: "L1", also: &[], needs: &[Starvation],
         what: "A node that gets too little processor time goes on leading." },
+    Exhibit { name: "lead.given_up_when_fit_again", layer: "raft", level: Plan, oracle: "L1", also: &[], needs: &[FullDisks],
+        what: "A node that has begun to hand over what it leads goes on with that when it has long had room again." },
     Exhibit { name: "order.shortage_not_told", layer: "actors", level: Cluster, oracle: "L1", also: &["I8"], needs: &[Calm, Pending],
         what: "An order that came with too little money waits for more, and nobody sends it." },
     Exhibit { name: "reference.case_is_ignored", layer: "actors", level: Cluster, oracle: "I1", also: &["Reference", "I4", "I8"], needs: &[],
