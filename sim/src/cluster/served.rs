@@ -23,6 +23,10 @@ const SETTLED_US: u64 = 3_000_000;
 /// window. What takes longer waited for a timer, since nobody woke it. A bet may be funded three times, and of several
 /// in a call each waits for the one before.
 const TURNS: u64 = 20;
+/// An audit has a longer way. To the first cell's leader and back: 4. A read and three commits in a row (the first
+/// marker, its own for every cell, theirs for each other), each behind a round that has just begun: 16. The markers
+/// between them: 2. Asking for a part that was just not ready: 3.
+const AUDIT_TURNS: u64 = 25;
 const WINDOW_US: u64 = 10_000;
 /// Whoever waits less may have too little patience for several cells and a slow network.
 const PATIENT_MS: u64 = 2_000;
@@ -34,8 +38,8 @@ pub struct Service {
     tuning: Tuning,
     /// So long a cell may be without a leader, in virtual microseconds, and calls have to wait for the next.
     election_us: u64,
-    /// So long a call takes at most; None where packets are lost.
-    prompt_us: Option<u64>,
+    /// So long a turn takes at most; None where packets are lost.
+    turn_us: Option<u64>,
     /// Whether no link that a call may take is slow.
     promptly: bool,
     nodes: BTreeSet<NodeId>,
@@ -62,7 +66,7 @@ impl Service {
         let setup = &plan.setup;
         let turn_us = setup.net.most_us + setup.disk.sync_us.1 + setup.disk.write_us.1 + WINDOW_US;
         Self {
-            prompt_us: (setup.net.lost == 0).then_some(TURNS * turn_us),
+            turn_us: (setup.net.lost == 0).then_some(turn_us),
             cells: Cells::new(setup.cells).expect("the plan was checked"),
             election_us: plan.quickest_election_ms() * 4 * 1_000,
             tuning: setup.tuning,
@@ -103,7 +107,7 @@ impl Service {
 
     /// Audits are made one at a time. Whether another than the one that was asked for `at` may have been under way.
     fn may_be_behind_another_audit(&self, at: u64) -> bool {
-        let longest = 2 * self.prompt_us.unwrap_or_default();
+        let longest = 2 * TURNS * self.turn_us.unwrap_or_default();
         self.audits.iter().nth_back(1).is_some_and(|other| other + longest >= at)
     }
 
@@ -140,13 +144,14 @@ impl Service {
     /// When it took far longer than the way there and back, and nothing was in its way.
     pub fn prompt(&self, asked: Try<'_>, now: u64, delay_ms: u64) -> Result<(), Violation> {
         let took = (now - asked.at).saturating_sub(delay_ms * 1_000);
-        let times = match asked.request {
-            Request::Place { orders, .. } => 3 * orders.len().max(1) as u64,
-            Request::Replace { .. } => 3,
-            Request::Audit if self.may_be_behind_another_audit(asked.at) => 2,
-            _ => 1,
+        let turns = match asked.request {
+            Request::Place { orders, .. } => 3 * TURNS * orders.len().max(1) as u64,
+            Request::Replace { .. } => 3 * TURNS,
+            Request::Audit if self.may_be_behind_another_audit(asked.at) => 2 * TURNS,
+            Request::Audit => AUDIT_TURNS,
+            _ => TURNS,
         };
-        match self.prompt_us.map(|once| once * times) {
+        match self.turn_us.map(|turn| turn * turns) {
             Some(most) if took > most && self.promptly && self.is_owed(asked) => {
                 Err(self.unserved(asked, &format!("had its answer after {took} us, and {most} are enough")))
             }
@@ -286,10 +291,10 @@ mod tests {
         service.goes_on(1_000_000, [NodeId(1)].into(), true);
         assert!(late(&service, 400_000, 0).is_ok() && late(&service, 400_001, 0).is_err());
         assert!(late(&service, 1_400_000, 1_000).is_ok());
-        for (at, most) in [(5_000_000, 400_000), (5_100_000, 800_000), (6_000_000, 400_000)] {
+        for (at, most) in [(5_000_000, 500_000), (5_100_000, 800_000), (6_000_000, 500_000)] {
             service.asked(&Request::Audit, at);
             let took = |us: u64| service.prompt(asked(&Request::Audit, at), at + us, 0);
-            assert!(took(most).is_ok() && took(most + 1).is_err(), "only behind another an audit has twice as long");
+            assert!(took(most).is_ok() && took(most + 1).is_err(), "only behind another an audit has longer");
         }
         plan.setup.net.lost = 1;
         let mut lossy = Service::new(&plan);
