@@ -146,6 +146,18 @@ mod tests {
         episode(107_889_944_476_830).unwrap_or_else(|failure| panic!("{failure}"));
     }
 
+    /// All segments are lost while all three marks tell of batches in them, and the log begins anew.
+    #[test]
+    fn what_was_lost_once_is_not_lost_again() {
+        episode(107_913_327_939_159).unwrap_or_else(|failure| panic!("{failure}"));
+    }
+
+    /// Three batches are missing, and each of three marks says whose one of them was.
+    #[test]
+    fn a_third_mark_that_tells_is_kept_too() {
+        episode(65_798).unwrap_or_else(|failure| panic!("{failure}"));
+    }
+
     #[test]
     fn everything_happens_and_nothing_is_lost() {
         let mut counts = Counts::new();

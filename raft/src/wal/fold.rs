@@ -31,7 +31,7 @@ pub(super) struct Fold<'a> {
     pub groups: BTreeMap<Group, GroupState>,
     pub book: Book,
     /// Number of the next batch, once there was one.
-    expected: Option<u64>,
+    pub expected: Option<u64>,
     /// The end of the last intact batch.
     pub last_good: Option<Position>,
     /// The same of each segment.

@@ -12,7 +12,7 @@
 //! first batch of a segment is answered: so the newest segment is missed, too, if it is gone or cut short.
 //! ```text
 //! two slots, at 0 and 4096, taken in turn by batch number, but where one is kept because it alone says
-//! whose a missing batch was; a third, at 8192, only once both were:
+//! whose a missing batch was; more, from 8192 on, only once all before them were:
 //!  0 magic "STAKEMRK" | 8 checksum of 12..end | 12 segment u64 | 20 offset u64 | 28 batch number u64
 //! | 36 count u16 | 38 group ids u16 ... (the last batch's groups) | the segment's length u64, or 0
 //! ```
@@ -35,9 +35,9 @@ pub(super) fn mark_file(dir: &str) -> String {
     format!("{dir}/mark")
 }
 
-/// Places for a mark. Older programs know the first two.
-pub(super) const SLOTS: usize = 3;
-/// Bytes of the mark's file, until its last place is needed.
+/// Places for a mark: each loss may keep one more. Older programs know the first two or three.
+pub(super) const SLOTS: usize = 16;
+/// Bytes of the mark's file, until more than two places are needed.
 pub(super) const MARK_FILE: u64 = 2 * BLOCK;
 
 pub(super) fn superblock(identity: &[u8; 32], node: NodeId) -> Bytes {
@@ -92,13 +92,15 @@ pub(super) struct Mark {
 
 impl Mark {
     /// Of two places in the file each takes the one where the one before the last was, unless what is there
-    /// is `kept`. None if all are.
-    pub fn place(&self, kept: [bool; SLOTS]) -> Option<u64> {
-        let next = self.number % 2;
-        [next, 1 - next, 2].into_iter().find(|slot| !kept[*slot as usize]).map(|slot| slot * BLOCK)
+    /// is `kept`. If both are it takes the next that is not, and the last whatever that says: without an old mark more
+    /// groups may be rebuilt than have to be, but without a new one nobody would miss the newest segment.
+    pub fn place(&self, kept: [bool; SLOTS]) -> u64 {
+        let next = (self.number % 2) as usize;
+        let free = [next, 1 - next].into_iter().chain(2..SLOTS).find(|slot| !kept[*slot]);
+        free.unwrap_or(SLOTS - 1) as u64 * BLOCK
     }
 
-    /// Writes it over none that is `kept`. Where there is no room for it, nothing is missing but a proof.
+    /// Writes it to its [place](Self::place). Where there is no room for it, nothing is missing but a proof.
     pub async fn write(
         &self,
         disk: &dyn Disk,
@@ -107,8 +109,7 @@ impl Mark {
         kept: [bool; SLOTS],
         sync: bool,
     ) -> io::Result<()> {
-        let Some(offset) = self.place(kept) else { return Ok(()) };
-        match disk.write(&mark_file(dir), offset, self.encode(seed), sync).await {
+        match disk.write(&mark_file(dir), self.place(kept), self.encode(seed), sync).await {
             Err(error) if error.kind() == io::ErrorKind::StorageFull => Ok(()),
             written => written,
         }

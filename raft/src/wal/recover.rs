@@ -139,7 +139,10 @@ fn is_cut_short(fold: &Fold<'_>, files: &[Segment]) -> bool {
     // A log that was closed and opened again may have two of the same batch.
     let Some(mark) = fold.marks.iter().flatten().max_by_key(|mark| (mark.number, mark.open_to)) else { return false };
     let segment = mark.durable.segment;
-    let was_written = mark.open_to > 0 && fold.last_good.is_none_or(|last| last.segment <= segment);
+    // By the number of its last batch: a log that has lost segments takes their names again.
+    let went_on = fold.expected.is_some_and(|next| next > mark.number + 1);
+    let went_elsewhere = went_on && fold.last_good.is_some_and(|last| last.segment != segment);
+    let was_written = mark.open_to > 0 && !went_elsewhere;
     // A block that was never written says that none behind it was.
     let has_its_end = |file: &Segment| !file.empty && file.len >= mark.open_to.min(file.end + BLOCK);
     was_written && !files.iter().any(|file| file.id == segment && has_its_end(file))

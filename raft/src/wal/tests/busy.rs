@@ -1,6 +1,7 @@
 //! A log that was too busy to write its mark after each batch, and whose newest segment is gone or cut short.
 
 use super::*;
+use crate::wal::labels::SLOTS;
 
 const NEWEST: &str = "wal/0000000000000002.wal";
 const BLOCK: usize = 4096;
@@ -76,5 +77,43 @@ fn it_is_missed_again_while_both_marks_are_kept_for_what_was_missed_before() {
         disk.crash(1);
         disk.shorten(&format!("wal/{:016}.wal", wal.stats().durable.segment), BLOCK);
         misses_everything(&disk, "the second time").await;
+    });
+}
+
+#[test]
+fn it_is_missed_however_many_marks_tell_of_what_was_missed_before() {
+    run(async {
+        let disk = busy_to_the_end().await;
+        open(&disk, tiny()).await.0.close().await;
+        for losses in 1..=SLOTS as u64 + 1 {
+            disk.take(|name| name.ends_with(".wal"));
+            let (wal, _) = open(&disk, tiny()).await;
+            wal.submit(1, Record::Forget, None);
+            // Further than any mark of an earlier life.
+            for index in (1..).take_while(|_| wal.stats().durable.segment < 3 * losses + 1) {
+                put(&wal, 1, entries(index, index, 1, 100)).await.unwrap();
+            }
+            disk.crash(1);
+            let (harmed, newest) = (disk.copy(), format!("wal/{:016}.wal", wal.stats().durable.segment));
+            harmed.take(|name| name == newest);
+            misses_everything(&harmed, &format!("after {losses} losses")).await;
+        }
+    });
+}
+
+#[test]
+fn a_log_that_has_begun_anew_does_not_miss_the_segment_of_an_old_mark() {
+    run(async {
+        let disk = busy_to_the_end().await;
+        disk.take(|name| name.ends_with(".wal"));
+        let old_marks = disk.copy().take(|name| name == "wal/mark");
+        let (wal, _) = open(&disk, tiny()).await;
+        wal.submit(1, Record::Forget, None);
+        put(&wal, 1, vote("anew")).await.unwrap();
+        disk.crash(1);
+        // As if there had been no room for another.
+        disk.put_back(&old_marks);
+        let (_, found) = open(&disk, tiny()).await;
+        assert!(found.lost.is_none() && found.damaged.is_empty() && found.groups.len() == 1, "{found:?}");
     });
 }
