@@ -146,7 +146,7 @@ mod tests {
         episode(107_889_944_476_830).unwrap_or_else(|failure| panic!("{failure}"));
     }
 
-    /// All segments are lost while all three marks tell of batches in them, and the log begins anew.
+    /// All segments are lost while three marks tell of batches in them, and the log begins anew.
     #[test]
     fn what_was_lost_once_is_not_lost_again() {
         episode(107_913_327_939_159).unwrap_or_else(|failure| panic!("{failure}"));

@@ -139,7 +139,7 @@ fn is_cut_short(fold: &Fold<'_>, files: &[Segment]) -> bool {
     // A log that was closed and opened again may have two of the same batch.
     let Some(mark) = fold.marks.iter().flatten().max_by_key(|mark| (mark.number, mark.open_to)) else { return false };
     let segment = mark.durable.segment;
-    // By the number of its last batch: a log that has lost segments takes their names again.
+    // A later batch may be in a segment with a lower number: a log that has lost segments takes their names again.
     let went_on = fold.expected.is_some_and(|next| next > mark.number + 1);
     let went_elsewhere = went_on && fold.last_good.is_some_and(|last| last.segment != segment);
     let was_written = mark.open_to > 0 && !went_elsewhere;

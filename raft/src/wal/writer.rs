@@ -61,7 +61,7 @@ pub(super) struct Start {
     pub durable: Position,
     /// Of the last batch; empty if the mark is not to be written.
     pub last_groups: BTreeSet<Group>,
-    /// Marks that no other may take the place of.
+    /// Marks that no other takes the place of while there is another place.
     pub kept_marks: [bool; SLOTS],
 }
 
