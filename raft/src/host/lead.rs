@@ -1,7 +1,8 @@
 //! Who should lead: founding groups, following leadership, keeping leaders spread over the nodes,
 //! and handing everything over before a node goes.
 //!
-//! Leadership moves gently: to a voter that has nearly everything, one cell of a node at a time.
+//! Leadership moves only to a voter that has nearly everything: back to its place one cell of a node at a time, and
+//! away from a node that leaves or is in trouble all at once.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -250,30 +251,36 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
     }
 }
 
-/// Hands over every cell of which another replica [reaches](super::reach) more nodes than this one. All at once: some
-/// nodes cannot use them meanwhile.
+/// Hands over every cell of which another replica [reaches](super::reach) more nodes than this one: some nodes cannot
+/// use it here.
 async fn give_way<M: Machine>(host: &Host<M>) {
-    for group in host.groups.values().filter(|group| group.is_leader() && !mistake!("lead.kept_behind_a_broken_link")) {
-        let (Some(engine), Some(replicas)) = (group.engine(), host.placement.get(&group.id())) else { continue };
-        let further = replicas.iter().filter(|node| host.reach.is_more(**node, host.reaches()));
-        if let Some(to) = heir(host, &engine.facts(), further) {
-            reached!("lead.given_up_behind_a_broken_link");
-            hand_over(host, group, to).await;
-        }
+    if !mistake!("lead.kept_behind_a_broken_link") {
+        let tried = hand_over_all(host, |node| host.reach.is_more(node, host.reaches())).await;
+        reached!("lead.given_up_behind_a_broken_link", tried > 0);
     }
 }
 
 /// Hands over every cell that has a quicker replica. Its followers would commit without this disk, but replicas here
-/// that wait for it do not learn who leads their cells, and nothing can be sent there. All at the same time: each
-/// hand-over waits for the disk, too.
+/// that wait for it do not learn who leads their cells, and nothing can be sent there.
 async fn leave_slow_disk<M: Machine>(host: &Host<M>) {
     // One that reaches fewer would give way to this node again.
-    let is_better = |node: &&NodeId| host.round_trips.is_prompt(**node) && !host.reach.is_less(**node, host.reaches());
-    let hand_overs = host.groups.values().filter(|group| group.is_leader()).filter_map(|group| {
-        let quicker = host.placement.get(&group.id())?.iter().filter(is_better);
-        Some(hand_over(host, group, heir(host, &group.engine()?.facts(), quicker)?))
-    });
-    join_all(hand_overs).await;
+    hand_over_all(host, |node| host.round_trips.is_prompt(node) && !host.reach.is_less(node, host.reaches())).await;
+}
+
+/// Hands over every cell that this node leads and that has an [heir] among the better nodes; how many it tried.
+///
+/// All at once. Each takes a round trip and two syncs, one that is lost takes seconds, and a node may lead hundreds.
+async fn hand_over_all<M: Machine>(host: &Host<M>, is_better: impl Fn(NodeId) -> bool) -> usize {
+    let mut hand_overs = Vec::new();
+    for group in host.groups.values().filter(|group| group.on_leadership().borrow().leading) {
+        let (Some(engine), Some(replicas)) = (group.engine(), host.placement.get(&group.id())) else { continue };
+        match heir(host, &engine.facts(), replicas.iter().filter(|node| is_better(**node))) {
+            Some(to) if mistake!("lead.given_up_one_by_one") => hand_over(host, group, to).await,
+            Some(to) => hand_overs.push(hand_over(host, group, to)),
+            None => tracing::debug!(cell = %group.id(), "there is nobody to be handed leadership"),
+        }
+    }
+    join_all(hand_overs).await.len()
 }
 
 /// Hands one cell over and waits until it has another leader, or keeps it.
@@ -290,18 +297,11 @@ async fn hand_over<M: Machine>(host: &Host<M>, group: &Group<M>, to: RaftId) {
     }
 }
 
-/// Hands over every cell this node leads, if there is somebody to take it, for as long as it is unfit.
+/// Hands over every cell this node leads, if there is somebody to take it and the node is still unfit. What goes when
+/// the reason is gone comes back, and its clients wait twice.
 pub(super) async fn give_up<M: Machine>(host: &Host<M>) {
-    for group in host.groups.values().filter(|group| group.on_leadership().borrow().leading) {
-        // A hand-over can take seconds. What goes when the reason is gone comes back, and its clients wait twice.
-        if !host.is_unfit() && !mistake!("lead.given_up_when_fit_again") {
-            return;
-        }
-        let (Some(engine), Some(replicas)) = (group.engine(), host.placement.get(&group.id())) else { continue };
-        match heir(host, &engine.facts(), replicas) {
-            Some(to) => hand_over(host, group, to).await,
-            None => tracing::debug!(cell = %group.id(), "there is nobody to be handed leadership"),
-        }
+    if host.is_unfit() {
+        hand_over_all(host, |_| true).await;
     }
 }
 

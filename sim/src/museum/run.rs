@@ -38,7 +38,7 @@ const PLANS: [&str; 36] = [
     include_str!("../../corpus/log-that-fails-ends-the-node.plan"),
     include_str!("../../corpus/log-written-to-the-wrong-place-is-missed.plan"),
     include_str!("../../corpus/node-serves-under-a-leader-with-slower-timers.plan"),
-    include_str!("../../corpus/node-that-has-room-again-keeps-its-cells.plan"),
+    include_str!("../../corpus/node-that-leaves-hands-over-all-cells-at-once.plan"),
     include_str!("../../corpus/node-whose-disk-hangs-hands-over-what-it-leads.plan"),
     include_str!("../../corpus/node-with-unreadable-disk-does-not-start.plan"),
     include_str!("../../corpus/purge-that-was-forgotten-gets-a-newer-snapshot.plan"),

@@ -38,8 +38,8 @@ pub(super) struct Elections {
     staying: BTreeMap<CellId, Lead>,
     /// More has happened than that some went away at one moment, and came back.
     eventful: bool,
-    /// What a node that drains still leads, and since when, in virtual microseconds.
-    handing_over: Option<(Vec<CellId>, u64)>,
+    /// What a node that drains still leads, and since when it has had to get rid of each, in virtual microseconds.
+    handing_over: BTreeMap<CellId, u64>,
     /// When something last happened, in virtual microseconds, and who has led each cell since, in turn.
     turns: (u64, BTreeMap<CellId, Vec<Lead>>),
 }
@@ -183,17 +183,15 @@ impl Run {
         })
     }
 
-    /// A node that drains, and gets rid of what it leads no sooner than if it had died.
+    /// A node that drains, and gets rid of a cell no sooner than if it had died. That it has many is no excuse.
     fn slow_hand_over(&mut self) -> Option<String> {
-        let before = self.elections.handing_over.take();
+        let before = std::mem::take(&mut self.elections.handing_over);
         let id = self.drains_unhindered()?;
-        let leads = self.nodes[&id].leads();
-        let cell = *leads.first()?;
-        let since = before.filter(|(before, _)| *before == leads).map_or(self.now, |(_, since)| since);
-        self.elections.handing_over = Some((leads, since));
+        let since = |cell| (cell, before.get(&cell).copied().unwrap_or(self.now));
+        self.elections.handing_over = self.nodes[&id].leads().into_iter().map(since).collect();
+        let (cell, since) = self.elections.handing_over.iter().min_by_key(|(_, since)| **since)?;
         let ms = (self.now - since) / 1_000;
-        (ms >= self.setup.tuning.election_ms.1).then(|| {
-            format!("{id} drains with nothing in its way, leads {cell}, and has handed over nothing for {ms} ms")
-        })
+        (ms >= self.setup.tuning.election_ms.1)
+            .then(|| format!("{id} drains with nothing in its way, and has not handed over {cell} for {ms} ms"))
     }
 }
