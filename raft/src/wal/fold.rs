@@ -1,7 +1,10 @@
 //! The log as recovery takes it in, batch by batch: what each group has, what is missing and whose it was.
 //! Nothing is read or written here; `recover` says why it is judged as it is.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::RangeInclusive,
+};
 
 use bytes::Bytes;
 
@@ -303,27 +306,23 @@ impl<'a> Fold<'a> {
         let marked =
             self.marks.iter().flatten().filter(|mark| tells(mark)).map(|mark| (mark.number, Some(&mark.groups)));
         let strays = self.strays.iter().map(|(number, groups)| (*number, groups.as_ref()));
-        let read = |torn| self.pending.iter().filter(move |(_, bad)| bad.torn == torn).flat_map(|(_, bad)| &bad.batch);
-        let rotten = read(false).map(|(number, groups)| (*number, groups.as_ref()));
+        let rotten = self.claims(false, first..=last);
         let sure: Vec<_> = strays.chain(rotten).chain(marked).collect();
         let mut owners: BTreeMap<u64, BTreeSet<Group>> = BTreeMap::new();
         for (number, groups) in &sure {
             let Some(groups) = groups else { continue };
             owners.entry(*number).or_default().extend(*groups);
         }
-        // The number of a stopped write is taken again: what is left of it says whose a batch was only
-        // where nothing else can have been that batch. Of several the last was, and none is where the log
-        // went on in a segment of which nothing is left.
-        let seen = self.pending.last().map(|(segment, _)| *segment);
-        let went_on = |mark: &Mark| (first..=last).contains(&mark.number) && Some(mark.durable.segment) > seen;
-        if self.pending.iter().all(|(_, bad)| bad.batch.is_some()) && !self.marks.iter().flatten().any(went_on) {
+        // What looks like a stopped write says whose a batch was only where nothing else can have been that batch.
+        // Of several the last was.
+        if self.pending.iter().all(|(_, bad)| bad.batch.is_some()) {
             let open = |number: &u64| {
                 sure.iter().all(|(other, _)| other != number) || mistake!("wal.remains_name_the_missing")
             };
-            for (number, groups) in read(true).filter(|(number, _)| open(number)) {
+            for (number, groups) in self.claims(true, first..=last).filter(|(number, _)| open(number)) {
                 match groups {
-                    Some(groups) => owners.insert(*number, groups.clone()),
-                    None => owners.remove(number),
+                    Some(groups) => owners.insert(number, groups.clone()),
+                    None => owners.remove(&number),
                 };
             }
         }
@@ -347,6 +346,25 @@ impl<'a> Fold<'a> {
         } else {
             self.lose(sentence);
         }
+    }
+
+    /// The numbers of what did not read back and looks `torn`, or does not, and whose each was if that can be believed.
+    ///
+    /// The number of a stopped write is taken again in the next segment, and its remains may rot and look like a batch
+    /// that was durable. So nothing is believed where a later segment may have had the same of the `missing` numbers.
+    fn claims(
+        &self,
+        torn: bool,
+        missing: RangeInclusive<u64>,
+    ) -> impl Iterator<Item = (u64, Option<&BTreeSet<Group>>)> {
+        self.pending.iter().filter(move |(_, bad)| bad.torn == torn).filter_map(move |(segment, bad)| {
+            let (number, groups) = bad.batch.as_ref()?;
+            let may_be_it = |bad: &Bad| bad.batch.as_ref().map_or(!bad.torn, |(other, _)| other == number);
+            let has_rival = self.pending.iter().any(|(later, bad)| later > segment && may_be_it(bad));
+            let went_on = |mark: &Mark| missing.contains(&mark.number) && mark.durable.segment > *segment;
+            let is_doubtful = has_rival || self.marks.iter().flatten().any(went_on);
+            Some((*number, groups.as_ref().filter(|_| !is_doubtful || mistake!("wal.remains_name_the_missing"))))
+        })
     }
 
     /// Whether nothing at all is left, or older segments are gone and what is left begins with something that has no

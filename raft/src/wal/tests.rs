@@ -3,6 +3,7 @@
 mod busy;
 mod cuts;
 mod damage;
+mod dying;
 mod golden;
 mod life;
 mod model;

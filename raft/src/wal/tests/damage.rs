@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use super::*;
 
-const SEGMENT: &str = "wal/0000000000000001.wal";
-const SECOND: &str = "wal/0000000000000002.wal";
-const BLOCK: usize = 4096;
+pub(super) const SEGMENT: &str = "wal/0000000000000001.wal";
+pub(super) const SECOND: &str = "wal/0000000000000002.wal";
+pub(super) const BLOCK: usize = 4096;
 
 /// Groups of each batch.
 const OWNERS: [&[Group]; 4] = [&[1], &[1, 2], &[3], &[2]];
@@ -87,7 +87,7 @@ fn a_cut_at_any_byte_of_the_last_batch_leaves_the_batches_before_it() {
     });
 }
 
-async fn remove_mark(disk: &MemDisk) {
+pub(super) async fn remove_mark(disk: &MemDisk) {
     disk.boot().remove("wal/mark").await.unwrap();
 }
 
@@ -372,7 +372,7 @@ fn a_batch_that_lacks_nothing_but_filler_is_made_whole() {
 
 /// A log that goes on in its second segment: the first one ends with what is left of a stopped write, which was
 /// batch 2 and of group 1.
-async fn after_a_stopped_write(disk: &MemDisk) -> Wal {
+pub(super) async fn after_a_stopped_write(disk: &MemDisk) -> Wal {
     let (wal, _) = open(disk, roomy()).await;
     put(&wal, 1, entries(0, 0, 1, 10)).await.unwrap();
     let end = wal.stats().durable.offset as usize;
@@ -388,7 +388,7 @@ async fn after_a_stopped_write(disk: &MemDisk) -> Wal {
     wal
 }
 
-fn is_missed(found: &Recovered, group: Group) -> bool {
+pub(super) fn is_missed(found: &Recovered, group: Group) -> bool {
     found.damaged.contains_key(&group) || (found.lost.is_some() && !found.groups.contains_key(&group))
 }
 

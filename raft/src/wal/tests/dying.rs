@@ -1,0 +1,73 @@
+//! A disk that is dying: what one harm has left is still there when the next comes.
+
+use std::time::Duration;
+
+use super::{
+    damage::{BLOCK, SECOND, SEGMENT, after_a_stopped_write, is_missed, remove_mark},
+    *,
+};
+use crate::wal::batch::segment_file;
+
+/// The remains of a stopped batch 2 of group 1 have rotted. The real batch 2 is of group 3, and the mark tells of the
+/// next.
+async fn with_rotten_remains() -> MemDisk {
+    let disk = MemDisk::new(1);
+    let wal = after_a_stopped_write(&disk).await;
+    put(&wal, 3, entries(0, 0, 1, 900)).await.unwrap();
+    remove_mark(&disk).await;
+    disk.boot().create("wal/mark", 2 * BLOCK as u64).await.unwrap();
+    put(&wal, 4, vote("the last")).await.unwrap();
+    tokio::time::sleep(Duration::from_millis(50)).await;
+    disk.kill();
+    assert!(disk.flip(SEGMENT, BLOCK + 1024, 1), "no sector of it is missing any more");
+    disk
+}
+
+#[test]
+fn remains_that_have_rotted_do_not_answer_for_a_batch_that_cannot_be_read() {
+    run(async {
+        let disk = with_rotten_remains().await;
+        disk.spoil(SECOND, 0);
+        let (_, found) = open(&disk, roomy()).await;
+        assert!(is_missed(&found, 3), "{found:?}");
+    });
+}
+
+#[test]
+fn remains_that_have_rotted_do_not_answer_for_a_batch_that_is_gone() {
+    run(async {
+        for left in [0, 512] {
+            let disk = with_rotten_remains().await;
+            disk.cut(SECOND, left);
+            let (_, found) = open(&disk, roomy()).await;
+            assert!(is_missed(&found, 3) && is_missed(&found, 4), "{left} bytes are left: {found:?}");
+        }
+    });
+}
+
+/// The real batch 2 is gone with its segment, and the marks tell of the two behind it. Then the write is stopped that
+/// was to say so.
+#[test]
+fn what_was_missed_is_still_missed_after_another_stopped_write() {
+    run(async {
+        let disk = MemDisk::new(1);
+        let wal = after_a_stopped_write(&disk).await;
+        for group in [3, 4, 4] {
+            put(&wal, group, vote("answered")).await.unwrap();
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+        wal.close().await;
+        disk.cut(SECOND, 0);
+        let (wal, found) = open(&disk, roomy()).await;
+        assert!(is_missed(&found, 3), "{found:?}");
+        let marks = disk.copy().take(|name| name == "wal/mark");
+        wal.submit(4, Record::Forget, None);
+        put(&wal, 4, entries(0, 2, 1, 900)).await.unwrap();
+        let newest = segment_file("wal", wal.stats().durable.segment);
+        disk.kill();
+        disk.put_back(&marks);
+        disk.boot().write(&newest, 1024, vec![0; 512].into(), true).await.unwrap();
+        let (_, again) = open(&disk, roomy()).await;
+        assert!(is_missed(&again, 3), "{again:?}");
+    });
+}
