@@ -109,6 +109,9 @@ impl Mark {
         kept: [bool; SLOTS],
         sync: bool,
     ) -> io::Result<()> {
+        if kept[0] && kept[1] && mistake!("wal.no_mark_after_two_losses") {
+            return Ok(());
+        }
         match disk.write(&mark_file(dir), self.place(kept), self.encode(seed), sync).await {
             Err(error) if error.kind() == io::ErrorKind::StorageFull => Ok(()),
             written => written,

@@ -199,7 +199,8 @@ async fn settle(
                 active = Some(Active { id: file.id, len: file.len, next: file.end });
             }
         }
-        if !file.empty && !mistake!("wal.rotten_segment_left") {
+        let is_spare = file.empty && (beyond || mistake!("wal.emptied_segment_left"));
+        if !is_spare && !mistake!("wal.rotten_segment_left") {
             // Nothing in it may be good, and it goes all the same when those before it go: were it to stay,
             // all that lay beside it would be missed each time the log is opened.
             fold.book.touch(file.id);

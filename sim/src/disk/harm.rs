@@ -40,6 +40,11 @@ pub fn rot_last(disk: &MemDisk, rng: &mut Rng, which: impl Fn(&str) -> bool) -> 
     disk.flip(&name, at, 1 << bit).then(|| format!("bit {bit} of byte {at} of {name}"))
 }
 
+/// Whether this is what [`rot`] or [`rot_last`] has said.
+pub fn is_a_bit(place: &str) -> bool {
+    place.starts_with("bit ")
+}
+
 /// A sector of one of these files cannot be read any more, if there is any with anything in it, and where that is.
 pub fn spoil(disk: &MemDisk, rng: &mut Rng, which: impl Fn(&str) -> bool) -> Option<String> {
     let (name, data) = pick(disk, rng, which)?;

@@ -7,7 +7,7 @@ mod checks;
 mod strangers;
 mod trouble;
 
-use std::{io, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
 
 use stakehold_raft::{
     disk::{Faults, MemDisk},
@@ -29,7 +29,7 @@ use crate::{
 
 /// What must happen in a hundred episodes.
 #[cfg(test)]
-pub const HAPPENS: [&str; 18] = [
+pub const HAPPENS: [&str; 19] = [
     "answered",
     "crashed",
     "killed",
@@ -44,6 +44,7 @@ pub const HAPPENS: [&str; 18] = [
     "written elsewhere",
     "damage named",
     "harm outlived",
+    "harmed again",
     "group forgotten",
     "written out",
     "taken along",
@@ -60,6 +61,9 @@ const REST: Duration = Duration::from_millis(100);
 const SEALED_KEPT: usize = 2;
 /// Segments that may lie about although nobody needs them: those, and the newest.
 const SEGMENTS_KEPT: u64 = SEALED_KEPT as u64 + 1;
+/// So many stories of a hundred go on with a disk that is [dying](Story::dying), for so many lives.
+const DYING_PERCENT: u64 = 33;
+const DYING_LIVES: i64 = 16;
 
 type Answers = Vec<(usize, oneshot::Receiver<io::Result<()>>)>;
 
@@ -82,6 +86,10 @@ struct Story<'a> {
     was_harmed: bool,
     /// The newest segment that there was then: their names are in the order of their numbers.
     harmed_through: Option<String>,
+    /// The next harm comes as soon as the last is made good, while what is left of it still lies about.
+    dying: bool,
+    /// Every bit that has flipped, in words.
+    rotted: BTreeSet<String>,
     label_harmed: bool,
     /// The mark has rotted since the log was last opened.
     mark_harmed: bool,
@@ -126,6 +134,8 @@ pub fn live(seed: u64, counts: &mut Counts, told: &mut Vec<String>) -> Result<()
         harmed: false,
         was_harmed: false,
         harmed_through: None,
+        dying: false,
+        rotted: BTreeSet::new(),
         label_harmed: false,
         mark_harmed: false,
         unsynced: false,
@@ -135,21 +145,11 @@ pub fn live(seed: u64, counts: &mut Counts, told: &mut Vec<String>) -> Result<()
         taken: (0, 0),
         term: 1,
     };
-    for _ in 0..lives {
-        let runtime = runtime(story.rng.draw());
-        runtime.block_on(story.life(rots))?;
-        drop(runtime);
-        story.between_lives(rots);
-        story.outlive_harm();
-    }
-    // What is there in the end is there for whoever comes last, too.
-    for _ in 0..2 {
-        runtime(story.rng.draw()).block_on(async {
-            story.disk.set_faults(Faults::default());
-            let (_, found) = story.open(&Arc::default()).await.map_err(does_not_open)?;
-            story.judge(&found)
-        })?;
-        story.disk.kill();
+    story.lives(lives, rots)?;
+    if story.rng.percent(DYING_PERCENT) {
+        story.tell("the disk is dying");
+        story.dying = true;
+        story.lives(DYING_LIVES, true)?;
     }
     Ok(())
 }
@@ -182,6 +182,38 @@ impl Story<'_> {
 
     async fn open(&self, fate: &Arc<SimFate>) -> Result<(Wal, Recovered), WalError> {
         Wal::open(&world(&self.disk, fate.clone()), self.config.clone()).await
+    }
+
+    /// So many lives, and what becomes of the disk between them.
+    fn lives(&mut self, lives: i64, rots: bool) -> Result<(), Violation> {
+        for _ in 0..lives {
+            let runtime = runtime(self.rng.draw());
+            runtime.block_on(self.life(rots))?;
+            drop(runtime);
+            if let Some(place) = self.between_lives(rots) {
+                // A bit that flips back may bring back a write that was cut, and that nobody was told of. No harm is
+                // done by that, and the model has forgotten it.
+                if harm::is_a_bit(&place) && !self.rotted.insert(place) && self.dying {
+                    return Ok(());
+                }
+            }
+            self.outlive_harm();
+        }
+        // What is there in the end is there for whoever comes last, too.
+        let before = (self.states.clone(), self.certain, self.harmed, self.mark_harmed);
+        for _ in 0..2 {
+            runtime(self.rng.draw()).block_on(async {
+                self.disk.set_faults(Faults::default());
+                let (_, found) = self.open(&Arc::default()).await.map_err(does_not_open)?;
+                self.judge(&found)
+            })?;
+            self.disk.kill();
+        }
+        if !self.last().broken.is_empty() {
+            // Nobody has written down yet that something is lost.
+            (self.states, self.certain, self.harmed, self.mark_harmed) = before;
+        }
+        Ok(())
     }
 
     /// From its opening to its end, whichever that is.

@@ -24,7 +24,7 @@ impl Story<'_> {
         let trouble = match self.rng.below(12) {
             0 => Trouble::FailWrite(number),
             1 | 6 => Trouble::FailSync(number),
-            2 | 3 if harms && !self.was_harmed => Trouble::WriteElsewhere(number),
+            2 | 3 if harms && (!self.was_harmed || self.dying) => Trouble::WriteElsewhere(number),
             4 | 5 => Trouble::Full(self.rng.below(4 * self.config.segment_bytes)),
             _ => Trouble::Nothing,
         };
@@ -45,16 +45,17 @@ impl Story<'_> {
         trouble
     }
 
-    /// What becomes of the disk while nobody runs on it.
-    pub fn between_lives(&mut self, rots: bool) {
+    /// What becomes of the disk while nobody runs on it; which place has rotted, if any.
+    pub fn between_lives(&mut self, rots: bool) -> Option<String> {
         // Damage that a power loss may yet change: who has judged it must make it last.
         let unsure = std::mem::take(&mut self.unsynced) && !self.was_harmed && self.rng.percent(50);
-        if !rots || !(unsure || self.rng.percent(35)) {
-            return;
+        if !rots || !(unsure || self.dying || self.rng.percent(35)) {
+            return None;
         }
         let (kind, label_harmed) = (self.rng.below(12), self.label_harmed);
-        // Who lost two things may not be able to tell.
-        let may_harm = !self.was_harmed;
+        // Who lost two things at once may not be able to tell.
+        let again = self.dying && self.was_harmed && !self.harmed;
+        let may_harm = !self.was_harmed || again;
         let rotted = match kind {
             _ if unsure => {
                 self.harmed = true;
@@ -67,6 +68,7 @@ impl Story<'_> {
             }
             // The mark proves something while it is there, and may be all that says what is missing.
             1 if may_harm => {
+                self.harmed |= again;
                 (self.proven, self.rested, self.mark_harmed) = (false, false, true);
                 harm::rot(&self.disk, &mut self.rng, true, |name| name.ends_with("mark"))
             }
@@ -85,7 +87,7 @@ impl Story<'_> {
             _ if may_harm => {
                 self.harmed = true;
                 // A bit that has flipped tells of itself, and older programs leave no mark of a busy log.
-                if self.rng.percent(50) {
+                if !again && self.rng.percent(50) {
                     (self.proven, self.rested, self.mark_harmed) = (false, false, true);
                     self.disk.take(|name| name.ends_with("mark"));
                     self.tell("the mark is gone");
@@ -95,11 +97,15 @@ impl Story<'_> {
             }
             _ => None,
         };
+        if again && self.harmed {
+            self.count("harmed again");
+        }
         self.was_harmed |= self.harmed;
-        if let Some(place) = rotted {
+        if let Some(place) = &rotted {
             self.tell(format!("{place} rots"));
             self.count("byte rotted");
         }
+        rotted
     }
 
     /// Once no segment is left of those that there were, nothing is left of what was done to them.
