@@ -158,6 +158,12 @@ mod tests {
         episode(65_798).unwrap_or_else(|failure| panic!("{failure}"));
     }
 
+    /// A segment loses an end in which nothing was answered, and a mark that stays knows how long it was.
+    #[test]
+    fn a_segment_that_has_shrunk_is_not_filled_up() {
+        episode(100_207).unwrap_or_else(|failure| panic!("{failure}"));
+    }
+
     #[test]
     fn everything_happens_and_nothing_is_lost() {
         let mut counts = Counts::new();

@@ -193,9 +193,12 @@ async fn settle(
                 continue;
             }
         } else if let Some(place) = last.filter(|place| file.id == place.segment) {
+            // A file that has lost only blank blocks would look cut short once it is full.
+            let was_longer = |mark: &Mark| mark.durable.segment == file.id && mark.open_to > file.len;
+            let is_whole = file.end <= file.len && !fold.marks.iter().flatten().any(was_longer);
             if mistake!("wal.remains_written_over") {
                 active = Some(Active { id: file.id, len: file.len, next: place.offset });
-            } else if tail.clean && file.end <= file.len && !fold.book.has_hole(file.id) {
+            } else if tail.clean && is_whole && !fold.book.has_hole(file.id) {
                 active = Some(Active { id: file.id, len: file.len, next: file.end });
             }
         }
