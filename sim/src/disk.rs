@@ -57,7 +57,7 @@ pub struct Failure {
 }
 
 /// One disk's story: a log that is opened, written and stopped, again and again, and then snapshots in the
-/// same way. The same seed is the same story, for ever.
+/// same way. The same seed is the same story, as long as the log writes the same to the same places.
 ///
 /// # Errors
 /// The first violation.
@@ -140,28 +140,10 @@ mod tests {
         assert_ne!(episode(7), episode(8));
     }
 
-    /// The log's only batch is its third and cannot be read, and the mark still tells of the first.
-    #[test]
-    fn an_old_mark_does_not_say_whose_an_unreadable_beginning_was() {
-        episode(107_889_944_476_830).unwrap_or_else(|failure| panic!("{failure}"));
-    }
-
-    /// All segments are lost while three marks tell of batches in them, and the log begins anew.
-    #[test]
-    fn what_was_lost_once_is_not_lost_again() {
-        episode(107_913_327_939_159).unwrap_or_else(|failure| panic!("{failure}"));
-    }
-
     /// Three batches are missing, and each of three marks says whose one of them was.
     #[test]
     fn a_third_mark_that_tells_is_kept_too() {
         episode(65_798).unwrap_or_else(|failure| panic!("{failure}"));
-    }
-
-    /// A segment loses an end in which nothing was answered, and a mark that stays knows how long it was.
-    #[test]
-    fn a_segment_that_has_shrunk_is_not_filled_up() {
-        episode(100_207).unwrap_or_else(|failure| panic!("{failure}"));
     }
 
     #[test]

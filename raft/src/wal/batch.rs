@@ -203,6 +203,10 @@ fn is_zero(bytes: &[u8]) -> bool {
     bytes.chunks(ZEROS.len()).all(|chunk| *chunk == ZEROS[..chunk.len()])
 }
 
+fn is_unreadable(block: &[u8]) -> bool {
+    block.iter().all(|byte| *byte == UNREADABLE)
+}
+
 /// Where the zeros begin that nothing follows. By the block first: a segment is mostly zeros.
 pub(super) fn zeros_from(data: &[u8]) -> usize {
     let block = BLOCK as usize;
@@ -281,7 +285,7 @@ pub(super) fn scan(data: &mut Vec<u8>, segment: u64, seed: Seed) -> Result<Scan,
         if let Some(Item::Bad(bad)) = items.last_mut() {
             bad.strays = strays(data, place, end, seed);
             bad.bytes = Bytes::copy_from_slice(&data[at..end]);
-            if bad.bytes.chunks(BLOCK as usize).any(|block| block.iter().all(|byte| *byte == UNREADABLE)) {
+            if bad.bytes.chunks(BLOCK as usize).any(is_unreadable) {
                 bad.what = "the disk cannot read it".into();
             }
         }
@@ -393,7 +397,11 @@ fn skip(data: &[u8], at: usize, zeros_from: usize, seed: Seed, place: Position, 
     }
     let header_sector_missing = is_zero(&data[at..at + SECTOR]);
     let cut_within_header = zeros_from < at + HEADER;
-    let torn = header_sector_missing || cut_within_header;
+    // Amid zeros an unreadable block is a bad sector where nothing was yet. Beside anything else it may be a batch
+    // behind one that went astray.
+    let blocks = || data[at..end].chunks(block).filter(|block| !is_zero(block));
+    let may_hide_a_batch = batch.is_none() && blocks().any(is_unreadable) && !blocks().all(is_unreadable);
+    let torn = (header_sector_missing || cut_within_header) && !may_hide_a_batch;
     Bad { offset: at as u64, end: end as u64, batch, strays: Vec::new(), bytes: Bytes::new(), torn, what: what.into() }
 }
 

@@ -78,14 +78,18 @@ impl<'a> Fold<'a> {
         }
     }
 
-    /// Takes in a segment. One with nothing good before it and a beginning that cannot be read has its
+    /// Takes in a segment. One with nothing good before it and a beginning that is damaged has its
     /// checkpoints no more: where a later one has them, it does not matter ([`Fold::check_entries`] misses
     /// entries that are still needed).
     pub fn segment(&mut self, segment: u64, items: Vec<Item>, data: Vec<u8>) {
+        // Whether its number can be read must not count: it is judged alike when the segments before it are gone.
+        // Only the very first batch has no checkpoints.
+        let had_checkpoints =
+            |bad: &Bad| bad.batch.as_ref().is_none_or(|(number, _)| *number > 1 && !mistake!("wal.beginning_missed"));
         if self.expected.is_none() && self.pending.is_empty() {
             match items.first() {
                 Some(Item::Good { .. }) => self.headless.clear(),
-                Some(Item::Bad(bad)) if !self.headless.is_empty() || bad.batch.is_none() => {
+                Some(Item::Bad(bad)) if !self.headless.is_empty() || had_checkpoints(bad) => {
                     self.headless.push((segment, items, data));
                     return;
                 }
@@ -128,10 +132,7 @@ impl<'a> Fold<'a> {
     }
 
     fn good(&mut self, number: u64, place: Position, end: u64, frames: Vec<(Group, Frame)>) {
-        // A segment begins with checkpoints: with nothing good before it, what lies there does not matter, or is
-        // missed by its entries (`check_entries`).
-        let begins = place.offset == 0 && !mistake!("wal.beginning_missed");
-        let base = self.expected.is_none() && (self.pending.is_empty() || begins);
+        let base = self.expected.is_none() && self.pending.is_empty();
         let expected =
             self.expected.unwrap_or(if base { number } else { self.first_pending().min(number.saturating_sub(1)) });
         if number > expected {
@@ -233,7 +234,7 @@ impl<'a> Fold<'a> {
             self.take(segment, items, &data);
             if self.expected.is_some() {
                 // What is good behind it will count no more once there is a segment with checkpoints.
-                self.lose(format!("{}: its beginning cannot be read", segment_file(self.dir, segment)));
+                self.lose(format!("{}: its beginning is damaged", segment_file(self.dir, segment)));
             }
         }
         let numbers = || self.pending.iter().flat_map(|(_, bad)| &bad.batch).map(|(number, _)| *number);
@@ -367,10 +368,13 @@ impl<'a> Fold<'a> {
         })
     }
 
-    /// Whether nothing at all is left, or older segments are gone and what is left begins with something that has no
-    /// number. Any batch may be missing then, and a mark that is old tells of another one.
+    /// Whether nothing at all is left, or what is left begins with something that has no number. Any batch may be
+    /// missing then, and a mark that is old tells of another one.
     fn numbers_are_guessed(&self) -> bool {
-        self.expected.is_none() && self.pending.first().is_none_or(|(segment, bad)| *segment > 1 && bad.batch.is_none())
+        let has_no_number = |(segment, bad): &(u64, Bad)| {
+            bad.batch.is_none() && !(*segment == 1 && mistake!("wal.unreadable_beginning_is_nobodys"))
+        };
+        self.expected.is_none() && self.pending.first().is_none_or(has_no_number)
     }
 
     fn lose(&mut self, sentence: String) {

@@ -11,8 +11,8 @@
 //! a power cut loses nothing but the proof) and synced when it is opened or closed, and before the
 //! first batch of a segment is answered: so the newest segment is missed, too, if it is gone or cut short.
 //! ```text
-//! two slots, at 0 and 4096, taken in turn by batch number, but where one is kept because it alone says
-//! whose a missing batch was; more, from 8192 on, only once all before them were:
+//! two slots, at 0 and 4096, of which the last that was synced is spared, and any that alone says whose a
+//! missing batch was; more, from 8192 on, only once all before them are:
 //!  0 magic "STAKEMRK" | 8 checksum of 12..end | 12 segment u64 | 20 offset u64 | 28 batch number u64
 //! | 36 count u16 | 38 group ids u16 ... (the last batch's groups) | the segment's length u64, or 0
 //! ```
@@ -90,34 +90,44 @@ pub(super) struct Mark {
     pub open_to: u64,
 }
 
-impl Mark {
-    /// Of two places in the file each takes the one where the one before the last was, unless what is there
-    /// is `kept`. If both are it takes the next that is not, and the last whatever that says: without an old mark more
+/// The places in the mark's file, and which of them are not to be written over.
+#[derive(Debug)]
+pub(super) struct Slots {
+    /// Those that say whose a missing batch was.
+    pub telling: [bool; SLOTS],
+    /// That of the last mark that was synced, or of the newest that was found. A write that fails or is stopped may
+    /// leave nothing in its place, and older marks do not know the newest segment.
+    pub relied_on: Option<usize>,
+}
+
+impl Slots {
+    /// The first that is neither telling nor `spared`, or else the last whatever that says: without an old mark more
     /// groups may be rebuilt than have to be, but without a new one nobody would miss the newest segment.
-    pub fn place(&self, kept: [bool; SLOTS]) -> u64 {
-        let next = (self.number % 2) as usize;
-        let free = [next, 1 - next].into_iter().chain(2..SLOTS).find(|slot| !kept[*slot]);
-        free.unwrap_or(SLOTS - 1) as u64 * BLOCK
+    fn free(&self, spared: Option<usize>) -> usize {
+        (0..SLOTS).find(|slot| !self.telling[*slot] && Some(*slot) != spared).unwrap_or(SLOTS - 1)
     }
 
-    /// Writes it to its [place](Self::place). Where there is no room for it, nothing is missing but a proof.
-    pub async fn write(
-        &self,
-        disk: &dyn Disk,
-        dir: &str,
-        seed: Seed,
-        kept: [bool; SLOTS],
-        sync: bool,
-    ) -> io::Result<()> {
-        if kept[0] && kept[1] && mistake!("wal.no_mark_after_two_losses") {
+    /// Writes an [encoded](Mark::encode) mark. Where the file cannot grow for it, it takes the place of the one that is
+    /// relied on. Where there is no room at all, nothing is missing but a proof.
+    pub async fn write(&mut self, disk: &dyn Disk, dir: &str, mark: Bytes, sync: bool) -> io::Result<()> {
+        if self.telling[0] && self.telling[1] && mistake!("wal.no_mark_after_two_losses") {
             return Ok(());
         }
-        match disk.write(&mark_file(dir), self.place(kept), self.encode(seed), sync).await {
-            Err(error) if error.kind() == io::ErrorKind::StorageFull => Ok(()),
-            written => written,
+        for slot in [self.free(self.relied_on), self.free(None)] {
+            match disk.write(&mark_file(dir), slot as u64 * BLOCK, mark.clone(), sync).await {
+                Err(error) if error.kind() == io::ErrorKind::StorageFull => continue,
+                written => written?,
+            }
+            if sync {
+                self.relied_on = Some(slot);
+            }
+            break;
         }
+        Ok(())
     }
+}
 
+impl Mark {
     pub fn encode(&self, seed: Seed) -> Bytes {
         let mut out = Vec::with_capacity(BLOCK as usize);
         out.extend_from_slice(MARK_MAGIC);

@@ -9,7 +9,8 @@
 //! superfluous was durable; groups whose live entries were in it have lost that batch (`fold`).
 //!
 //! A block that the disk cannot read counts as damage, too, and so does a newest segment that is gone or cut short.
-//! What nobody can tell: zeros in place of all that was written since the last mark.
+//! What nobody can tell: zeros in place of all that was written since the last mark, or the end of the log gone
+//! together with the mark that told of it.
 //!
 //! Nothing is written before all of it is read and judged. What the judgement rests on is made durable then,
 //! and kept until nobody needs the segments around what is missing: the last batch, what is left of what
@@ -27,7 +28,7 @@ use super::{
     Recovered, WalConfig, WalError,
     batch::{self, BLOCK, Bad, Seed, UNREADABLE, segment_file},
     fold::{Fold, Tail},
-    labels::{self, MARK_FILE, Mark, SLOTS, mark_file},
+    labels::{self, MARK_FILE, Mark, SLOTS, Slots, mark_file},
     writer::{Active, Start},
 };
 use crate::{
@@ -133,11 +134,16 @@ struct Segment {
     empty: bool,
 }
 
+/// The mark of the latest batch, and its slot. Of two for the same batch, the one by which more may have followed.
+fn newest_mark<'a>(fold: &'a Fold<'_>) -> Option<(usize, &'a Mark)> {
+    let marks = fold.marks.iter().enumerate().filter_map(|(slot, mark)| Some((slot, mark.as_ref()?)));
+    marks.max_by_key(|(_, mark)| (mark.number, mark.open_to))
+}
+
 /// Whether the segment that was being written has lost its end, or everything. A busy log's mark is old: nobody knows
 /// what was behind it. Segments have their whole length before they are written to, so no crash does that.
 fn is_cut_short(fold: &Fold<'_>, files: &[Segment]) -> bool {
-    // A log that was closed and opened again may have two of the same batch.
-    let Some(mark) = fold.marks.iter().flatten().max_by_key(|mark| (mark.number, mark.open_to)) else { return false };
+    let Some((_, mark)) = newest_mark(fold) else { return false };
     let segment = mark.durable.segment;
     // A later batch may be in a segment with a lower number: a log that has lost segments takes their names again.
     let went_on = fold.expected.is_some_and(|next| next > mark.number + 1);
@@ -182,9 +188,15 @@ async fn settle(
     let mut active = None;
     let mut spares = VecDeque::new();
     let mut next_segment = 1;
+    // Damage stays, and what is written from now on must lie behind it: not in an older segment that has lost everything.
+    let newest_kept = if tail.cut {
+        last.map(|place| place.segment)
+    } else {
+        files.iter().rfind(|file| !file.empty).map(|file| file.id)
+    };
     for file in files {
-        let beyond = last.is_none_or(|place| file.id > place.segment);
-        if beyond && (tail.cut || file.empty) {
+        let beyond = Some(file.id) > newest_kept;
+        if beyond {
             if file.empty && file.len >= config.segment_bytes {
                 spares.push_back(file.id);
             } else {
@@ -210,13 +222,14 @@ async fn settle(
         }
         next_segment = file.id + 1;
     }
+    let mut slots = Slots { telling: fold.telling, relied_on: newest_mark(&fold).map(|(slot, _)| slot) };
     // The last life may have ended between a segment's first batch and the mark that tells of it.
     if let Some(durable) = last.filter(|_| tail.cut && !mistake!("wal.segment_found_and_not_marked")) {
         let open_to = active.as_ref().map_or(0, |active| active.len);
         let mark = Mark { durable, number: tail.next - 1, groups: fold.last_groups.clone(), open_to };
-        mark.write(disk, dir, seed, fold.telling, true).await.map_err(failed(&mark_file(dir)))?;
+        slots.write(disk, dir, mark.encode(seed), true).await.map_err(failed(&mark_file(dir)))?;
     }
-    let Fold { groups, book, ends, last_groups, damaged, lost, telling, .. } = fold;
+    let Fold { groups, book, ends, last_groups, damaged, lost, .. } = fold;
     let recovered = Recovered { groups, cut_bytes: tail.cut_bytes, damaged, lost };
     let start = Start {
         book,
@@ -227,7 +240,7 @@ async fn settle(
         number: tail.next,
         durable: last.unwrap_or_default(),
         last_groups: if tail.cut { last_groups } else { BTreeSet::new() },
-        kept_marks: telling,
+        slots,
     };
     Ok(Opened { recovered, start })
 }

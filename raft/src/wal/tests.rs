@@ -1,6 +1,7 @@
 //! Tests of the log, on a disk in memory that loses and breaks what it may, and on a real one.
 
 mod busy;
+mod crumbling;
 mod cuts;
 mod damage;
 mod dying;

@@ -26,7 +26,7 @@ use super::{
     batch::{self, BLOCK, HEADER, Seed, segment_file},
     book::{Book, Op},
     frame,
-    labels::{Mark, SLOTS, mark_file},
+    labels::{Mark, Slots, mark_file},
 };
 use crate::{mistake, reached, seam::World, seldom, timer};
 
@@ -61,8 +61,7 @@ pub(super) struct Start {
     pub durable: Position,
     /// Of the last batch; empty if the mark is not to be written.
     pub last_groups: BTreeSet<Group>,
-    /// Marks that no other takes the place of while there is another place.
-    pub kept_marks: [bool; SLOTS],
+    pub slots: Slots,
 }
 
 /// Records that will be written together.
@@ -182,7 +181,7 @@ pub(super) fn start(world: &World, config: WalConfig, start: Start) -> (Arc<Shar
         number: start.number,
         durable: start.durable,
         last_groups: start.last_groups,
-        kept_marks: start.kept_marks,
+        slots: start.slots,
     };
     (shared, vec![tokio::spawn(writer.run()), tokio::spawn(keeper.run())])
 }
@@ -329,7 +328,7 @@ struct Writer {
     durable: Position,
     /// Of the last batch, for the mark; empty while there is none to write.
     last_groups: BTreeSet<Group>,
-    kept_marks: [bool; SLOTS],
+    slots: Slots,
 }
 
 impl Writer {
@@ -354,7 +353,7 @@ impl Writer {
                 break;
             } else if marked && self.shared.slow_for().is_some() && !mistake!("wal.slow_until_the_next_batch") {
                 let is_idle = timer::timeout(RETRY_SLOW, self.shared.wake.notified()).await.is_err();
-                if is_idle && !self.shared.timed(self.mark(true)).await {
+                if is_idle && !self.shared.clone().timed(self.mark(true)).await {
                     return;
                 }
             } else if marked {
@@ -423,7 +422,7 @@ impl Writer {
         // Nothing in the older segments tells of this one: were its file lost, the log would seem to end with them.
         if place.offset == 0
             && !mistake!("wal.segment_not_marked")
-            && let Err(error) = self.shared.timed(self.write_mark(true)).await
+            && let Err(error) = self.shared.clone().timed(self.write_mark(true)).await
         {
             self.mark_failed(Some(batch), &error);
             return false;
@@ -457,14 +456,14 @@ impl Writer {
     }
 
     /// Notes how far the log is durable. False when the log has failed.
-    async fn mark(&self, sync: bool) -> bool {
+    async fn mark(&mut self, sync: bool) -> bool {
         self.write_mark(sync).await.inspect_err(|error| self.mark_failed(None, error)).is_ok()
     }
 
-    async fn write_mark(&self, sync: bool) -> io::Result<()> {
+    async fn write_mark(&mut self, sync: bool) -> io::Result<()> {
         let open_to = self.active.as_ref().map_or(0, |active| active.len);
         let mark = Mark { durable: self.durable, number: self.number - 1, groups: self.last_groups.clone(), open_to };
-        mark.write(&*self.world.disk, &self.config.dir, self.seed, self.kept_marks, sync).await
+        self.slots.write(&*self.world.disk, &self.config.dir, mark.encode(self.seed), sync).await
     }
 
     fn mark_failed(&self, batch: Option<Gathering>, error: &io::Error) {

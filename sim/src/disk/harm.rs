@@ -1,5 +1,7 @@
 //! What becomes of a disk while nobody runs on it.
 
+use std::fmt;
+
 use stakehold_raft::disk::MemDisk;
 
 use crate::rng::Rng;
@@ -11,9 +13,30 @@ const SECTOR: usize = 512;
 /// What a file system gives a file, and a log its batches, whole numbers of.
 const BLOCK: usize = 4096;
 
+/// A bit that has flipped.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Flip {
+    file: String,
+    at: usize,
+    bit: u8,
+}
+
+impl Flip {
+    /// None if there is no such byte.
+    fn on(disk: &MemDisk, file: String, at: usize, bit: u8) -> Option<Self> {
+        disk.flip(&file, at, 1 << bit).then_some(Self { file, at, bit })
+    }
+}
+
+impl fmt::Display for Flip {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "bit {} of byte {} of {}", self.bit, self.at, self.file)
+    }
+}
+
 /// Flips a bit in one of these files, if there are any with anything in them, and says where. Never in zeros
 /// at the end, which nobody wrote. Only if it `may_zero` one, a sector can be all zeros then.
-pub fn rot(disk: &MemDisk, rng: &mut Rng, may_zero: bool, which: impl Fn(&str) -> bool) -> Option<String> {
+pub fn rot(disk: &MemDisk, rng: &mut Rng, may_zero: bool, which: impl Fn(&str) -> bool) -> Option<Flip> {
     let (name, data) = pick(disk, rng, which)?;
     let mut at = rng.below(data.len() as u64);
     if rng.percent(50) {
@@ -27,22 +50,42 @@ pub fn rot(disk: &MemDisk, rng: &mut Rng, may_zero: bool, which: impl Fn(&str) -
     if !may_zero {
         bit = bit_to_flip(&data, at as usize, bit);
     }
-    disk.flip(&name, at as usize, 1 << bit).then(|| format!("bit {bit} of byte {at} of {name}"))
+    Flip::on(disk, name, at as usize, bit)
 }
 
 /// Flips a bit of what was written last to the youngest of these files, and says where.
-pub fn rot_last(disk: &MemDisk, rng: &mut Rng, which: impl Fn(&str) -> bool) -> Option<String> {
+pub fn rot_last(disk: &MemDisk, rng: &mut Rng, which: impl Fn(&str) -> bool) -> Option<Flip> {
     let (name, data) = written(disk, which).pop()?;
     let end = data.len().saturating_sub(BLOCK)..data.len();
     let places: Vec<usize> = end.filter(|at| ![0, FILLER].contains(&data[*at])).collect();
     let at = *places.get(rng.below(places.len() as u64) as usize)?;
     let bit = bit_to_flip(&data, at, rng.below(8) as u8);
-    disk.flip(&name, at, 1 << bit).then(|| format!("bit {bit} of byte {at} of {name}"))
+    Flip::on(disk, name, at, bit)
 }
 
-/// Whether this is what [`rot`] or [`rot_last`] has said.
-pub fn is_a_bit(place: &str) -> bool {
-    place.starts_with("bit ")
+/// A sector or a block of one of these files is zeros again, as if the disk had only said that it wrote it.
+pub fn blank(disk: &MemDisk, rng: &mut Rng, which: impl Fn(&str) -> bool) -> Option<String> {
+    let (name, data) = pick(disk, rng, which)?;
+    let size = *rng.pick(&[SECTOR, BLOCK]);
+    let from = rng.below(data.len() as u64) as usize / size * size;
+    cover(disk, &name, from, &[0; BLOCK][..size]);
+    Some(format!("a stretch of {size} bytes from byte {from} of {name}, now zeros,"))
+}
+
+/// A block of one of these files reads as another one does, as if the file system had given both the same place.
+pub fn cross_link(disk: &MemDisk, rng: &mut Rng, which: impl Fn(&str) -> bool) -> Option<String> {
+    let ((name, data), (other, others)) = (pick(disk, rng, &which)?, pick(disk, rng, &which)?);
+    let [at, from] = [&data, &others].map(|data| rng.below(data.len() as u64) as usize / BLOCK * BLOCK);
+    cover(disk, &name, at, others[from..].chunks(BLOCK).next()?);
+    Some(format!("the block at {at} of {name}, now the one at {from} of {other},"))
+}
+
+/// Other bytes in the place of those from `from` on, as far as the file goes.
+fn cover(disk: &MemDisk, name: &str, from: usize, with: &[u8]) {
+    let data = disk.contents(name).unwrap_or_default();
+    for ((at, old), new) in data.iter().enumerate().skip(from).zip(with) {
+        disk.flip(name, at, old ^ new);
+    }
 }
 
 /// A sector of one of these files cannot be read any more, if there is any with anything in it, and where that is.

@@ -15,7 +15,10 @@ use stakehold_raft::{
 };
 use tokio::{sync::oneshot, time};
 
-use self::{asks::fact, trouble::Trouble};
+use self::{
+    asks::fact,
+    trouble::{Health, Trouble},
+};
 use super::{
     harm,
     model::{GROUPS, State, is_lost},
@@ -29,7 +32,7 @@ use crate::{
 
 /// What must happen in a hundred episodes.
 #[cfg(test)]
-pub const HAPPENS: [&str; 19] = [
+pub const HAPPENS: [&str; 20] = [
     "answered",
     "crashed",
     "killed",
@@ -45,6 +48,7 @@ pub const HAPPENS: [&str; 19] = [
     "damage named",
     "harm outlived",
     "harmed again",
+    "harmed twice at once",
     "group forgotten",
     "written out",
     "taken along",
@@ -61,9 +65,12 @@ const REST: Duration = Duration::from_millis(100);
 const SEALED_KEPT: usize = 2;
 /// Segments that may lie about although nobody needs them: those, and the newest.
 const SEGMENTS_KEPT: u64 = SEALED_KEPT as u64 + 1;
-/// So many stories of a hundred go on with a disk that is [dying](Story::dying), for so many lives.
+/// So many stories of a hundred go on with a disk that is [dying](Health::Dying), for so many lives.
 const DYING_PERCENT: u64 = 33;
 const DYING_LIVES: i64 = 16;
+/// The same of the others, and one that [crumbles](Health::Crumbling).
+const CRUMBLING_PERCENT: u64 = 50;
+const CRUMBLING_LIVES: i64 = 10;
 
 type Answers = Vec<(usize, oneshot::Receiver<io::Result<()>>)>;
 
@@ -86,12 +93,12 @@ struct Story<'a> {
     was_harmed: bool,
     /// The newest segment that there was then: their names are in the order of their numbers.
     harmed_through: Option<String>,
-    /// The next harm comes as soon as the last is made good, while what is left of it still lies about.
-    dying: bool,
-    /// Every bit that has flipped, in words.
-    rotted: BTreeSet<String>,
+    health: Health,
+    flipped: BTreeSet<harm::Flip>,
+    /// One of those has flipped once more since the last life.
+    flipped_back: bool,
     label_harmed: bool,
-    /// The mark has rotted since the log was last opened.
+    /// The mark has rotted, or may have gone astray, and no new one was written since.
     mark_harmed: bool,
     /// The process has ended after a write or a sync of a segment had failed, and the machine goes on.
     unsynced: bool,
@@ -134,8 +141,9 @@ pub fn live(seed: u64, counts: &mut Counts, told: &mut Vec<String>) -> Result<()
         harmed: false,
         was_harmed: false,
         harmed_through: None,
-        dying: false,
-        rotted: BTreeSet::new(),
+        health: Health::Sound,
+        flipped: BTreeSet::new(),
+        flipped_back: false,
         label_harmed: false,
         mark_harmed: false,
         unsynced: false,
@@ -148,8 +156,12 @@ pub fn live(seed: u64, counts: &mut Counts, told: &mut Vec<String>) -> Result<()
     story.lives(lives, rots)?;
     if story.rng.percent(DYING_PERCENT) {
         story.tell("the disk is dying");
-        story.dying = true;
+        story.health = Health::Dying;
         story.lives(DYING_LIVES, true)?;
+    } else if story.rng.percent(CRUMBLING_PERCENT) {
+        story.tell("the disk crumbles");
+        story.health = Health::Crumbling;
+        story.lives(CRUMBLING_LIVES, true)?;
     }
     Ok(())
 }
@@ -190,12 +202,11 @@ impl Story<'_> {
             let runtime = runtime(self.rng.draw());
             runtime.block_on(self.life(rots))?;
             drop(runtime);
-            if let Some(place) = self.between_lives(rots) {
-                // A bit that flips back may bring back a write that was cut, and that nobody was told of. No harm is
-                // done by that, and the model has forgotten it.
-                if harm::is_a_bit(&place) && !self.rotted.insert(place) && self.dying {
-                    return Ok(());
-                }
+            self.between_lives(rots);
+            // A bit that flips back may bring back a write that was cut, and that nobody was told of. No harm is
+            // done by that, and the model has forgotten it.
+            if std::mem::take(&mut self.flipped_back) && self.health != Health::Sound {
+                return Ok(());
             }
             self.outlive_harm();
         }
@@ -226,14 +237,14 @@ impl Story<'_> {
             self.stop();
             return Ok(());
         };
-        let before = (self.states.clone(), self.certain);
+        let before = (self.states.clone(), self.certain, self.mark_harmed);
         self.judge(&found)?;
         if !self.last().broken.is_empty() && !self.begin_anew(&wal, &delays).await? {
             // That something is lost is not on the disk yet: it may look otherwise next time.
             self.harmed = true;
             let forgotten = std::mem::replace(&mut self.states, before.0);
             self.states.extend(forgotten.into_iter().skip(1));
-            self.certain = before.1;
+            (self.certain, self.mark_harmed) = (before.1, before.2);
             // A process that is gone leaves all that it had written: more often it is the power.
             if self.rng.percent(50) {
                 self.lose_power();
@@ -266,7 +277,9 @@ impl Story<'_> {
             self.submit(&wal, GROUPS[0], Record::Vote { vote: fact(3) }, true);
             self.settle(&wal, &delays).await?;
         }
-        if goes_on && self.rng.percent(20) {
+        // More can be done to a log that was closed.
+        let closes = if self.health == Health::Crumbling { 60 } else { 20 };
+        if goes_on && self.rng.percent(closes) {
             self.close(&wal, &fate).await?;
         }
         self.end()

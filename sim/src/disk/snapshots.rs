@@ -262,7 +262,7 @@ impl Story<'_> {
         let rotted = match self.rng.below(5) {
             0 => harm::cut(&self.disk, &mut self.rng, which),
             1 => harm::spoil(&self.disk, &mut self.rng, which),
-            _ => harm::rot(&self.disk, &mut self.rng, true, which),
+            _ => harm::rot(&self.disk, &mut self.rng, true, which).map(|flip| flip.to_string()),
         };
         if rotted.is_some() {
             self.newest.entry(group).or_default().rotted = true;

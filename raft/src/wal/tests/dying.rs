@@ -8,16 +8,21 @@ use super::{
 };
 use crate::wal::batch::segment_file;
 
-/// The remains of a stopped batch 2 of group 1 have rotted. The real batch 2 is of group 3, and the mark tells of the
+/// There are the remains of a stopped batch 2 of group 1. The real batch 2 is of group 3, and the mark tells only of the
 /// next.
-async fn with_rotten_remains() -> MemDisk {
-    let disk = MemDisk::new(1);
-    let wal = after_a_stopped_write(&disk).await;
+async fn with_remains(disk: &MemDisk) -> Wal {
+    let wal = after_a_stopped_write(disk).await;
     put(&wal, 3, entries(0, 0, 1, 900)).await.unwrap();
-    remove_mark(&disk).await;
+    remove_mark(disk).await;
     disk.boot().create("wal/mark", 2 * BLOCK as u64).await.unwrap();
     put(&wal, 4, vote("the last")).await.unwrap();
     tokio::time::sleep(Duration::from_millis(50)).await;
+    wal
+}
+
+async fn with_rotten_remains() -> MemDisk {
+    let disk = MemDisk::new(1);
+    let _wal = with_remains(&disk).await;
     disk.kill();
     assert!(disk.flip(SEGMENT, BLOCK + 1024, 1), "no sector of it is missing any more");
     disk
@@ -45,18 +50,12 @@ fn remains_that_have_rotted_do_not_answer_for_a_batch_that_is_gone() {
     });
 }
 
-/// The real batch 2 is gone with its segment, and the marks tell of the two behind it. Then the write is stopped that
-/// was to say so.
+/// The real batch 2 is gone with its segment. Then the write is stopped that was to say so.
 #[test]
 fn what_was_missed_is_still_missed_after_another_stopped_write() {
     run(async {
         let disk = MemDisk::new(1);
-        let wal = after_a_stopped_write(&disk).await;
-        for group in [3, 4, 4] {
-            put(&wal, group, vote("answered")).await.unwrap();
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-        wal.close().await;
+        with_remains(&disk).await.close().await;
         disk.cut(SECOND, 0);
         let (wal, found) = open(&disk, roomy()).await;
         assert!(is_missed(&found, 3), "{found:?}");
@@ -69,5 +68,20 @@ fn what_was_missed_is_still_missed_after_another_stopped_write() {
         disk.boot().write(&newest, 1024, vec![0; 512].into(), true).await.unwrap();
         let (_, again) = open(&disk, roomy()).await;
         assert!(is_missed(&again, 3), "{again:?}");
+    });
+}
+
+/// It has lost only blank blocks, and a mark that stays knows how long it was: full, it would look cut short.
+#[test]
+fn a_segment_that_has_shrunk_is_not_filled_up() {
+    run(async {
+        let disk = MemDisk::new(1);
+        for life in 0..3 {
+            let (wal, found) = open(&disk, roomy()).await;
+            assert!(!is_missed(&found, 1), "in life {life}: {found:?}");
+            put(&wal, 1, vote("answered")).await.unwrap();
+            disk.kill();
+            disk.shorten(SEGMENT, 2 * BLOCK);
+        }
     });
 }

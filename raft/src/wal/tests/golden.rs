@@ -83,7 +83,6 @@ fn a_batch_and_the_labels_are_what_they_ever_were() {
         for (number, open_to) in [(41, 0), (42, 0), (43, 16 << 20)] {
             let durable = Position { segment: 12, offset: 8_192 };
             let mark = Mark { durable, number, groups: groups(), open_to };
-            assert_eq!(mark.place([false; labels::SLOTS]), number % 2 * batch::BLOCK);
             lines.read(&format!("mark {number}"), &mark.encode(seed), |line| {
                 let [read, ..] = Mark::read(line, seed);
                 expect(read.as_ref() == Some(&mark), read)

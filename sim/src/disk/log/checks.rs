@@ -8,7 +8,7 @@ use stakehold_raft::{
 };
 use tokio::{sync::oneshot, time};
 
-use super::{BLOCK, PATIENCE, REST, SEALED_KEPT, SEGMENTS_KEPT, Story, asks::fact, contents, is_segment};
+use super::{BLOCK, Health, PATIENCE, REST, SEALED_KEPT, SEGMENTS_KEPT, Story, asks::fact, contents, is_segment};
 use crate::{
     cluster::SimFate,
     disk::{harm::written_bytes, model::GROUPS},
@@ -124,7 +124,7 @@ impl Story<'_> {
         let no_room = matches!(told, Ok(Err(error)) if error.kind() == io::ErrorKind::StorageFull);
         if fate.reason().is_none() && !no_room {
             self.certain = self.states.len() - 1;
-            self.proven = !self.was_harmed;
+            self.proven = !self.was_harmed || self.health == Health::Crumbling;
         }
         Ok(())
     }

@@ -5,6 +5,17 @@ use stakehold_raft::disk::Faults;
 use super::{Story, is_segment};
 use crate::disk::harm;
 
+/// How soon one harm follows the other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Health {
+    /// When nothing is left of the last.
+    Sound,
+    /// As soon as the last is made good, while what is left of it still lies about.
+    Dying,
+    /// Several come together, and more before those are made good.
+    Crumbling,
+}
+
 /// What is to go wrong in a life.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Trouble {
@@ -24,7 +35,7 @@ impl Story<'_> {
         let trouble = match self.rng.below(12) {
             0 => Trouble::FailWrite(number),
             1 | 6 => Trouble::FailSync(number),
-            2 | 3 if harms && (!self.was_harmed || self.dying) => Trouble::WriteElsewhere(number),
+            2 | 3 if harms && (!self.was_harmed || self.health != Health::Sound) => Trouble::WriteElsewhere(number),
             4 | 5 => Trouble::Full(self.rng.below(4 * self.config.segment_bytes)),
             _ => Trouble::Nothing,
         };
@@ -36,7 +47,7 @@ impl Story<'_> {
             Trouble::FailSync(number) => faults.fail_sync = Some(number),
             Trouble::WriteElsewhere(number) => {
                 faults.misdirect = Some(number);
-                (self.harmed, self.was_harmed) = (true, true);
+                (self.harmed, self.was_harmed, self.mark_harmed) = (true, true, true);
                 self.count("written elsewhere");
             }
             Trouble::Full(room) => faults.capacity = Some(self.disk.used() + room),
@@ -45,32 +56,36 @@ impl Story<'_> {
         trouble
     }
 
-    /// What becomes of the disk while nobody runs on it; which place has rotted, if any.
-    pub fn between_lives(&mut self, rots: bool) -> Option<String> {
+    /// What becomes of the disk while nobody runs on it.
+    pub fn between_lives(&mut self, rots: bool) {
+        if self.health == Health::Crumbling {
+            return self.crumble();
+        }
+        let dying = self.health == Health::Dying;
         // Damage that a power loss may yet change: who has judged it must make it last.
         let unsure = std::mem::take(&mut self.unsynced) && !self.was_harmed && self.rng.percent(50);
-        if !rots || !(unsure || self.dying || self.rng.percent(35)) {
-            return None;
+        if !rots || !(unsure || dying || self.rng.percent(35)) {
+            return;
         }
         let (kind, label_harmed) = (self.rng.below(12), self.label_harmed);
         // Who lost two things at once may not be able to tell.
-        let again = self.dying && self.was_harmed && !self.harmed;
+        let again = dying && self.was_harmed && !self.harmed;
         let may_harm = !self.was_harmed || again;
         let rotted = match kind {
             _ if unsure => {
                 self.harmed = true;
-                harm::rot_last(&self.disk, &mut self.rng, is_segment)
+                harm::rot_last(&self.disk, &mut self.rng, is_segment).map(|flip| self.flipped(flip))
             }
             // Of its two copies the label needs one.
             0 => {
                 self.label_harmed = true;
-                harm::rot(&self.disk, &mut self.rng, true, |name| !label_harmed && name.ends_with("superblock"))
+                self.rot(true, |name| !label_harmed && name.ends_with("superblock"))
             }
             // The mark proves something while it is there, and may be all that says what is missing.
             1 if may_harm => {
                 self.harmed |= again;
                 (self.proven, self.rested, self.mark_harmed) = (false, false, true);
-                harm::rot(&self.disk, &mut self.rng, true, |name| name.ends_with("mark"))
+                self.rot(true, |name| name.ends_with("mark"))
             }
             2 | 3 if may_harm && (self.proven || self.rested) => {
                 (self.harmed, self.relies_on_rest) = (true, !self.proven);
@@ -93,19 +108,58 @@ impl Story<'_> {
                     self.tell("the mark is gone");
                 }
                 // Without the mark nobody can tell a sector of zeros from one that a stopped write left out.
-                harm::rot(&self.disk, &mut self.rng, self.proven, is_segment)
+                self.rot(self.proven, is_segment)
             }
             _ => None,
         };
         if again && self.harmed {
             self.count("harmed again");
         }
+        self.has_rotted(rotted);
+    }
+
+    /// Harms to segments, of any kind and side by side. But the end of the log does not go together with the mark that
+    /// tells of it: the disk would be as it was earlier.
+    fn crumble(&mut self) {
+        // What went astray may be all that tells of itself. Harmed too, it leaves zeros in the place of the last batch.
+        if self.mark_harmed && !self.proven {
+            return;
+        }
+        let may_zero = self.proven && !self.mark_harmed;
+        for _ in 0..self.rng.below(5) {
+            let rotted = match self.rng.below(9) {
+                0 | 1 => harm::spoil(&self.disk, &mut self.rng, is_segment),
+                2 if !self.mark_harmed => harm::lose(&self.disk, &mut self.rng, is_segment),
+                3 if may_zero => harm::cut(&self.disk, &mut self.rng, is_segment),
+                4 | 5 if may_zero => harm::blank(&self.disk, &mut self.rng, is_segment),
+                6 if may_zero => harm::cross_link(&self.disk, &mut self.rng, is_segment),
+                _ => self.rot(may_zero, is_segment),
+            };
+            if rotted.is_some() && std::mem::replace(&mut self.harmed, true) {
+                self.count("harmed twice at once");
+            }
+            self.has_rotted(rotted);
+        }
+    }
+
+    /// See [`harm::rot`].
+    fn rot(&mut self, may_zero: bool, which: impl Fn(&str) -> bool) -> Option<String> {
+        harm::rot(&self.disk, &mut self.rng, may_zero, which).map(|flip| self.flipped(flip))
+    }
+
+    /// Takes it down, and says where it is.
+    fn flipped(&mut self, flip: harm::Flip) -> String {
+        let place = flip.to_string();
+        self.flipped_back |= !self.flipped.insert(flip);
+        place
+    }
+
+    fn has_rotted(&mut self, place: Option<String>) {
         self.was_harmed |= self.harmed;
-        if let Some(place) = &rotted {
+        if let Some(place) = place {
             self.tell(format!("{place} rots"));
             self.count("byte rotted");
         }
-        rotted
     }
 
     /// Once no segment is left of those that there were, nothing is left of what was done to them.

@@ -55,6 +55,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A mark that alone says whose a missing batch was is written over." },
     Exhibit { name: "wal.no_mark_after_two_losses", layer: "log", level: Disk, oracle: "Disk", also: &[], needs: &[],
         what: "While both marks are kept for what was lost before, nothing tells of the log's newest segment." },
+    Exhibit { name: "wal.unreadable_beginning_is_nobodys", layer: "log", level: Disk, oracle: "Disk", also: &[], needs: &[],
+        what: "The first batch cannot be read and the others have rotted: only their groups are said to be lost." },
     Exhibit { name: "wal.emptied_segment_left", layer: "log", level: Disk, oracle: "Disk", also: &[], needs: &[],
         what: "The file of an old segment that has lost everything stays for ever." },
     Exhibit { name: "wal.large_batch_ends_the_node", layer: "log", level: Disk, oracle: "Disk", also: &[], needs: &[],

@@ -1,0 +1,108 @@
+//! A disk that crumbles: several harms at once.
+
+use std::time::Duration;
+
+use super::{
+    damage::{BLOCK, SECOND, SEGMENT, is_missed},
+    *,
+};
+use crate::wal::batch::{HEADER, segment_file};
+
+const MARK: &str = "wal/mark";
+
+/// A log of three segments, which an entry of group 1 keeps. Group 2 has votes in all of them, and one in the last.
+async fn three_segments(disk: &MemDisk) -> Wal {
+    let (wal, _) = open(disk, tiny()).await;
+    put(&wal, 1, entries(0, 0, 1, 10)).await.unwrap();
+    while wal.stats().durable.segment < 3 {
+        put(&wal, 2, vote("answered")).await.unwrap();
+    }
+    wal
+}
+
+#[test]
+fn the_log_goes_on_behind_damage_and_not_in_an_emptied_segment_before_it() {
+    run(async {
+        let disk = MemDisk::new(1);
+        three_segments(&disk).await.close().await;
+        disk.cut(SECOND, 0);
+        disk.spoil(&segment_file("wal", 3), 0);
+        let (wal, found) = open(&disk, tiny()).await;
+        found.damaged.keys().for_each(|group| wal.submit(*group, Record::Forget, None));
+        put(&wal, 2, vote("anew")).await.unwrap();
+        wal.close().await;
+        let (_, again) = open(&disk, tiny()).await;
+        assert!(!is_missed(&again, 2), "{again:?}");
+    });
+}
+
+#[test]
+fn rot_that_has_cost_a_group_nothing_does_not_when_the_segment_before_is_gone() {
+    run(async {
+        let disk = MemDisk::new(1);
+        three_segments(&disk).await.close().await;
+        disk.spoil(SEGMENT, 0);
+        assert!(disk.flip(SECOND, HEADER, 1));
+        for _ in 0..2 {
+            let (_, found) = open(&disk.copy(), tiny()).await;
+            assert!(is_missed(&found, 1) && !is_missed(&found, 2), "{found:?}");
+            disk.take(|name| name == SEGMENT);
+        }
+    });
+}
+
+#[test]
+fn a_batch_that_cannot_be_read_is_missed_behind_one_that_went_astray() {
+    run(async {
+        let disk = MemDisk::new(1);
+        let (wal, _) = open(&disk, roomy()).await;
+        for group in 1..=3 {
+            put(&wal, group, vote("answered")).await.unwrap();
+        }
+        disk.kill();
+        let second = disk.contents(SEGMENT).unwrap()[BLOCK..2 * BLOCK].to_vec();
+        disk.boot().write(SEGMENT, BLOCK as u64, vec![0; BLOCK].into(), true).await.unwrap();
+        disk.boot().write(SEGMENT, 5 * BLOCK as u64, second.into(), true).await.unwrap();
+        disk.spoil(SEGMENT, 2 * BLOCK);
+        let (_, found) = open(&disk, roomy()).await;
+        assert!(is_missed(&found, 2) && is_missed(&found, 3), "{found:?}");
+    });
+}
+
+#[test]
+fn the_newest_segment_is_missed_though_the_last_mark_was_torn() {
+    run(async {
+        for batches in 1..=2 {
+            let disk = MemDisk::new(1);
+            let wal = three_segments(&disk).await;
+            let before = disk.contents(MARK).unwrap();
+            for _ in 0..batches {
+                put(&wal, 2, vote("later")).await.unwrap();
+            }
+            // In virtual time: an idle log writes its mark.
+            tokio::time::sleep(Duration::from_millis(50)).await;
+            disk.kill();
+            let at = disk.contents(MARK).unwrap().iter().zip(&before).position(|(now, before)| now != before);
+            assert!(disk.flip(MARK, at.expect("a mark was written"), 1));
+            disk.take(|name| name == segment_file("wal", 3));
+            let (_, found) = open(&disk, tiny()).await;
+            assert!(is_missed(&found, 2), "after {batches}: {found:?}");
+        }
+    });
+}
+
+#[test]
+fn a_beginning_that_cannot_be_read_may_be_anybodys_whatever_has_rotted_behind_it() {
+    run(async {
+        let disk = MemDisk::new(1);
+        let (wal, _) = open(&disk, roomy()).await;
+        for group in 1..=2 {
+            put(&wal, group, vote("answered")).await.unwrap();
+        }
+        disk.kill();
+        disk.spoil(SEGMENT, 0);
+        assert!(disk.flip(SEGMENT, BLOCK + HEADER, 1));
+        let (_, found) = open(&disk, roomy()).await;
+        assert!(is_missed(&found, 1) && is_missed(&found, 2), "{found:?}");
+    });
+}
