@@ -520,7 +520,7 @@ fn config(cell: CellId, timing: &Timing) -> Result<openraft::Config, String> {
         enable_leader_restore: Some(mistake!("raft.leader_restore")),
         // A follower that no longer has what it had acknowledged is its disk's fault and must not take
         // the leader down with it. What it lacks is sent again, and until then it counts for nothing.
-        allow_log_reversion: Some(true),
+        allow_log_reversion: Some(!mistake!("raft.follower_never_forgets")),
         // A node that cannot win must not disturb those who can.
         enable_pre_vote: Some(!mistake!("raft.no_pre_vote")),
         snapshot_policy: SnapshotPolicy::LogsSinceLast(timing.snapshot_every),

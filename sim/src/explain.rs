@@ -110,6 +110,7 @@ fn is_scenery(kind: &str) -> bool {
             | "restore"
             | "gone"
             | "mount"
+            | "rolled-back"
     )
 }
 
@@ -121,7 +122,9 @@ fn weight(subject: &Subject, teller: &Teller<'_>, at: usize, event: &Event) -> u
     match event.kind {
         "violation" => 100,
         "rest" | "work" => 5,
-        "start" | "up" | "end" | "ended" | "rot" | "restore" | "gone" | "mount" => 5 * u32::from(about_node),
+        "start" | "up" | "end" | "ended" | "rot" | "restore" | "gone" | "mount" | "rolled-back" => {
+            5 * u32::from(about_node)
+        }
         "lead" | "unlead" => 5 * u32::from(about_cell()),
         "connect" | "disconnect" | "give-up" | "bulk-lost" => {
             let other = event.numbers.first().and_then(|node| u16::try_from(*node).ok()).map(NodeId);

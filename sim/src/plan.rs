@@ -349,6 +349,14 @@ pub enum Fault {
         node: u16,
         place: u64,
     },
+    /// The node's disk is copied, all of it in one moment.
+    BackUp {
+        node: u16,
+    },
+    /// A node that is down gets the last copy of its disk back, if the others have all that it forgets by that.
+    RollBack {
+        node: u16,
+    },
     /// The node comes back with an empty disk.
     Wipe {
         node: u16,
@@ -362,7 +370,7 @@ pub enum Fault {
 impl Fault {
     /// Whether anybody but the node's operator may notice it.
     pub fn is_an_excuse(&self) -> bool {
-        !matches!(self, Fault::Decay { .. })
+        !matches!(self, Fault::Decay { .. } | Fault::BackUp { .. })
     }
 
     /// The nodes that it names.
@@ -398,6 +406,8 @@ impl Fault {
             | Fault::Unmount { node, .. }
             | Fault::LoseFiles { node, .. }
             | Fault::Decay { node, .. }
+            | Fault::BackUp { node }
+            | Fault::RollBack { node }
             | Fault::Wipe { node }
             | Fault::NewDisk { node } => vec![node],
         }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_raft::{
     CellId, NodeId, RaftId,
+    placement::Placement,
     points::{EntryId, Kept, Vote},
 };
 
@@ -19,6 +20,21 @@ struct Said {
     entries: Option<EntryId>,
 }
 
+impl Said {
+    /// Whether this is all that `node` has said or more, under another leader.
+    fn covers(&self, node: NodeId, its: &Said) -> bool {
+        let its_term = its.vote.map_or(0, |vote| vote.term);
+        let follows = |vote: Vote| vote.elected && vote.term >= its_term && vote.candidate.node() != node;
+        // After a truncation the term of its last entry is not known, but it is no later than that of its vote.
+        let its_last = its.entries.map(|(term, index)| (if term == 0 { its_term } else { term }, index));
+        self.vote.is_some_and(follows) && self.entries >= its_last
+    }
+}
+
+/// What the replicas of one node had said at some time.
+#[derive(Debug)]
+pub struct Promises(Vec<((CellId, RaftId), Said)>);
+
 #[derive(Debug, Default)]
 pub struct Memory {
     said: BTreeMap<(CellId, RaftId), Said>,
@@ -30,6 +46,28 @@ impl Memory {
     /// From now on this node's disk may not have what was synced on it.
     pub fn damaged(&mut self, node: NodeId) {
         self.damaged.insert(node);
+    }
+
+    /// What the node's replicas have said until now.
+    pub fn of(&self, node: NodeId) -> Promises {
+        let its = self.said.iter().filter(|((_, replica), _)| replica.node() == node);
+        Promises(its.map(|(who, said)| (*who, *said)).collect())
+    }
+
+    /// Whether the node could forget all that it has said: in each of its cells there are others, and all have it too.
+    /// Only where nobody was ever rebuilt.
+    pub fn can_do_without(&self, node: NodeId, placement: &Placement) -> bool {
+        self.of(node).0.iter().all(|((cell, _), its)| {
+            let said = |other: NodeId| self.said.get(&(*cell, RaftId::new(other, 0)));
+            let has_it = |other: &NodeId| *other == node || said(*other).is_some_and(|said| said.covers(node, its));
+            placement[cell].len() > 1 && placement[cell].iter().all(has_it)
+        })
+    }
+
+    /// The node is held to these again, and to nothing that it has said since.
+    pub fn roll_back(&mut self, node: NodeId, to: &Promises) {
+        self.said.retain(|(_, replica), _| replica.node() != node);
+        self.said.extend(to.0.iter().copied());
     }
 
     /// A replica's log has said something, or is opened.
@@ -121,6 +159,26 @@ mod tests {
         assert!(memory.hear(replica(1), empty).is_err(), "its disk is whole");
         memory.damaged(NodeId(2));
         memory.hear(replica(1), empty).unwrap();
+    }
+
+    #[test]
+    fn a_node_may_forget_only_what_all_others_have_under_another_leader() {
+        let [n1, n2, n3] = [1, 2, 3].map(NodeId);
+        let placement = Placement::from([(CELL, vec![n1, n2, n3])]);
+        let mut memory = Memory::default();
+        let mut says = |node, term, leader, last| {
+            let vote = Vote { term, candidate: RaftId::new(leader, 0), elected: true };
+            for kept in [Kept::Vote(vote), Kept::Entries { through: Some(last) }] {
+                memory.hear((CELL, RaftId::new(node, 0)), kept).unwrap();
+            }
+            memory.can_do_without(n2, &placement)
+        };
+        assert!(!says(n2, 1, n2, (1, 9)) && !says(n1, 1, n2, (1, 9)));
+        assert!(!says(n3, 1, n2, (1, 9)), "they still follow it");
+        assert!(!says(n1, 2, n1, (2, 10)));
+        assert!(says(n3, 2, n1, (2, 10)));
+        assert!(!says(n2, 2, n1, (2, 11)));
+        assert!(!says(n1, 2, n1, (2, 11)), "n3 lacks what the two have committed");
     }
 
     #[test]

@@ -9,10 +9,11 @@
 //! - `service`: who has to serve meanwhile. `alone`: what a node says that hears nobody. `throttled`: who is slow.
 //!   `tokens`: who is given some, and loses them again. `elections`: that they come when they are needed, and only then.
 //!   `followers`: that they catch up. `only_replica`: what becomes of a damaged disk where there is no other.
-//!   `decay`: and of one that rots under a node that runs.
+//!   `decay`: and of one that rots under a node that runs. `backups`: and of an old copy that comes back.
 //! - `state`: where it all stands, for people; `entity`: one market or wallet.
 
 mod alone;
+mod backups;
 mod board;
 mod decay;
 mod elections;
@@ -164,6 +165,7 @@ pub struct Run {
     flips: Vec<only_replica::Flip>,
     decayed: decay::Decayed,
     unmounted: files::Unmounted,
+    backups: backups::Backups,
 }
 
 impl std::fmt::Debug for Run {
@@ -238,6 +240,7 @@ impl Run {
             flips: Vec::new(),
             decayed: BTreeMap::new(),
             unmounted: BTreeMap::new(),
+            backups: BTreeMap::new(),
             config,
             retuned: BTreeMap::new(),
             setup,

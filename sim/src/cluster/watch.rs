@@ -356,6 +356,11 @@ impl Watch {
         self.memory.borrow_mut().damaged(node);
     }
 
+    /// What replicas have said is on their disks.
+    pub fn memory(&self) -> std::cell::RefMut<'_, Memory> {
+        self.memory.borrow_mut()
+    }
+
     /// A node that leads these cells is about to die.
     pub fn died(&self, node: NodeId, leads: &[CellId]) {
         self.full.borrow_mut().remove(&node);

@@ -67,6 +67,7 @@ impl<'a> Teller<'a> {
             "ended" => format!("{node} ends itself: {}", plain(&parse(text).0)),
             "rot" => format!("{node}: a bit of {text} has changed"),
             "gone" => format!("{node}: {text} is gone"),
+            "rolled-back" => format!("{node}: its disk is what it was when it was copied"),
             "mount" => format!("{node}: {text} is mounted"),
             "restore" => format!("{node}: a bit of {text} is put back"),
             "lead" => format!("{node} leads {} (term {})", cell(), number(1)),

@@ -20,6 +20,8 @@ pub enum Promise {
     TwoPowerLosses,
     /// A node dies while most is asked of the cluster.
     DeathInTheSurge,
+    /// One node after the other dies, and is started on an older copy of its disk.
+    OldCopies,
 }
 
 struct Maker<'a> {
@@ -41,6 +43,7 @@ pub fn steps(profile: &Profile, surge: &Range<u64>, random: &[Step], rng: &mut R
         Some(Promise::NewTimersInTurn(quicker)) => maker.new_timers_in_turn(quicker),
         Some(Promise::TwoPowerLosses) => maker.two_power_losses(),
         Some(Promise::DeathInTheSurge) => maker.death_in(surge, random),
+        Some(Promise::OldCopies) => maker.old_copies(),
     }
     maker.steps
 }
@@ -99,6 +102,27 @@ impl Maker<'_> {
         self.at(at, Fault::Kill { node });
         let then = at + 300 + self.rng.below(3_000);
         self.at(then, Fault::Start { node });
+    }
+
+    fn old_copies(&mut self) {
+        // Long enough for the others to elect one of their own.
+        let away = self.profile.tuning.stretched(1_500);
+        let mut from = 0;
+        loop {
+            let node = 1 + self.rng.below(u64::from(self.profile.nodes)) as u16;
+            let dies = from.max(QUIET_MS) + 1 + self.rng.below(2 * away);
+            from = dies + away;
+            if from >= QUIET_MS + self.span() {
+                return;
+            }
+            // Of a moment ago, or of any time since the founding.
+            let oldest = *self.rng.pick(&[300, dies, dies]);
+            let copied = dies - 1 - self.rng.below(oldest);
+            self.at(copied, Fault::BackUp { node });
+            self.at(dies, Fault::Kill { node });
+            self.at(from - 1, Fault::RollBack { node });
+            self.at(from, Fault::Start { node });
+        }
     }
 
     /// Milliseconds in which something may go wrong.

@@ -83,7 +83,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 21] = [
+pub const SCENARIOS: [Scenario; 22] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -158,6 +158,11 @@ pub const SCENARIOS: [Scenario; 21] = [
         name: "narrow-pipes",
         what: "a swarm in which so little may be under way that rounds, streams and links are often full",
         make: narrow_pipes,
+    },
+    Scenario {
+        name: "old-copies",
+        what: "a swarm in which nodes are started on older copies of their disks, when the others can make up for it",
+        make: old_copies,
     },
     Scenario { name: "one-node", what: "a swarm of one node: no replica makes up for what it loses", make: one_node },
     Scenario {
@@ -552,6 +557,15 @@ fn narrow_pipes(rng: &mut Rng) -> Profile {
     profile.tuning.max_queue = 2 * pipes.max_in_flight * pipes.max_round;
     profile.tuning.pipes = Some(pipes);
     profile
+}
+
+fn old_copies(rng: &mut Rng) -> Profile {
+    let mut profile = Profile { short_handed: 0, decaying: 0, ..swarm(rng) };
+    profile.faults.retain(|kind| !kind.destroys());
+    if rng.percent(50) {
+        profile.nothing_else_is_wrong();
+    }
+    Profile { promise: Some(Promise::OldCopies), ..profile }
 }
 
 fn one_node(rng: &mut Rng) -> Profile {

@@ -43,6 +43,8 @@ pub enum Need {
     Wipe,
     /// And so again, while it is taken in.
     WipedAgain,
+    /// A node comes back with an older copy of its directory.
+    OldCopies,
     /// Bytes change in the log at rest.
     LogRot,
     /// Bytes change in a snapshot at rest.

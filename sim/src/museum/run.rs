@@ -4,7 +4,7 @@
 use super::exhibit::{Exhibit, Level, Need};
 use crate::{
     cluster, core, disk,
-    generate::{self, Kind, Profile, SCENARIOS, Scenario, Upgrade, Wish},
+    generate::{self, Kind, Profile, Promise, SCENARIOS, Scenario, Upgrade, Wish},
     oracles::Violation,
     plan::{Fault, Plan, Step, WHOLE_SNAPSHOTS, What},
     rng::Rng,
@@ -218,6 +218,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
             }
             Need::ShortHanded => profile.short_handed = 100,
             Need::BrokenLink => (profile.short_handed, profile.broken_links, profile.until_ms) = (100, 100, 24_000),
+            Need::OldCopies => profile.promise = Some(Promise::OldCopies),
             Need::OneNode => profile.nodes = 1,
             Need::FewCells => (profile.nodes, profile.cells) = (5, 1),
             Need::ManyCells => profile.cells = 16,

@@ -64,7 +64,7 @@ impl History {
                 self.marks.push((node, at, if event.numbers[0] == 1 { "power" } else { "kill" }, told));
             }
             "ended" => self.marks.push((node, at, "ended", told)),
-            "rot" | "restore" | "gone" | "mount" => self.marks.push((node, at, "disk", told)),
+            "rot" | "restore" | "gone" | "mount" | "rolled-back" => self.marks.push((node, at, "disk", told)),
             "seldom" => self.marks.push((node, at, "seldom", told)),
             "lead" | "unlead" => {
                 let Some(cell) = place(cells, event.numbers[0]) else { return };
@@ -146,6 +146,8 @@ impl History {
             | Fault::Rot { .. }
             | Fault::Unmount { .. }
             | Fault::LoseFiles { .. }
+            | Fault::BackUp { .. }
+            | Fault::RollBack { .. }
             | Fault::Decay { .. }
             | Fault::Wipe { .. }
             | Fault::NewDisk { .. } => self.faults.push(Span(at, at, "moment", said)),

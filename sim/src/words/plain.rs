@@ -54,6 +54,8 @@ pub fn fault(fault: &Fault) -> String {
         Fault::Unmount { node, .. } => format!("the log of n{node} is not mounted"),
         Fault::LoseFiles { node, .. } => format!("n{node} loses files"),
         Fault::Wipe { node } => format!("n{node} comes back with an empty disk"),
+        Fault::BackUp { node } => format!("the disk of n{node} is copied"),
+        Fault::RollBack { node } => format!("n{node} gets the copy of its disk back, if the others have all it knew"),
         Fault::NewDisk { node } => format!("n{node} gets an empty disk, if all others are whole"),
     }
 }

@@ -116,6 +116,8 @@ impl Run {
             Fault::Decay { node, snapshots, place } => self.decay(NodeId(node), snapshots, place),
             Fault::Unmount { node, snapshots } => self.unmount(NodeId(node), snapshots),
             Fault::LoseFiles { node, place } => self.lose_files(NodeId(node), place),
+            Fault::BackUp { node } => self.back_up(NodeId(node)),
+            Fault::RollBack { node } => self.roll_back(NodeId(node)),
             Fault::Wipe { node } => self.wipe(NodeId(node)),
             Fault::NewDisk { node } => {
                 if self.can_spare(NodeId(node)) {

@@ -22,7 +22,7 @@ pub(super) type Unmounted = BTreeMap<NodeId, (&'static str, MemDisk)>;
 
 impl Run {
     /// The disk of a node that is down, unless a folder is missing from it already.
-    fn disk_at_rest(&self, id: NodeId) -> Option<MemDisk> {
+    pub(super) fn disk_at_rest(&self, id: NodeId) -> Option<MemDisk> {
         let node = self.nodes.get(&id).filter(|node| node.life.is_none() && !self.unmounted.contains_key(&id))?;
         Some(node.disk.clone())
     }

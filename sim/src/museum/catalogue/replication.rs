@@ -95,6 +95,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A replica that starts applies everything in its log, committed or not." },
     Exhibit { name: "raft.leader_restore", layer: "consensus", level: Cluster, oracle: "I8", also: &["Raft"], needs: &[PowerLoss, Restarts],
         what: "A leader that restarts leads on in its own term, with a log that lost what was not flushed." },
+    Exhibit { name: "raft.follower_never_forgets", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[OldCopies, Calm],
+        what: "A leader does not send again what a follower has acknowledged, and lost with an old copy of its disk." },
     Exhibit { name: "raft.vote_without_log", layer: "consensus", level: Cluster, oracle: "Raft", also: &["I8"], needs: &[Partitions, Restarts],
         what: "A voter does not ask whether the candidate's log is as long as its own." },
     Exhibit { name: "members.removed_voter_alive", layer: "consensus", level: Cluster, oracle: "Raft", also: &["I8"], needs: &[Wipe, Partitions],
