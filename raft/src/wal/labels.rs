@@ -169,3 +169,33 @@ impl Mark {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::disk::{Faults, MemDisk};
+
+    /// Where a mark goes in a file of `blocks`, of which the first are `telling` and the next is relied on.
+    async fn place_of_a_mark(blocks: u64, telling: usize, has_room: bool) -> Option<usize> {
+        let disk = MemDisk::new(1).boot();
+        disk.create("wal/mark", blocks * BLOCK).await.unwrap();
+        disk.set_faults(Faults { capacity: (!has_room).then(|| disk.used()), ..Faults::default() });
+        let mut slots = Slots { telling: std::array::from_fn(|slot| slot < telling), relied_on: Some(telling) };
+        slots.write(&disk, "wal", vec![1; BLOCK as usize].into(), true).await.unwrap();
+        disk.contents("wal/mark").unwrap().chunks(BLOCK as usize).position(|slot| slot[0] == 1)
+    }
+
+    #[tokio::test]
+    async fn every_mark_that_tells_is_spared_while_there_is_another_place() {
+        for telling in 0..SLOTS - 1 {
+            assert_eq!(place_of_a_mark(telling as u64 + 1, telling, true).await, Some(telling + 1));
+        }
+        assert_eq!(place_of_a_mark(SLOTS as u64, SLOTS, true).await, Some(SLOTS - 1));
+    }
+
+    #[tokio::test]
+    async fn on_a_full_disk_a_mark_takes_the_place_of_the_last_and_of_none_that_tells() {
+        assert_eq!(place_of_a_mark(2, 1, false).await, Some(1));
+        assert_eq!(place_of_a_mark(2, 2, false).await, None);
+    }
+}

@@ -6,7 +6,10 @@ use super::{
     damage::{BLOCK, SECOND, SEGMENT, is_missed},
     *,
 };
-use crate::wal::batch::{HEADER, segment_file};
+use crate::wal::{
+    batch::{HEADER, Seed, segment_file},
+    labels::Mark,
+};
 
 const MARK: &str = "wal/mark";
 
@@ -103,6 +106,30 @@ fn a_beginning_that_cannot_be_read_may_be_anybodys_whatever_has_rotted_behind_it
         disk.spoil(SEGMENT, 0);
         assert!(disk.flip(SEGMENT, BLOCK + HEADER, 1));
         let (_, found) = open(&disk, roomy()).await;
+        assert!(is_missed(&found, 1) && is_missed(&found, 2), "{found:?}");
+    });
+}
+
+/// The mark says whose batch 1 was, which has long been let go. What cannot be read is another one.
+#[test]
+fn an_old_mark_does_not_answer_for_the_unreadable_beginning_of_a_later_segment() {
+    run(async {
+        let disk = MemDisk::new(1);
+        let (wal, _) = open(&disk, tiny()).await;
+        put(&wal, 1, vote("answered")).await.unwrap();
+        wal.close().await;
+        let old_marks = disk.contents(MARK).unwrap();
+        let (wal, _) = open(&disk, tiny()).await;
+        while wal.stats().durable.segment < 2 {
+            put(&wal, 2, vote("answered")).await.unwrap();
+        }
+        disk.kill();
+        disk.take(|name| name == SEGMENT);
+        let seed = Seed::new(&tiny().identity);
+        let of_the_closed_log = Mark::read(&old_marks, seed).into_iter().flatten().find(|mark| mark.open_to == 0);
+        disk.boot().replace(MARK, of_the_closed_log.unwrap().encode(seed)).await.unwrap();
+        disk.spoil(SECOND, 0);
+        let (_, found) = open(&disk, tiny()).await;
         assert!(is_missed(&found, 1) && is_missed(&found, 2), "{found:?}");
     });
 }
