@@ -270,7 +270,11 @@ fn node(to: &mut Encoder<'_>, gauges: &Gauges) -> fmt::Result {
     })?;
     to.counter("fsyncs", "Calls of fdatasync and the like", gauges.fsyncs)?;
     to.counter("log_bytes", "Bytes written to the log", gauges.log_bytes)?;
-    to.counter("disk_damage", "Times that a snapshot or a file of the log was found damaged", gauges.disk_damage)?;
+    to.counter(
+        "disk_damage",
+        "Times that a file of the log, snapshots or archive was found damaged",
+        gauges.disk_damage,
+    )?;
     to.by_cell("leader", "1 if this node leads the cell", gauges, |cell| i64::from(cell.leads))?;
     to.by_cell("apply_lag", "Entries committed and not applied", gauges, |cell| signed(cell.apply_lag))?;
     to.by_cell("outbox_depth", "Messages to other cells that wait", gauges, |cell| signed(cell.outbox_depth))?;

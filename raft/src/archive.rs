@@ -5,7 +5,10 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt, io,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 use bytes::Bytes;
@@ -24,6 +27,7 @@ const DIR: &str = "archive";
 pub struct Archive {
     disk: Arc<dyn Disk>,
     there: Arc<Mutex<BTreeMap<Group, BTreeSet<u32>>>>,
+    damage_found: Arc<AtomicU64>,
 }
 
 impl fmt::Debug for Archive {
@@ -44,7 +48,7 @@ impl Archive {
                 there.entry(group).or_default().insert(volume);
             }
         }
-        Ok(Self { disk, there: Arc::new(Mutex::new(there)) })
+        Ok(Self { disk, there: Arc::new(Mutex::new(there)), damage_found: Arc::default() })
     }
 
     fn there(&self) -> MutexGuard<'_, BTreeMap<Group, BTreeSet<u32>>> {
@@ -61,31 +65,40 @@ impl Archive {
         Ok(())
     }
 
-    /// The volume, if it is there and has this hash. One that has another is not there any more.
+    /// The volume, if it is there and has this hash. One that has another, or that the disk has lost, is not there any
+    /// more.
     ///
     /// # Errors
-    /// When the disk does.
+    /// When the disk fails in a way that says nothing about the file.
     pub async fn read(&self, group: Group, volume: u32, must: &VolumeHash) -> io::Result<Option<Bytes>> {
         if !self.has(group, volume) {
             return Ok(None);
         }
         let file = file(group, volume);
         self.disk.uncache(&file);
-        let body = match self.disk.read(&file, 0, u64::MAX).await {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
-            read => read?,
+        let what = match self.disk.read(&file, 0, u64::MAX).await {
+            Ok(body) if hash(&body) == *must || mistake!("history.rot_is_believed") => return Ok(Some(body.into())),
+            Ok(_) => "its hash does not match".to_owned(),
+            Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::InvalidData) => {
+                error.to_string()
+            }
+            Err(error) => return Err(error),
         };
-        if hash(&body) == *must || mistake!("history.rot_is_believed") {
-            return Ok(Some(body.into()));
-        }
-        tracing::warn!(file, "a volume of the history is not what it was: another replica's takes its place");
-        if let Some(volumes) = self.there().get_mut(&group) {
-            volumes.remove(&volume);
+        // Several may have read it at once.
+        if self.there().entry(group).or_default().remove(&volume) {
+            self.damage_found.fetch_add(1, Ordering::Relaxed);
+            tracing::error!("{file} is damaged ({what}): the other replicas are asked for it; look at the disk");
         }
         Ok(None)
     }
 
-    fn has(&self, group: Group, volume: u32) -> bool {
+    /// How often a volume was read and found damaged or gone.
+    pub fn damage_found(&self) -> u64 {
+        self.damage_found.load(Ordering::Relaxed)
+    }
+
+    /// Whether the volume has a file of which nothing bad is known.
+    pub fn has(&self, group: Group, volume: u32) -> bool {
         self.there().get(&group).is_some_and(|volumes| volumes.contains(&volume))
     }
 
@@ -162,5 +175,6 @@ mod tests {
         disk.set_faults(Faults { fail_read: Some(1), ..Faults::default() });
         assert!(archive.read(7, 0, &hash(&body(0))).await.is_err());
         assert_eq!(archive.missing(7, 0..1), None, "who cannot read does not know");
+        assert_eq!(archive.damage_found(), 1);
     }
 }

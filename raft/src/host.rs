@@ -91,6 +91,7 @@ pub struct Host<M: Machine> {
     wal: Arc<Wal>,
     snapshots: SnapshotStore,
     archive: Archive,
+    lenders: volumes::Lenders,
     groups: BTreeMap<CellId, Arc<Group<M>>>,
     /// Also those of cells that halted when they were started, and so have no engine.
     logs: BTreeMap<CellId, GroupLog>,
@@ -217,6 +218,7 @@ impl<M: Machine> Host<M> {
                 wal,
                 snapshots,
                 archive,
+                lenders: volumes::Lenders::default(),
                 groups,
                 logs,
                 rejoins: Arc::default(),
@@ -238,7 +240,8 @@ impl<M: Machine> Host<M> {
         host.spawn(turns(Arc::downgrade(&host), host.turn.clone()));
         host.spawn(alarms(Arc::downgrade(&host), host.turn.clone()));
         host.spawn(compact::compact(Arc::downgrade(&host)));
-        host.spawn(volumes::look_after(Arc::downgrade(&host)));
+        host.spawn(volumes::fetch_missing(Arc::downgrade(&host)));
+        host.spawn(volumes::read_back(Arc::downgrade(&host)));
         host.spawn(pump::watch(Arc::downgrade(&host.pump), host.config.election.1));
         host.spawn(clocks::watch(Arc::downgrade(&host)));
         host.spawn(pulse::watch(Arc::downgrade(&host)));
@@ -308,9 +311,9 @@ impl<M: Machine> Host<M> {
         self.wal.stats().full
     }
 
-    /// How often a file of the log or a snapshot was read back and found damaged, since this node started.
+    /// How often a file of the log, a snapshot or a volume was read back and found damaged, since this node started.
     pub fn damage_found(&self) -> u64 {
-        self.wal.stats().damage_found + self.snapshots.damage_found()
+        self.wal.stats().damage_found + self.snapshots.damage_found() + self.archive.damage_found()
     }
 
     pub fn status(&self) -> HostStatus {

@@ -138,6 +138,10 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     if Rng::new(rng::of(seed, &[0xD21F])).percent(profile.drifting) {
         setup.drift = DRIFT;
     }
+    let mut reads = Rng::new(rng::of(seed, &[0x2EAD]));
+    if reads.percent(profile.slow_reading) {
+        setup.disk.read_us = (0, *reads.pick(&[1_000, 4_000, 10_000]));
+    }
     if hang_up {
         setup.hang_ups = HANG_UPS;
     }

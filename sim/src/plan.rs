@@ -102,7 +102,7 @@ impl Setup {
         if net.least_us == 0 || !range((net.least_us, net.most_us)) {
             return wrong("`net` takes from `least_us`, at least 1, to `most_us`, at most a minute");
         }
-        if !range(disk.write_us) || !range(disk.sync_us) {
+        if !range(disk.read_us) || !range(disk.write_us) || !range(disk.sync_us) {
             return wrong("`disk` takes from the first to the second number of microseconds, at most a minute");
         }
         if tuning.election_ms.1 > MS_MAX {
@@ -152,6 +152,9 @@ pub struct Net {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Disk {
+    /// No time, where a plan does not say.
+    #[serde(default)]
+    pub read_us: (u64, u64),
     pub write_us: (u64, u64),
     pub sync_us: (u64, u64),
 }
@@ -339,6 +342,12 @@ pub enum Fault {
         snapshots: bool,
         place: u64,
     },
+    /// Volumes of histories change, cannot be read or are removed, on the disk of a node that runs: only such as all
+    /// other replicas have.
+    DecayHistories {
+        node: u16,
+        place: u64,
+    },
     /// The log of a node that is down, or its snapshots, are not there until it asks for them.
     Unmount {
         node: u16,
@@ -370,7 +379,7 @@ pub enum Fault {
 impl Fault {
     /// Whether anybody but the node's operator may notice it.
     pub fn is_an_excuse(&self) -> bool {
-        !matches!(self, Fault::Decay { .. } | Fault::BackUp { .. })
+        !matches!(self, Fault::Decay { .. } | Fault::DecayHistories { .. } | Fault::BackUp { .. })
     }
 
     /// The nodes that it names.
@@ -406,6 +415,7 @@ impl Fault {
             | Fault::Unmount { node, .. }
             | Fault::LoseFiles { node, .. }
             | Fault::Decay { node, .. }
+            | Fault::DecayHistories { node, .. }
             | Fault::BackUp { node }
             | Fault::RollBack { node }
             | Fault::Wipe { node }

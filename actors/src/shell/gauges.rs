@@ -72,7 +72,7 @@ pub struct Load {
     pub wallets: usize,
     pub fsyncs: u64,
     pub log_bytes: u64,
-    /// How often a file of the log or a snapshot was read back and found damaged.
+    /// How often a file of the log, a snapshot or a volume was read back and found damaged.
     pub disk_damage: u64,
 }
 

@@ -2,6 +2,7 @@
 //! and paid, through any node, while nodes die.
 
 mod all_markets;
+mod archive;
 mod audits;
 mod bet_delay;
 mod final_markets;

@@ -21,7 +21,7 @@ async fn page(cluster: &Cluster, node: u16, account: AccountId, before: Option<u
 }
 
 /// The volumes of histories on a node's disk.
-fn volumes(cluster: &Cluster, node: u16) -> BTreeMap<String, Vec<u8>> {
+pub fn volumes(cluster: &Cluster, node: u16) -> BTreeMap<String, Vec<u8>> {
     let disk = cluster.disk(node);
     let names = disk.names().into_iter().filter(|name| name.starts_with("archive/"));
     names.map(|name| (name.clone(), disk.contents(&name).expect("it is there"))).collect()

@@ -253,6 +253,10 @@ impl Cluster {
         &self.disks[&NodeId(node)]
     }
 
+    pub fn host(&self, node: u16) -> &Host<WithMeta<Cell>> {
+        &self.nodes[&NodeId(node)].host
+    }
+
     pub fn exchange(&self, node: u16) -> &Arc<Exchange> {
         &self.nodes[&NodeId(node)].exchange
     }

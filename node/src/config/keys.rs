@@ -121,8 +121,8 @@ pub const KEYS: &[Key] = &[
         "scrub_every_s",
         Kind::Integer { min: 1, max: 31_536_000 },
         "3600",
-        "Between two times that the log and the snapshots are read back from the disk, seconds. What is damaged is \
-         written anew from memory",
+        "Between two times that the log, the snapshots and the archive are read back from the disk, seconds. What is \
+         damaged is written anew, from memory or from a peer",
     ),
     key(
         "format",

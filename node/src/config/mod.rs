@@ -67,7 +67,7 @@ pub struct Config {
     pub raft: Raft,
     pub snapshot: Snapshot,
     pub wal: Wal,
-    /// Between two times that the log and the snapshots are read back.
+    /// Between two times that the log, the snapshots and the archive are read back.
     pub scrub_every: Duration,
     /// The newest format of what cells write and do that this node says it knows.
     pub format: u16,

@@ -89,7 +89,7 @@ pub struct Gauges {
     pub troubles: Vec<(&'static str, bool)>,
     pub fsyncs: u64,
     pub log_bytes: u64,
-    /// How often a file of the log or a snapshot was read back and found damaged.
+    /// How often a file of the log, a snapshot or a volume was read back and found damaged.
     pub disk_damage: u64,
 }
 

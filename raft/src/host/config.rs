@@ -39,8 +39,8 @@ pub struct HostConfig {
     /// Kept prepared ahead of what is written, in bytes: what cancels and settlement live on when the
     /// disk is full.
     pub reserve_bytes: u64,
-    /// Between two times that the log and the snapshots are read back. For about so long damage stays unseen, and costs
-    /// the replica if the node stops.
+    /// Between two times that the log, the snapshots and the archive are read back. For about so long damage stays
+    /// unseen, and to the first two it costs the replica if the node stops.
     pub scrub_every: Duration,
     /// Between two heartbeats of a leader. An answer that takes longer comes too late: where no quorum is nearer
     /// than that, leaders refuse all writes.

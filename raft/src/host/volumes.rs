@@ -1,24 +1,50 @@
 //! The cells' histories on this node: a volume that is missing or rotten here is fetched from another replica.
 //!
 //! A replica that was sent a snapshot has none of the volumes that the snapshot names. And what nobody reads for
-//! years rots unseen, until the last good one is gone: so all of them are read, one after the other, all the time.
+//! years rots unseen, until the last good one is gone: so all of them are read, one after the other, now and then.
 
-use std::{collections::BTreeMap, io, sync::Weak, time::Duration};
+use std::{
+    collections::BTreeMap,
+    io,
+    sync::{Mutex, MutexGuard, Weak},
+    time::Duration,
+};
 
 use bytes::{Buf, Bytes};
+use tokio::time::Instant;
 
 use super::Host;
 use crate::{
     history::{History, VolumeHash, hash},
-    ids::CellId,
+    ids::{CellId, NodeId},
     machine::Machine,
     mesh::{Incoming, Kind},
     mistake, reached, timer,
 };
 
-/// How often a volume of each cell is looked at. What is missing is fetched without a pause.
+/// How often a node looks whether there is anything to fetch or to read back.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+/// Volumes are read back at 10 MB a second or less: the log's syncs need the same disk.
+const PAUSE_PER_BYTE: Duration = Duration::from_nanos(100);
+
+/// How long each peer has taken when it was last asked for a volume. One whose disk hangs is connected and answers
+/// everything else: asked first, it would be waited for with each of thousands.
+#[derive(Debug, Default)]
+pub(super) struct Lenders(Mutex<BTreeMap<NodeId, Duration>>);
+
+impl Lenders {
+    fn took(&self) -> MutexGuard<'_, BTreeMap<NodeId, Duration>> {
+        self.0.lock().expect("no code that holds this lock panics")
+    }
+
+    /// Who was never asked may be the quickest.
+    fn quickest_first(&self, mut peers: Vec<NodeId>) -> Vec<NodeId> {
+        let took = self.took();
+        peers.sort_by_key(|peer| took.get(peer));
+        peers
+    }
+}
 
 impl<M: Machine> Host<M> {
     /// A closed volume of a cell's history: from memory, from the disk, or from another replica. None if there is no
@@ -31,6 +57,9 @@ impl<M: Machine> Host<M> {
         if here.is_some() {
             return here;
         }
+        if self.archive.has(cell.0, volume) && mistake!("history.reader_is_sent_away") {
+            return self.archive.read(cell.0, volume, &must).await.ok()?;
+        }
         match self.archive.read(cell.0, volume, &must).await {
             Ok(Some(body)) => return Some(body),
             Ok(None) => {}
@@ -40,12 +69,16 @@ impl<M: Machine> Host<M> {
     }
 
     async fn fetch(&self, cell: CellId, volume: u32, must: &VolumeHash) -> Option<Bytes> {
-        for node in self.placement.get(&cell)?.iter().filter(|node| **node != self.world.node) {
-            let call = self.mesh.call(*node, Kind::Volume, cell.0, |to| {
+        let peers = self.placement.get(&cell)?.iter().copied().filter(|node| *node != self.world.node);
+        for node in self.lenders.quickest_first(peers.collect()) {
+            let asked = Instant::now();
+            let call = self.mesh.call(node, Kind::Volume, cell.0, |to| {
                 to.extend_from_slice(&volume.to_le_bytes());
                 to.extend_from_slice(must);
             });
-            let Ok(Ok(body)) = timer::timeout(ANSWER_WITHIN, call).await else { continue };
+            let answer = timer::timeout(ANSWER_WITHIN, call).await;
+            self.lenders.took().insert(node, asked.elapsed());
+            let Ok(Ok(body)) = answer else { continue };
             if hash(&body) != *must {
                 continue;
             }
@@ -89,27 +122,72 @@ impl<M: Machine> Host<M> {
 
     /// A volume of the cell's history that should be on this node's disk and is not, if there is one.
     pub fn missing_volume(&self, cell: CellId) -> Option<u32> {
-        self.cell(cell)?.read(|replica| self.archive.missing(cell.0, replica.machine().history()?.saved()))
+        self.missing_from(cell, 0)
+    }
+
+    fn missing_from(&self, cell: CellId, first: u32) -> Option<u32> {
+        self.cell(cell)?.read(|replica| {
+            let saved = replica.machine().history()?.saved();
+            self.archive.missing(cell.0, saved.skip_while(|volume| *volume < first))
+        })
+    }
+
+    /// Fetches what is missing from this volume on, without a pause, up to one that cannot be had or kept: that one.
+    async fn fetch_from(&self, cell: CellId, first: u32) -> Option<u32> {
+        loop {
+            let missing = self.missing_from(cell, first)?;
+            self.volume(cell, missing).await;
+            if !self.archive.has(cell.0, missing) {
+                return Some(missing);
+            }
+        }
+    }
+
+    /// Reads a volume's file, if there is one, and pauses. False if it is still not known whether that is good.
+    async fn check(&self, cell: CellId, volume: u32) -> bool {
+        if self.archive.has(cell.0, volume) {
+            let Some(body) = self.volume(cell, volume).await else { return !self.archive.has(cell.0, volume) };
+            timer::sleep(PAUSE_PER_BYTE * body.len() as u32).await;
+        }
+        true
     }
 }
 
-/// Fetches what is missing here, and finds what is rotten.
-pub(super) async fn look_after<M: Machine>(host: Weak<Host<M>>) {
+/// Fetches what is missing here. A volume that nobody can give holds up those behind it until the next look.
+pub(super) async fn fetch_missing<M: Machine>(host: Weak<Host<M>>) {
     let mut next: BTreeMap<CellId, u32> = BTreeMap::new();
     loop {
         timer::sleep(LOOK_EVERY).await;
         let Some(host) = host.upgrade() else { return };
-        for (cell, group) in host.groups.iter().filter(|_| !mistake!("history.never_fetched")) {
-            while let Some(missing) = host.missing_volume(*cell)
-                && host.volume(*cell, missing).await.is_some()
-                && host.missing_volume(*cell) != Some(missing)
-            {}
-            let next = next.entry(*cell).or_default();
-            // One that nobody can give is no reason to leave out those behind it.
-            let _ = host.volume(*cell, *next).await;
+        for cell in host.groups.keys().filter(|_| !mistake!("history.never_fetched")) {
+            let first = next.remove(cell).unwrap_or(0);
+            if let Some(failed) = host.fetch_from(*cell, first).await {
+                next.insert(*cell, failed + 1);
+            }
+        }
+    }
+}
+
+/// Finds what is rotten: in a round when the node starts, and then as often as [the rest](super::scrub) is read back.
+/// A round goes on until the next begins, since a replica that is rebuilt learns only later what its files must be.
+pub(super) async fn read_back<M: Machine>(host: Weak<Host<M>>) {
+    let (mut began, mut next) = (Instant::now(), BTreeMap::<CellId, u32>::new());
+    loop {
+        timer::sleep(LOOK_EVERY).await;
+        let Some(host) = host.upgrade() else { return };
+        if began.elapsed() >= host.config.scrub_every && !mistake!("history.read_back_only_once") {
+            began = Instant::now();
+            next.clear();
+        }
+        for (cell, group) in &host.groups {
             let closed = group.read(|replica| replica.machine().history().map_or(0, History::closed));
-            // Behind the last one it begins again.
-            *next = if *next + 1 < closed { *next + 1 } else { 0 };
+            let mut first_in_doubt = None;
+            for volume in next.get(cell).copied().unwrap_or(0)..closed {
+                if !host.check(*cell, volume).await {
+                    first_in_doubt.get_or_insert(volume);
+                }
+            }
+            next.insert(*cell, first_in_doubt.unwrap_or(closed));
         }
     }
 }

@@ -14,7 +14,12 @@ use crate::{oracles::Violation, plan::Setup};
 /// Fewer calls than this may all be of those whose clients have gone.
 const SMALL: usize = 128;
 /// After so long whoever wants what is on no disk that can be reached is to ask again.
-const MISSING_MS: u64 = 1_000;
+pub const MISSING_MS: u64 = 1_000;
+
+/// Whether what is asked for may be in a volume of a history.
+pub fn looks_back(request: &Request) -> bool {
+    matches!(request, Request::Statement { .. } | Request::ListOrders { .. } | Request::PageOrders { .. })
+}
 
 /// What is shed first when there is no room.
 pub fn is_order(request: &Request) -> bool {
@@ -40,9 +45,7 @@ impl Share {
             _ => 1,
         };
         let orders = instructions_of(request).iter().map(Instruction::key).collect();
-        let looks_back =
-            matches!(request, Request::Statement { .. } | Request::ListOrders { .. } | Request::PageOrders { .. });
-        Self { order: is_order(request), looks_back, calls, orders }
+        Self { order: is_order(request), looks_back: looks_back(request), calls, orders }
     }
 }
 

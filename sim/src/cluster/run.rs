@@ -10,6 +10,7 @@
 //!   `tokens`: who is given some, and loses them again. `elections`: that they come when they are needed, and only then.
 //!   `followers`: that they catch up. `only_replica`: what becomes of a damaged disk where there is no other.
 //!   `decay`: and of one that rots under a node that runs. `backups`: and of an old copy that comes back.
+//!   `histories`: that every replica keeps all of them.
 //! - `state`: where it all stands, for people; `entity`: one market or wallet.
 
 mod alone;
@@ -21,6 +22,7 @@ pub mod entity;
 mod faults;
 mod files;
 mod followers;
+mod histories;
 pub(super) mod i7_replicas;
 mod l1_rest;
 mod l1_work;
@@ -159,8 +161,7 @@ pub struct Run {
     voting: Voting,
     /// Some disk has lost something that was synced.
     damaged: bool,
-    /// Volumes of histories that have rotted on a disk, and what they were.
-    rotten: BTreeMap<(NodeId, String), Vec<u8>>,
+    rotten: histories::Rotten,
     /// What has rotted on the only node's disk and was not put back, the oldest first.
     flips: Vec<only_replica::Flip>,
     decayed: decay::Decayed,
@@ -591,5 +592,6 @@ impl Run {
 
 fn usual(setup: &Setup) -> Faults {
     let us = |(least, most): (u64, u64)| (Duration::from_micros(least), Duration::from_micros(most));
-    Faults { write_delay: us(setup.disk.write_us), sync_delay: us(setup.disk.sync_us), ..Faults::default() }
+    let [read_delay, write_delay, sync_delay] = [setup.disk.read_us, setup.disk.write_us, setup.disk.sync_us].map(us);
+    Faults { read_delay, write_delay, sync_delay, ..Faults::default() }
 }

@@ -11,7 +11,10 @@ use stakehold_actors::{
 };
 use stakehold_raft::{CellId, Cells, NodeId, ids::kind};
 
-use super::asked::{GRAIN_MS, once};
+use super::{
+    asked::{GRAIN_MS, once},
+    room::{MISSING_MS, looks_back},
+};
 use crate::{
     oracles::Violation,
     plan::{Plan, Tuning},
@@ -127,6 +130,9 @@ impl Service {
             Err(ApiError::Unknown) if no_room => Ok(()),
             Err(ApiError::Unavailable | ApiError::Unknown) if self.is_owed(asked) => {
                 Err(self.unserved(asked, &format!("was told {answer:?} after {} us", now - asked.at)))
+            }
+            Err(ApiError::Busy { retry_after_ms: MISSING_MS }) if looks_back(asked.request) && self.is_owed(asked) => {
+                Err(self.unserved(asked, "was told that a volume of the history is missing"))
             }
             Ok(_) => {
                 if let Some(cell) = decided_in(self.cells, asked.request) {

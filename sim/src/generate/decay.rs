@@ -29,5 +29,8 @@ pub fn steps(profile: &Profile, steps: &[Step], rng: &mut Rng) -> Vec<Step> {
     }
     let step =
         |(at, node, snapshots)| Step { at, what: What::Fault(Fault::Decay { node, snapshots, place: rng.draw() }) };
-    hits.into_iter().map(step).collect()
+    let mut steps: Vec<Step> = hits.iter().copied().map(step).collect();
+    let histories = |(at, node, _)| Step { at, what: What::Fault(Fault::DecayHistories { node, place: rng.draw() }) };
+    steps.extend(hits.into_iter().map(histories));
+    steps
 }

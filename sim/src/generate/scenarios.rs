@@ -51,6 +51,8 @@ pub struct Profile {
     pub relapsing: u64,
     /// Of a hundred plans, those in which disks rot under nodes that run.
     pub decaying: u64,
+    /// Of a hundred plans, those in which a read takes time, so that much can happen before its answer.
+    pub slow_reading: u64,
     /// Of a hundred plans, those in which many ask for the same at once.
     pub herding: u64,
     /// Of a hundred plans, those in which some ask for the same all day.
@@ -83,7 +85,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 22] = [
+pub const SCENARIOS: [Scenario; 23] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -164,6 +166,11 @@ pub const SCENARIOS: [Scenario; 22] = [
         what: "a swarm in which nodes are started on older copies of their disks, when the others can make up for it",
         make: old_copies,
     },
+    Scenario {
+        name: "long-histories",
+        what: "a swarm in which statements fill many volumes, on disks that rot and take their time to read",
+        make: long_histories,
+    },
     Scenario { name: "one-node", what: "a swarm of one node: no replica makes up for what it loses", make: one_node },
     Scenario {
         name: "many-nodes",
@@ -188,7 +195,7 @@ impl Profile {
     /// The day is as it stands here: the dice make no other kind of day of it.
     pub fn no_surprises(&mut self) {
         (self.short_handed, self.broken_links, self.drifting, self.hanging_up) = (0, 0, 0, 0);
-        (self.relapsing, self.decaying, self.far_apart, self.hasty) = (0, 0, 0, 0);
+        (self.relapsing, self.decaying, self.slow_reading, self.far_apart, self.hasty) = (0, 0, 0, 0, 0);
         // Where they come every day they are the load, and go with any faults.
         for days in [&mut self.herding, &mut self.polling].into_iter().filter(|days| **days < 100) {
             *days = 0;
@@ -278,7 +285,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         surge: 1,
         until_ms: 20_000,
         net: Net { least_us: 1_000, most_us: 3_000, lost: 0 },
-        disk: Disk { write_us: (0, 0), sync_us: (500, 3_000) },
+        disk: Disk { read_us: (0, 0), write_us: (0, 0), sync_us: (500, 3_000) },
         tuning: tuning(rng),
         seldom: 0,
         slow_followers: 0,
@@ -292,6 +299,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         hanging_up: 0,
         relapsing: 0,
         decaying: 0,
+        slow_reading: 0,
         herding: 0,
         polling: 0,
         far_apart: 0,
@@ -352,6 +360,7 @@ fn swarm(rng: &mut Rng) -> Profile {
             lost: *rng.pick(&[0, 0, 10, 100]),
         },
         disk: Disk {
+            read_us: (0, 0),
             write_us: (0, *rng.pick(&[0, 1_000])),
             sync_us: (*rng.pick(&[0, 500]), *rng.pick(&[1_000, 8_000])),
         },
@@ -367,6 +376,7 @@ fn swarm(rng: &mut Rng) -> Profile {
         hanging_up: 25,
         relapsing: 12,
         decaying: 20,
+        slow_reading: 40,
         herding: 25,
         polling: 15,
         far_apart: 8,
@@ -566,6 +576,12 @@ fn old_copies(rng: &mut Rng) -> Profile {
         profile.nothing_else_is_wrong();
     }
     Profile { promise: Some(Promise::OldCopies), ..profile }
+}
+
+fn long_histories(rng: &mut Rng) -> Profile {
+    let mut profile = Profile { accounts: 4, rate: 160, upgrade: Some(Upgrade::Over), ..swarm(rng) };
+    (profile.tuning.snapshot_every, profile.tuning.keep_log) = (20, 20);
+    Profile { cells: profile.cells.min(4), decaying: 75, slow_reading: 100, ..profile }
 }
 
 fn one_node(rng: &mut Rng) -> Profile {

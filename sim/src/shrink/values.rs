@@ -73,8 +73,10 @@ fn even_net(plan: &mut Plan) -> bool {
 
 fn even_disk(plan: &mut Plan) -> bool {
     let disk = &mut plan.setup.disk;
-    let (write, sync) = (disk.write_us.0, disk.sync_us.0);
-    set(&mut disk.write_us, (write, write)) | set(&mut disk.sync_us, (sync, sync))
+    let (read, write, sync) = (disk.read_us.0, disk.write_us.0, disk.sync_us.0);
+    set(&mut disk.read_us, (read, read))
+        | set(&mut disk.write_us, (write, write))
+        | set(&mut disk.sync_us, (sync, sync))
 }
 
 /// The last node goes, and what happens to it.

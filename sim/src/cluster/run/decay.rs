@@ -91,7 +91,8 @@ impl Run {
     /// Nobody finds damage where there is none: an operator would replace that disk.
     pub(super) fn look_at_scrubs(&self) {
         let finds = |id: &&NodeId| self.nodes[id].kernel().is_some_and(|kernel| kernel.host.damage_found() > 0);
-        if let Some(id) = self.nodes.keys().filter(|id| !self.damaged && !self.decayed.contains_key(id)).find(finds) {
+        let is_whole = |id: &&NodeId| !self.damaged && !self.decayed.contains_key(id) && !self.rotten.contains_key(id);
+        if let Some(id) = self.nodes.keys().filter(is_whole).find(finds) {
             self.watch.violated(Violation::new("L1", format!("{id} says that its disk is damaged, and it is whole")));
         }
     }

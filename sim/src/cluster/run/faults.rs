@@ -114,6 +114,7 @@ impl Run {
             Fault::HealDisk { node } => self.disk(node, |_| ()),
             Fault::Rot { node, snapshot, place } => self.rot(NodeId(node), snapshot, place),
             Fault::Decay { node, snapshots, place } => self.decay(NodeId(node), snapshots, place),
+            Fault::DecayHistories { node, place } => self.decay_histories(NodeId(node), place),
             Fault::Unmount { node, snapshots } => self.unmount(NodeId(node), snapshots),
             Fault::LoseFiles { node, place } => self.lose_files(NodeId(node), place),
             Fault::BackUp { node } => self.back_up(NodeId(node)),
@@ -215,9 +216,6 @@ impl Run {
             None => (&names[place as usize % names.len()], usize::MAX),
         };
         let contents = contents(name);
-        if dir == "archive/" {
-            self.rotten.entry((id, name.clone())).or_insert_with(|| node.disk.contents(name).unwrap_or_default());
-        }
         let written = contents.len();
         let from = written.saturating_sub(within);
         let set = |at: usize| (at..written).chain(0..at).find(|at| contents[*at] != 0);
@@ -254,7 +252,6 @@ impl Run {
         node.capacity = None;
         (node.member, node.disk_harmed, node.log_harmed) = (true, false, false);
         self.unmounted.remove(&id);
-        self.rotten.retain(|(other, _), _| *other != id);
         self.watch.disk_damaged(id);
         self.damaged = true;
         self.founded.remove(&id);

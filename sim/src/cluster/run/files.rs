@@ -72,9 +72,6 @@ impl Run {
             names = vec![dice.pick(&names).clone()];
         }
         for name in names {
-            if folder == HISTORIES {
-                self.rotten.entry((id, name.clone())).or_insert_with(|| disk.contents(&name).unwrap_or_default());
-            }
             let gone = if whole_folder {
                 disk.take(|other| other == name);
                 name

@@ -15,8 +15,7 @@ use stakehold_actors::{
     shell::CellGauge,
 };
 use stakehold_raft::{
-    CellId, Machine, NodeId,
-    history::History,
+    CellId, NodeId,
     host::{CellStatus, HostStatus, Role},
     ids::RaftId,
 };
@@ -52,9 +51,6 @@ const FINAL_WITHIN_MS: u64 = 4_000;
 
 /// By so many milliseconds any leader's clock may be ahead, and so the time of his cells.
 const AHEAD_MS: u64 = 500;
-
-/// Of so many volumes of a history each is looked at before the time for rest is over.
-const VOLUMES: usize = 30;
 
 /// A node that cannot serve, says of a cell or of its clock what is no longer so, still has something to do for a
 /// client, keeps awake what has nothing to do, or on its disk what nobody needs.
@@ -244,19 +240,6 @@ impl Run {
         }
     }
 
-    /// A volume of a history that has rotted, and that nobody has noticed: all are looked at in turn, a second each.
-    fn unnoticed_rot(&self) -> Option<String> {
-        let rotten = self.rotten.iter().find(|((id, name), was)| {
-            let disk = &self.nodes[id].disk;
-            let of_cell = name.split('-').next().unwrap_or_default();
-            let volumes = disk.names().iter().filter(|other| other.split('-').next() == Some(of_cell)).count();
-            volumes <= VOLUMES
-                && disk.contents(name).is_some_and(|is| is != **was)
-                && !is_to_be_written(&self.nodes[id], name)
-        });
-        rotten.map(|((id, name), _)| format!("{id} has not noticed that {name} has rotted"))
-    }
-
     /// A market that should have become final by itself.
     fn overdue_final(&self) -> Option<MarketId> {
         let long_ago = (EPOCH_MS + self.now / 1_000).saturating_sub(FINAL_AFTER_MS + FINAL_WITHIN_MS);
@@ -343,7 +326,7 @@ impl Run {
         if let Some(why) = self.nodes.iter().find_map(|(id, node)| busy(*id, node)) {
             return Some(why);
         }
-        if let Some(why) = self.unfollowed().or_else(|| self.unnoticed_rot()) {
+        if let Some(why) = self.unfollowed() {
             return Some(why);
         }
         // Timers that run too slowly are behind, and what has to fire while there is work has less time for that.
@@ -362,6 +345,7 @@ impl Run {
             })
         });
         held.map(|cell| format!("{cell} still holds money, settles, or files the orders of a market that is final"))
+            .or_else(|| self.unmended_volume())
             .or_else(|| self.unmended())
     }
 
@@ -441,17 +425,4 @@ impl Run {
             self.clients.plan(self.now, call);
         }
     }
-}
-
-/// Whether a volume's file is to be written anew: a replica that was rebuilt from an earlier snapshot closes volumes
-/// once more, and writes them with its next one. Until then it reads no file of theirs.
-fn is_to_be_written(node: &SimNode, file: &str) -> bool {
-    let name = file.strip_prefix("archive/").and_then(|name| name.strip_suffix(".volume"));
-    let numbers = name.and_then(|name| name.split_once('-'));
-    let Some((Ok(cell), Ok(volume))) = numbers.map(|(cell, volume)| (cell.parse(), volume.parse::<u32>())) else {
-        return false;
-    };
-    let group = node.kernel().and_then(|kernel| kernel.host.cell(CellId(cell)));
-    let unsaved = |history: &History| history.volume(volume).is_some();
-    group.is_some_and(|group| group.read(|replica| replica.machine().history().is_some_and(unsaved)))
 }

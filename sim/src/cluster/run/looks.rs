@@ -145,22 +145,6 @@ impl Run {
         }
     }
 
-    /// A volume of a history that a replica has closed itself is in its memory until it is on its disk. One can only
-    /// be missing where a peer's snapshot has named it, or a disk has lost what was synced.
-    pub(super) fn look_at_histories(&self) {
-        if self.damaged {
-            return;
-        }
-        for (id, node) in self.nodes.iter().filter(|(id, _)| !self.watch.was_sent_a_snapshot(**id)) {
-            let Some(kernel) = node.kernel() else { continue };
-            let missing = |cell| Some((cell, kernel.host.missing_volume(cell)?));
-            if let Some((cell, volume)) = kernel.host.cells().find_map(|group| missing(group.id())) {
-                let message = format!("{id} has lost volume {volume} of the history of {cell}, which it closed itself");
-                self.watch.violated(Violation::new("L1", message));
-            }
-        }
-    }
-
     /// Who leads no longer what it led, and who does so again in the same term.
     fn tell_leads(&mut self, leading: &BTreeMap<(NodeId, CellId), u64>) {
         for ((id, cell), (term, still)) in &mut self.leading {

@@ -1,0 +1,99 @@
+//! How nodes look after the volumes of a history that nobody asks for. Time is virtual here, and is what is tested: each
+//! sleep is as long as the nodes are given.
+
+use std::time::Duration;
+
+use stakehold_actors::{api::Request, domain::types::Minor};
+use stakehold_raft::{CellId, disk::Faults};
+use tokio::time::sleep;
+
+use crate::{account, reference, statements::volumes, support::Cluster};
+
+const CELL: CellId = CellId(0);
+const FIRST: &str = "archive/0-0.volume";
+/// Far more than the seconds of [`A_WHILE`].
+const VOLUMES: usize = 12;
+/// Two looks, and one peer that is waited for in vain.
+const A_WHILE: Duration = Duration::from_secs(5);
+
+/// Three nodes with one cell, which have read back all that they have.
+async fn with_a_history() -> Cluster {
+    let cluster = Cluster::start(1).await;
+    cluster.raise().await;
+    let account = account(&cluster, 7, 1).await;
+    for n in (0..).take_while(|_| (1..=3).any(|node| volumes(&cluster, node).len() < VOLUMES)) {
+        let deposit = Request::Deposit { account, amount: Minor(1), reference: reference(&format!("d{n}")) };
+        cluster.call(1, deposit).await.expect("deposited");
+    }
+    sleep(A_WHILE).await;
+    cluster
+}
+
+async fn restart(cluster: &mut Cluster, node: u16) {
+    cluster.crash(node).await;
+    cluster.boot(node).await;
+}
+
+/// Node 3 starts without its archive: the files that it still lacks after a while.
+async fn not_fetched(cluster: &mut Cluster) -> Vec<String> {
+    let had = cluster.disk(3).take(|name| name.starts_with("archive/"));
+    restart(cluster, 3).await;
+    sleep(A_WHILE).await;
+    had.names().into_iter().filter(|name| cluster.disk(3).contents(name) != had.contents(name)).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_peer_whose_disk_hangs_is_not_waited_for_with_every_volume() {
+    for peer in [1, 2] {
+        let mut cluster = with_a_history().await;
+        let hangs = Duration::from_secs(60);
+        cluster.disk(peer).set_faults(Faults { read_delay: (hangs, hangs), ..Faults::default() });
+        assert_eq!(not_fetched(&mut cluster).await, [""; 0], "node {peer} hangs");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_volume_that_nobody_has_holds_up_no_other_and_comes_back_from_a_backup() {
+    let mut cluster = with_a_history().await;
+    let [backup, _] = [1, 2].map(|node| cluster.disk(node).take(|name| name == FIRST));
+    assert_eq!(not_fetched(&mut cluster).await, [FIRST]);
+    cluster.disk(1).put_back(&backup.copy());
+    restart(&mut cluster, 1).await;
+    sleep(A_WHILE).await;
+    for node in 1..=3 {
+        assert_eq!(cluster.disk(node).contents(FIRST), backup.contents(FIRST));
+        assert!(cluster.host(node).notices().is_empty());
+    }
+}
+
+/// An operator who sees no note may empty the node that has the last copy.
+#[tokio::test(start_paused = true)]
+async fn a_volume_that_cannot_be_read_is_in_the_status_while_no_peer_gives_it() {
+    let cluster = with_a_history().await;
+    cluster.part(3, 1);
+    cluster.part(3, 2);
+    cluster.disk(3).spoil(FIRST, 0);
+    assert_eq!(cluster.host(3).volume(CELL, 0).await, None);
+    let notices = cluster.host(3).notices();
+    assert!(notices.get(&CELL).is_some_and(|note| note.contains("volume 0")), "{notices:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_operator_learns_of_each_volume_that_was_mended() {
+    let mut cluster = with_a_history().await;
+    let whole = volumes(&cluster, 3);
+    assert!(cluster.disk(3).flip(FIRST, 20, 1));
+    cluster.disk(3).spoil("archive/0-1.volume", 0);
+    restart(&mut cluster, 3).await;
+    sleep(A_WHILE).await;
+    assert_eq!(cluster.disk(3).contents(FIRST).as_ref(), whole.get(FIRST));
+    assert_eq!([1, 2, 3].map(|node| cluster.exchange(node).load().disk_damage), [0, 0, 2]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_was_just_read_back_is_not_read_again_and_again() {
+    let cluster = with_a_history().await;
+    cluster.disk(3).take(|name| name.starts_with("archive/"));
+    sleep(A_WHILE).await;
+    assert!(volumes(&cluster, 3).is_empty(), "nobody has looked");
+}
