@@ -415,10 +415,9 @@ impl<M: Machine> Cells<M> for Host<M> {
     fn route(&self, cell: CellId, attempt: u32) -> Option<NodeId> {
         let replicas = self.placement.get(&cell)?;
         match self.live_cell(cell) {
-            Some(group) => group.leader(),
-            // Whoever was named last; after failures, each replica in turn.
-            None if attempt == 0 => self.leader_of(cell),
-            None => replicas.get(attempt as usize % replicas.len()).copied(),
+            // Who only has hearsay asks each replica in turn after failures.
+            None if attempt > 0 => replicas.get(attempt as usize % replicas.len()).copied(),
+            _ => self.leader_of(cell),
         }
     }
 

@@ -20,7 +20,8 @@ impl<M: Machine> Host<M> {
     /// is under way.
     pub fn leader_of(&self, cell: CellId) -> Option<NodeId> {
         match self.live_cell(cell) {
-            Some(group) => group.leader(),
+            Some(group) if group.raft_id().incarnation() == 0 => group.leader(),
+            Some(group) => self.rejoins.leader(cell).filter(|_| !group.is_led()).or_else(|| group.leader()),
             None => {
                 let hinted = self.hints().get(&cell).copied();
                 let replicas = self.placement.get(&cell).into_iter().flatten().copied();

@@ -84,6 +84,8 @@ pub(super) struct Rejoins(Mutex<Inner>);
 struct Inner {
     /// Replicas here that are not voters yet, or no longer and do not know it.
     here: BTreeMap<CellId, Rebuilding>,
+    /// Who has last answered them as the leader.
+    leaders: BTreeMap<CellId, NodeId>,
     /// Replicas elsewhere that have lost their data and ask.
     asking: BTreeMap<(CellId, NodeId), (RaftId, Instant)>,
     /// Cells in which this node is replacing a replica.
@@ -121,6 +123,12 @@ impl Rejoins {
 
     fn done(&self, cell: CellId) {
         self.lock().here.remove(&cell);
+    }
+
+    /// Who leads a cell whose replica here asks to be taken in. Until it is its turn no leader speaks to it, and
+    /// meanwhile this node may lead other cells, which have money for that one.
+    pub fn leader(&self, cell: CellId) -> Option<NodeId> {
+        self.lock().leaders.get(&cell).copied().filter(|_| !mistake!("rejoin.knows_no_leader_meanwhile"))
     }
 
     /// Replicas of the cell that have lost their data and ask to be taken in.
@@ -282,6 +290,7 @@ pub(super) async fn ask<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
         let settled = members.settled || mistake!("members.change_left_half_done");
         if settled && members.target().contains(&me) {
             tracing::info!(%cell, %me, "the rebuilt replica is a voter");
+            host.rejoins.lock().leaders.remove(&cell);
             if !mistake!("rejoin.notice_stays") {
                 host.rejoins.done(cell);
             }
@@ -300,6 +309,11 @@ pub(super) async fn ask<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
             let replies = ask_all(&host, cell, Join { id: me, lost }).await;
             if replies.values().any(|reply| reply.knows_leader(me.node())) {
                 led = Instant::now();
+            }
+            if let Some(leader) = leader_among(&replies)
+                && host.rejoins.lock().leaders.insert(cell, leader) != Some(leader)
+            {
+                host.moves.send_replace(());
             }
             if let Some(sentence) = sentence(&host, cell, me, &replies, led.elapsed()).filter(|_| lost) {
                 host.rejoins.say(cell, sentence);
@@ -352,6 +366,12 @@ async fn ask_all<M: Machine>(host: &Host<M>, cell: CellId, join: Join) -> BTreeM
         }
     });
     join_all(calls).await.into_iter().flatten().collect()
+}
+
+/// Who says that he leads. One who refuses may do so because he has been deposed, and does not know it.
+fn leader_among(replies: &BTreeMap<NodeId, Reply>) -> Option<NodeId> {
+    let leaders = replies.iter().filter(|(_, reply)| !matches!(reply, Reply::Follows(_) | Reply::LostToo));
+    leaders.min_by_key(|(_, reply)| matches!(reply, Reply::Refused(_))).map(|(node, _)| *node)
 }
 
 /// What to tell an operator, if these replies say anything new.
