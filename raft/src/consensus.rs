@@ -4,10 +4,13 @@
 //! when they are committed, and answers peers. How openraft must be set, and why, is in
 //! [`Engine::start`]; what it stores is in [`log`] and [`applier`], how it speaks in [`network`], and when in
 //! [`heartbeat`]; who has answered it in [`answers`]; how long its peers may be silent in [`leases`]; how it begins in
-//! [`founding`]. What must never live here: when to propose, who waits for what, and anything of betting.
+//! [`founding`]; whether it keeps up in [`arrears`]. What must never live here: when to propose, who waits for what, and
+//! anything of betting.
 
 mod answers;
 mod applier;
+mod arrears;
+mod body;
 mod codec;
 mod founding;
 mod heartbeat;
@@ -129,11 +132,11 @@ pub(crate) struct Facts {
 }
 
 impl Facts {
-    /// On the leader: whether one of these replicas lacks entries that the last snapshot replaces. It may be on the
-    /// way to them: if all of them were purged now, the next ones it needs would be gone when it has arrived, and
-    /// under steady load it would never catch up.
-    fn is_missed_by(&self, replicas: &BTreeSet<RaftId>) -> bool {
-        let behind = |id: &RaftId| self.matched.get(id).is_some_and(|at| *at < self.snapshot);
+    /// On the leader: whether one of these replicas lacks entries up to this index. A snapshot may be on its way to it:
+    /// if they were purged now, the next ones it needs would be gone when that has arrived, and under steady load it
+    /// would never catch up.
+    fn is_missed_by(&self, upto: u64, replicas: &BTreeSet<RaftId>) -> bool {
+        let behind = |id: &RaftId| self.matched.get(id).is_some_and(|at| *at < upto);
         self.role == Role::Leader && replicas.iter().any(behind)
     }
 }
@@ -161,6 +164,7 @@ pub(crate) struct Engine {
     purging: AtomicU64,
     /// Who led last as far as was seen here, and until when. This replica, when it has just begun.
     led_last: Mutex<(RaftId, Instant)>,
+    arrears: Mutex<arrears::Arrears>,
     /// It leads, and says nothing, so that another is elected: see [`heartbeat`].
     silent: AtomicBool,
 }
@@ -202,6 +206,7 @@ impl Engine {
                 keep_log: timing.keep_log,
                 purging: AtomicU64::new(0),
                 led_last: Mutex::new((id, Instant::now())),
+                arrears: Mutex::default(),
                 silent: AtomicBool::new(false),
             })
         })
@@ -255,7 +260,7 @@ impl Engine {
     }
 
     /// With each snapshot, lets the log forget what is so far behind it that whoever lacks it is sent the snapshot;
-    /// until the group stops.
+    /// until the group stops. What a follower lacks who answers is left, until [`compact`](Self::compact) is urgent.
     ///
     /// openraft has a policy for that, which does not go together with [`compact`](Self::compact): it would lower
     /// the mark of a purge that was asked for and put off, and asserts that nobody does.
@@ -263,7 +268,8 @@ impl Engine {
         let mut snapshots = self.raft.watch_snapshot_progress();
         while snapshots.changed().await.is_ok() {
             let upto = snapshots.get().map_or(0, |id| id.index.saturating_sub(self.keep_log));
-            if upto > 0 && self.raft.trigger().purge_log(upto).await.is_err() {
+            let missed = self.facts().is_missed_by(upto, &self.heard(self.election * 2));
+            if upto > 0 && !missed && self.raft.trigger().purge_log(upto).await.is_err() {
                 return;
             }
         }
@@ -274,7 +280,7 @@ impl Engine {
     /// others get the snapshot.
     pub async fn compact(&self, urgent: bool) {
         let facts = self.facts();
-        if !urgent && facts.is_missed_by(&self.heard(self.election * 2)) {
+        if !urgent && facts.is_missed_by(facts.snapshot, &self.heard(self.election * 2)) {
             return;
         }
         let asked = self.purging.swap(facts.snapshot, Ordering::Relaxed);
@@ -399,6 +405,9 @@ impl Engine {
                 *self.led_last() = (speaker, Instant::now());
                 let has_room = Arc::strong_count(&self.appending) <= APPENDS_WAITING;
                 let request = if has_room { codec::take_append(&mut body) } else { None };
+                if let Some(committed) = request.as_ref().and_then(|request| request.leader_commit) {
+                    self.hear_of_commit(committed.index);
+                }
                 request.map(|request| append(raft, request, mesh.clone(), reply, self.appending.clone()))
             }
             Kind::Vote | Kind::PreVote => codec::take_vote_request(&mut body).map(|mut request| {
@@ -557,9 +566,12 @@ mod tests {
             matched: [id(2), id(3)].into_iter().zip(matched).collect(),
         };
         let all = BTreeSet::from([id(1), id(2), id(3)]);
-        assert!(!facts(Role::Leader, [500, 899]).is_missed_by(&all));
-        assert!(facts(Role::Leader, [100, 899]).is_missed_by(&all));
-        assert!(!facts(Role::Leader, [100, 899]).is_missed_by(&BTreeSet::from([id(1), id(3)])), "it does not answer");
-        assert!(!facts(Role::Follower, [0, 0]).is_missed_by(&all));
+        assert!(!facts(Role::Leader, [500, 899]).is_missed_by(500, &all));
+        assert!(facts(Role::Leader, [100, 899]).is_missed_by(500, &all));
+        assert!(
+            !facts(Role::Leader, [100, 899]).is_missed_by(500, &BTreeSet::from([id(1), id(3)])),
+            "it does not answer"
+        );
+        assert!(!facts(Role::Follower, [0, 0]).is_missed_by(500, &all));
     }
 }

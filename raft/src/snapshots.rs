@@ -28,10 +28,11 @@ use std::{
 
 use bytes::Bytes;
 use thiserror::Error;
+use tokio::sync::{OwnedRwLockReadGuard, RwLock};
 
 use crate::{
     disk::{self, PIECE},
-    mistake,
+    mistake, reached,
     seam::Disk,
     wal::Group,
 };
@@ -69,9 +70,38 @@ pub enum SnapshotError {
     Newer { file: String, found: u16 },
 }
 
-/// Snapshots that are there completely, by group, index and term: the bytes of their bodies, 0 until somebody
-/// has looked.
-type Listing = BTreeMap<Group, BTreeMap<(u64, u64), u64>>;
+/// Snapshots that are there completely, by group, index and term.
+type Listing = BTreeMap<Group, BTreeMap<(u64, u64), Listed>>;
+
+#[derive(Clone, Debug, Default)]
+struct Listed {
+    /// What its header says, and the bytes of its body: None and 0 until somebody has looked.
+    meta: Option<SnapshotMeta>,
+    bytes: u64,
+    /// Shared by all who [hold](Held) it.
+    holders: Arc<RwLock<()>>,
+}
+
+/// A snapshot whose file stays until this is read or dropped: newer ones may come faster than the disk reads. Whoever
+/// would remove it waits, so there are no more files than while any other snapshot is written.
+#[derive(Debug)]
+pub(crate) struct Held {
+    pub meta: SnapshotMeta,
+    store: SnapshotStore,
+    group: Group,
+    _stays: OwnedRwLockReadGuard<()>,
+}
+
+impl Held {
+    /// Its body, verified.
+    ///
+    /// # Errors
+    /// As for [`SnapshotStore::read`].
+    pub async fn read(self) -> Result<Vec<u8>, SnapshotError> {
+        let read = self.store.whole(self.group, (self.meta.index, self.meta.term), Purpose::Use).await;
+        read.map(|(_, body)| body).map_err(|error| self.store.count_damage(error))
+    }
+}
 
 /// What a snapshot is read for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -110,7 +140,7 @@ impl SnapshotStore {
         let mut there = Listing::new();
         for name in names {
             if let Some((group, id)) = parse(&name) {
-                there.entry(group).or_default().insert(id, 0);
+                there.entry(group).or_default().insert(id, Listed::default());
             } else if name.ends_with(".tmp") && !mistake!("snapshot.remains_stay") {
                 let file = format!("{dir}/{name}");
                 disk.remove(&file).await.map_err(failed(&file))?;
@@ -156,6 +186,13 @@ impl SnapshotStore {
     /// Whether this is the group's newest snapshot.
     pub fn has(&self, group: Group, snapshot: &SnapshotMeta) -> bool {
         self.newest(group) == Some((snapshot.index, snapshot.term))
+    }
+
+    /// The group's newest snapshot, to be read later; the disk is not asked. None if there is none, or if it was neither
+    /// written nor looked at since the store was opened.
+    pub(crate) fn hold(&self, group: Group) -> Option<Held> {
+        let Listed { meta, holders, .. } = self.there().get(&group)?.values().next_back()?.clone();
+        Some(Held { meta: meta?, store: self.clone(), group, _stays: holders.try_read_owned().ok()? })
     }
 
     /// The group's newest snapshot with its body, all of it verified.
@@ -210,18 +247,27 @@ impl SnapshotStore {
         id: (u64, u64),
         purpose: Purpose,
     ) -> Result<Option<(SnapshotMeta, Vec<u8>)>, SnapshotError> {
-        let damage = match self.whole(group, id, purpose).await {
-            Err(SnapshotError::Io { file, source }) if source.kind() == io::ErrorKind::NotFound => {
-                if self.newest(group) != Some(id) {
-                    return Ok(None);
-                }
+        match self.whole(group, id, purpose).await {
+            Err(SnapshotError::Io { source, .. })
+                if source.kind() == io::ErrorKind::NotFound && self.newest(group) != Some(id) =>
+            {
+                Ok(None)
+            }
+            read => read.map(Some).map_err(|error| self.count_damage(error)),
+        }
+    }
+
+    /// Of a file that has to be there: it is damaged, too, if it is gone.
+    fn count_damage(&self, error: SnapshotError) -> SnapshotError {
+        let damage = match error {
+            SnapshotError::Io { file, source } if source.kind() == io::ErrorKind::NotFound => {
                 SnapshotError::Damaged { file, what: "it is gone".into() }
             }
-            Err(damage @ SnapshotError::Damaged { .. }) => damage,
-            read => return read.map(Some),
+            damage @ SnapshotError::Damaged { .. } => damage,
+            other => return other,
         };
         self.damage_found.fetch_add(1, Ordering::Relaxed);
-        Err(damage)
+        damage
     }
 
     async fn whole(
@@ -279,9 +325,13 @@ impl SnapshotStore {
 
     async fn remove(&self, group: Group, which: impl Fn((u64, u64)) -> bool) -> Result<(), SnapshotError> {
         let all = self.there().get(&group).cloned().unwrap_or_default();
-        for id in all.into_keys().filter(|id| which(*id)) {
+        for (id, listed) in all.into_iter().filter(|(id, _)| which(*id)) {
             // Unlisted first: nobody is to begin reading what is about to go.
             self.there().entry(group).or_default().remove(&id);
+            if listed.holders.try_write().is_err() && !mistake!("snapshot.removed_under_its_reader") {
+                reached!("snapshot.kept_for_its_reader");
+                drop(listed.holders.write().await);
+            }
             let file = self.file(group, id);
             self.disk.remove(&file).await.map_err(failed(&file))?;
         }
@@ -290,6 +340,13 @@ impl SnapshotStore {
 
     fn there(&self) -> MutexGuard<'_, Listing> {
         self.there.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// One that is written anew under its old name keeps its holders.
+    fn list(&self, Header { group, meta, body_len, .. }: &Header) {
+        let mut there = self.there();
+        let listed = there.entry(*group).or_default().entry((meta.index, meta.term)).or_default();
+        (listed.meta, listed.bytes) = (Some(meta.clone()), *body_len);
     }
 
     fn newest(&self, group: Group) -> Option<(u64, u64)> {
@@ -303,7 +360,7 @@ impl SnapshotStore {
 
     /// How large the newest snapshots of all groups are together.
     pub fn bytes(&self) -> u64 {
-        self.there().values().filter_map(|group| group.values().next_back()).sum()
+        self.there().values().filter_map(|group| group.values().next_back()).map(|listed| listed.bytes).sum()
     }
 
     fn file(&self, group: Group, (index, term): (u64, u64)) -> String {
@@ -319,8 +376,8 @@ impl SnapshotStore {
         if header.group != group || (header.meta.index, header.meta.term) != id {
             return Err(SnapshotError::Damaged { file, what: "its header belongs to another snapshot".into() });
         }
-        if let Some(bytes) = self.there().get_mut(&group).and_then(|group| group.get_mut(&id)) {
-            *bytes = header.body_len;
+        if let Some(listed) = self.there().get_mut(&group).and_then(|group| group.get_mut(&id)) {
+            (listed.meta, listed.bytes) = (Some(header.meta.clone()), header.body_len);
         }
         Ok(header)
     }
@@ -372,7 +429,7 @@ impl Writer {
         self.store.disk.remove(&self.file).await.map_err(failed(&self.file))
     }
 
-    /// Makes the snapshot durable and visible, and removes the group's older ones.
+    /// Makes the snapshot durable and visible, and removes the group's older ones once nobody holds them.
     ///
     /// # Errors
     /// When the disk does; the older snapshot is still there then.
@@ -387,7 +444,7 @@ impl Writer {
         }
         let id = (header.meta.index, header.meta.term);
         disk.rename(&file, &store.file(group, id)).await.map_err(failed(&file))?;
-        store.there().entry(group).or_default().insert(id, written);
+        store.list(&header);
         if !mistake!("snapshot.older_ones_stay") {
             store.prune(group).await?;
         }

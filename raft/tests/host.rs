@@ -1,5 +1,6 @@
 //! A group host of several nodes in one process, with a snapshot every 50 entries.
 
+mod catching_up;
 mod rejoin;
 mod shrinking;
 mod support;

@@ -118,8 +118,8 @@ impl Exchange {
         }
     }
 
-    /// Follows a market: from this node's replica, or, where there is none, through a node that has one. Whether
-    /// there is such a market is found out when it is looked at.
+    /// Follows a market: from this node's replica, or, where there is none or it is behind, through another node.
+    /// Whether there is such a market is found out when it is looked at.
     ///
     /// # Errors
     /// When there is no such cell, or its replica here has long been cut off from the others.
@@ -129,7 +129,9 @@ impl Exchange {
             if self.host.is_cut_off(cell, OUT_OF_TOUCH) {
                 return Err(ApiError::Unavailable);
             }
-            return MarketFeed::here(self, desk, market);
+            if !desk.group().is_behind() || mistake!("feed.from_a_replica_far_behind") {
+                return MarketFeed::here(self, desk, market);
+            }
         }
         let relay = self.relays.get(&cell).ok_or(ApiError::Unavailable)?;
         Ok(MarketFeed::elsewhere(self, relay, market))

@@ -1,5 +1,5 @@
 //! A market's changes, from any replica as it applies: an image, then deltas with a sequence
-//! number. Whoever applies them in order has exactly the book. Where there is no replica, they come
+//! number. Whoever applies them in order has exactly the book. Where no replica keeps up, they come
 //! by a [`Relay`].
 
 use std::{
@@ -65,7 +65,7 @@ impl Source {
     /// Whether what changes now would be seen here.
     fn is_in_touch(&self) -> bool {
         match self {
-            Self::Here(desk) => !desk.group().is_halted() && desk.group().is_led(),
+            Self::Here(desk) => !desk.group().is_halted() && desk.group().is_led() && !desk.group().is_behind(),
             Self::Elsewhere(relay) => relay.is_told(),
         }
     }

@@ -361,7 +361,8 @@ impl Exchange {
         let Some(meta) = self.host.cell(CellId::META) else { return false };
         let status = meta.status();
         let founded = meta.read(|replica| replica.machine().meta().founding().is_some());
-        let up_to_date = meta.is_led() && status.applied >= status.committed;
+        let behind = meta.is_behind() && !mistake!("tokens.known_while_behind");
+        let up_to_date = meta.is_led() && !behind && status.applied >= status.committed;
         founded && (up_to_date || mistake!("tokens.known_too_soon"))
     }
 

@@ -1,4 +1,4 @@
-//! A cell's market changes on a node without a live replica of it: the node asks one that has a replica, again
+//! A cell's market changes on a node without a replica that keeps up: the node asks one that has a replica, again
 //! and again, for what that has applied since. One question a cell is under way, however many markets
 //! and clients follow, and only while anybody does.
 //!
@@ -262,9 +262,12 @@ impl Exchange {
     /// What this replica tells another node of its cell's changes.
     ///
     /// # Errors
-    /// When it has nothing to tell and hears of no leader either: others may know more.
+    /// When it is behind, or has nothing to tell and hears of no leader either: others may know more.
     pub(super) async fn tell(&self, cell: CellId, after: Option<u64>) -> Result<Told, Failure> {
         let desk = self.desk(cell)?;
+        if desk.group().is_behind() {
+            return Err(Failure::NotLeader(None));
+        }
         let led = desk.group().is_led();
         let told = desk.recent.since(after).await;
         if after == Some(told.through) && !led && !desk.group().is_led() {

@@ -87,3 +87,48 @@ async fn who_follows_on_a_node_that_is_cut_off_is_sent_elsewhere() {
     let why = cluster.exchange(lone).ready().expect_err("it cannot serve");
     assert!(why.starts_with("no leader for") && why.contains(&cell.to_string()), "{why}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_waits_for_a_snapshot_passes_off_no_old_book() {
+    // With one of them, it is the first whom the node without a replica asks.
+    for follower in 0..2 {
+        passes_off_no_old_book(follower).await;
+    }
+}
+
+async fn passes_off_no_old_book(follower: usize) {
+    let mut cluster = Cluster::of(4, 1).await;
+    let (market, cell) = (market(&cluster, 11).await, stakehold_raft::CellId(0));
+    let who = account(&cluster, 7, 1_000_000).await;
+    let leader = cluster.leader(cell).expect("it has answered");
+    let away = (1..=4).filter(|node| *node != leader && cluster.holds(*node, cell)).nth(follower).unwrap();
+    let bets = async |cluster: &Cluster, numbers: std::ops::Range<u32>| {
+        for n in numbers {
+            place(cluster, leader, who, market, &format!("b{n}"), order(1, Side::Back, 400, 200))
+                .await
+                .outcome
+                .unwrap();
+            // The pace of the load, in virtual time.
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    bets(&cluster, 0..100).await;
+    cluster.crash(away).await;
+    bets(&cluster, 100..400).await;
+    let hangs = Duration::from_secs(3_600);
+    (1..=4).filter(|node| *node != away).for_each(|node| cluster.disk(node).delay_reads((hangs, hangs)));
+    cluster.boot(away).await;
+
+    // It has heard of no leader yet, and does not say that it can serve.
+    let mut early = cluster.exchange(away).feed(market).expect("a feed");
+    assert!(matches!(early.next_in_touch().await, Some(FeedEvent::Image(_))));
+    let ended = async { while early.next_in_touch().await.is_some() {} };
+    tokio::time::timeout(Duration::from_secs(30), ended).await.expect("it ends");
+    for node in 1..=4 {
+        let mut feed = cluster.exchange(node).feed(market).expect("a feed");
+        assert_eq!(feed.image().await, Ok(book(&cluster, leader, market).await), "at node {node}");
+        bets(&cluster, 400 + u32::from(node)..401 + u32::from(node)).await;
+        let next = tokio::time::timeout(Duration::from_secs(30), feed.next_in_touch()).await;
+        assert!(matches!(next, Ok(Some(FeedEvent::Delta(_)))), "at node {node}: {next:?}");
+    }
+}

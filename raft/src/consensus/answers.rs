@@ -8,7 +8,11 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::atomic::{AtomicU64, Ordering},
+    sync::{
+        Mutex, MutexGuard,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
 };
 
 use tokio::{sync::watch, time::Instant};
@@ -31,6 +35,8 @@ pub(crate) struct Answers {
     reads: AtomicU64,
     /// The last append at which each replica still followed this one.
     last: watch::Sender<BTreeMap<RaftId, Sent>>,
+    /// The last append that each replica's node has turned away.
+    refusals: Mutex<BTreeMap<RaftId, Sent>>,
 }
 
 impl Answers {
@@ -47,6 +53,22 @@ impl Answers {
             // Only reads wait.
             before.is_none_or(|before| (before.term, before.reads) < (sent.term, sent.reads))
         });
+    }
+
+    /// A replica's node has turned that append away: the replica has halted, takes no more, or has lost its data and is
+    /// another by now.
+    pub(super) fn refused(&self, by: RaftId, sent: Sent) {
+        self.refusals().insert(by, sent);
+    }
+
+    /// Whether that is the last that was heard of it, and `lately`. Heartbeats keep it fresh for as long as it is true.
+    pub(super) fn refuses(&self, id: RaftId, lately: Duration) -> bool {
+        let refusal = self.refusals().get(&id).copied().filter(|sent| sent.at.elapsed() <= lately);
+        refusal > self.last.borrow().get(&id).copied()
+    }
+
+    fn refusals(&self) -> MutexGuard<'_, BTreeMap<RaftId, Sent>> {
+        self.refusals.lock().expect("no code that holds this lock panics")
     }
 
     /// A read begins. Its number, for [`confirmed`](Self::confirmed).
@@ -76,6 +98,20 @@ mod tests {
 
     use super::*;
     use crate::ids::NodeId;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_refusal_stands_until_something_later_is_answered_or_it_is_old() {
+        let (answers, id, lately) = (Answers::default(), RaftId::new(NodeId(2), 0), Duration::from_secs(1));
+        assert!(!answers.refuses(id, lately));
+        answers.refused(id, answers.sending(2));
+        answers.answered(id, answers.sending(1));
+        assert!(answers.refuses(id, lately));
+        answers.answered(id, answers.sending(3));
+        assert!(!answers.refuses(id, lately));
+        answers.refused(id, answers.sending(4));
+        tokio::time::advance(lately * 2).await;
+        assert!(!answers.refuses(id, lately), "its answers may come too late to be seen");
+    }
 
     #[tokio::test(start_paused = true)]
     async fn a_read_is_confirmed_by_what_was_sent_after_it_began_and_in_its_term() {

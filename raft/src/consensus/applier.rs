@@ -3,7 +3,14 @@
 //! What must never be here: the machine's type. openraft is compiled once, in this crate, and not again for each machine
 //! in each program that runs one.
 
-use std::{fmt, io, sync::Arc, time::Duration};
+use std::{
+    fmt, io,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use bytes::Bytes;
 use futures::{Stream, StreamExt};
@@ -13,6 +20,7 @@ use openraft::{
 };
 
 use super::{
+    body::Body,
     codec,
     state::At,
     types::{LogId, Payload, Snapshot, SnapshotMeta, StoredMembership, Types},
@@ -65,13 +73,13 @@ pub(crate) struct Applier {
     replica: Arc<dyn Driven>,
     snapshots: SnapshotStore,
     archive: Archive,
-    /// What the replica has started from, until openraft asks for it once more: it is read only once.
-    started_from: Option<Snapshot>,
+    /// The snapshot that was last read for a peer was damaged.
+    damaged: Arc<AtomicBool>,
 }
 
 impl Applier {
     pub fn new(cell: CellId, replica: Arc<dyn Driven>, (snapshots, archive): (SnapshotStore, Archive)) -> Self {
-        Self { cell, replica, snapshots, archive, started_from: None }
+        Self { cell, replica, snapshots, archive, damaged: Arc::default() }
     }
 
     /// Writes a snapshot that a peer has sent into the store. The one that a replica starts from is there, and
@@ -89,22 +97,6 @@ impl Applier {
             }
         }
         writer.finish().await.map(|_| ())
-    }
-
-    /// Writes a snapshot in the place of a damaged one. What is returned comes from memory: a disk that has lost the one
-    /// may lose the other.
-    async fn mend(&mut self) -> Result<Snapshot, io::Error> {
-        reached!("snapshot.mended_for_a_peer");
-        // Nothing is applied before this returns, so the state that is saved is the one that is sent.
-        self.get_snapshot_builder().await.build_snapshot().await?;
-        let (meta, frozen) = self.replica.freeze();
-        let frozen = frozen.ok_or_else(halted)?;
-        let (mut chunks, mut data) = (frozen.snapshot(), Vec::new());
-        while let Some(piece) = next_piece(&mut chunks) {
-            data.extend_from_slice(&piece);
-            tokio::task::yield_now().await;
-        }
-        Ok(Snapshot { meta, snapshot: data.into() })
     }
 }
 
@@ -141,7 +133,7 @@ fn chunks_of(data: &Bytes) -> impl Iterator<Item = Bytes> + '_ {
 }
 
 impl RaftStateMachine<Types> for Applier {
-    type SnapshotData = Bytes;
+    type SnapshotData = Body;
     type SnapshotBuilder = Builder;
 
     async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), io::Error> {
@@ -181,11 +173,11 @@ impl RaftStateMachine<Types> for Applier {
         }
     }
 
-    async fn install_snapshot(&mut self, meta: &SnapshotMeta, data: Bytes) -> Result<(), io::Error> {
+    async fn install_snapshot(&mut self, meta: &SnapshotMeta, body: Body) -> Result<(), io::Error> {
+        let Body::Here(data) = body else {
+            return Err(io::Error::other("a snapshot for a peer is not installed here"));
+        };
         let install = self.replica.restore(&data).map_err(io::Error::other)?;
-        if self.snapshots.has(self.cell.0, &stored(meta)) {
-            self.started_from = Some(Snapshot { meta: meta.clone(), snapshot: data.clone() });
-        }
         // An error here would end the group. A full disk only means that it lags meanwhile.
         while !mistake!("install.not_kept")
             && let Err(error) = self.keep(meta, &data).await
@@ -197,26 +189,24 @@ impl RaftStateMachine<Types> for Applier {
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot>, io::Error> {
-        if let Some(snapshot) = self.started_from.take()
-            && self.snapshots.has(self.cell.0, &stored(&snapshot.meta))
-        {
-            return Ok(Some(snapshot));
+        if self.damaged.swap(false, Ordering::Relaxed) {
+            let builder = Box::new(self.get_snapshot_builder().await);
+            return Ok(Some(Snapshot { meta: builder.meta.clone(), snapshot: Body::Anew(builder) }));
         }
-        let read = self.snapshots.read(self.cell.0).await;
-        // It is for a peer, who may well have lost everything. An error would end this node, which would come back
-        // without its replica too, and the cell would never have a quorum again.
-        if let Err(damage @ SnapshotError::Damaged { .. }) = &read
-            && self.replica.applied().0.is_some()
-            && !mistake!("snapshot.damaged_one_ends_the_leader")
-        {
-            tracing::error!(cell = %self.cell, "{damage}: it is written anew; look at the disk");
-            return self.mend().await.map(Some);
-        }
-        let Some((meta, data)) = read.map_err(io::Error::other)? else { return Ok(None) };
-        reached!("snapshot.read_back");
+        let at_once = self.replica.applied().0.is_none() || mistake!("snapshot.read_between_entries");
+        let (meta, snapshot) = match self.snapshots.hold(self.cell.0).filter(|_| !at_once) {
+            Some(held) => (held.meta.clone(), Body::OnDisk { held: held.into(), damaged: self.damaged.clone() }),
+            // The replica starts, and has nothing else to do.
+            None => {
+                let read = self.snapshots.read(self.cell.0).await;
+                let Some((meta, data)) = read.map_err(io::Error::other)? else { return Ok(None) };
+                reached!("snapshot.read_back");
+                (meta, Body::Here(data.into()))
+            }
+        };
         let meta = codec::decode_meta(&meta.membership)
             .ok_or_else(|| io::Error::other("the snapshot's membership is unreadable"))?;
-        Ok(Some(Snapshot { meta, snapshot: data.into() }))
+        Ok(Some(Snapshot { meta, snapshot }))
     }
 }
 
@@ -256,6 +246,32 @@ fn halted() -> io::Error {
 }
 
 impl Builder {
+    /// Writes a snapshot in the place of a damaged one. What is returned comes from memory: a disk that has lost the one
+    /// may lose the other.
+    pub(super) async fn mend(mut self) -> Result<Bytes, io::Error> {
+        reached!("snapshot.mended_for_a_peer");
+        let frozen = self.build().await?;
+        let (mut chunks, mut data) = (frozen.snapshot(), Vec::new());
+        while let Some(piece) = next_piece(&mut chunks) {
+            data.extend_from_slice(&piece);
+            tokio::task::yield_now().await;
+        }
+        Ok(data.into())
+    }
+
+    /// Returns the state when its snapshot is durable.
+    async fn build(&mut self) -> Result<Box<dyn Frozen>, io::Error> {
+        let frozen = self.frozen.take().ok_or_else(halted)?;
+        // An error here would end the group. A full disk only means that the log grows meanwhile.
+        while let Err(error) = self.save(&*frozen).await {
+            await_room(error).await?;
+        }
+        if let Some(history) = frozen.history() {
+            self.replica.saved_history(history.closed());
+        }
+        Ok(frozen)
+    }
+
     /// Others run in between: a piece is a few hundred microseconds of work.
     async fn save(&self, frozen: &dyn Frozen) -> Result<(), SnapshotError> {
         // What a snapshot only names must be on the disk before it is, for then the log is let go.
@@ -287,32 +303,29 @@ impl Builder {
 }
 
 impl RaftSnapshotBuilder<Types> for Builder {
-    type SnapshotData = Bytes;
+    type SnapshotData = Body;
 
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
-        let frozen = self.frozen.take().ok_or_else(halted)?;
-        // An error here would end the group. A full disk only means that the log grows meanwhile.
-        while let Err(error) = self.save(&*frozen).await {
-            await_room(error).await?;
-        }
-        if let Some(history) = frozen.history() {
-            self.replica.saved_history(history.closed());
-        }
+        self.build().await?;
         // What it was made for is in the store; openraft asks there for the bytes when a peer needs them.
-        Ok(Snapshot { meta: self.meta.clone(), snapshot: Bytes::new() })
+        Ok(Snapshot { meta: self.meta.clone(), snapshot: Body::Here(Bytes::new()) })
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::sync::OnceLock;
+
     use super::*;
     use crate::disk::{Faults, MemDisk};
 
-    struct Blank;
+    /// Knows only which snapshot it has installed.
+    #[derive(Default)]
+    struct Blank(Arc<OnceLock<LogId>>);
 
     impl Driven for Blank {
         fn applied(&self) -> (Option<LogId>, StoredMembership) {
-            (None, StoredMembership::default())
+            (self.0.get().copied(), StoredMembership::default())
         }
 
         fn apply(&self, _: LogId, _: Entry) -> Result<(), String> {
@@ -328,7 +341,8 @@ mod tests {
         fn saved_history(&self, _: u32) {}
 
         fn restore(&self, _: &[u8]) -> Result<Install, String> {
-            Ok(Box::new(|_| {}))
+            let applied = self.0.clone();
+            Ok(Box::new(move |meta| applied.set(meta.last_log_id.unwrap()).unwrap()))
         }
     }
 
@@ -337,7 +351,7 @@ mod tests {
         let disk = MemDisk::new(1);
         let snapshots = SnapshotStore::open(Arc::new(disk.boot()), "snapshots").await.unwrap();
         let archive = Archive::open(Arc::new(disk.boot())).await.unwrap();
-        let mut applier = Applier::new(CellId(3), Arc::new(Blank), (snapshots, archive));
+        let mut applier = Applier::new(CellId(3), Arc::new(Blank::default()), (snapshots, archive));
         let meta = SnapshotMeta { last_log_id: Some(codec::log_id(1, 9)), ..SnapshotMeta::default() };
         let state = Bytes::from_static(b"a state");
         applier.keep(&meta, &state).await.unwrap();
@@ -346,7 +360,9 @@ mod tests {
         applier.install_snapshot(&read.meta, read.snapshot).await.unwrap();
         disk.set_faults(Faults { fail_read: Some(1), ..Faults::default() });
         let again = applier.get_current_snapshot().await.unwrap().expect("it is still there");
-        assert!(again.meta == meta && again.snapshot == state);
-        assert!(applier.get_current_snapshot().await.is_err(), "for a peer the disk is asked");
+        assert!(again.meta == meta);
+        assert!(again.snapshot.read().await.is_err(), "only for a peer the disk is asked");
+        let for_a_peer = applier.get_current_snapshot().await.unwrap().expect("it is still there");
+        assert_eq!(for_a_peer.snapshot.read().await.unwrap(), Some(state));
     }
 }

@@ -77,6 +77,11 @@ impl Engine {
         recent.map(|(id, _)| *id).chain([self.id]).collect()
     }
 
+    /// On the leader: whether that replica has halted, takes no more, or has lost its data since it last answered.
+    pub fn is_refused_by(&self, id: RaftId) -> bool {
+        self.answers.refuses(id, self.election * 2)
+    }
+
     /// Whether this replica knows a later incarnation of the same node's replica: then what the
     /// earlier one says was said before it lost what it knew, and counts for nothing.
     pub(super) fn is_superseded(&self, speaker: RaftId) -> bool {

@@ -25,6 +25,7 @@ use tokio::time::Instant;
 
 use super::{
     answers::{Answers, Sent},
+    body::Body,
     codec, transfer,
     types::{RaftVote, Snapshot, Types},
 };
@@ -109,7 +110,7 @@ impl Link {
 }
 
 impl RaftNetworkV2<Types> for Link {
-    type SnapshotData = Bytes;
+    type SnapshotData = Body;
 
     async fn append_entries(
         &mut self,
@@ -162,10 +163,12 @@ impl RaftNetworkV2<Types> for Link {
     async fn full_snapshot(
         &mut self,
         vote: RaftVote,
-        snapshot: Snapshot,
+        mut snapshot: Snapshot,
         cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
+        // Not to be cancelled: half a file would stay, and nobody would hear of a write that fails.
+        snapshot.snapshot = snapshot.snapshot.mended().await.map_err(transfer::disk_failed)?;
         tokio::select! {
             biased;
             closed = cancel => Err(StreamingError::Closed(closed)),
@@ -300,6 +303,9 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Stream for Pipeline<
         let answer = ready!(Pin::new(&mut oldest.answer).poll(cx));
         let sent = oldest.sent;
         this.under_way.pop_front();
+        if answer.as_ref().is_ok_and(Bytes::is_empty) {
+            this.link.links.answers.refused(this.link.target, sent);
+        }
         let item = match answer {
             Ok(mut bytes) => codec::take_append_reply(&mut bytes).ok_or_else(|| unanswered("an append")),
             Err(why) => Err(lost(why)),

@@ -2,24 +2,27 @@
 //! not by size, and resumes where it stopped after a broken connection.
 
 use std::{
+    io,
     sync::{Mutex, MutexGuard},
     time::Duration,
 };
 
 use bytes::{Buf, Bytes};
 use openraft::{
-    errors::{NetworkError, StreamingError, Unreachable},
+    RaftTypeConfig, StorageError,
+    errors::{ErrorSource, NetworkError, StreamingError, Unreachable},
     raft::SnapshotResponse,
 };
 use tokio::time::Instant;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::{
+    body::Body,
     codec,
     network::Links,
     types::{RaftVote, Snapshot, SnapshotMeta, Types},
 };
-use crate::{ids::RaftId, mesh::Kind, mistake, seldom, timer};
+use crate::{ids::RaftId, mesh::Kind, mistake, reached, seldom, timer};
 
 /// "Go on from this offset."
 const MORE: u8 = 0;
@@ -51,24 +54,46 @@ async fn hash(data: &[u8]) -> u64 {
     hasher.digest()
 }
 
-/// Sends a snapshot and waits until it is installed.
+/// Ends the node, as any error of its disk does.
+pub(super) fn disk_failed(error: io::Error) -> StorageError<Types> {
+    StorageError::read_snapshot(None, <Types as RaftTypeConfig>::ErrorSource::from_error(&error))
+}
+
+async fn until(is_so: impl Fn() -> bool) {
+    while !is_so() {
+        timer::sleep(RETRY).await;
+    }
+}
+
+/// A snapshot's bytes, if the follower is there to take them.
 ///
-/// openraft reads it from the disk before each try, and nothing is applied meanwhile. For a follower that is away
-/// that would be every few seconds, so this try lasts until somebody is there, and holds nothing.
+/// They are read from the disk with each try. For a follower that is away, or a voter that has lost its data and is not
+/// replaced yet, that would be all the time. So this try lasts until somebody is there, and holds nothing.
+async fn read_for(links: &Links, target: RaftId, body: Body) -> Result<Bytes, StreamingError<Types>> {
+    let again = |why| StreamingError::Unreachable(Unreachable::from_string(why));
+    let connected = || links.mesh.connected(target.node());
+    let refuses = || links.answers.refuses(target, links.patience);
+    if connected() {
+        tokio::select! {
+            biased;
+            () = until(refuses) => { reached!("snapshot.not_read_in_vain"); }
+            read = body.read() => return read.map_err(disk_failed)?.ok_or_else(|| again("the snapshot is damaged")),
+        }
+    } else {
+        drop(body);
+    }
+    until(|| connected() && !refuses()).await;
+    Err(again("the follower has only now come back"))
+}
+
+/// Sends a snapshot and waits until it is installed.
 pub(super) async fn send(
     links: &Links,
     target: RaftId,
     vote: RaftVote,
     snapshot: Snapshot,
 ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
-    if !links.mesh.connected(target.node()) {
-        drop(snapshot);
-        while !links.mesh.connected(target.node()) {
-            timer::sleep(RETRY).await;
-        }
-        return Err(StreamingError::Unreachable(Unreachable::from_string("the follower has only now come back")));
-    }
-    let data = snapshot.snapshot;
+    let data = read_for(links, target, snapshot.snapshot).await?;
     let whole =
         Whole { meta: codec::encode_meta(&snapshot.meta).into(), total: data.len() as u64, hash: hash(&data).await };
     let mut offset = 0u64;
@@ -209,7 +234,7 @@ impl Receiving {
         if part.hasher.digest() != hash && !mistake!("transfer.two_in_one") {
             return None;
         }
-        Some(Taken::Install(vote, Snapshot { meta: parsed, snapshot: part.have.into() }))
+        Some(Taken::Install(vote, Snapshot { meta: parsed, snapshot: Body::Here(part.have.into()) }))
     }
 }
 
@@ -261,12 +286,21 @@ mod tests {
             snapshot_chunk: 1_024,
         };
         let data = Bytes::from(vec![7; 10_000]);
-        let snapshot = Snapshot { meta: SnapshotMeta::default(), snapshot: data.clone() };
+        let snapshot = Snapshot { meta: SnapshotMeta::default(), snapshot: Body::Here(data.clone()) };
         let target = RaftId::new(NodeId(2), 0);
         let mut sent = std::pin::pin!(send(&links, target, RaftVote::new(1, target), snapshot));
         assert!(timer::timeout(Duration::from_secs(3_600), sent.as_mut()).await.is_err(), "it is tried again");
         assert!(data.is_unique(), "it is kept in memory");
         wire.0.store(true, Ordering::Relaxed);
+        // Its node is back, with an empty disk.
+        let snapshot = Snapshot { meta: SnapshotMeta::default(), snapshot: Body::Here(data.clone()) };
+        let mut next = std::pin::pin!(send(&links, target, RaftVote::new(1, target), snapshot));
+        for _ in 0..1_000 {
+            links.answers.refused(target, links.answers.sending(1));
+            let either = futures::future::select(sent.as_mut(), next.as_mut());
+            assert!(timer::timeout(RETRY, either).await.is_err(), "it is tried again");
+            assert!(data.is_unique(), "it is being sent");
+        }
         assert!(matches!(sent.await, Err(StreamingError::Unreachable(_))));
     }
 
@@ -293,7 +327,7 @@ mod tests {
             }
             taken
         };
-        assert!(matches!(send(hash), Taken::Install(_, snapshot) if snapshot.snapshot == data));
+        assert!(matches!(send(hash), Taken::Install(_, Snapshot { snapshot: Body::Here(body), .. }) if body == data));
         assert!(matches!(send(!hash), Taken::Refuse));
     }
 

@@ -11,7 +11,7 @@ use openraft::{
     vote::RaftLeaderId,
 };
 
-use super::runtime::SeededRuntime;
+use super::{body::Body, runtime::SeededRuntime};
 use crate::ids::RaftId;
 
 /// An encoded batch, with the leading byte of an entry's body ([`super::codec`]).
@@ -73,4 +73,4 @@ pub(crate) type RaftEntry = <Types as RaftTypeConfig>::Entry;
 pub(crate) type Membership = openraft::Membership<RaftId, EmptyNode>;
 pub(crate) type StoredMembership = openraft::StoredMembership<CommittedLeaderId, RaftId, EmptyNode>;
 pub(crate) type SnapshotMeta = openraft::SnapshotMeta<CommittedLeaderId, RaftId, EmptyNode>;
-pub(crate) type Snapshot = openraft::Snapshot<CommittedLeaderId, RaftId, EmptyNode, Bytes>;
+pub(crate) type Snapshot = openraft::Snapshot<CommittedLeaderId, RaftId, EmptyNode, Body>;

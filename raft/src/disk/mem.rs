@@ -131,6 +131,11 @@ impl MemDisk {
         self.inner().faults = faults;
     }
 
+    /// Sets [`Faults::read_delay`] alone: what else is to go wrong still will.
+    pub fn delay_reads(&self, delay: (Duration, Duration)) {
+        self.inner().faults.read_delay = delay;
+    }
+
     /// A disk of its own with the same contents.
     pub fn copy(&self) -> Self {
         let inner = self.inner().clone();

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 
 use super::{Group, Host, clocks, incarnation::Standing, rejoin};
 use crate::{
-    consensus::Facts,
+    consensus::Engine,
     ids::{CellId, NodeId, RaftId},
     machine::Machine,
     mistake, reached,
@@ -181,15 +181,19 @@ fn may_lead<M: Machine>(host: &Host<M>, node: NodeId) -> bool {
 /// slow only if there is no other.
 fn heir<'a, M: Machine>(
     host: &Host<M>,
-    facts: &Facts,
+    engine: &Engine,
     preferred: impl IntoIterator<Item = &'a NodeId>,
 ) -> Option<RaftId> {
+    let facts = engine.facts();
     let heirs = preferred.into_iter().filter_map(|node| {
         // While an incarnation is being replaced, its successor.
         let id = facts.members.target().into_iter().rfind(|id| id.node() == *node)?;
         let matched = facts.matched.get(&id)?;
         let near = facts.last_log.saturating_sub(*matched) <= NEAR;
-        (near && may_lead(host, *node)).then_some(id)
+        // In a quiet cell, who needs a snapshot, has halted or has lost his disk stays near. Each hand-over to him costs
+        // an election, which also ends whatever he is being sent.
+        let needs_snapshot = *matched < facts.purged && !mistake!("lead.handed_to_who_needs_a_snapshot");
+        (near && !needs_snapshot && !engine.is_refused_by(id) && may_lead(host, *node)).then_some(id)
     });
     heirs.min_by_key(|id| !host.round_trips.is_prompt(id.node()))
 }
@@ -243,7 +247,7 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
             };
             let is_prompt = |node: &&NodeId| host.round_trips.is_prompt(**node);
             let better = replicas[..better].iter().filter(reaches_as_many).filter(is_prompt);
-            let Some(to) = heir(&host, &engine.facts(), better) else { continue };
+            let Some(to) = heir(&host, engine, better) else { continue };
             tracing::info!(cell = %group.id(), %to, "handing leadership to its preferred node");
             hand_over(&host, group, to).await;
             break;
@@ -274,7 +278,7 @@ async fn hand_over_all<M: Machine>(host: &Host<M>, is_better: impl Fn(NodeId) ->
     let mut hand_overs = Vec::new();
     for group in host.groups.values().filter(|group| group.on_leadership().borrow().leading) {
         let (Some(engine), Some(replicas)) = (group.engine(), host.placement.get(&group.id())) else { continue };
-        match heir(host, &engine.facts(), replicas.iter().filter(|node| is_better(**node))) {
+        match heir(host, engine, replicas.iter().filter(|node| is_better(**node))) {
             Some(to) if mistake!("lead.given_up_one_by_one") => hand_over(host, group, to).await,
             Some(to) => hand_overs.push(hand_over(host, group, to)),
             None => tracing::debug!(cell = %group.id(), "there is nobody to be handed leadership"),

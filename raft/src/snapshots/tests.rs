@@ -142,6 +142,25 @@ fn one_that_goes_while_it_is_read_gives_way_to_the_next() {
 }
 
 #[test]
+fn one_that_is_held_goes_when_it_has_been_read_or_dropped() {
+    run(async {
+        for seed in 0..64 {
+            let (disk, store, writer) = nearly(seed).await;
+            let [first, second] = [(); 2].map(|()| store.hold(5).unwrap());
+            // Written anew under its name, as a damaged one is.
+            write(&store, 5, 9).await.unwrap();
+            let holders = async {
+                assert_eq!(first.read().await.unwrap(), body(9));
+                assert!(disk.names().contains(&"snap/5-9-3.snap".into()));
+                drop(second);
+            };
+            assert_eq!(tokio::join!(holders, writer.finish()).1.unwrap(), meta(10));
+            assert_eq!(disk.names(), ["snap/5-10-3.snap"]);
+        }
+    });
+}
+
+#[test]
 fn one_that_a_killed_process_left_outlives_a_power_loss() {
     run(async {
         for seed in 0..64 {

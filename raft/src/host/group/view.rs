@@ -96,6 +96,12 @@ impl<M: Machine> Group<M> {
         self.engine().is_some_and(Engine::is_led)
     }
 
+    /// Whether this replica is known to lack what was committed more than a moment ago: it waits for a snapshot, or for
+    /// its disk. One that is not [led](Self::is_led) cannot know.
+    pub fn is_behind(&self) -> bool {
+        self.engine().is_some_and(Engine::is_behind)
+    }
+
     pub fn status(&self) -> CellStatus {
         let outbox = self.read(|replica| replica.outbox_depths().map(|(to, depth, _)| (to, depth)).collect());
         let applied = self.shared.applied();
