@@ -4,7 +4,7 @@
 //!   they do seldom. `faults`: what goes wrong, and `fixed`: what does so in every plan of a scenario.
 //!   `programs`: which program nodes run, and when they get another. `absences`: who is missing on a day on which
 //!   nothing else is wrong. `onlookers`: who looks where something is wrong, and `echoes`: who says it twice.
-//!   `relapses`: who dies again while he starts. `decay`: what rots under nodes that run.
+//!   `relapses`: who dies again while he starts. `decay`: what rots under nodes that run. `stalls`: who reads slowly.
 //!   `herds`: many who ask for the same at once, and `pollers`: who asks for it all day.
 
 mod absences;
@@ -16,15 +16,18 @@ mod herds;
 mod oddities;
 mod onlookers;
 mod pollers;
+mod profile;
 mod programs;
 mod relapses;
 pub mod scenarios;
+mod stalls;
 mod workload;
 
 pub use faults::{KINDS, Kind};
 pub use fixed::Promise;
+pub use profile::Profile;
 pub use programs::Upgrade;
-pub use scenarios::{Profile, SCENARIOS, Scenario};
+pub use scenarios::{SCENARIOS, Scenario};
 
 use stakehold_actors::{api::Request, domain::market::BET_DELAY_MAX_S};
 
@@ -97,6 +100,8 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     }
     let mut rot = Rng::new(rng::of(seed, &[0xDECA]));
     let decays = profile.faults.contains(&Kind::Decay) || rot.percent(profile.decaying);
+    let mut stall = Rng::new(rng::of(seed, &[0x57A1]));
+    let stalls = profile.faults.contains(&Kind::SlowReads) || stall.percent(profile.stalling);
     profile.faults.retain(|kind| !kind.lasts_all_day());
     let workload::Work { mut steps, surge } = workload::work(&profile, &mut Rng::new(rng.draw()));
     let random = faults::steps(&profile, &mut Rng::new(rng.draw()));
@@ -132,6 +137,9 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     if decays {
         profile.tuning.scrub_ms = Some(*rot.pick(&decay::SCRUB_MS));
         steps.extend(decay::steps(&profile, &steps, &mut rot));
+    }
+    if stalls {
+        steps.extend(stalls::steps(&profile, &steps, &mut stall));
     }
     steps.sort_by_key(|step| step.at);
     let mut setup = Setup { knows: upgrade.knows(), ..profile.setup(scenario.name, seed, rng.draw()) };

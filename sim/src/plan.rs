@@ -321,6 +321,11 @@ pub enum Fault {
         node: u16,
         sync_ms: u64,
     },
+    /// Each read of a node that runs takes so long, until it ends or something else is done to its disk.
+    SlowReads {
+        node: u16,
+        read_ms: u64,
+    },
     /// The disk has room for so much more.
     FullDisk {
         node: u16,
@@ -377,9 +382,17 @@ pub enum Fault {
 }
 
 impl Fault {
-    /// Whether anybody but the node's operator may notice it.
+    /// Whether bets may take longer for it, or leaders change.
     pub fn is_an_excuse(&self) -> bool {
-        !matches!(self, Fault::Decay { .. } | Fault::DecayHistories { .. } | Fault::BackUp { .. })
+        !matches!(
+            self,
+            Fault::Decay { .. } | Fault::DecayHistories { .. } | Fault::BackUp { .. } | Fault::SlowReads { .. }
+        )
+    }
+
+    /// Whether a node is started by it, who may then need much of its peers.
+    pub fn starts_a_node(&self) -> bool {
+        matches!(self, Fault::Start { .. } | Fault::Wipe { .. } | Fault::NewDisk { .. })
     }
 
     /// The nodes that it names.
@@ -409,6 +422,7 @@ impl Fault {
             | Fault::FailRead { node, .. }
             | Fault::Misdirect { node, .. }
             | Fault::SlowDisk { node, .. }
+            | Fault::SlowReads { node, .. }
             | Fault::FullDisk { node, .. }
             | Fault::HealDisk { node }
             | Fault::Rot { node, .. }

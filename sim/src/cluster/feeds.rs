@@ -11,7 +11,11 @@ use crate::{books::Books, oracles::Violation};
 
 /// Followers, by node and market.
 #[derive(Debug, Default)]
-pub struct Feeds(BTreeMap<(NodeId, MarketId), Follower>);
+pub struct Feeds {
+    followers: BTreeMap<(NodeId, MarketId), Follower>,
+    /// Of those who [ask anew](Self::ask_anew): the sequence that their first image must have at least.
+    owed: BTreeMap<(NodeId, MarketId), u64>,
+}
 
 #[derive(Debug)]
 struct Follower {
@@ -19,26 +23,45 @@ struct Follower {
     book: Option<BookView>,
     /// The node's task that follows.
     follows: AbortHandle,
+    /// A sequence that was committed, and when that was seen, in virtual microseconds.
+    noted: Option<(u64, u64)>,
 }
 
 impl Feeds {
     pub fn follows(&self, node: NodeId, market: MarketId) -> bool {
-        self.0.contains_key(&(node, market))
+        self.followers.contains_key(&(node, market))
     }
 
     pub fn begin(&mut self, node: NodeId, market: MarketId, follows: AbortHandle) {
-        self.0.insert((node, market), Follower { book: None, follows });
+        self.followers.insert((node, market), Follower { book: None, follows, noted: None });
     }
 
     /// Some go away, in the middle of whatever their node does for them.
     pub fn leave(&mut self, goes: impl Fn(NodeId, MarketId) -> bool) {
-        let gone = self.0.extract_if(.., |(node, market), _| goes(*node, *market));
+        let gone = self.followers.extract_if(.., |(node, market), _| goes(*node, *market));
         gone.for_each(|(_, follower)| follower.follows.abort());
+    }
+
+    /// Followers of a cell's markets on a node go away if they lack what was committed by `known`. The next ones there must
+    /// be shown that.
+    pub fn ask_anew(&mut self, (node, cell): (NodeId, CellId), (now, known): (u64, u64), books: &Books) {
+        self.followers.retain(|&(at, market), follower| {
+            let Some(committed) = books.cell(cell).market(market).filter(|_| at == node) else { return true };
+            let old = follower.noted.take_if(|(_, seen)| *seen <= known).map(|(sequence, _)| sequence);
+            follower.noted.get_or_insert((committed.sequence(), now));
+            let lacks = old.filter(|old| follower.book.as_ref().is_some_and(|book| book.sequence < *old));
+            if let Some(sequence) = lacks {
+                follower.follows.abort();
+                self.owed.insert((node, market), sequence);
+            }
+            lacks.is_none()
+        });
     }
 
     /// The node's followers are cut off with it.
     pub fn end(&mut self, node: NodeId) {
-        self.0.retain(|(at, _), _| *at != node);
+        self.followers.retain(|(at, _), _| *at != node);
+        self.owed.retain(|(at, _), _| *at != node);
     }
 
     /// A follower was told something. `calm`: nothing gets in between any more, so that nobody needs to begin anew.
@@ -53,7 +76,14 @@ impl Feeds {
         books: &Books,
     ) -> Result<(), Violation> {
         // What a node told last may be for somebody who is gone.
-        let Some(Follower { book: rebuilt, .. }) = self.0.get_mut(&(node, market)) else { return Ok(()) };
+        let Some(Follower { book: rebuilt, .. }) = self.followers.get_mut(&(node, market)) else { return Ok(()) };
+        if let FeedEvent::Image(book) = event
+            && let Some(owed) = self.owed.remove(&(node, market)).filter(|owed| book.sequence < *owed)
+        {
+            let shown = book.sequence;
+            let message = format!("{node} shows a new follower {market} as of change {shown}; {owed} was seconds ago");
+            return Err(Violation::new("Feed", message));
+        }
         match (event, rebuilt.as_mut()) {
             (FeedEvent::Image(_), Some(_)) if calm => {
                 let message =
@@ -73,7 +103,7 @@ impl Feeds {
 
     /// Whether every follower has been told of the last change; from another node that takes a moment.
     pub fn all_told(&self, books: &Books) -> bool {
-        self.0.iter().all(|((_, market), follower)| {
+        self.followers.iter().all(|((_, market), follower)| {
             let committed = market.cell().and_then(|cell| books.cell(CellId(cell)).book(*market));
             let last = committed.map_or(0, |committed| committed.sequence);
             follower.book.as_ref().is_some_and(|book| book.sequence >= last)
@@ -85,7 +115,7 @@ impl Feeds {
     /// # Errors
     /// The first who has not.
     pub fn at_rest(&self, books: &Books) -> Result<(), Violation> {
-        for ((node, market), follower) in &self.0 {
+        for ((node, market), follower) in &self.followers {
             if follower.book.is_none() {
                 return Err(Violation::new("Feed", format!("{node} has told a follower of {market} nothing")));
             }
@@ -96,7 +126,7 @@ impl Feeds {
 
     fn compare(&self, node: NodeId, market: MarketId, books: &Books, now: bool) -> Result<(), Violation> {
         let cell = market.cell().map(|cell| books.cell(CellId(cell)));
-        let book = self.0.get(&(node, market)).and_then(|follower| follower.book.as_ref());
+        let book = self.followers.get(&(node, market)).and_then(|follower| follower.book.as_ref());
         let (Some(cell), Some(book)) = (cell, book) else { return Ok(()) };
         let due = now || cell.market(market).is_some_and(|market| market.sequence() == book.sequence);
         if due && let Some(committed) = cell.book(market).filter(|committed| committed != book) {

@@ -123,6 +123,8 @@ pub struct SimNode {
     pub slow_sync_us: Option<u64>,
     /// By then the syncs are over that were begun while it was.
     pub slow_until: u64,
+    /// The longest that reads were made to take in this life, in virtual microseconds.
+    pub slow_read_us: u64,
     /// How much its disk has room for, in bytes, if that is not enough: it is as full for the next life.
     pub capacity: Option<u64>,
     /// Whether another node has said anything to this life, and since when none has, in virtual microseconds.
@@ -175,6 +177,7 @@ impl SimNode {
             life: None,
             disk_fails: false,
             slow_sync_us: None,
+            slow_read_us: 0,
             slow_until: 0,
             capacity: None,
             heard: false,

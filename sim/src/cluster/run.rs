@@ -35,6 +35,7 @@ mod ruin;
 mod service;
 mod state;
 mod statuses;
+mod stragglers;
 mod throttled;
 mod tokens;
 
@@ -390,7 +391,7 @@ impl Run {
         };
         let usual = usual(&self.setup);
         node.set_disk(self.now, Faults { capacity: node.capacity, ..usual.clone() }, &usual);
-        (node.disk_fails, node.heard) = (false, false);
+        (node.disk_fails, node.heard, node.slow_read_us) = (false, false, 0);
         self.watch.note("start", Some(id), &[node.lives + 1], String::new);
         self.moved();
         let up = self.nodes.iter().filter(|(_, node)| node.life.is_some()).map(|(id, _)| *id);

@@ -48,6 +48,10 @@ pub struct Service {
     nodes: BTreeSet<NodeId>,
     /// In virtual microseconds; None while something is in the way.
     since: Option<u64>,
+    /// When a node that catches up has last said that it cannot serve.
+    not_ready: BTreeMap<NodeId, u64>,
+    /// When volumes of histories were last slow to get, or not to be had.
+    history_out_of_reach: Option<u64>,
     /// When the last call was made that a cell has answered through a node: somebody led the cell then.
     led: BTreeMap<(NodeId, CellId), u64>,
     /// When audits were asked for, the earliest first.
@@ -76,6 +80,8 @@ impl Service {
             promptly: true,
             nodes: BTreeSet::new(),
             since: None,
+            not_ready: BTreeMap::new(),
+            history_out_of_reach: None,
             led: BTreeMap::new(),
             audits: Vec::new(),
         }
@@ -92,13 +98,31 @@ impl Service {
         self.since = None;
     }
 
+    /// A node catches up, and says that it cannot serve yet.
+    pub fn is_not_ready(&mut self, node: NodeId, now: u64) {
+        self.not_ready.insert(node, now);
+    }
+
+    /// Whoever looks back may have to wait, and nobody else.
+    pub fn history_is_out_of_reach(&mut self, now: u64) {
+        self.history_out_of_reach = Some(now);
+    }
+
+    fn has_settled(&self, since: u64, at: u64) -> bool {
+        at >= since + self.tuning.stretched(SETTLED_US)
+    }
+
     /// Whether a node has to serve at that moment, in virtual microseconds.
     pub fn has_to_serve(&self, node: NodeId, at: u64) -> bool {
-        self.since.is_some_and(|since| at >= since + self.tuning.stretched(SETTLED_US)) && self.nodes.contains(&node)
+        self.since.is_some_and(|since| self.has_settled(since, at))
+            && self.nodes.contains(&node)
+            && self.not_ready.get(&node).is_none_or(|since| self.has_settled(*since, at))
     }
 
     fn is_owed(&self, asked: Try<'_>) -> bool {
-        asked.patience_ms >= self.tuning.stretched(PATIENT_MS) && self.has_to_serve(asked.node, asked.at)
+        let excused = looks_back(asked.request)
+            && self.history_out_of_reach.is_some_and(|since| !self.has_settled(since, asked.at));
+        !excused && asked.patience_ms >= self.tuning.stretched(PATIENT_MS) && self.has_to_serve(asked.node, asked.at)
     }
 
     /// A client asks.

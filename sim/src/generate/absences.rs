@@ -2,7 +2,7 @@
 //! It may never have come when the cluster was founded, or be missing only for some; and it may go while the
 //! others still elect and hand back after a power loss.
 
-use super::{faults::QUIET_MS, scenarios::Profile};
+use super::{faults::QUIET_MS, profile::Profile};
 use crate::{
     plan::{Fault, Step, What},
     rng::Rng,

@@ -1,7 +1,7 @@
 //! Disks that rot under nodes that run: all of them, all day long, and most of all when a peer comes back and may need
 //! a snapshot.
 
-use super::scenarios::Profile;
+use super::profile::Profile;
 use crate::{
     plan::{Fault, Step, What},
     rng::Rng,
@@ -19,9 +19,7 @@ pub fn steps(profile: &Profile, steps: &[Step], rng: &mut Rng) -> Vec<Step> {
     for _ in 0..profile.until_ms / EVERY_MS {
         hits.push((rng.below(until), 1 + rng.below(u64::from(profile.nodes)) as u16, rng.percent(30)));
     }
-    let comes_back = |step: &&Step| {
-        matches!(step.what, What::Fault(Fault::Start { .. } | Fault::Wipe { .. } | Fault::NewDisk { .. }))
-    };
+    let comes_back = |step: &&Step| matches!(&step.what, What::Fault(fault) if fault.starts_a_node());
     for node in 1..=profile.nodes {
         hits.extend(steps.iter().filter(comes_back).map(|step| (step.at, node, true)));
         // Earlier damage may go by itself, with a file that is replaced anyway.

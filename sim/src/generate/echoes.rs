@@ -7,7 +7,7 @@ use stakehold_actors::{
     domain::types::{Minor, Reference},
 };
 
-use super::scenarios::Profile;
+use super::profile::Profile;
 use crate::{
     plan::{self, PlannedCall, Step, What},
     rng::Rng,

@@ -3,7 +3,7 @@
 //! and gives it time to be rebuilt in between; if it is nothing but disks that are replaced, that may be one after
 //! the other. Everything else may hit any number of nodes at once: it costs time, not data.
 
-use super::scenarios::Profile;
+use super::profile::Profile;
 use crate::{
     plan::{Fault, Step, What},
     rng::Rng,
@@ -34,6 +34,8 @@ pub enum Kind {
     FailSync,
     FailRead,
     SlowDisk,
+    /// Reads take up to seconds under nodes that run, for much of the day.
+    SlowReads,
     FullDisk,
     Misdirect,
     Rot,
@@ -47,7 +49,7 @@ pub enum Kind {
     WipeMost,
 }
 
-pub const KINDS: [Kind; 28] = [
+pub const KINDS: [Kind; 29] = [
     Kind::Slow,
     Kind::Cut,
     Kind::CutOneWay,
@@ -68,6 +70,7 @@ pub const KINDS: [Kind; 28] = [
     Kind::FailSync,
     Kind::FailRead,
     Kind::SlowDisk,
+    Kind::SlowReads,
     Kind::FullDisk,
     Kind::Misdirect,
     Kind::Rot,
@@ -102,6 +105,7 @@ impl Kind {
             Kind::FailSync => "fail-sync",
             Kind::FailRead => "fail-read",
             Kind::SlowDisk => "slow-disk",
+            Kind::SlowReads => "slow-reads",
             Kind::FullDisk => "full-disk",
             Kind::Misdirect => "misdirect",
             Kind::Rot => "rot",
@@ -120,7 +124,7 @@ impl Kind {
 
     /// Whether it goes on for the whole day, beside those that are drawn one at a time.
     pub fn lasts_all_day(self) -> bool {
-        matches!(self, Kind::HangUp | Kind::Loss | Kind::Decay)
+        matches!(self, Kind::HangUp | Kind::Loss | Kind::Decay | Kind::SlowReads)
     }
 
     /// Whether it is done only where there are other nodes: to the links between them, or to data that only they could
@@ -264,7 +268,7 @@ impl Maker<'_> {
                 self.at(then, Fault::HealClients { node });
             }
             // They last all day.
-            Kind::HangUp | Kind::Loss | Kind::Decay => {}
+            Kind::HangUp | Kind::Loss | Kind::Decay | Kind::SlowReads => {}
             Kind::Kill => {
                 self.at(at, Fault::Kill { node });
                 self.at(then, Fault::Start { node });

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use super::{faults::QUIET_MS, scenarios::Profile};
+use super::{faults::QUIET_MS, profile::Profile};
 use crate::{
     plan::{Fault, Step, Tuning, What},
     rng::Rng,
@@ -22,6 +22,8 @@ pub enum Promise {
     DeathInTheSurge,
     /// One node after the other dies, and is started on an older copy of its disk.
     OldCopies,
+    /// A node is away for long, and comes back with what it had, or with a new disk.
+    Straggler,
 }
 
 struct Maker<'a> {
@@ -44,6 +46,7 @@ pub fn steps(profile: &Profile, surge: &Range<u64>, random: &[Step], rng: &mut R
         Some(Promise::TwoPowerLosses) => maker.two_power_losses(),
         Some(Promise::DeathInTheSurge) => maker.death_in(surge, random),
         Some(Promise::OldCopies) => maker.old_copies(),
+        Some(Promise::Straggler) => maker.straggler(),
     }
     maker.steps
 }
@@ -123,6 +126,14 @@ impl Maker<'_> {
             self.at(from - 1, Fault::RollBack { node });
             self.at(from, Fault::Start { node });
         }
+    }
+
+    fn straggler(&mut self) {
+        let node = 1 + self.rng.below(u64::from(self.profile.nodes)) as u16;
+        self.at(QUIET_MS, Fault::Kill { node });
+        let back = QUIET_MS + self.span() / 8 + self.rng.below(self.span() / 8);
+        let empty = self.profile.nodes > 1 && self.rng.percent(50);
+        self.at(back, if empty { Fault::NewDisk { node } } else { Fault::Start { node } });
     }
 
     /// Milliseconds in which something may go wrong.

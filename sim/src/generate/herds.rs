@@ -6,7 +6,7 @@ use std::mem::discriminant;
 
 use stakehold_actors::{api::Request, domain::types::AccountId};
 
-use super::scenarios::Profile;
+use super::profile::Profile;
 use crate::{
     plan::{self, PlannedCall, Step, What},
     rng::Rng,

@@ -6,7 +6,7 @@ use stakehold_actors::{
     domain::types::{AccountId, MarketId},
 };
 
-use super::scenarios::Profile;
+use super::profile::Profile;
 use crate::{
     plan::{self, Fault, PlannedCall, Step, What},
     rng::Rng,

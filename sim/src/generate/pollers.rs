@@ -1,7 +1,7 @@
 //! Who asks for the same again and again, all day, through one node: dashboards, probes, reconciliation. What is asked
 //! of all cells or all nodes is rare otherwise, and so hardly ever under way at the moment when something goes wrong.
 
-use super::{herds::of_the_whole, scenarios::Profile};
+use super::{herds::of_the_whole, profile::Profile};
 use crate::{
     plan::{self, PlannedCall, Step, What},
     rng::Rng,

@@ -5,7 +5,7 @@ use stakehold_actors::domain::format;
 
 use super::{
     faults::{Kind, QUIET_MS},
-    scenarios::Profile,
+    profile::Profile,
 };
 use crate::{
     plan::{Fault, Step, What},

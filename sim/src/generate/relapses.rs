@@ -1,7 +1,7 @@
 //! Nodes that die again while they start: as they found their cells, read their log, or are taken in after they have
 //! lost everything. A start takes a few hundredths of a second, and a fault at a random moment hardly ever meets one.
 
-use super::scenarios::Profile;
+use super::profile::Profile;
 use crate::{
     plan::{Fault, Step, What},
     rng::Rng,

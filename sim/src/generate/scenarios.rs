@@ -3,79 +3,13 @@
 use super::{
     faults::{KINDS, Kind},
     fixed::Promise,
+    profile::Profile,
     programs::Upgrade,
 };
 use crate::{
-    plan::{Disk, FORMAT, Net, Pipes, Setup, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
+    plan::{Disk, Net, Pipes, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
     rng::{self, Rng},
 };
-
-/// What a plan is made from.
-#[derive(Clone, Debug)]
-pub struct Profile {
-    pub nodes: u16,
-    pub cells: u16,
-    pub clients: u16,
-    pub accounts: u64,
-    /// What an account begins with is one of these, in minor units.
-    pub deposits: &'static [i64],
-    /// Markets that are there at the same time.
-    pub markets: u64,
-    /// Client calls in a virtual second.
-    pub rate: u64,
-    /// A second with so many times the rate, if any.
-    pub surge: u64,
-    pub until_ms: u64,
-    pub net: Net,
-    pub disk: Disk,
-    pub tuning: Tuning,
-    pub seldom: u32,
-    /// In a hundred.
-    pub slow_followers: u32,
-    /// Accounts that are given tokens.
-    pub tokens: u32,
-    pub faults: Vec<Kind>,
-    /// Faults in a hundred virtual seconds.
-    pub fault_rate: u64,
-    /// What goes wrong besides, in every plan.
-    pub promise: Option<Promise>,
-    /// Of a hundred plans, those in which a node is missing, and nothing else is wrong.
-    pub short_handed: u64,
-    /// Of a hundred of those, the ones in which it is missing only for some of the others.
-    pub broken_links: u64,
-    /// Of a hundred plans, those in which timers run too fast or too slow.
-    pub drifting: u64,
-    /// Of a hundred plans, those in which clients go away in the middle of their calls.
-    pub hanging_up: u64,
-    /// Of a hundred plans, those in which nodes die again while they start.
-    pub relapsing: u64,
-    /// Of a hundred plans, those in which disks rot under nodes that run.
-    pub decaying: u64,
-    /// Of a hundred plans, those in which a read takes time, so that much can happen before its answer.
-    pub slow_reading: u64,
-    /// Of a hundred plans, those in which many ask for the same at once.
-    pub herding: u64,
-    /// Of a hundred plans, those in which some ask for the same all day.
-    pub polling: u64,
-    /// Of a hundred plans, those in which nodes are [in several regions](Self::spread_over_regions).
-    pub far_apart: u64,
-    /// Of a hundred others, those in which they are [quick to elect](Self::hurry_elections).
-    pub hasty: u64,
-    /// None: the dice say.
-    pub upgrade: Option<Upgrade>,
-    /// How long a market lives, in milliseconds.
-    pub market_ms: u64,
-    /// Of a hundred calls, those that go to the first market, and to the first account.
-    pub hot_market: u64,
-    pub hot_wallet: u64,
-    /// Of a hundred calls, those that repeat an earlier one, through another node.
-    pub repeats: u64,
-    pub patience_ms: u64,
-    /// Of a hundred markets, those that turn in-play.
-    pub in_play: u64,
-    /// Calls with something in them that makes no sense; of a hundred calls, one more.
-    pub extremes: usize,
-}
 
 /// A kind of day.
 #[derive(Clone, Copy, Debug)]
@@ -85,7 +19,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 23] = [
+pub const SCENARIOS: [Scenario; 24] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -171,6 +105,11 @@ pub const SCENARIOS: [Scenario; 23] = [
         what: "a swarm in which statements fill many volumes, on disks that rot and take their time to read",
         make: long_histories,
     },
+    Scenario {
+        name: "catching-up",
+        what: "a node comes back far behind, or with nothing, to peers whose disks read slowly, and all are served",
+        make: catching_up,
+    },
     Scenario { name: "one-node", what: "a swarm of one node: no replica makes up for what it loses", make: one_node },
     Scenario {
         name: "many-nodes",
@@ -182,71 +121,6 @@ pub const SCENARIOS: [Scenario; 23] = [
 impl Scenario {
     pub fn named(name: &str) -> Option<&'static Scenario> {
         SCENARIOS.iter().find(|scenario| scenario.name == name)
-    }
-}
-
-impl Profile {
-    /// Whoever is asked has the time to answer, and nobody else has an excuse.
-    pub fn nothing_else_is_wrong(&mut self) {
-        self.faults.clear();
-        (self.promise, self.seldom, self.relapsing, self.patience_ms) = (None, 0, 0, self.tuning.stretched(5_000));
-    }
-
-    /// The day is as it stands here: the dice make no other kind of day of it.
-    pub fn no_surprises(&mut self) {
-        (self.short_handed, self.broken_links, self.drifting, self.hanging_up) = (0, 0, 0, 0);
-        (self.relapsing, self.decaying, self.slow_reading, self.far_apart, self.hasty) = (0, 0, 0, 0, 0);
-        // Where they come every day they are the load, and go with any faults.
-        for days in [&mut self.herding, &mut self.polling].into_iter().filter(|days| **days < 100) {
-            *days = 0;
-        }
-    }
-
-    /// There and back takes longer than the usual heartbeat, and the operator has done what nodes tell him then.
-    pub fn spread_over_regions(&mut self) {
-        const TIMES: u64 = 3;
-        (self.net.least_us, self.net.most_us) = (TIMES * 15_000, TIMES * 20_000);
-        self.slow_down(TIMES);
-    }
-
-    /// Heartbeats, elections and the day are so many times as long, and as much happens in it.
-    fn slow_down(&mut self, times: u64) {
-        let Tuning { heartbeat_ms, election_ms: (least, most), .. } = &mut self.tuning;
-        for ms in [heartbeat_ms, least, most, &mut self.until_ms, &mut self.market_ms, &mut self.patience_ms] {
-            *ms *= times;
-        }
-        (self.rate, self.fault_rate) = (self.rate.div_ceil(times), self.fault_rate.div_ceil(times));
-    }
-
-    /// Nodes are near each other, and set to take over in less than half a second.
-    pub fn hurry_elections(&mut self) {
-        (self.net.least_us, self.net.most_us) = (1_000, 3_000);
-        (self.tuning.heartbeat_ms, self.tuning.election_ms) = (40, (120, 200));
-    }
-
-    pub fn setup(&self, scenario: &str, seed: u64, choices: u64) -> Setup {
-        Setup {
-            format: FORMAT,
-            scenario: scenario.into(),
-            seed,
-            choices,
-            nodes: self.nodes,
-            cells: self.cells,
-            clients: self.clients,
-            until_ms: self.until_ms,
-            rest_ms: self.tuning.stretched(60_000),
-            net: self.net,
-            disk: self.disk,
-            tuning: self.tuning,
-            seldom: self.seldom,
-            knows: Upgrade::NotYet.knows(),
-            slow_followers: self.slow_followers,
-            drift: 0,
-            hang_ups: 0,
-            tokens: self.tokens,
-            mistake: None,
-            guards: None,
-        }
     }
 }
 
@@ -300,6 +174,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         relapsing: 0,
         decaying: 0,
         slow_reading: 0,
+        stalling: 0,
         herding: 0,
         polling: 0,
         far_apart: 0,
@@ -377,6 +252,7 @@ fn swarm(rng: &mut Rng) -> Profile {
         relapsing: 12,
         decaying: 20,
         slow_reading: 40,
+        stalling: 15,
         herding: 25,
         polling: 15,
         far_apart: 8,
@@ -582,6 +458,13 @@ fn long_histories(rng: &mut Rng) -> Profile {
     let mut profile = Profile { accounts: 4, rate: 160, upgrade: Some(Upgrade::Over), ..swarm(rng) };
     (profile.tuning.snapshot_every, profile.tuning.keep_log) = (20, 20);
     Profile { cells: profile.cells.min(4), decaying: 75, slow_reading: 100, ..profile }
+}
+
+fn catching_up(rng: &mut Rng) -> Profile {
+    let mut profile = Profile { short_handed: 0, far_apart: 0, stalling: 75, until_ms: 30_000, ..swarm(rng) };
+    (profile.tuning.snapshot_every, profile.tuning.keep_log) = (profile.tuning.snapshot_every.min(50), 20);
+    profile.nothing_else_is_wrong();
+    Profile { promise: Some(Promise::Straggler), rate: profile.rate.min(100), ..profile }
 }
 
 fn one_node(rng: &mut Rng) -> Profile {

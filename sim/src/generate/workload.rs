@@ -14,7 +14,7 @@ use stakehold_actors::{
     },
 };
 
-use super::scenarios::Profile;
+use super::profile::Profile;
 use crate::{
     cluster::EPOCH_MS,
     plan::{PlannedCall, Step, What},

@@ -45,6 +45,8 @@ pub enum Need {
     WipedAgain,
     /// A node comes back with an older copy of its directory.
     OldCopies,
+    /// A node comes back far behind, and the disks of its peers read slowly.
+    Straggler,
     /// Bytes change in the log at rest.
     LogRot,
     /// Bytes change in a snapshot at rest.

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 36] = [
+const PLANS: [&str; 37] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -44,6 +44,7 @@ const PLANS: [&str; 36] = [
     include_str!("../../corpus/purge-that-was-forgotten-gets-a-newer-snapshot.plan"),
     include_str!("../../corpus/read-is-not-confirmed-by-a-late-answer.plan"),
     include_str!("../../corpus/read-waits-for-a-round-of-its-own.plan"),
+    include_str!("../../corpus/rebuilt-node-sends-money-to-cells-that-wait.plan"),
     include_str!("../../corpus/reduction-that-makes-no-sense-is-refused.plan"),
     include_str!("../../corpus/stream-leaves-a-leader-whom-its-peers-have-lost.plan"),
     include_str!("../../corpus/tick-does-not-spin-before-its-line.plan"),
@@ -152,6 +153,12 @@ pub fn plan(exhibit: &Exhibit, seed: u64) -> Plan {
     if exhibit.needs.contains(&Need::WipedAgain) {
         wipe_again(&mut plan);
     }
+    // So that a straggler still waits when everybody has to serve again.
+    for step in &mut plan.steps {
+        if let What::Fault(Fault::SlowReads { read_ms, .. }) = &mut step.what {
+            *read_ms = 3_000;
+        }
+    }
     plan
 }
 
@@ -219,6 +226,10 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
             Need::ShortHanded => profile.short_handed = 100,
             Need::BrokenLink => (profile.short_handed, profile.broken_links, profile.until_ms) = (100, 100, 24_000),
             Need::OldCopies => profile.promise = Some(Promise::OldCopies),
+            Need::Straggler => {
+                (profile.promise, profile.stalling) = (Some(Promise::Straggler), 100);
+                (profile.until_ms, profile.market_ms, profile.tokens) = (24_000, 20_000, 2);
+            }
             Need::OneNode => profile.nodes = 1,
             Need::FewCells => (profile.nodes, profile.cells) = (5, 1),
             Need::ManyCells => profile.cells = 16,

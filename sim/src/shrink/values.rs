@@ -148,6 +148,7 @@ fn faults(fault: &Fault) -> Vec<Fault> {
     let less = match *fault {
         Fault::Slow { a, b, more_ms } => half(more_ms, DELAY_MS).map(|more_ms| Fault::Slow { a, b, more_ms }),
         Fault::SlowDisk { node, sync_ms } => half(sync_ms, DELAY_MS).map(|sync_ms| Fault::SlowDisk { node, sync_ms }),
+        Fault::SlowReads { node, read_ms } => half(read_ms, DELAY_MS).map(|read_ms| Fault::SlowReads { node, read_ms }),
         Fault::FullDisk { node, room } => half(room, 0).filter(|_| room > 0).map(|room| Fault::FullDisk { node, room }),
         Fault::FailWrite { node, after } => half(after, 1).map(|after| Fault::FailWrite { node, after }),
         Fault::FailSync { node, after } => half(after, 1).map(|after| Fault::FailSync { node, after }),

@@ -149,6 +149,7 @@ impl History {
             | Fault::BackUp { .. }
             | Fault::RollBack { .. }
             | Fault::Decay { .. }
+            | Fault::SlowReads { .. }
             | Fault::DecayHistories { .. }
             | Fault::Wipe { .. }
             | Fault::NewDisk { .. } => self.faults.push(Span(at, at, "moment", said)),

@@ -43,6 +43,7 @@ pub fn fault(fault: &Fault) -> String {
         Fault::FailSync { node, after } => format!("n{node}: sync {after} from now on fails"),
         Fault::FailRead { node, after } => format!("n{node}: read {after} from now on fails"),
         Fault::Misdirect { node, after } => format!("n{node}: write {after} from now on lands elsewhere"),
+        Fault::SlowReads { node, read_ms } => format!("the disk of n{node} takes {read_ms} ms for a read"),
         Fault::SlowDisk { node, sync_ms } => format!("the disk of n{node} takes {sync_ms} ms for a sync"),
         Fault::FullDisk { node, room } => format!("the disk of n{node} has room for {room} bytes only"),
         Fault::HealDisk { node } => format!("the disk of n{node} is as usual again"),

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_raft::{CellId, NodeId};
 
-use super::Run;
+use super::{Run, stragglers::Stragglers};
 use crate::{
     cluster::EVEN_PACE,
     oracles::Violation,
@@ -75,7 +75,7 @@ impl Run {
     }
 
     /// `together` are the nodes that have to serve, if nothing else is wrong than that others are away, or links.
-    pub(super) fn look_at_elections(&mut self, together: Option<&BTreeSet<NodeId>>) {
+    pub(super) fn look_at_elections(&mut self, together: Option<&BTreeSet<NodeId>>, stragglers: &Stragglers) {
         // Heartbeats that are lost are a reason for an election, and votes that are lost one for its being late.
         let Some(together) = together.filter(|_| self.setup.net.lost == 0) else {
             self.elections = Elections { eventful: self.faults > 0, ..Elections::default() };
@@ -83,8 +83,8 @@ impl Run {
         };
         let leads = self.last_leads();
         let restless = self.restless(&leads);
-        // Who is lost to some and heard by others may still lead, or stand.
-        let wrong = if self.hears_the_lost(together) {
+        // Who is lost to some and heard by others may still lead, or stand; who catches up is handed back what is his.
+        let wrong = if self.hears_the_lost(together) || !stragglers.is_empty() {
             let turns = std::mem::take(&mut self.elections.turns);
             self.elections = Elections { eventful: true, turns, ..Elections::default() };
             vec![restless]

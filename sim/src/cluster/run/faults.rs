@@ -105,6 +105,7 @@ impl Run {
                 let sync = Duration::from_millis(sync_ms);
                 self.disk(node, |faults| faults.sync_delay = (sync, sync * 2));
             }
+            Fault::SlowReads { node, read_ms } => self.slow_reads(NodeId(node), read_ms),
             Fault::FullDisk { node, room } => {
                 if let Some(node) = self.nodes.get_mut(&NodeId(node)) {
                     let (capacity, usual) = (Some(node.disk.used() + room), usual(&self.setup));

@@ -11,6 +11,8 @@ use crate::{cluster::EVEN_PACE, oracles::Violation, plan::Setup};
 
 /// A leader waits so long at most before it tries a follower again, in virtual microseconds.
 const BACKOFF_US: u64 = 500_000;
+/// Reads that a snapshot takes: two for its header, and one for its body.
+const SNAPSHOT_READS: u64 = 3;
 
 /// A follower who lacks what his leader has committed. While all this stays the same, he does not move.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,10 +30,10 @@ pub(super) struct Behind {
 pub(super) type Stalls = BTreeMap<Behind, u64>;
 
 /// For so long a follower may stand still, in virtual microseconds: an append that was under way when he went is waited
-/// for, the leader backs off, and then looks for where their logs part, by halves.
-fn stands_still_us(setup: &Setup) -> u64 {
+/// for, the leader backs off, and then looks for where their logs part, by halves. Then it may read a snapshot.
+fn stands_still_us(setup: &Setup, read_us: u64) -> u64 {
     const HALVINGS: u64 = 12;
-    let timers_us = 2 * setup.tuning.election_ms.1 * 1_000 + BACKOFF_US;
+    let timers_us = 2 * setup.tuning.election_ms.1 * 1_000 + BACKOFF_US + SNAPSHOT_READS * read_us;
     let way_us = 2 * setup.net.most_us + setup.disk.sync_us.1;
     timers_us * EVEN_PACE / (EVEN_PACE - u64::from(setup.drift)) + HALVINGS * way_us
 }
@@ -48,7 +50,7 @@ impl Run {
             // Of a snapshot nothing is applied until all of it is there.
             let since = before.get(&behind).map_or(self.now, |since| self.nodes[&follower.node()].bulk_at.max(*since));
             self.stalls.insert(behind, since);
-            if self.now - since > stands_still_us(&self.setup) {
+            if self.now - since > stands_still_us(&self.setup, self.nodes[&leader].slow_read_us) {
                 let ms = (self.now - since) / 1_000;
                 let message = format!(
                     "{follower} has applied {applied} in {cell} and no more for {ms} ms; {leader} leads, has more, and reaches him"

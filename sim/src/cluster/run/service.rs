@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_raft::{CellId, NodeId};
 
-use super::Run;
+use super::{Run, stragglers::Stragglers};
 use crate::{cluster::node::SimNode, oracles::Violation};
 
 /// Where a node is lost to its peers and others still hear it, these know by then that it leads nothing any more.
@@ -25,6 +25,8 @@ pub(super) struct Standing {
     leads: BTreeMap<(NodeId, CellId), u64>,
     /// When that was first so, or something last happened.
     since: u64,
+    /// As they were at the last look.
+    stragglers: Stragglers,
 }
 
 fn runs(node: &SimNode) -> bool {
@@ -33,13 +35,31 @@ fn runs(node: &SimNode) -> bool {
 
 impl Run {
     pub(super) fn look_at_service(&mut self) {
-        let together = self.together();
-        self.look_at_elections(together.as_ref());
-        let Some(together) = together else { return self.clients.service.is_disturbed() };
+        let stragglers = self.stragglers();
+        let before = std::mem::replace(&mut self.standing.stragglers, stragglers.clone());
+        // Who has caught up is about to be handed back what is his.
+        if before.difference(&stragglers).any(|(id, cell)| self.comes_before_its_leader(*id, *cell)) {
+            self.standing.since = self.now;
+        }
+        let together = self.together(&stragglers);
+        self.look_at_elections(together.as_ref(), &stragglers);
+        let Some(together) = together else {
+            if !stragglers.is_empty() {
+                self.standing.since = self.now;
+            }
+            return self.clients.service.is_disturbed();
+        };
+        for id in self.not_ready(&stragglers) {
+            self.clients.service.is_not_ready(id, self.now);
+        }
+        // A volume that one has lost may be only where he cannot ask.
+        if self.anybody_reads_slowly() || (self.damaged && together.len() < self.nodes.len()) {
+            self.clients.service.history_is_out_of_reach(self.now);
+        }
         let leads = self.leading.iter().filter(|(_, (_, still))| *still);
         let leads: BTreeMap<_, _> = leads.map(|(place, (term, _))| (*place, *term)).collect();
         if together != self.standing.together || leads != self.standing.leads {
-            self.standing = Standing { together, leads, since: self.now };
+            self.standing = Standing { together, leads, since: self.now, stragglers: stragglers.clone() };
         }
         let together = &self.standing.together;
         let given_up = if self.hears_the_lost(together) { self.setup.tuning.stretched(GIVEN_UP_US) } else { 0 };
@@ -55,12 +75,18 @@ impl Run {
         let promptly = self.nodes.keys().all(|id| together.iter().all(|other| self.wires.more_us(*id, *other) == 0));
         self.clients.service.goes_on(since, nodes, promptly);
         self.look_at_far_leaders();
+        self.look_at_stragglers(&stragglers);
+    }
+
+    fn comes_before_its_leader(&self, id: NodeId, cell: CellId) -> bool {
+        let follows = |replica: &&NodeId| !self.standing.leads.contains_key(&(**replica, cell));
+        self.placement[&cell].iter().take_while(follows).any(|replica| *replica == id)
     }
 
     /// Who is far from all others leads nothing for long. His clients would be answered in time, mostly, and each bet
     /// in his cells take ten times as long as it need.
     fn look_at_far_leaders(&self) {
-        let Standing { together, leads, since } = &self.standing;
+        let Standing { together, leads, since, .. } = &self.standing;
         let since = self.leaving.moved().max(*since);
         if self.resting || self.now < since + self.setup.tuning.stretched(FAR_US) {
             return;
@@ -88,10 +114,10 @@ impl Run {
     }
 
     /// The nodes that see each other, or at least one who can lead for them, if there is a quorum of them for every
-    /// cell; None where anything else is wrong than that the others are away.
-    fn together(&self) -> Option<BTreeSet<NodeId>> {
+    /// cell; None where anything else is wrong than that the others are away, or still catch up.
+    fn together(&self, stragglers: &Stragglers) -> Option<BTreeSet<NodeId>> {
         let hindered = (self.setup.seldom > 0 && !self.resting) || self.setup.tuning.pipes.is_some();
-        if hindered || self.damaged || self.throttled.is_anybody() {
+        if hindered || self.throttled.is_anybody() {
             return None;
         }
         let up: Vec<NodeId> = self.nodes.iter().filter(|(_, node)| runs(node)).map(|(id, _)| *id).collect();
@@ -104,9 +130,10 @@ impl Run {
             node.disk_fails || node.capacity.is_some() || together.range(..*id).any(slow)
         };
         let see_all: BTreeSet<NodeId> = together.iter().copied().filter(|id| self.sees_all(*id, &together)).collect();
-        let can_be_led = |replicas: &Vec<NodeId>| {
-            replicas.iter().filter(|replica| together.contains(replica)).count() > replicas.len() / 2
-                && replicas.iter().any(|replica| see_all.contains(replica))
+        let can_be_led = |(cell, replicas): (&CellId, &Vec<NodeId>)| {
+            let mut able = replicas.iter().filter(|replica| !stragglers.contains(&(**replica, *cell)));
+            able.clone().filter(|replica| together.contains(replica)).count() > replicas.len() / 2
+                && able.any(|replica| see_all.contains(replica))
         };
         let has_heirs = match (see_all == together, self.hears_the_lost(&together)) {
             (true, false) => true,
@@ -115,7 +142,7 @@ impl Run {
             // Who has the wrong time is handed nothing.
             _ => !self.clients.clocks_wrong(),
         };
-        (has_heirs && !together.iter().any(troubled) && self.placement.values().all(can_be_led)).then_some(together)
+        (has_heirs && !together.iter().any(troubled) && self.placement.iter().all(can_be_led)).then_some(together)
     }
 
     /// Whether no link between the node and one of these is cut.

@@ -95,9 +95,14 @@ impl Run {
     }
 
     pub(super) fn compare_tokens(&self) {
-        for (id, node) in &self.nodes {
-            let Some(kernel) = node.kernel() else { continue };
-            for owner in 0..self.tokens.0.len() {
+        self.nodes.keys().for_each(|id| self.compare_tokens_of(*id, None));
+    }
+
+    /// Of all accounts, or of those whose last change was `done_by` then, in virtual microseconds.
+    pub(super) fn compare_tokens_of(&self, id: NodeId, done_by: Option<u64>) {
+        let is_old = |word: &Word| done_by.is_none() || word.done <= done_by;
+        if let Some(kernel) = self.nodes[&id].kernel() {
+            for owner in (0..self.tokens.0.len()).filter(|owner| self.tokens.0[*owner].iter().all(is_old)) {
                 for (nth, good) in self.tokens.are_good(owner).into_iter().enumerate() {
                     let of = Principal::Account(account(owner));
                     let whose = kernel.exchange.principal(&hash(owner, nth));

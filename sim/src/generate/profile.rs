@@ -1,0 +1,138 @@
+//! What a [scenario](super::scenarios) says of its days, before the dice make a plan of one.
+
+use super::{faults::Kind, fixed::Promise, programs::Upgrade};
+use crate::plan::{Disk, FORMAT, Net, Setup, Tuning};
+
+/// What a plan is made from.
+#[derive(Clone, Debug)]
+pub struct Profile {
+    pub nodes: u16,
+    pub cells: u16,
+    pub clients: u16,
+    pub accounts: u64,
+    /// What an account begins with is one of these, in minor units.
+    pub deposits: &'static [i64],
+    /// Markets that are there at the same time.
+    pub markets: u64,
+    /// Client calls in a virtual second.
+    pub rate: u64,
+    /// A second with so many times the rate, if any.
+    pub surge: u64,
+    pub until_ms: u64,
+    pub net: Net,
+    pub disk: Disk,
+    pub tuning: Tuning,
+    pub seldom: u32,
+    /// In a hundred.
+    pub slow_followers: u32,
+    /// Accounts that are given tokens.
+    pub tokens: u32,
+    pub faults: Vec<Kind>,
+    /// Faults in a hundred virtual seconds.
+    pub fault_rate: u64,
+    /// What goes wrong besides, in every plan.
+    pub promise: Option<Promise>,
+    /// Of a hundred plans, those in which a node is missing, and nothing else is wrong.
+    pub short_handed: u64,
+    /// Of a hundred of those, the ones in which it is missing only for some of the others.
+    pub broken_links: u64,
+    /// Of a hundred plans, those in which timers run too fast or too slow.
+    pub drifting: u64,
+    /// Of a hundred plans, those in which clients go away in the middle of their calls.
+    pub hanging_up: u64,
+    /// Of a hundred plans, those in which nodes die again while they start.
+    pub relapsing: u64,
+    /// Of a hundred plans, those in which disks rot under nodes that run.
+    pub decaying: u64,
+    /// Of a hundred plans, those in which a read takes time, so that much can happen before its answer.
+    pub slow_reading: u64,
+    /// Of a hundred plans, those in which it takes seconds when a peer comes back.
+    pub stalling: u64,
+    /// Of a hundred plans, those in which many ask for the same at once.
+    pub herding: u64,
+    /// Of a hundred plans, those in which some ask for the same all day.
+    pub polling: u64,
+    /// Of a hundred plans, those in which nodes are [in several regions](Self::spread_over_regions).
+    pub far_apart: u64,
+    /// Of a hundred others, those in which they are [quick to elect](Self::hurry_elections).
+    pub hasty: u64,
+    /// None: the dice say.
+    pub upgrade: Option<Upgrade>,
+    /// How long a market lives, in milliseconds.
+    pub market_ms: u64,
+    /// Of a hundred calls, those that go to the first market, and to the first account.
+    pub hot_market: u64,
+    pub hot_wallet: u64,
+    /// Of a hundred calls, those that repeat an earlier one, through another node.
+    pub repeats: u64,
+    pub patience_ms: u64,
+    /// Of a hundred markets, those that turn in-play.
+    pub in_play: u64,
+    /// Calls with something in them that makes no sense; of a hundred calls, one more.
+    pub extremes: usize,
+}
+
+impl Profile {
+    /// Whoever is asked has the time to answer, and nobody else has an excuse.
+    pub fn nothing_else_is_wrong(&mut self) {
+        self.faults.clear();
+        (self.promise, self.seldom, self.relapsing, self.patience_ms) = (None, 0, 0, self.tuning.stretched(5_000));
+    }
+
+    /// The day is as it stands here: the dice make no other kind of day of it.
+    pub fn no_surprises(&mut self) {
+        (self.short_handed, self.broken_links, self.drifting, self.hanging_up, self.stalling) = (0, 0, 0, 0, 0);
+        (self.relapsing, self.decaying, self.slow_reading, self.far_apart, self.hasty) = (0, 0, 0, 0, 0);
+        // Where they come every day they are the load, and go with any faults.
+        for days in [&mut self.herding, &mut self.polling].into_iter().filter(|days| **days < 100) {
+            *days = 0;
+        }
+    }
+
+    /// There and back takes longer than the usual heartbeat, and the operator has done what nodes tell him then.
+    pub fn spread_over_regions(&mut self) {
+        const TIMES: u64 = 3;
+        (self.net.least_us, self.net.most_us) = (TIMES * 15_000, TIMES * 20_000);
+        self.slow_down(TIMES);
+    }
+
+    /// Heartbeats, elections and the day are so many times as long, and as much happens in it.
+    pub(super) fn slow_down(&mut self, times: u64) {
+        let Tuning { heartbeat_ms, election_ms: (least, most), .. } = &mut self.tuning;
+        for ms in [heartbeat_ms, least, most, &mut self.until_ms, &mut self.market_ms, &mut self.patience_ms] {
+            *ms *= times;
+        }
+        (self.rate, self.fault_rate) = (self.rate.div_ceil(times), self.fault_rate.div_ceil(times));
+    }
+
+    /// Nodes are near each other, and set to take over in less than half a second.
+    pub fn hurry_elections(&mut self) {
+        (self.net.least_us, self.net.most_us) = (1_000, 3_000);
+        (self.tuning.heartbeat_ms, self.tuning.election_ms) = (40, (120, 200));
+    }
+
+    pub fn setup(&self, scenario: &str, seed: u64, choices: u64) -> Setup {
+        Setup {
+            format: FORMAT,
+            scenario: scenario.into(),
+            seed,
+            choices,
+            nodes: self.nodes,
+            cells: self.cells,
+            clients: self.clients,
+            until_ms: self.until_ms,
+            rest_ms: self.tuning.stretched(60_000),
+            net: self.net,
+            disk: self.disk,
+            tuning: self.tuning,
+            seldom: self.seldom,
+            knows: Upgrade::NotYet.knows(),
+            slow_followers: self.slow_followers,
+            drift: 0,
+            hang_ups: 0,
+            tokens: self.tokens,
+            mistake: None,
+            guards: None,
+        }
+    }
+}
