@@ -16,7 +16,7 @@ const VOLUMES: usize = 12;
 /// Two looks, and one peer that is waited for in vain.
 const A_WHILE: Duration = Duration::from_secs(5);
 
-/// Three nodes with one cell, which have read back all that they have.
+/// Three nodes with one cell, of which each has many volumes.
 async fn with_a_history() -> Cluster {
     let cluster = Cluster::start(1).await;
     cluster.raise().await;
@@ -25,7 +25,6 @@ async fn with_a_history() -> Cluster {
         let deposit = Request::Deposit { account, amount: Minor(1), reference: reference(&format!("d{n}")) };
         cluster.call(1, deposit).await.expect("deposited");
     }
-    sleep(A_WHILE).await;
     cluster
 }
 
@@ -91,8 +90,9 @@ async fn the_operator_learns_of_each_volume_that_was_mended() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_just_read_back_is_not_read_again_and_again() {
+async fn new_volumes_are_read_back_within_a_while_and_then_left_alone() {
     let cluster = with_a_history().await;
+    sleep(A_WHILE).await;
     cluster.disk(3).take(|name| name.starts_with("archive/"));
     sleep(A_WHILE).await;
     assert!(volumes(&cluster, 3).is_empty(), "nobody has looked");
