@@ -37,11 +37,21 @@ pub const ADA: AccountId = AccountId(7);
 pub const OPERATOR_TOKEN: &str = "sh_op_00000000000000000000000000000000000000000000000000000000000000aa";
 pub const ADA_TOKEN: &str = "sh_acct_7_00000000000000000000000000000000000000000000000000000000000000bb";
 
+/// How sure it is of its tokens.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Lease {
+    Held,
+    Lost,
+    /// Whoever waits gets it back, and finds that those of this principal were revoked meanwhile.
+    BackWithout(Principal),
+}
+
 pub struct Fake {
     pub calls: Mutex<Vec<Call>>,
     /// What to answer instead, once.
     pub next: Mutex<Option<Result<Response, ApiError>>>,
     tokens: Mutex<BTreeMap<[u8; 32], Principal>>,
+    pub lease: Mutex<Lease>,
     accounts: Mutex<BTreeMap<AccountId, String>>,
     pub book: Mutex<BookView>,
     deltas: broadcast::Sender<MarketDelta>,
@@ -60,6 +70,7 @@ impl Fake {
             calls: Mutex::default(),
             next: Mutex::default(),
             tokens: Mutex::new(tokens),
+            lease: Mutex::new(Lease::Held),
             accounts: Mutex::new(BTreeMap::from([(ADA, "Ada".into())])),
             book: Mutex::new(empty_book()),
             deltas: broadcast::channel(64).0,
@@ -195,7 +206,25 @@ impl Backend for Fake {
         self.tokens.lock().unwrap().get(token_hash).copied()
     }
 
-    fn create_token(&self, principal: Principal, hash: [u8; 32]) -> BoxFuture<'static, Result<(), ApiError>> {
+    fn has_token_lease(&self) -> bool {
+        *self.lease.lock().unwrap() == Lease::Held
+    }
+
+    fn wait_for_token_lease(&self) -> BoxFuture<'static, Result<(), ApiError>> {
+        match *self.lease.lock().unwrap() {
+            Lease::Held => Box::pin(std::future::ready(Ok(()))),
+            Lease::Lost => Box::pin(std::future::ready(Err(ApiError::Unavailable))),
+            Lease::BackWithout(principal) => self.revoke_tokens(principal, None),
+        }
+    }
+
+    fn issue_token(
+        &self,
+        principal: Principal,
+        hash: [u8; 32],
+        by: [u8; 32],
+    ) -> BoxFuture<'static, Result<(), ApiError>> {
+        assert_eq!(self.principal(&by), Some(Principal::Operator));
         self.tokens.lock().unwrap().insert(hash, principal);
         Box::pin(std::future::ready(Ok(())))
     }

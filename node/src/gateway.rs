@@ -46,9 +46,23 @@ impl Backend for Gateway {
         self.0.knows_tokens()
     }
 
-    fn create_token(&self, principal: Principal, hash: [u8; 32]) -> BoxFuture<'static, Result<(), ApiError>> {
+    fn has_token_lease(&self) -> bool {
+        self.0.has_token_lease()
+    }
+
+    fn wait_for_token_lease(&self) -> BoxFuture<'static, Result<(), ApiError>> {
         let exchange = self.0.clone();
-        async move { exchange.create_token(principal, hash).await }.boxed()
+        async move { exchange.wait_for_token_lease().await }.boxed()
+    }
+
+    fn issue_token(
+        &self,
+        principal: Principal,
+        hash: [u8; 32],
+        by: [u8; 32],
+    ) -> BoxFuture<'static, Result<(), ApiError>> {
+        let exchange = self.0.clone();
+        async move { exchange.issue_token(principal, hash, by).await }.boxed()
     }
 
     fn revoke_tokens(&self, principal: Principal, but: Option<[u8; 32]>) -> BoxFuture<'static, Result<(), ApiError>> {

@@ -5,7 +5,7 @@
 use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
 use stakehold_raft::{CellId, Cells, NodeId, host::Host, mistake, seam::World, timer};
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::{Mutex, Semaphore, oneshot};
 
 use super::{
     admission::{Limits, Urgency},
@@ -16,6 +16,7 @@ use super::{
     order::Line,
     relay::Relay,
     rights::permitted,
+    token_lease::{self, TokenLease},
     wallet::WalletMessage,
     wire::{Failure, encode},
 };
@@ -45,6 +46,9 @@ pub struct Exchange {
     relays: BTreeMap<CellId, Arc<Relay>>,
     pub(super) auditor: Auditor,
     pub(super) looking_back: Arc<Semaphore>,
+    pub(super) token_lease: TokenLease,
+    /// Whoever proposes a change of the meta cell's records has this.
+    pub(super) meta_turn: Mutex<()>,
 }
 
 impl fmt::Debug for Exchange {
@@ -63,7 +67,10 @@ impl Exchange {
             .collect();
         let relays = Relay::all(cells.all());
         let (auditor, looking_back) = (Auditor::default(), Arc::new(Semaphore::new(LOOKING_BACK_MAX)));
-        let exchange = Arc::new(Self { world, host, cells, limits, desks, relays, auditor, looking_back });
+        let (token_lease, meta_turn) = (TokenLease::default(), Mutex::default());
+        let exchange =
+            Arc::new(Self { world, host, cells, limits, desks, relays, auditor, looking_back, token_lease, meta_turn });
+        exchange.host.run_vital(token_lease::keep(Arc::downgrade(&exchange)));
         for desk in exchange.desks.values() {
             exchange.host.run_vital(desk.clone().follow());
             exchange.host.run_vital(desk.clone().follow_leadership());

@@ -3,7 +3,8 @@
 //! - [`exchange`]: one node's exchange: takes any call, and carries out those whose cell this node
 //!   leads. Start here.
 //! - [`routing`]: finds a cell's leader, asks it, retries inside the caller's deadline. [`rights`]:
-//!   who may ask for what. [`meta`]: tokens, and changes of the meta cell.
+//!   who may ask for what. [`meta`]: tokens, and changes of the meta cell. [`token_lease`]: how old
+//!   what a node knows of them may be.
 //! - [`desk`]: one cell on this node while it leads: its actors, its waiting clients, its feeds.
 //! - [`market`] and [`wallet`]: the process of a market and of a wallet: mailbox, admission, timers,
 //!   joining retries. They own no truth: truth is in the cell's log, so two activations during a
@@ -32,6 +33,7 @@ mod reads;
 mod relay;
 mod rights;
 mod routing;
+mod token_lease;
 mod wallet;
 mod wire;
 
@@ -39,4 +41,4 @@ pub use admission::Limits;
 pub use exchange::Exchange;
 pub use feed::{FeedEvent, MarketFeed};
 pub use gauges::{CellGauge, LatencyView, Load};
-pub use rights::permitted;
+pub use rights::{is_harmless, permitted};

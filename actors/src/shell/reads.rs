@@ -384,7 +384,14 @@ impl Exchange {
             let names: Vec<String> = waiting.iter().map(CellId::to_string).collect();
             return Err(format!("no leader for {}", names.join(", ")));
         }
-        if self.knows_tokens() { Ok(()) } else { Err("the meta cell's records are not here yet".into()) }
+        if !self.knows_tokens() {
+            return Err("the meta cell's records are not here yet".into());
+        }
+        if self.has_token_lease() {
+            Ok(())
+        } else {
+            Err("no majority has confirmed lately which tokens are good".into())
+        }
     }
 
     /// Of a cell without a live replica here it is known only who is said to lead it.

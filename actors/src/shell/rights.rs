@@ -45,6 +45,13 @@ pub fn permitted(principal: Principal, request: &Request) -> Result<(), ApiError
     if allowed { Ok(()) } else { Err(ApiError::Forbidden) }
 }
 
+/// Whether it may be asked with a token that was perhaps revoked, of a node that [cannot know](super::token_lease): it
+/// only looks, or lowers what is at stake. When a cluster is in trouble, people need just that.
+pub fn is_harmless(request: &Request) -> bool {
+    use Request as R;
+    request.is_read() || matches!(request, R::Cancel { .. } | R::CancelAll { .. } | R::SuspendMarket { .. })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

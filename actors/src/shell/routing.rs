@@ -177,7 +177,7 @@ impl Exchange {
             Ask::Fund { cell, ref fund, request_id } => {
                 self.fund_here(cell, fund, request_id).await.map(|()| Answer::Funding)
             }
-            Ask::Meta(_) | Ask::Revoke { .. } => Box::pin(self.meta_here(ask)).await.map(Answer::Meta),
+            Ask::Meta(_) | Ask::Revoke { .. } | Ask::MetaIndex => Box::pin(self.meta_here(ask)).await.map(Answer::Meta),
             Ask::Audit { cell, audit, begin } => Box::pin(self.audit_here(cell, audit, begin)).await.map(Answer::Audit),
             Ask::WholeAudit { within_ms } => Box::pin(self.audit_for_all(within_ms)).await.map(Answer::Response),
             Ask::Status => Ok(Answer::Status(self.report())),

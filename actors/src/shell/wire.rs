@@ -27,6 +27,8 @@ pub(super) enum Ask {
     Revoke { principal: Principal, but: Option<[u8; 32]> },
     /// An audit of all cells, for the leader of the first. Whoever asks waits so long.
     WholeAudit { within_ms: u64 },
+    /// Up to which entry the meta cell has committed, as a quorum confirms it.
+    MetaIndex,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -9,6 +9,7 @@ mod final_markets;
 mod leaders;
 mod statements;
 mod support;
+mod tokens;
 
 use std::time::Duration;
 

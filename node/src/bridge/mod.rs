@@ -24,6 +24,7 @@ use quinn::{Connection, RecvStream, SendStream, VarInt};
 use stakehold_actors::{
     api::{ApiError, Principal, Request, Response},
     domain::types::{AccountId, MarketId},
+    shell::is_harmless,
 };
 use tokio::sync::mpsc;
 use tokio_util::{
@@ -277,14 +278,14 @@ impl Session {
     fn take(&mut self, message: FromClient, writer: &mut FrameWriter) {
         match message {
             FromClient::Call { id, request } => match self.admit(cost(&request)) {
-                Ok(()) => self.calls.push(call(Arc::clone(&self.api), self.who, id, request).boxed()),
+                Ok(()) => self.calls.push(call(Arc::clone(&self.api), self.who, self.token, id, request).boxed()),
                 Err(error) => writer.push(&FromServer::Answer { id, outcome: Err(error) }),
             },
             FromClient::IssueToken { id, account } => match self.admit(1) {
                 Ok(()) => {
-                    let (api, who) = (Arc::clone(&self.api), self.who);
+                    let (api, who, by) = (Arc::clone(&self.api), self.who, self.token);
                     let issued =
-                        async move { (FromServer::Token { id, outcome: issue(&api, who, account).await }, None) };
+                        async move { (FromServer::Token { id, outcome: issue(&api, who, by, account).await }, None) };
                     self.calls.push(issued.boxed());
                 }
                 Err(error) => writer.push(&FromServer::Token { id, outcome: Err(error) }),
@@ -350,19 +351,22 @@ fn feed(id: u64, subscription: Result<Subscription, ApiError>) -> impl Stream<It
     events.chain(stream::iter([FromServer::Ended { id, error }]))
 }
 
-async fn call(api: Arc<Api>, who: Principal, id: u64, request: Request) -> Done {
-    let paid = api.has_paid(who, &request).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms });
-    let outcome = match paid.and_then(|()| api.enter(who)) {
-        Ok(_place) => match request {
+async fn call(api: Arc<Api>, who: Principal, token: [u8; 32], id: u64, request: Request) -> Done {
+    let outcome = async {
+        api.has_paid(who, &request).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })?;
+        let _place = api.enter(who)?;
+        if !is_harmless(&request) {
+            api.confirm(token).await?;
+        }
+        match request {
             Request::ListOrders { account, market } if who != Principal::Operator => {
                 // In a box, or every bet would take the room for it.
                 Box::pin(api.orders(who, api.new_id(), Orders::of(account, market, false))).await
             }
             request => api.call(who, api.new_id(), request).await,
-        },
-        Err(error) => Err(error),
+        }
     };
-    let outcome = outcome.and_then(|response| Ok((api.unread.room(who, bytes_of_list(&response))?, response)));
+    let outcome = outcome.await.and_then(|response| Ok((api.unread.room(who, bytes_of_list(&response))?, response)));
     api.metrics.called(outcome.is_ok());
     match outcome {
         Ok((room, response)) => (FromServer::Answer { id, outcome: Ok(response) }, room),
@@ -382,12 +386,13 @@ fn bytes_of_list(response: &Response) -> usize {
     }
 }
 
-async fn issue(api: &Api, who: Principal, account: AccountId) -> Result<String, ApiError> {
+async fn issue(api: &Api, who: Principal, by: [u8; 32], account: AccountId) -> Result<String, ApiError> {
     if who != Principal::Operator {
         return Err(ApiError::Forbidden);
     }
+    api.confirm(by).await?;
     api.call(who, api.new_id(), Request::GetAccount { account }).await?;
-    api.issue_token(Principal::Account(account)).await
+    api.issue_token(Principal::Account(account), by).await
 }
 
 #[cfg(test)]

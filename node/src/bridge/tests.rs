@@ -5,14 +5,14 @@ use std::{net::SocketAddr, sync::atomic::Ordering};
 use quinn::crypto::rustls::QuicServerConfig;
 use stakehold_actors::{
     api::{MarketDelta, Response},
-    domain::types::{MarketStatus, Refusal},
+    domain::types::{MarketStatus, Minor, Reference, Refusal},
 };
 use stakehold_raft::NodeId;
 
 use super::{protocol::ALPN, *};
 use crate::{
     client::tls,
-    fake::{ADA, ADA_TOKEN, Fake, MARKET, OPERATOR_TOKEN, account_view},
+    fake::{ADA, ADA_TOKEN, Fake, Lease, MARKET, OPERATOR_TOKEN, account_view},
     http::{backend::Backend as _, limits::Limits, tests::Served},
     identity::ClusterId,
     pki::{self, Authority, Credentials},
@@ -262,6 +262,22 @@ async fn who_has_come_with_a_token_is_refused_when_it_has_ended() {
     assert_eq!(raw.hear().await, FromServer::Answer { id: 1, outcome: Err(ended.clone()) });
     assert_eq!(raw.hear().await, FromServer::Ended { id: 2, error: ended });
     assert_eq!(bridged.fake().asked(), 0);
+}
+
+#[tokio::test]
+async fn without_a_lease_one_may_cancel_and_neither_move_money_nor_get_a_token() {
+    let bridged = bridged(Limits::default()).await;
+    let mut raw = Raw::hello(&bridged, OPERATOR_TOKEN).await;
+    raw.hear().await;
+    *bridged.fake().lease.lock().unwrap() = Lease::Lost;
+    let request = Request::Withdraw { account: ADA, amount: Minor(1), reference: Reference::new("w").unwrap() };
+    raw.say(&[FromClient::Call { id: 1, request }]).await;
+    assert_eq!(raw.hear().await, FromServer::Answer { id: 1, outcome: Err(ApiError::Unavailable) });
+    raw.say(&[FromClient::IssueToken { id: 2, account: ADA }]).await;
+    assert_eq!(raw.hear().await, FromServer::Token { id: 2, outcome: Err(ApiError::Unavailable) });
+    raw.say(&[FromClient::Call { id: 3, request: Request::CancelAll { account: ADA, market: None } }]).await;
+    assert!(matches!(raw.hear().await, FromServer::Answer { id: 3, outcome: Ok(_) }));
+    assert_eq!(bridged.fake().asked(), 1);
 }
 
 #[tokio::test]

@@ -13,7 +13,7 @@ use hyper::{
 use stakehold_actors::{
     api::{self, ApiError, Call, Principal},
     domain::types::Reference,
-    shell::permitted,
+    shell::{is_harmless, permitted},
 };
 use stakehold_raft::seam::{Clock, Entropy};
 use tokio_util::sync::CancellationToken;
@@ -224,6 +224,18 @@ impl Api {
         }
     }
 
+    /// Makes sure that a token which this node has taken was not revoked long ago. Needed before all that is not
+    /// [harmless](is_harmless).
+    ///
+    /// # Errors
+    /// Unavailable, when this node cannot find out; Forbidden, when it was.
+    pub async fn confirm(&self, token_hash: [u8; 32]) -> Result<(), ApiError> {
+        if !self.backend.has_token_lease() {
+            self.backend.wait_for_token_lease().await?;
+        }
+        self.backend.principal(&token_hash).map(|_| ()).ok_or(ApiError::Forbidden)
+    }
+
     /// Answers one HTTP request. `end` ends its connection, when the client does not take what it asked for.
     pub async fn answer(self: Arc<Self>, request: Request<Incoming>, end: CancellationToken) -> Response<Body> {
         let started = self.clock.monotonic_ns();
@@ -304,9 +316,18 @@ impl Api {
                 // One was taken before its body was read.
                 let most = self.limits.account_burst.saturating_sub(1);
                 self.charge(who, (cost(&request) - 1).min(most))?;
+                if !is_harmless(&request) {
+                    let fail = |error| Problem::from(error).with_reference(reference_of(&request).cloned());
+                    self.confirm(shown(headers)?).await.map_err(fail)?;
+                }
                 self.called(route.answer, who, identity.id, request, single).await?
             }
-            Act::Special(special) => self.special(special, route.answer, input, headers, identity).await?,
+            Act::Special(special) => {
+                if route.method != Method::GET {
+                    self.confirm(shown(headers)?).await?;
+                }
+                self.special(special, route.answer, input, headers, identity).await?
+            }
         };
         Ok((who, reply))
     }
@@ -351,9 +372,14 @@ impl Api {
 }
 
 /// The token that a request shows.
-pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
+fn bearer(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then_some(token.trim())
+}
+
+/// The hash of that token.
+pub(super) fn shown(headers: &HeaderMap) -> Result<[u8; 32], ApiError> {
+    bearer(headers).map(|token| TokenHash::of(token).0).ok_or(ApiError::Forbidden)
 }
 
 /// The reference under which a call is remembered.

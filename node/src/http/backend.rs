@@ -44,9 +44,20 @@ pub trait Backend: Send + Sync + 'static {
         true
     }
 
+    /// Whether a token that it does know was still good some seconds ago. False on a node that is cut off, or lags.
+    fn has_token_lease(&self) -> bool;
+
+    /// Resolves when that is true again; with `Unavailable` if it takes longer than an election.
+    fn wait_for_token_lease(&self) -> BoxFuture<'static, Result<(), ApiError>>;
+
     /// Records a token's hash; once it resolves, every node that answers knows the token or will
-    /// within its replication lag.
-    fn create_token(&self, principal: Principal, hash: [u8; 32]) -> BoxFuture<'static, Result<(), ApiError>>;
+    /// within its replication lag. Forbidden if the token `by`, which has asked for it, was revoked before.
+    fn issue_token(
+        &self,
+        principal: Principal,
+        hash: [u8; 32],
+        by: [u8; 32],
+    ) -> BoxFuture<'static, Result<(), ApiError>>;
 
     /// Ends all tokens of a principal but the one with this hash; other nodes follow within their replication lag.
     fn revoke_tokens(&self, principal: Principal, but: Option<[u8; 32]>) -> BoxFuture<'static, Result<(), ApiError>>;

@@ -10,7 +10,7 @@ use stakehold_actors::{
 };
 
 use super::{
-    answer::{Api, Reply, bearer},
+    answer::{Api, Reply, shown},
     body::Body,
     bounds,
     feed::{Event, Subscription, sse},
@@ -43,22 +43,22 @@ impl Api {
     ) -> Result<Reply, Problem> {
         match special {
             Special::ListOrders => self.list_orders(&input, identity.id).await,
-            Special::CreateAccount => self.create_account(input.json()?, identity.id).await,
+            Special::CreateAccount => self.create_account(input.json()?, shown(headers)?, identity.id).await,
             Special::IssueToken => {
                 input.json::<Empty>()?;
                 let account = input.account()?;
                 self.call(Principal::Operator, identity.id, api::Request::GetAccount { account }).await?;
-                let token = self.issue_token(Principal::Account(account)).await?;
+                let token = self.issue_token(Principal::Account(account), shown(headers)?).await?;
                 Ok(Reply::json(201, &accounts::IssuedToken { account, token }))
             }
             Special::IssueOperatorToken => {
                 input.json::<Empty>()?;
-                let token = self.issue_token(Principal::Operator).await?;
+                let token = self.issue_token(Principal::Operator, shown(headers)?).await?;
                 Ok(Reply::json(201, &accounts::OperatorToken { token }))
             }
             Special::RevokeTokens => {
                 // Whoever ended them all could issue none again.
-                let own = bearer(headers).map(|token| TokenHash::of(token).0);
+                let own = Some(shown(headers)?);
                 let whose = match input.account() {
                     Ok(account) => {
                         self.call(Principal::Operator, identity.id, api::Request::GetAccount { account }).await?;
@@ -127,7 +127,12 @@ impl Api {
         Ok(Reply::encoded(200, json::encode(self.orders(input.who, request_id, orders).await?)))
     }
 
-    async fn create_account(&self, body: accounts::CreateAccount, request_id: u64) -> Result<Reply, Problem> {
+    async fn create_account(
+        &self,
+        body: accounts::CreateAccount,
+        by: [u8; 32],
+        request_id: u64,
+    ) -> Result<Reply, Problem> {
         let account = match body.account {
             Some(account) => account,
             None => {
@@ -140,7 +145,7 @@ impl Api {
             api::Response::Account(view) => view,
             other => return Err(unexpected(&other)),
         };
-        let token = self.issue_token(Principal::Account(view.account)).await?;
+        let token = self.issue_token(Principal::Account(view.account), by).await?;
         Ok(Reply::json(201, &accounts::CreatedAccount { account: view.account, name: view.name, token }))
     }
 
@@ -158,13 +163,13 @@ impl Api {
         Err(ApiError::Refused(Refusal::AccountExists).into())
     }
 
-    /// Makes and records a token. An account must exist.
+    /// Makes and records a token, for whoever has shown the one with the hash `by`. An account must exist.
     ///
     /// # Errors
     /// What the backend says.
-    pub async fn issue_token(&self, principal: Principal) -> Result<String, ApiError> {
+    pub async fn issue_token(&self, principal: Principal, by: [u8; 32]) -> Result<String, ApiError> {
         let token = auth::new_token(principal, &*self.entropy);
-        self.backend.create_token(principal, TokenHash::of(&token).0).await?;
+        self.backend.issue_token(principal, TokenHash::of(&token).0, by).await?;
         Ok(token)
     }
 

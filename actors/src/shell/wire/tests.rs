@@ -92,6 +92,7 @@ fn a_question_is_what_it_ever_was() {
             "follow": Ask::Follow { .. } => Ask::Follow { cell: CELL, after: Some(1_000) },
             "revoke": Ask::Revoke { .. } => Ask::Revoke { principal: Principal::Account(ACCOUNT), but: Some([7; 32]) },
             "whole audit": Ask::WholeAudit { .. } => Ask::WholeAudit { within_ms: 300 },
+            "meta index": Ask::MetaIndex => Ask::MetaIndex,
         });
     });
 }

@@ -2,13 +2,14 @@
 //!
 //! - [`raw`]: a client that sends exactly the bytes a test wants. `bad_input`: each refusal.
 //!   `contract`: every route against the OpenAPI document. `feeds`: books rebuilt from events.
-//!   `greed`: what one client cannot take from the others.
+//!   `greed`: what one client cannot take from the others. `tokens`: what those are good for that may be revoked.
 
 mod bad_input;
 mod contract;
 mod feeds;
 mod greed;
 mod raw;
+mod tokens;
 
 use std::{sync::Arc, time::Duration};
 

@@ -1,0 +1,82 @@
+//! What a token is good for once it is revoked. Time is virtual here: a sleep is the lease that is tested.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use stakehold_actors::api::{ApiError, Principal::Operator};
+use stakehold_raft::CellId;
+use tokio::time::sleep;
+
+use crate::{support::Cluster, until};
+
+const OWN: [u8; 32] = [0xAA; 32];
+const STOLEN: [u8; 32] = [0xBB; 32];
+const LEASE: Duration = Duration::from_secs(5);
+
+/// A cluster, and who leads its meta cell.
+async fn with_two_tokens(nodes: u16) -> (Cluster, u16) {
+    let cluster = Cluster::of(nodes, 1).await;
+    let leader = cluster.host(1).placement()[&CellId::META][0].0;
+    let in_its_place = async || cluster.leader(CellId::META).filter(|node| *node == leader);
+    until(&cluster, 60, "the meta cell is led where it stays", in_its_place).await;
+    for token in [STOLEN, OWN] {
+        cluster.exchange(1).create_token(Operator, token).await.unwrap();
+    }
+    for node in 1..=nodes {
+        cluster.exchange(node).wait_for_token_lease().await.unwrap();
+    }
+    (cluster, leader)
+}
+
+#[tokio::test(start_paused = true)]
+async fn who_hears_a_leader_in_a_minority_has_no_lease() {
+    let (cluster, leader) = with_two_tokens(5).await;
+    let others: Vec<u16> = (1..=5).filter(|node| *node != leader).collect();
+    let (&follower, majority) = others.split_first().unwrap();
+    for &other in majority {
+        cluster.part(leader, other);
+        cluster.part(follower, other);
+    }
+    cluster.exchange(majority[0]).revoke_tokens(Operator, Some(OWN)).await.unwrap();
+    sleep(LEASE).await;
+    let meta = cluster.host(follower).cell(CellId::META).unwrap();
+    assert!(meta.is_led(), "{:?}", meta.status());
+    for node in [leader, follower] {
+        assert_eq!(cluster.exchange(node).principal(&STOLEN), Some(Operator));
+        assert_eq!(cluster.exchange(node).wait_for_token_lease().await, Err(ApiError::Unavailable));
+    }
+    assert!(majority.iter().all(|node| cluster.exchange(*node).has_token_lease()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lease_outlasts_an_election() {
+    let (mut cluster, leader) = with_two_tokens(3).await;
+    cluster.crash(leader).await;
+    for _ in 0..200 {
+        sleep(LEASE / 100).await;
+        assert!((1..=3).all(|node| node == leader || cluster.exchange(node).has_token_lease()));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn of_two_who_end_each_others_tokens_one_keeps_his() {
+    let (cluster, leader) = with_two_tokens(3).await;
+    let exchange = cluster.exchange(leader);
+    let outcomes = join_all([OWN, STOLEN].map(|own| exchange.revoke_tokens(Operator, Some(own)))).await;
+    assert_eq!(outcomes, [Ok(()), Err(ApiError::Forbidden)]);
+    assert_eq!([OWN, STOLEN].map(|token| exchange.principal(&token)), [Some(Operator), None]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn more_tokens_than_a_queue_holds_end_at_once() {
+    let (cluster, leader) = with_two_tokens(3).await;
+    let exchange = cluster.exchange(leader);
+    let many = 0..=cluster.host(leader).config().max_queue;
+    let tokens: Vec<[u8; 32]> = many.map(|n| blake3::hash(&n.to_le_bytes()).into()).collect();
+    for some in tokens.chunks(500) {
+        let made = join_all(some.iter().map(|token| exchange.issue_token(Operator, *token, STOLEN))).await;
+        assert!(made.iter().all(Result::is_ok));
+    }
+    exchange.revoke_tokens(Operator, Some(OWN)).await.unwrap();
+    assert!(tokens.iter().all(|token| exchange.principal(token).is_none()));
+}
