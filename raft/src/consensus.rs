@@ -4,8 +4,8 @@
 //! when they are committed, and answers peers. How openraft must be set, and why, is in
 //! [`Engine::start`]; what it stores is in [`log`] and [`applier`], how it speaks in [`network`], and when in
 //! [`heartbeat`]; who has answered it in [`answers`]; how long its peers may be silent in [`leases`]; how it begins in
-//! [`founding`]; whether it keeps up in [`arrears`]. What must never live here: when to propose, who waits for what, and
-//! anything of betting.
+//! [`founding`]; whether it keeps up in [`arrears`]; who leads in [`leadership`]. What must never live here: when to
+//! propose, who waits for what, and anything of betting.
 
 mod answers;
 mod applier;
@@ -14,6 +14,7 @@ mod body;
 mod codec;
 mod founding;
 mod heartbeat;
+mod leadership;
 mod leases;
 mod log;
 mod members;
@@ -45,10 +46,11 @@ use openraft::{
     raft::{AppendEntriesRequest, TransferLeaderRequest},
 };
 use serde::Serialize;
-use tokio::time::Instant;
+use tokio::{sync::watch, time::Instant};
 
 pub(crate) use applier::Driven;
 pub(crate) use codec::BATCH;
+pub(crate) use leadership::Lead;
 pub(crate) use leases::Leases;
 pub(crate) use log::GroupLog;
 pub(crate) use members::Members;
@@ -141,14 +143,6 @@ impl Facts {
     }
 }
 
-/// Who leads, as far as this node knows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Lead {
-    pub term: u64,
-    pub leader: Option<RaftId>,
-    pub here: bool,
-}
-
 /// One Raft group on this node.
 pub(crate) struct Engine {
     id: RaftId,
@@ -164,6 +158,8 @@ pub(crate) struct Engine {
     purging: AtomicU64,
     /// Who led last as far as was seen here, and until when. This replica, when it has just begun.
     led_last: Mutex<(RaftId, Instant)>,
+    /// Of all who have sent an append, the one with the highest term.
+    newest_leader: watch::Sender<Lead>,
     arrears: Mutex<arrears::Arrears>,
     /// It leads, and says nothing, so that another is elected: see [`heartbeat`].
     silent: AtomicBool,
@@ -206,6 +202,7 @@ impl Engine {
                 keep_log: timing.keep_log,
                 purging: AtomicU64::new(0),
                 led_last: Mutex::new((id, Instant::now())),
+                newest_leader: watch::Sender::default(),
                 arrears: Mutex::default(),
                 silent: AtomicBool::new(false),
             })
@@ -363,29 +360,6 @@ impl Engine {
         self.led_last.lock().expect("no code that holds this lock panics")
     }
 
-    /// Follows who leads, until the group stops; `changed` is called for each change and at first.
-    pub async fn follow_leadership(&self, mut changed: impl FnMut(Lead)) {
-        let mut metrics = self.raft.server_metrics();
-        let mut last = None;
-        loop {
-            let lead = {
-                let m = metrics.borrow_watched();
-                let here = m.state == ServerState::Leader && m.vote.leader_id.voted_for == self.id;
-                Lead { term: m.vote.leader_id.term, leader: m.current_leader, here }
-            };
-            if last != Some(lead) {
-                if last.is_some_and(|last| last.here) {
-                    *self.led_last() = (self.id, Instant::now());
-                }
-                last = Some(lead);
-                changed(lead);
-            }
-            if metrics.changed().await.is_err() {
-                return;
-            }
-        }
-    }
-
     /// Answers a peer, if it speaks to this incarnation and is itself the latest that is known: what
     /// was said to or by an earlier one gets no answer. Appends are handed to openraft before this returns, so that they stay in
     /// order; what is returned must be polled until it is done.
@@ -404,10 +378,14 @@ impl Engine {
             Kind::Append => {
                 *self.led_last() = (speaker, Instant::now());
                 let has_room = Arc::strong_count(&self.appending) <= APPENDS_WAITING;
-                let request = if has_room { codec::take_append(&mut body) } else { None };
-                if let Some(committed) = request.as_ref().and_then(|request| request.leader_commit) {
-                    self.hear_of_commit(committed.index);
+                let request = codec::take_append(&mut body);
+                // Also one that finds no room: nothing else tells a replica that cannot write what it misses.
+                if let Some(request) = request.as_ref().filter(|_| has_room || !mistake!("append.unread_without_room"))
+                {
+                    self.hear_of_leader(request.vote.leader_id.term, speaker);
+                    request.leader_commit.inspect(|committed| self.hear_of_commit(committed.index));
                 }
+                let request = request.filter(|_| has_room);
                 request.map(|request| append(raft, request, mesh.clone(), reply, self.appending.clone()))
             }
             Kind::Vote | Kind::PreVote => codec::take_vote_request(&mut body).map(|mut request| {

@@ -260,6 +260,11 @@ impl Wal {
         self.shared.slow_for()
     }
 
+    /// Whether the disk has had no room at any moment within so long.
+    pub fn was_full_within(&self, time: Duration) -> bool {
+        self.shared.last_full().is_some_and(|at| at.elapsed() < time)
+    }
+
     /// The groups whose live entries keep the oldest segments from being unlinked, once more than
     /// `keep` sealed segments are there or a [scrub](Self::scrub) has given one up: the host lets them take a snapshot
     /// and purge, or carry forward what they cannot let go.

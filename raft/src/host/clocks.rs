@@ -226,7 +226,7 @@ pub(super) fn tell<M: Machine>(host: &Host<M>, incoming: &Incoming) {
         now_ms: host.world.clock.now_ms(),
         format: host.turn.formats.own(),
         reaches: Some(host.reaches()),
-        slow_disk: host.wal.slow_for().is_some(),
+        poor_disk: host.wal.slow_for().is_some() || host.disk_is_nearly_full(),
         lease: Some(host.config.election.1),
     };
     host.mesh.reply(incoming.reply, |to| report.put(to));
@@ -337,12 +337,12 @@ async fn ask<M: Machine>(host: &Host<M>, peer: NodeId, patience: Duration) {
         );
     }
     if let Ok(Ok(body)) = answer
-        && let Some(Report { now_ms: theirs, format, reaches, slow_disk, lease }) = Report::take(body)
+        && let Some(Report { now_ms: theirs, format, reaches, poor_disk, lease }) = Report::take(body)
     {
         host.turn.clocks.learn(peer, sent, theirs, clock.now_ms(), offset);
         host.turn.formats.learn(peer, format);
         host.reach.learn(peer, reaches, host.reaches());
-        host.round_trips.learn(peer, slow_disk);
+        host.round_trips.learn(peer, poor_disk);
         if host.leases.learn(peer, lease) {
             tracing::warn!(
                 %peer,

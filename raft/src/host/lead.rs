@@ -31,10 +31,19 @@ const REBALANCE: Duration = Duration::from_secs(1);
 const LEAVE_AGAIN: Duration = Duration::from_millis(50);
 /// A disk that is slow for so long is not just busy.
 const SLOW_DISK: Duration = Duration::from_secs(5);
+/// A disk that was full counts as nearly so for as long as a segment lasts at so many bytes a second, which a node with
+/// little to do writes; and for so long at least.
+const TRICKLE: u64 = 128 << 10;
+const NEARLY_FULL: Duration = Duration::from_secs(8);
 
 impl<M: Machine> Host<M> {
     fn declining(&self) -> MutexGuard<'_, BTreeSet<NodeId>> {
         self.declining.lock().expect("no code that holds this lock panics")
+    }
+
+    /// Whether a peer has said that it is to be handed nothing.
+    pub(super) fn is_declining(&self, peer: NodeId) -> bool {
+        self.declining().contains(&peer)
     }
 
     /// A peer says whether it is to be handed anything.
@@ -76,6 +85,13 @@ impl<M: Machine> Host<M> {
 
     pub(super) fn disk_is_slow(&self) -> bool {
         self.wal.slow_for() >= Some(SLOW_DISK)
+    }
+
+    /// Whether the disk was full lately. Each segment that the log lets go makes room for the next, and no more: if cells
+    /// came back then, their bets would be refused every time.
+    pub(super) fn disk_is_nearly_full(&self) -> bool {
+        let lately = Duration::from_secs(self.config.segment_bytes / TRICKLE).max(NEARLY_FULL);
+        self.wal.was_full_within(lately) && !mistake!("lead.back_to_a_disk_nearly_full")
     }
 
     pub(super) fn is_starved(&self) -> bool {
@@ -173,7 +189,7 @@ async fn found<M: Machine>(group: Arc<Group<M>>, rank: u32, election: Duration) 
 /// Whether a peer may be handed leadership now.
 fn may_lead<M: Machine>(host: &Host<M>, node: NodeId) -> bool {
     let there = node != host.world.node && host.world.net.connected(node);
-    let takes = !host.declining().contains(&node) || mistake!("lead.handed_to_who_declines");
+    let takes = !host.is_declining(node) || mistake!("lead.handed_to_who_declines");
     there && takes && host.turn.clocks.is_right(node, host.declines())
 }
 
@@ -219,8 +235,8 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
             (true, false) => tracing::info!("the log's disk keeps up again"),
             _ => {}
         }
-        if slow_disk && !mistake!("lead.kept_on_a_slow_disk") {
-            leave_slow_disk(&host).await;
+        if (slow_disk && !mistake!("lead.kept_on_a_slow_disk")) || host.disk_is_nearly_full() {
+            leave_poor_disk(&host).await;
         }
         let before = std::mem::replace(&mut unreached, host.unreached());
         if unreached.is_empty() {
@@ -264,9 +280,9 @@ async fn give_way<M: Machine>(host: &Host<M>) {
     }
 }
 
-/// Hands over every cell that has a quicker replica. Its followers would commit without this disk, but replicas here
-/// that wait for it do not learn who leads their cells, and nothing can be sent there.
-async fn leave_slow_disk<M: Machine>(host: &Host<M>) {
+/// Hands over every cell that has a replica on a better disk. Its followers would commit without this one, but only as
+/// long as all of them are there.
+async fn leave_poor_disk<M: Machine>(host: &Host<M>) {
     // One that reaches fewer would give way to this node again.
     hand_over_all(host, |node| host.round_trips.is_prompt(node) && !host.reach.is_less(node, host.reaches())).await;
 }

@@ -78,12 +78,16 @@ impl<M: Machine> Host<M> {
         self.config.members.iter().map(|member| member.node).filter(|peer| *peer != self.world.node)
     }
 
+    /// A starved peer is late now for one and now for another, whatever their links: they would pass all cells back and
+    /// forth. It declines to lead, so no other node has to wait for it.
     fn is_in_reach(&self, peer: NodeId) -> bool {
-        self.world.net.connected(peer) && (!self.round_trips.is_too_far(peer) || mistake!("reach.however_slow"))
+        let may_be_late = || self.is_declining(peer) && !mistake!("reach.starved_peer_is_a_slow_link");
+        self.world.net.connected(peer)
+            && (!self.round_trips.is_too_far(peer) || may_be_late() || mistake!("reach.however_slow"))
     }
 
-    /// How many of them this node reaches.
-    pub(super) fn reaches(&self) -> u16 {
+    /// How many of the other nodes this one reaches, and in time.
+    pub fn reaches(&self) -> u16 {
         self.peers().filter(|peer| self.is_in_reach(*peer)).count() as u16
     }
 

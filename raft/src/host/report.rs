@@ -17,7 +17,8 @@ pub(super) struct Report {
     pub format: u16,
     /// How many nodes it [reaches](super::reach).
     pub reaches: Option<u16>,
-    pub slow_disk: bool,
+    /// Its disk is slow, or nearly full: others had better lead.
+    pub poor_disk: bool,
     /// Its longest election timeout.
     pub lease: Option<Duration>,
 }
@@ -28,7 +29,7 @@ impl Report {
         to.put_u16_le(self.format);
         let Some(reaches) = self.reaches else { return };
         to.put_u16_le(reaches);
-        to.put_u8(self.slow_disk.into());
+        to.put_u8(self.poor_disk.into());
         let Some(lease) = self.lease else { return };
         to.put_u32_le(lease.as_millis().try_into().unwrap_or(u32::MAX));
     }
@@ -39,7 +40,7 @@ impl Report {
             now_ms: body.try_get_u64_le().ok()?,
             format: body.try_get_u16_le().unwrap_or(formats::FIRST),
             reaches: body.try_get_u16_le().ok(),
-            slow_disk: body.try_get_u8() == Ok(1),
+            poor_disk: body.try_get_u8() == Ok(1),
             lease: body.try_get_u32_le().ok().map(|ms| Duration::from_millis(ms.into())),
         })
     }
@@ -52,7 +53,7 @@ mod tests {
     #[test]
     fn programs_of_all_times_understand_each_other() {
         let lease = Some(Duration::from_millis(500));
-        let mut report = Report { now_ms: 1_700_000_000_000, format: 2, reaches: Some(4), slow_disk: true, lease };
+        let mut report = Report { now_ms: 1_700_000_000_000, format: 2, reaches: Some(4), poor_disk: true, lease };
         let mut bytes = Vec::new();
         report.put(&mut bytes);
         assert_eq!(
@@ -64,7 +65,7 @@ mod tests {
         assert_eq!(Report::take(&[&bytes[..], b"more"].concat()[..]), Some(report));
         report.lease = None;
         assert_eq!(Report::take(&bytes[..13]), Some(report), "it tells no timers yet");
-        report.slow_disk = false;
+        report.poor_disk = false;
         assert_eq!(Report::take(&bytes[..12]), Some(report), "nor times syncs");
         report.reaches = None;
         assert_eq!(Report::take(&bytes[..10]), Some(report), "nor counts peers");

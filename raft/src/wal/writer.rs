@@ -18,7 +18,7 @@ use std::{
 };
 
 use futures::future::BoxFuture;
-use tokio::{sync::Notify, task::JoinHandle};
+use tokio::{sync::Notify, task::JoinHandle, time::Instant};
 
 use self::{keeper::Keeper, pace::Pace};
 use super::{
@@ -121,6 +121,8 @@ struct State {
     /// The writer waits for room: for a batch that needs more than a segment, or on a disk that has none for what is
     /// written over.
     cramped: bool,
+    /// When either was last so.
+    last_full: Option<Instant>,
     pace: Pace,
     last_batch_bytes: usize,
     stats: WalStats,
@@ -158,6 +160,7 @@ pub(super) fn start(world: &World, config: WalConfig, start: Start) -> (Arc<Shar
         ended: false,
         full: false,
         cramped: false,
+        last_full: None,
         pace: Pace::new(config.slow_sync),
         last_batch_bytes: 0,
         stats: WalStats { durable: start.durable, ..WalStats::default() },
@@ -246,6 +249,10 @@ impl Shared {
 
     pub fn slow_for(&self) -> Option<Duration> {
         self.state().pace.slow_for()
+    }
+
+    pub fn last_full(&self) -> Option<Instant> {
+        self.state().last_full
     }
 
     /// Notes how long a sync takes.
@@ -524,6 +531,7 @@ impl Shared {
             if !full || self.closing() || mistake!("wal.large_batch_ends_the_node") {
                 return done;
             }
+            self.state().last_full = Some(Instant::now());
             if !known {
                 tracing::error!(file, "the disk has no room for what is to be logged: make room");
             }

@@ -2,6 +2,8 @@
 
 use std::{io, sync::Arc};
 
+use tokio::time::Instant;
+
 use super::{RETRY_FULL, Shared};
 use crate::{
     reached,
@@ -76,6 +78,7 @@ impl Keeper {
             Err(error) if error.kind() == io::ErrorKind::StorageFull => {
                 reached!("wal.disk_full");
                 let known = std::mem::replace(&mut self.shared.state().full, true);
+                self.shared.state().last_full = Some(Instant::now());
                 if !known {
                     tracing::error!(file, "the disk has no room for another segment of the log: make room");
                 }
