@@ -159,8 +159,8 @@ pub enum Kept {
 
 #[cfg(feature = "simulation")]
 pub use simulated::{
-    Hooks, Witness, applied, applying, attach, detach, kept, mistake, node_random, now_ms, reached, seldom, timer,
-    waits,
+    Hooks, Witness, applied, applying, attach, detach, halts, kept, mistake, node_random, now_ms, reached, seldom,
+    timer, waits,
 };
 
 #[cfg(feature = "simulation")]
@@ -202,6 +202,10 @@ mod simulated {
         fn mistake(&self) -> Option<&str>;
         fn seldom(&self, name: &'static str) -> bool;
         fn reached(&self, name: &'static str);
+        /// Whether an assertion is to fail in the entry that this replica applies now, as when its memory is bad.
+        fn halts(&self, _replica: (CellId, RaftId)) -> bool {
+            false
+        }
         fn applying(&self, witness: Witness<'_>);
         fn applied(&self, witness: Witness<'_>);
         fn kept(&self, replica: (CellId, RaftId), kept: Kept);
@@ -257,6 +261,10 @@ mod simulated {
         if let Some(hooks) = hooks() {
             hooks.reached(name);
         }
+    }
+
+    pub fn halts(replica: (CellId, RaftId)) -> bool {
+        hooks().is_some_and(|hooks| hooks.halts(replica))
     }
 
     pub fn applying(witness: Witness<'_>) {

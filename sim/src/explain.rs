@@ -99,6 +99,7 @@ fn is_scenery(kind: &str) -> bool {
             | "up"
             | "end"
             | "ended"
+            | "halt"
             | "lead"
             | "unlead"
             | "connect"
@@ -122,7 +123,7 @@ fn weight(subject: &Subject, teller: &Teller<'_>, at: usize, event: &Event) -> u
     match event.kind {
         "violation" => 100,
         "rest" | "work" => 5,
-        "start" | "up" | "end" | "ended" | "rot" | "restore" | "gone" | "mount" | "rolled-back" => {
+        "start" | "up" | "end" | "ended" | "halt" | "rot" | "restore" | "gone" | "mount" | "rolled-back" => {
             5 * u32::from(about_node)
         }
         "lead" | "unlead" => 5 * u32::from(about_cell()),

@@ -101,7 +101,7 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     let mut rot = Rng::new(rng::of(seed, &[0xDECA]));
     let decays = profile.faults.contains(&Kind::Decay) || rot.percent(profile.decaying);
     let mut stall = Rng::new(rng::of(seed, &[0x57A1]));
-    let stalls = profile.faults.contains(&Kind::SlowReads) || stall.percent(profile.stalling);
+    let stalls = profile.faults.contains(&Kind::SlowReads) || stall.percent(profile.reads_stall);
     profile.faults.retain(|kind| !kind.lasts_all_day());
     let workload::Work { mut steps, surge } = workload::work(&profile, &mut Rng::new(rng.draw()));
     let random = faults::steps(&profile, &mut Rng::new(rng.draw()));
@@ -110,6 +110,7 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
         true if Rng::new(rng::of(seed, &[0x114C])).percent(profile.broken_links) => {
             absences::links(&profile, &mut absent)
         }
+        true if Rng::new(rng::of(seed, &[0xA115])).percent(profile.ailing) => absences::ailment(&profile, &mut absent),
         true => absences::steps(&profile, &mut absent),
         false => fixed,
     };
@@ -147,7 +148,7 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
         setup.drift = DRIFT;
     }
     let mut reads = Rng::new(rng::of(seed, &[0x2EAD]));
-    if reads.percent(profile.slow_reading) {
+    if reads.percent(profile.reads_take_time) {
         setup.disk.read_us = (0, *reads.pick(&[1_000, 4_000, 10_000]));
     }
     if hang_up {

@@ -56,7 +56,7 @@ pub struct Setup {
     /// faults stop. Who follows a market goes away now and then, too.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub hang_ups: u32,
-    /// So many accounts are given tokens, and lose some of them again.
+    /// So many accounts are given tokens, and lose some of them again. Unless it is none, one more has a token stolen.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub tokens: u32,
     /// The newest format that the program knows which all nodes run at first: see
@@ -244,6 +244,12 @@ pub enum Fault {
         node: u16,
         percent: u8,
     },
+    /// An assertion fails in the next entry that the node's replica of a cell applies, as when its memory is bad; 65535
+    /// is the meta cell. It stands still until the node is started again, at the latest when faults stop.
+    Halt {
+        node: u16,
+        cell: u16,
+    },
     /// The node is asked to leave: it drains, stops, and starts again.
     Drain {
         node: u16,
@@ -412,6 +418,7 @@ impl Fault {
             | Fault::Resume { node }
             | Fault::Throttle { node, .. }
             | Fault::Drain { node }
+            | Fault::Halt { node, .. }
             | Fault::Install { node, .. }
             | Fault::Retune { node, .. }
             | Fault::CutClients { node }

@@ -127,6 +127,10 @@ impl<M: Machine> Driven for Watched<M> {
             Entry::Normal(Payload(body)) => {
                 // Until the entry is through, whatever happens, nobody may take this state for whole.
                 state.halted = true;
+                #[cfg(feature = "simulation")]
+                if crate::points::halts(self.id) {
+                    return Err("the plan says so".into());
+                }
                 let batch: Batch<M::Command> =
                     plain::read(&body[1..]).map_err(|e| format!("the entry is unreadable: {e}"))?;
                 let applied = catch_unwind(AssertUnwindSafe(|| state.replica.apply(batch))).map_err(message_of)?;

@@ -23,7 +23,7 @@ use stakehold_actors::{
         statement::Filing,
         types::{AccountId, MarketId},
     },
-    shell::{FeedEvent, Limits},
+    shell::{Exchange, FeedEvent, Limits},
 };
 use stakehold_raft::{
     CellId, Cells, HostConfig, NodeId,
@@ -117,7 +117,7 @@ pub struct SimNode {
     pub member: bool,
     pub lives: u64,
     pub life: Option<Life>,
-    /// Its disk does what it should not, since this life began.
+    /// Its disk was made to fail, or to write astray, since this life began. To be slow or full is not that.
     pub disk_fails: bool,
     /// So long its disk may take for a sync, if it was made slow, in virtual microseconds.
     pub slow_sync_us: Option<u64>,
@@ -429,12 +429,19 @@ impl Life {
         Some(serves.abort_handle())
     }
 
+    /// Somebody does something with its exchange. None if the node does not answer yet.
+    pub fn spawn<F>(&self, task: impl FnOnce(Arc<Exchange>) -> F) -> Option<AbortHandle>
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        Some(self.runtime.as_ref()?.spawn(task(self.kernel()?.exchange.clone())).abort_handle())
+    }
+
     /// Somebody has a token made for an account, or `only` this one left to it. If that is done, its number is among
     /// those that are taken later. False if the node does not answer yet.
     pub fn token(&self, number: usize, account: AccountId, token: [u8; 32], only: bool) -> bool {
-        let (Some((kernel, _)), Some(runtime)) = (&self.kernel, &self.runtime) else { return false };
-        let (exchange, left, owner) = (kernel.exchange.clone(), self.left.clone(), Principal::Account(account));
-        runtime.spawn(async move {
+        let (left, owner) = (self.left.clone(), Principal::Account(account));
+        let asked = self.spawn(|exchange| async move {
             let done = match only {
                 true => exchange.revoke_tokens(owner, Some(token)).await,
                 false => exchange.create_token(owner, token).await,
@@ -443,7 +450,7 @@ impl Life {
                 lock(&left.tokens).push(number);
             }
         });
-        true
+        asked.is_some()
     }
 
     pub fn take_tokens(&self) -> Vec<usize> {

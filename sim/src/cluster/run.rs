@@ -2,7 +2,7 @@
 //! arrived is delivered, every node runs to the window's end on its own virtual clock, and what it sent
 //! is put on the wires. So no node can hear of what has not happened yet, and the plan alone decides.
 //!
-//! - `faults`: what the plan does to the cluster. `looks`: what is looked at between windows.
+//! - `arrivals`: what reaches the nodes. `faults`: what the plan does to them. `looks`: what is looked at between windows.
 //! - `i7_replicas`: whether replicas agree. `newcomers`: when those vote that have lost everything.
 //! - `l1_rest`: after the last fault, until nothing is under way. `l1_work`: that it all works then as if
 //!   nothing had happened.
@@ -10,10 +10,11 @@
 //!   `tokens`: who is given some, and loses them again. `elections`: that they come when they are needed, and only then.
 //!   `followers`: that they catch up. `only_replica`: what becomes of a damaged disk where there is no other.
 //!   `decay`: and of one that rots under a node that runs. `backups`: and of an old copy that comes back.
-//!   `histories`: that every replica keeps all of them.
+//!   `histories`: that every replica keeps all of them. `thief`: what a stolen token is good for.
 //! - `state`: where it all stands, for people; `entity`: one market or wallet.
 
 mod alone;
+mod arrivals;
 mod backups;
 mod board;
 mod decay;
@@ -36,6 +37,7 @@ mod service;
 mod state;
 mod statuses;
 mod stragglers;
+mod thief;
 mod throttled;
 mod tokens;
 
@@ -47,7 +49,7 @@ use std::{
 
 use stakehold::kernel::Record;
 use stakehold_actors::shell::Limits;
-use stakehold_raft::{CellId, Cells, HostConfig, NodeId, disk::Faults, placement::Placement, seam::Class};
+use stakehold_raft::{CellId, Cells, HostConfig, NodeId, disk::Faults, placement::Placement};
 use xxhash_rust::xxh3::xxh3_64;
 
 use self::{
@@ -56,12 +58,12 @@ use self::{
 };
 use super::{
     asked::FINAL_AFTER_MS,
-    clients::{Ask, Clients, Counts},
+    clients::{Clients, Counts},
     feeds::Feeds,
     node::{End, SimNode},
     seam::EVEN_PACE,
     watch::{Seen, Watch, violation_of},
-    wires::{Change, Flight, Wires},
+    wires::Wires,
 };
 use crate::{
     books::CONGESTED_AT,
@@ -148,6 +150,7 @@ pub struct Run {
     leaving: Leaving,
     throttled: Throttled,
     tokens: Tokens,
+    theft: thief::Theft,
     resting: bool,
     /// By then all must be at rest, in virtual microseconds.
     rest_until: u64,
@@ -228,6 +231,7 @@ impl Run {
             leaving: Leaving::default(),
             throttled: Throttled::default(),
             tokens: Tokens::new(&setup),
+            theft: thief::Theft::default(),
             resting: false,
             rest_until: 0,
             work: Work::default(),
@@ -302,6 +306,7 @@ impl Run {
             self.look_at_throttled();
             self.look_at_histories();
             self.tend_tokens();
+            self.tend_theft();
         }
         if look(READY_US) {
             self.look_at_readiness();
@@ -496,98 +501,6 @@ impl Run {
             _ => {}
         }
         self.restarts.insert(id, self.now + RESTART_US);
-    }
-
-    fn changed(&mut self, change: &Change) {
-        let (kind, a, b, up) = match *change {
-            Change::Connected(a, b) => ("connect", a, b, true),
-            Change::Disconnected(a, b) => ("disconnect", a, b, false),
-            Change::GivenUp(a, b) => ("give-up", a, b, false),
-            Change::BulkLost(a, b) => ("bulk-lost", a, b, false),
-        };
-        self.watch.note(kind, Some(a), &[u64::from(b.0)], || format!("with {b}"));
-        let bulk = matches!(change, Change::BulkLost(..));
-        let one = bulk || matches!(change, Change::GivenUp(..));
-        let sides = if one { &[(a, b)][..] } else { &[(a, b), (b, a)] };
-        let lost: &'static [Class] = if bulk { &[Class::Bulk] } else { &Class::ALL };
-        for &(here, there) in sides {
-            let Some(life) = self.nodes.get_mut(&here).and_then(|node| node.life.as_mut()) else { continue };
-            if !bulk {
-                life.plug().set_connected(there, up);
-            }
-            if !up {
-                life.disconnected(there, lost);
-            }
-        }
-    }
-
-    fn deliver(&mut self) {
-        while let Some(flight) = self.wires.arrived(self.now) {
-            self.arrive(flight);
-        }
-        while let Some(flight) = self.wires.lost() {
-            self.note_frame("lost", &flight);
-        }
-    }
-
-    /// A frame has reached its node.
-    fn arrive(&mut self, flight: Flight) {
-        if self.nodes.get(&flight.to).is_none_or(|node| node.life.is_none()) {
-            return;
-        }
-        self.note_frame("deliver", &flight);
-        let Some(node) = self.nodes.get_mut(&flight.to) else { return };
-        if let Some(life) = node.life.as_mut().filter(|life| life.kernel().is_some()) {
-            if flight.class == Class::Bulk {
-                node.bulk_at = self.now;
-            }
-            life.frame(flight.from, flight.class, flight.frame);
-            (node.heard, node.silent_since) = (true, self.now);
-        }
-    }
-
-    fn note_frame(&self, kind: &'static str, flight: &Flight) {
-        let Flight { from, to, class, frame, .. } = flight;
-        let numbers = [u64::from(from.0), *class as u64, frame.len() as u64, xxh3_64(frame)];
-        self.watch.note(kind, Some(*to), &numbers, || format!("from {from} {class:?}"));
-    }
-
-    fn ask(&mut self) {
-        for ask in self.clients.due(self.now, &self.watch) {
-            if self.cut_off.contains(&ask.node) {
-                // Silence: the client's patience will end.
-                self.watch.note("unheard", Some(ask.node), &[ask.attempt], String::new);
-                continue;
-            }
-            match self.nodes.get_mut(&ask.node).and_then(|node| node.life.as_mut()) {
-                // It reads the call when it goes on.
-                Some(life) if life.paused => life.unread.push(ask),
-                _ => self.call(&ask),
-            }
-        }
-    }
-
-    /// A node reads a client's call.
-    fn call(&mut self, ask: &Ask) {
-        let life = self.nodes.get(&ask.node).and_then(|node| node.life.as_ref());
-        let clock_ms = life.map_or(0, |life| life.clock_ms_at(self.now));
-        self.watch.enter(Some(ask.node), clock_ms);
-        let good_until = clock_ms + ask.patience_ms;
-        let serves = life.and_then(|life| life.call(ask.attempt, ask.principal, ask.request.clone(), good_until));
-        if ask.intrudes() {
-            return;
-        }
-        if let Some(serves) = serves {
-            self.clients.is_served(ask.attempt, serves);
-            self.watch.asked(|asked| asked.hear(&ask.request, good_until, self.now));
-            // Where a queue holds many rounds, the log does not tell when something was taken in.
-            if self.setup.tuning.pipes.is_none() {
-                let until_us = self.now + ask.patience_ms * 1_000;
-                self.watch.overdue(|overdue| overdue.hear(&ask.request, until_us));
-            }
-        } else {
-            self.clients.refused(self.now, ask.attempt);
-        }
     }
 }
 

@@ -128,6 +128,10 @@ pub struct Watch {
     memory: RefCell<Memory>,
     /// Nodes whose log finds no room, and since when, in virtual microseconds.
     full: RefCell<BTreeMap<NodeId, u64>>,
+    /// When a node's log has last found none.
+    last_full: RefCell<BTreeMap<NodeId, u64>>,
+    /// Replicas that the plan halts at their next entry, and whether they have met that in their node's present life.
+    halting: RefCell<BTreeMap<(NodeId, CellId), bool>>,
     /// When a node last found no room for what it asked again, in virtual microseconds.
     shed: RefCell<BTreeMap<NodeId, u64>>,
     /// Nodes that were ever sent a snapshot by a peer.
@@ -206,6 +210,8 @@ impl Watch {
             violations: RefCell::default(),
             memory: RefCell::default(),
             full: RefCell::default(),
+            last_full: RefCell::default(),
+            halting: RefCell::default(),
             shed: RefCell::default(),
             sent_snapshots: RefCell::default(),
             refused_us: StdCell::default(),
@@ -343,6 +349,7 @@ impl Watch {
 
     /// Faults are over: what happens seldom does not happen any more.
     pub fn faults_end(&self) {
+        self.halting.borrow_mut().retain(|_, halted| *halted);
         self.seldom.set(0);
     }
 
@@ -361,9 +368,30 @@ impl Watch {
         self.memory.borrow_mut()
     }
 
+    /// Since when the node's log finds no room, in virtual microseconds.
+    pub fn full_since(&self, node: NodeId) -> Option<u64> {
+        self.full.borrow().get(&node).copied()
+    }
+
+    /// Whether this is when some node's log has last found none.
+    pub fn was_last_full(&self, is_then: impl Fn(u64) -> bool) -> bool {
+        self.last_full.borrow().values().any(|at| is_then(*at))
+    }
+
+    /// A replica is to halt at its next entry.
+    pub fn halt(&self, node: NodeId, cell: CellId) {
+        self.halting.borrow_mut().entry((node, cell)).or_default();
+    }
+
+    /// Those that have, until their nodes end.
+    pub fn halted(&self) -> BTreeSet<(NodeId, CellId)> {
+        self.halting.borrow().iter().filter(|(_, halted)| **halted).map(|(replica, _)| *replica).collect()
+    }
+
     /// A node that leads these cells is about to die.
     pub fn died(&self, node: NodeId, leads: &[CellId]) {
         self.full.borrow_mut().remove(&node);
+        self.halting.borrow_mut().retain(|(of, _), halted| *of != node || !*halted);
         let Committed { coverage, books, .. } = &mut *self.committed.borrow_mut();
         coverage.died(books, leads);
     }

@@ -19,6 +19,9 @@ const IDLE_US: u64 = 1_500_000;
 const HALF_OPEN_US: u64 = 800_000;
 /// A lost packet costs this much more, and up to four times that.
 const RESEND_US: u64 = 20_000;
+/// So much later a frame comes at most for that.
+pub const RESENT_WITHIN_US: u64 = RESENDS * RESEND_US;
+const RESENDS: u64 = 4;
 
 /// A frame under way.
 #[derive(Debug)]
@@ -90,7 +93,7 @@ fn pair(a: NodeId, b: NodeId) -> (NodeId, NodeId) {
 fn latency_us(net: Net, choice: u64) -> u64 {
     let us = net.least_us + choice % (net.most_us - net.least_us + 1);
     let is_lost = (choice >> 32) % 1_000 < u64::from(net.lost);
-    if is_lost { us + RESEND_US * (1 + (choice >> 48) % 4) } else { us }
+    if is_lost { us + RESEND_US * (1 + (choice >> 48) % RESENDS) } else { us }
 }
 
 impl Wires {

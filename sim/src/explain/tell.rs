@@ -65,6 +65,7 @@ impl<'a> Teller<'a> {
             "end" if number(0) == 1 => format!("{node} is without power"),
             "end" => format!("the process of {node} is gone"),
             "ended" => format!("{node} ends itself: {}", plain(&parse(text).0)),
+            "halt" => format!("{node} halts its replica of {text}"),
             "rot" => format!("{node}: a bit of {text} has changed"),
             "gone" => format!("{node}: {text} is gone"),
             "rolled-back" => format!("{node}: its disk is what it was when it was copied"),

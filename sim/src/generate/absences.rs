@@ -2,7 +2,10 @@
 //! It may never have come when the cluster was founded, or be missing only for some; and it may go while the
 //! others still elect and hand back after a power loss.
 
-use super::{faults::QUIET_MS, profile::Profile};
+use super::{
+    faults::{QUIET_MS, halts},
+    profile::Profile,
+};
 use crate::{
     plan::{Fault, Step, What},
     rng::Rng,
@@ -100,6 +103,22 @@ pub fn links(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
     };
     let from = if rng.percent(20) { 0 } else { profile.tuning.stretched(QUIET_MS) + rng.below(2_000) };
     day(profile, from, faults, rng)
+}
+
+/// The steps of a day on which a node runs and is reached by all, and is of little use.
+pub fn ailment(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
+    let node = 1 + rng.below(u64::from(profile.nodes)) as u16;
+    let healed = |fault| (vec![fault], vec![Fault::HealDisk { node }]);
+    let faults = match rng.below(8) {
+        0..3 => healed(Fault::FullDisk { node, room: *rng.pick(&[0, 1 << 12, 1 << 16, 1 << 18]) }),
+        // It hangs.
+        3 | 4 => healed(Fault::SlowDisk { node, sync_ms: profile.tuning.stretched(2_000 + rng.below(10_000)) }),
+        5 | 6 => (halts(profile, node, rng), vec![Fault::Drain { node }]),
+        _ => {
+            (vec![Fault::Throttle { node, percent: *rng.pick(&[5, 20]) }], vec![Fault::Throttle { node, percent: 100 }])
+        }
+    };
+    day(profile, profile.tuning.stretched(QUIET_MS) + rng.below(2_000), faults, rng)
 }
 
 /// Something goes wrong at `from`, in milliseconds, or soon after. On every other day it is mended before that ends.

@@ -3,6 +3,8 @@
 //! and gives it time to be rebuilt in between; if it is nothing but disks that are replaced, that may be one after
 //! the other. Everything else may hit any number of nodes at once: it costs time, not data.
 
+use stakehold_raft::CellId;
+
 use super::profile::Profile;
 use crate::{
     plan::{Fault, Step, What},
@@ -45,11 +47,12 @@ pub enum Kind {
     Unmount,
     LoseFiles,
     Wipe,
+    Halt,
     /// More than anybody can survive: never among all faults, only if it is asked for.
     WipeMost,
 }
 
-pub const KINDS: [Kind; 29] = [
+pub const KINDS: [Kind; 30] = [
     Kind::Slow,
     Kind::Cut,
     Kind::CutOneWay,
@@ -79,6 +82,7 @@ pub const KINDS: [Kind; 29] = [
     Kind::Unmount,
     Kind::LoseFiles,
     Kind::Wipe,
+    Kind::Halt,
 ];
 
 impl Kind {
@@ -114,6 +118,7 @@ impl Kind {
             Kind::Unmount => "unmount",
             Kind::LoseFiles => "lose-files",
             Kind::Wipe => "wipe",
+            Kind::Halt => "halt",
             Kind::WipeMost => "wipe-most",
         }
     }
@@ -179,6 +184,12 @@ pub fn steps(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
         maker.make(at, kind, victim);
     }
     maker.steps
+}
+
+/// About half of a node's replicas halt, that of the meta cell as any other.
+pub(super) fn halts(profile: &Profile, node: u16, rng: &mut Rng) -> Vec<Fault> {
+    let cells = (0..profile.cells).chain([CellId::META.0]);
+    cells.filter(|_| rng.percent(50)).map(|cell| Fault::Halt { node, cell }).collect()
 }
 
 impl Maker<'_> {
@@ -294,6 +305,17 @@ impl Maker<'_> {
                 self.at(then + 12_000, Fault::Throttle { node, percent: 100 });
             }
             Kind::Drain => self.at(at, Fault::Drain { node }),
+            Kind::Halt => {
+                // Or on what it applies again when it starts.
+                if self.rng.percent(20) {
+                    self.at(at, Fault::Kill { node });
+                    self.at(at + 50, Fault::Start { node });
+                }
+                for halt in halts(self.profile, node, self.rng) {
+                    self.at(at + 1, halt);
+                }
+                self.at(then + 1_000, Fault::Drain { node });
+            }
             Kind::Clock => {
                 let ahead_ms = *self.rng.pick(&[-2_000, -400, -50, 50, 400, 700, 5_000, 5_000]);
                 // Or those of all nodes, which have one time server: then nobody can tell.

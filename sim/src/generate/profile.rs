@@ -36,6 +36,8 @@ pub struct Profile {
     pub short_handed: u64,
     /// Of a hundred of those, the ones in which it is missing only for some of the others.
     pub broken_links: u64,
+    /// Of a hundred of the rest, the ones in which it is there, and of little use.
+    pub ailing: u64,
     /// Of a hundred plans, those in which timers run too fast or too slow.
     pub drifting: u64,
     /// Of a hundred plans, those in which clients go away in the middle of their calls.
@@ -45,9 +47,9 @@ pub struct Profile {
     /// Of a hundred plans, those in which disks rot under nodes that run.
     pub decaying: u64,
     /// Of a hundred plans, those in which a read takes time, so that much can happen before its answer.
-    pub slow_reading: u64,
+    pub reads_take_time: u64,
     /// Of a hundred plans, those in which it takes seconds when a peer comes back.
-    pub stalling: u64,
+    pub reads_stall: u64,
     /// Of a hundred plans, those in which many ask for the same at once.
     pub herding: u64,
     /// Of a hundred plans, those in which some ask for the same all day.
@@ -81,8 +83,9 @@ impl Profile {
 
     /// The day is as it stands here: the dice make no other kind of day of it.
     pub fn no_surprises(&mut self) {
-        (self.short_handed, self.broken_links, self.drifting, self.hanging_up, self.stalling) = (0, 0, 0, 0, 0);
-        (self.relapsing, self.decaying, self.slow_reading, self.far_apart, self.hasty) = (0, 0, 0, 0, 0);
+        (self.short_handed, self.broken_links, self.drifting, self.hanging_up, self.reads_stall) = (0, 0, 0, 0, 0);
+        (self.relapsing, self.decaying, self.reads_take_time, self.far_apart, self.hasty) = (0, 0, 0, 0, 0);
+        self.ailing = 0;
         // Where they come every day they are the load, and go with any faults.
         for days in [&mut self.herding, &mut self.polling].into_iter().filter(|days| **days < 100) {
             *days = 0;

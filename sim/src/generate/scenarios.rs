@@ -19,7 +19,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 24] = [
+pub const SCENARIOS: [Scenario; 25] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -69,6 +69,11 @@ pub const SCENARIOS: [Scenario; 24] = [
         name: "broken-link",
         what: "for most of the day links of one node are broken or far too slow, and all who can be are served",
         make: broken_link,
+    },
+    Scenario {
+        name: "ailing-node",
+        what: "for most of the day a node's disk is full or hangs, it is starved or halts replicas, and all are served",
+        make: ailing_node,
     },
     Scenario {
         name: "crash-loop",
@@ -169,12 +174,13 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         promise: None,
         short_handed: 0,
         broken_links: 0,
+        ailing: 0,
         drifting: 0,
         hanging_up: 0,
         relapsing: 0,
         decaying: 0,
-        slow_reading: 0,
-        stalling: 0,
+        reads_take_time: 0,
+        reads_stall: 0,
         herding: 0,
         polling: 0,
         far_apart: 0,
@@ -208,7 +214,7 @@ fn busy_day(rng: &mut Rng) -> Profile {
 fn swarm(rng: &mut Rng) -> Profile {
     let mut files = Rng::new(rng::of(rng.clone().draw(), &[0xF11E]));
     let comes = |kind: &Kind| match kind {
-        Kind::Unmount | Kind::LoseFiles => files.percent(15),
+        Kind::Unmount | Kind::LoseFiles | Kind::Halt => files.percent(15),
         _ => !kind.lasts_all_day() && rng.percent(35),
     };
     let faults = KINDS.into_iter().filter(comes).collect();
@@ -247,12 +253,13 @@ fn swarm(rng: &mut Rng) -> Profile {
         promise: None,
         short_handed: 12,
         broken_links: 30,
+        ailing: 30,
         drifting: 25,
         hanging_up: 25,
         relapsing: 12,
         decaying: 20,
-        slow_reading: 40,
-        stalling: 15,
+        reads_take_time: 40,
+        reads_stall: 15,
         herding: 25,
         polling: 15,
         far_apart: 8,
@@ -395,6 +402,11 @@ fn broken_link(rng: &mut Rng) -> Profile {
     Profile { broken_links: 100, until_ms: 30_000, ..short_handed(rng) }
 }
 
+fn ailing_node(rng: &mut Rng) -> Profile {
+    let profile = Profile { short_handed: 100, broken_links: 0, ailing: 100, until_ms: 36_000, ..swarm(rng) };
+    Profile { rate: profile.rate.min(100), ..profile }
+}
+
 fn crash_loop(rng: &mut Rng) -> Profile {
     Profile { relapsing: 100, short_handed: 0, ..swarm(rng) }
 }
@@ -457,11 +469,11 @@ fn old_copies(rng: &mut Rng) -> Profile {
 fn long_histories(rng: &mut Rng) -> Profile {
     let mut profile = Profile { accounts: 4, rate: 160, upgrade: Some(Upgrade::Over), ..swarm(rng) };
     (profile.tuning.snapshot_every, profile.tuning.keep_log) = (20, 20);
-    Profile { cells: profile.cells.min(4), decaying: 75, slow_reading: 100, ..profile }
+    Profile { cells: profile.cells.min(4), decaying: 75, reads_take_time: 100, ..profile }
 }
 
 fn catching_up(rng: &mut Rng) -> Profile {
-    let mut profile = Profile { short_handed: 0, far_apart: 0, stalling: 75, until_ms: 30_000, ..swarm(rng) };
+    let mut profile = Profile { short_handed: 0, far_apart: 0, reads_stall: 75, until_ms: 30_000, ..swarm(rng) };
     (profile.tuning.snapshot_every, profile.tuning.keep_log) = (profile.tuning.snapshot_every.min(50), 20);
     profile.nothing_else_is_wrong();
     Profile { promise: Some(Promise::Straggler), rate: profile.rate.min(100), ..profile }

@@ -114,6 +114,8 @@ pub enum Need {
     Discounts,
     Resettlements,
     Audits,
+    /// A token is stolen, and revoked.
+    Thief,
     /// Many ask for the same at once.
     Herds,
     /// Somebody follows the markets' changes.

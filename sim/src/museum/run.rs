@@ -12,13 +12,14 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 37] = [
+const PLANS: [&str; 42] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
     include_str!("../../corpus/audit-under-an-older-leader-is-a-new-one.plan"),
     include_str!("../../corpus/call-that-was-stuck-past-its-deadline-is-not-done.plan"),
     include_str!("../../corpus/cancel-finds-an-order-that-the-last-leader-had.plan"),
+    include_str!("../../corpus/cell-is-not-handed-back-to-a-disk-nearly-full.plan"),
     include_str!("../../corpus/cell-is-not-handed-back-to-a-slow-disk.plan"),
     include_str!("../../corpus/cell-is-not-handed-back-to-who-answers-late.plan"),
     include_str!("../../corpus/cell-that-ends-takes-its-node-along.plan"),
@@ -38,6 +39,7 @@ const PLANS: [&str; 37] = [
     include_str!("../../corpus/log-that-fails-ends-the-node.plan"),
     include_str!("../../corpus/log-written-to-the-wrong-place-is-missed.plan"),
     include_str!("../../corpus/node-serves-under-a-leader-with-slower-timers.plan"),
+    include_str!("../../corpus/node-that-cannot-write-knows-its-successor.plan"),
     include_str!("../../corpus/node-that-leaves-hands-over-all-cells-at-once.plan"),
     include_str!("../../corpus/node-whose-disk-hangs-hands-over-what-it-leads.plan"),
     include_str!("../../corpus/node-with-unreadable-disk-does-not-start.plan"),
@@ -46,8 +48,11 @@ const PLANS: [&str; 37] = [
     include_str!("../../corpus/read-waits-for-a-round-of-its-own.plan"),
     include_str!("../../corpus/rebuilt-node-sends-money-to-cells-that-wait.plan"),
     include_str!("../../corpus/reduction-that-makes-no-sense-is-refused.plan"),
+    include_str!("../../corpus/replica-that-cannot-write-knows-that-it-is-behind.plan"),
+    include_str!("../../corpus/starved-node-moves-no-cells-between-others.plan"),
     include_str!("../../corpus/stream-leaves-a-leader-whom-its-peers-have-lost.plan"),
     include_str!("../../corpus/tick-does-not-spin-before-its-line.plan"),
+    include_str!("../../corpus/token-that-was-recorded-twice-is-not-given-out.plan"),
     include_str!("../../corpus/truncation-is-on-the-disk-before-a-snapshot.plan"),
     include_str!("../../corpus/what-was-under-way-may-be-done.plan"),
 ];
@@ -227,9 +232,10 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
             Need::BrokenLink => (profile.short_handed, profile.broken_links, profile.until_ms) = (100, 100, 24_000),
             Need::OldCopies => profile.promise = Some(Promise::OldCopies),
             Need::Straggler => {
-                (profile.promise, profile.stalling) = (Some(Promise::Straggler), 100);
+                (profile.promise, profile.reads_stall) = (Some(Promise::Straggler), 100);
                 (profile.until_ms, profile.market_ms, profile.tokens) = (24_000, 20_000, 2);
             }
+            Need::Thief => profile.tokens = 1,
             Need::OneNode => profile.nodes = 1,
             Need::FewCells => (profile.nodes, profile.cells) = (5, 1),
             Need::ManyCells => profile.cells = 16,

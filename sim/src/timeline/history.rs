@@ -63,7 +63,7 @@ impl History {
                 self.lives_as(node, at, "down");
                 self.marks.push((node, at, if event.numbers[0] == 1 { "power" } else { "kill" }, told));
             }
-            "ended" => self.marks.push((node, at, "ended", told)),
+            "ended" | "halt" => self.marks.push((node, at, "ended", told)),
             "rot" | "restore" | "gone" | "mount" | "rolled-back" => self.marks.push((node, at, "disk", told)),
             "seldom" => self.marks.push((node, at, "seldom", told)),
             "lead" | "unlead" => {
@@ -139,6 +139,7 @@ impl History {
             | Fault::PowerLoss { .. }
             | Fault::PowerLossOfAll
             | Fault::Drain { .. }
+            | Fault::Halt { .. }
             | Fault::Install { .. }
             | Fault::Retune { .. }
             | Fault::Reset { .. }

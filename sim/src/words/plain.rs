@@ -1,6 +1,8 @@
 //! A tree as a sentence. Most of it is general (a name's words, its market, its account, its other
 //! fields); orders, bets and money have their own.
 
+use stakehold_raft::CellId;
+
 use super::Tree;
 use crate::plan::Fault;
 
@@ -43,6 +45,7 @@ pub fn fault(fault: &Fault) -> String {
         Fault::FailSync { node, after } => format!("n{node}: sync {after} from now on fails"),
         Fault::FailRead { node, after } => format!("n{node}: read {after} from now on fails"),
         Fault::Misdirect { node, after } => format!("n{node}: write {after} from now on lands elsewhere"),
+        Fault::Halt { node, cell } => format!("n{node} will halt {} at its next entry", CellId(cell)),
         Fault::SlowReads { node, read_ms } => format!("the disk of n{node} takes {read_ms} ms for a read"),
         Fault::SlowDisk { node, sync_ms } => format!("the disk of n{node} takes {sync_ms} ms for a sync"),
         Fault::FullDisk { node, room } => format!("the disk of n{node} has room for {room} bytes only"),

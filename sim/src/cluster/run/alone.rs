@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use stakehold::kernel::Kernel;
 use stakehold_actors::api::Principal;
-use stakehold_raft::NodeId;
+use stakehold_raft::{CellId, NodeId};
 
 use super::{Run, TOKEN_HASH};
 use crate::{cluster::node::SimNode, oracles::Violation, plan::Tuning};
@@ -53,8 +53,8 @@ impl Run {
                 let message = format!("{id}, which has heard nobody for {silent_us} us, says {what}");
                 self.watch.violated(Violation::new("L1", message));
             }
-            // It may know what is gone from its disk, as long as it lives.
-            if node.disk_harmed || node.log_harmed {
+            // It may know what is gone from its disk, as long as it lives, and may halt before it has read what is there.
+            if node.disk_harmed || node.log_harmed || self.watch.halted().contains(&(*id, CellId::META)) {
                 continue;
             }
             if kernel.exchange.principal(&TOKEN_HASH) == Some(Principal::Operator) {

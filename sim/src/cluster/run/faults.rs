@@ -3,7 +3,7 @@
 use std::{sync::atomic::Ordering, time::Duration};
 
 use stakehold_raft::{
-    NodeId,
+    CellId, NodeId,
     disk::{Faults, MemDisk},
 };
 
@@ -55,6 +55,7 @@ impl Run {
             }
             Fault::Resume { node } => self.resume(NodeId(node)),
             Fault::Throttle { node, percent } => self.throttle(NodeId(node), percent),
+            Fault::Halt { node, cell } => self.watch.halt(NodeId(node), CellId(cell)),
             Fault::Drain { node } => {
                 let limit = Duration::from_millis(self.setup.tuning.stretched(DRAIN_MS));
                 if let Some(life) = self.life(node) {
@@ -170,8 +171,9 @@ impl Run {
         let mut faults = usual(&self.setup);
         change(&mut faults);
         if let Some(node) = self.nodes.get_mut(&NodeId(node)) {
+            let Faults { fail_write, fail_sync, fail_read, misdirect, .. } = faults;
+            node.disk_fails |= [fail_write, fail_sync, fail_read, misdirect].iter().any(Option::is_some);
             node.set_disk(self.now, faults, &usual(&self.setup));
-            node.disk_fails = true;
         }
     }
 
@@ -218,6 +220,9 @@ impl Run {
         };
         let contents = contents(name);
         let written = contents.len();
+        if written == 0 {
+            return;
+        }
         let from = written.saturating_sub(within);
         let set = |at: usize| (at..written).chain(0..at).find(|at| contents[*at] != 0);
         for n in 0..1 + (place >> 4) % 8 {

@@ -67,7 +67,9 @@ impl Run {
             for (id, node) in &self.nodes {
                 let Some(group) = node.kernel().and_then(|kernel| kernel.host.cell(*cell)) else { continue };
                 let status = group.status();
-                if let Some(halted) = &status.halted {
+                if let Some(halted) = &status.halted
+                    && !self.watch.halted().contains(&(*id, *cell))
+                {
                     self.watch.violated(violation_of(&halted.message));
                 }
                 if status.applied + 1 != committed || status.applied == 0 {

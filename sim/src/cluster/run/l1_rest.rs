@@ -24,7 +24,7 @@ use super::{Run, TOKEN_HASH, l1_work::STAGE_US, ruin};
 use crate::{
     cluster::{EPOCH_MS, asked::FINAL_AFTER_MS, node::SimNode},
     oracles::Violation,
-    plan::PlannedCall,
+    plan::{Fault, PlannedCall},
 };
 
 /// The calls that audit everything at the end, through each node: this less the node's number.
@@ -99,6 +99,10 @@ fn busy(id: NodeId, node: &SimNode) -> Option<String> {
     if !unreached.is_empty() {
         return Some(format!("{id} says that it does not reach {unreached:?}, and by now it does"));
     }
+    // It may yet give way for that.
+    if usize::from(kernel.host.reaches()) + 1 < kernel.host.config().members.len() {
+        return Some(format!("{id} does not trust all of its links, and by now they are well"));
+    }
     if log.slow {
         return Some(format!("{id} says that its disk is slow, and it is as quick as ever"));
     }
@@ -129,6 +133,9 @@ impl Run {
         self.wires.lose_no_more();
         self.cut_off.clear();
         self.throttle_nobody();
+        self.excuse_elections(&Fault::HealAll);
+        self.moved();
+        self.watch.halted().into_iter().for_each(|(id, _)| self.end(id, false));
         for id in self.nodes.keys().copied().collect::<Vec<_>>() {
             self.nodes[&id].ahead_ms.store(0, Ordering::Relaxed);
             self.disk(id.0, |_| ());

@@ -6,15 +6,20 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_raft::{CellId, NodeId};
 
-use super::{Run, stragglers::Stragglers};
-use crate::{cluster::node::SimNode, oracles::Violation};
+use super::{Run, SERVICE_US, stragglers::Stragglers};
+use crate::{
+    cluster::{node::SimNode, wires::RESENT_WITHIN_US},
+    oracles::Violation,
+};
 
 /// Where a node is lost to its peers and others still hear it, these know by then that it leads nothing any more.
 const GIVEN_UP_US: u64 = 6_000_000;
 /// By then both ends know of a link that is broken, have heard for a while that others reach more, and hand over.
 const GIVEN_WAY_US: u64 = 5_000_000;
-/// By then a node whose links are all too slow has had several late answers, and done the same.
+/// By then a node whose links are all too slow has had several late answers, and done the same; so has one whose disk is.
 const FAR_US: u64 = 10_000_000;
+/// A disk that has not been full for so long may be given cells again, even if they fill it.
+const ROOM_US: u64 = 7_000_000;
 
 /// What must stay as it is.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -33,6 +38,12 @@ fn runs(node: &SimNode) -> bool {
     node.life.as_ref().is_some_and(|life| !life.paused && life.kernel().is_some())
 }
 
+/// Whether it is in the middle of a hand-over: for that moment the heir knows no leader.
+fn hands_over(node: &SimNode) -> bool {
+    let mut cells = node.kernel().into_iter().flat_map(|kernel| kernel.host.cells());
+    cells.any(|group| group.on_leadership().borrow().leading && !group.is_leader())
+}
+
 impl Run {
     pub(super) fn look_at_service(&mut self) {
         let stragglers = self.stragglers();
@@ -40,6 +51,11 @@ impl Run {
         // Who has caught up is about to be handed back what is his.
         if before.difference(&stragglers).any(|(id, cell)| self.comes_before_its_leader(*id, *cell)) {
             self.standing.since = self.now;
+        }
+        let has_room_again =
+            self.watch.was_last_full(|at| (ROOM_US..ROOM_US + 2 * SERVICE_US).contains(&(self.now - at)));
+        if has_room_again || self.watch.halted().iter().any(|replica| !before.contains(replica)) {
+            self.moved();
         }
         let together = self.together(&stragglers);
         self.look_at_elections(together.as_ref(), &stragglers);
@@ -49,7 +65,11 @@ impl Run {
             }
             return self.clients.service.is_disturbed();
         };
-        for id in self.not_ready(&stragglers) {
+        // Whose disk is full or slow need not serve, unless he says that he can.
+        let ailing = self.ailing(&together);
+        let mut lagging = stragglers.clone();
+        lagging.extend(ailing.iter().flat_map(|id| self.placement.keys().map(|cell| (*id, *cell))));
+        for id in self.not_ready(&lagging) {
             self.clients.service.is_not_ready(id, self.now);
         }
         // A volume that one has lost may be only where he cannot ask.
@@ -70,12 +90,49 @@ impl Run {
         };
         let since = self.standing.since.max(self.leaving.moved() + given_way) + given_up;
         let serves = |id: &NodeId| self.nodes[id].has_the_time() && !self.cut_off.contains(id);
-        let nodes = together.iter().copied().filter(serves).collect();
+        let nodes = together.union(&ailing).copied().filter(serves).collect();
         // Who has no replica of a cell may first ask one who is far away who leads it.
         let promptly = self.nodes.keys().all(|id| together.iter().all(|other| self.wires.more_us(*id, *other) == 0));
-        self.clients.service.goes_on(since, nodes, promptly);
+        self.clients.service.goes_on(since, nodes, promptly && !self.throttled.is_anybody());
         self.look_at_far_leaders();
-        self.look_at_stragglers(&stragglers);
+        self.look_at_ailing_leaders(&ailing);
+        self.look_at_stragglers(&lagging);
+    }
+
+    /// The nodes that would be among those that are together but for their disks.
+    fn ailing(&self, together: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
+        let is_near = |id: NodeId| {
+            self.nodes.keys().all(|other| self.wires.more_us(id, *other) == 0 && !self.wires.is_cut(id, *other))
+        };
+        let only_that = |id: &NodeId| {
+            let node = &self.nodes[id];
+            runs(node) && !node.disk_fails && !self.throttled.is(*id) && is_near(*id)
+        };
+        self.nodes
+            .keys()
+            .copied()
+            .filter(|id| !together.contains(id) && self.has_poor_disk(*id))
+            .filter(only_that)
+            .collect()
+    }
+
+    /// Who has no room, or a disk that hangs, leads nothing for long, nor believes that he does.
+    fn look_at_ailing_leaders(&self, ailing: &BTreeSet<NodeId>) {
+        let Standing { together, leads, since, .. } = &self.standing;
+        let since = self.leaving.moved().max(*since);
+        for (id, cell) in leads.keys().filter(|(id, _)| ailing.contains(id) && !self.clients.clocks_wrong()) {
+            let (what, since, time) = match self.watch.full_since(*id) {
+                Some(full) => ("full", since.max(full), GIVEN_WAY_US),
+                None if self.nodes[id].slow_sync_us.is_some() => ("slow", since, FAR_US),
+                None => continue,
+            };
+            if self.now > since + self.setup.tuning.stretched(time) {
+                let message = format!(
+                    "the disk of {id} is {what} since {since} us, {together:?} are well, and it still leads {cell}"
+                );
+                self.watch.violated(Violation::new("L1", message));
+            }
+        }
     }
 
     fn comes_before_its_leader(&self, id: NodeId, cell: CellId) -> bool {
@@ -102,6 +159,12 @@ impl Run {
 
     /// Whoever has to serve says that he can: a balancer sends nobody to one who does not.
     pub(super) fn look_at_readiness(&self) {
+        let together = &self.standing.together;
+        // Heartbeats that are answered after the next is due do not count, and without the third replica each one has to.
+        let too_hasty = self.setup.net.lost > 0 && self.setup.tuning.heartbeat_ms * 1_000 < RESENT_WITHIN_US;
+        if (too_hasty && together.len() < self.nodes.len()) || together.iter().any(|id| hands_over(&self.nodes[id])) {
+            return;
+        }
         for (id, node) in self.nodes.iter().filter(|(id, _)| self.clients.service.has_to_serve(**id, self.now)) {
             let _inside = node.enter();
             if let Some(Err(why)) = node.kernel().map(|kernel| kernel.exchange.ready()) {
@@ -117,17 +180,22 @@ impl Run {
     /// cell; None where anything else is wrong than that the others are away, or still catch up.
     fn together(&self, stragglers: &Stragglers) -> Option<BTreeSet<NodeId>> {
         let hindered = (self.setup.seldom > 0 && !self.resting) || self.setup.tuning.pipes.is_some();
-        if hindered || self.throttled.is_anybody() {
+        // How long that may last is judged in `throttled`.
+        let starved_leader = self.nodes.iter().any(|(id, node)| self.throttled.is(*id) && !node.leads().is_empty());
+        if hindered || starved_leader {
             return None;
         }
         let up: Vec<NodeId> = self.nodes.iter().filter(|(_, node)| runs(node)).map(|(id, _)| *id).collect();
         let in_touch = |id: NodeId| self.is_one_node() || !(self.is_lost(id, &up) || self.is_far(id, &up));
-        let together: BTreeSet<NodeId> =
-            up.iter().copied().filter(|id| in_touch(*id) && !self.has_slow_disk(*id)).collect();
+        let together: BTreeSet<NodeId> = up
+            .iter()
+            .copied()
+            .filter(|id| in_touch(*id) && !self.has_poor_disk(*id) && !self.throttled.is(*id))
+            .collect();
         let troubled = |id: &NodeId| {
             let node = &self.nodes[id];
             let slow = |other: &NodeId| self.wires.more_us(*id, *other) > 0;
-            node.disk_fails || node.capacity.is_some() || together.range(..*id).any(slow)
+            node.disk_fails || !node.disk_keeps_up(self.now) || together.range(..*id).any(slow)
         };
         let see_all: BTreeSet<NodeId> = together.iter().copied().filter(|id| self.sees_all(*id, &together)).collect();
         let can_be_led = |(cell, replicas): (&CellId, &Vec<NodeId>)| {
@@ -169,14 +237,16 @@ impl Run {
         up.iter().filter(|other| **other != id).all(far)
     }
 
-    /// Whether its quickest sync takes as long: that is half of the slowest.
-    fn has_slow_disk(&self, id: NodeId) -> bool {
-        self.nodes[&id].slow_sync_us >= Some(2 * self.setup.tuning.heartbeat_ms * 1_000)
+    /// Whether it has too little room, or its quickest sync takes as long: that is half of the slowest.
+    fn has_poor_disk(&self, id: NodeId) -> bool {
+        let node = &self.nodes[&id];
+        node.capacity.is_some() || node.slow_sync_us >= Some(2 * self.setup.tuning.heartbeat_ms * 1_000)
     }
 
     /// Whether one of those that are together hears a node that is lost.
     pub(super) fn hears_the_lost(&self, together: &BTreeSet<NodeId>) -> bool {
-        let mut lost = self.nodes.iter().filter(|(id, node)| runs(node) && !together.contains(*id));
+        let mut lost =
+            self.nodes.iter().filter(|(id, node)| (runs(node) || self.throttled.is(**id)) && !together.contains(*id));
         lost.any(|(id, _)| together.iter().any(|other| !self.wires.are_apart(*id, *other)))
     }
 }

@@ -1,4 +1,4 @@
-//! Replicas that are being rebuilt, or wait for a snapshot from a disk that reads slowly. That may last, and meanwhile
+//! Replicas that have halted, are being rebuilt, or wait for a snapshot from a slow disk. That may last, and meanwhile
 //! they count for no quorum, and their node may say that it cannot serve. It is no excuse for anybody else, nor for a
 //! node that says that it can ([`service`](super::service)).
 
@@ -25,9 +25,9 @@ impl Run {
         self.nodes.values().any(|node| node.slow_read_us > 0)
     }
 
-    /// None where all disks are whole and quick: whoever comes back has caught up before anything is asked of him.
+    /// Where all disks are whole and quick, whoever comes back has caught up before anything is asked of him.
     pub(super) fn stragglers(&self) -> Stragglers {
-        let mut stragglers = Stragglers::new();
+        let mut stragglers = self.watch.halted();
         for (cell, replicas) in self.placement.iter().filter(|_| self.damaged || self.anybody_reads_slowly()) {
             let status = |id: &NodeId| Some((*id, self.nodes[id].kernel()?.host.cell(*cell)?.status()));
             let replicas: Vec<_> = replicas.iter().filter_map(status).collect();

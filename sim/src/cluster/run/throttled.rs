@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use stakehold_raft::NodeId;
 
 use super::Run;
-use crate::{oracles::Violation, plan::Fault};
+use crate::{cluster::EVEN_PACE, oracles::Violation, plan::Fault};
 
 const PERIOD_US: u64 = 100_000;
 /// Of a hundred: with less it must notice. Half of its time may do.
@@ -64,8 +64,11 @@ impl Run {
 
     pub(super) fn look_at_throttled(&self) {
         let mut starved = self.throttled.nodes.iter().filter(|(_, (percent, _))| *percent <= TOO_LITTLE);
-        let (Some((id, (_, since))), None) = (starved.next(), starved.next()) else { return };
-        if self.throttled.hindered
+        let (Some((id, (percent, since))), None) = (starved.next(), starved.next()) else { return };
+        // That is just what a node notices, by timers that are right.
+        let seems_enough = *percent == TOO_LITTLE && self.nodes[id].pace != EVEN_PACE;
+        if seems_enough
+            || self.throttled.hindered
             || self.is_one_node()
             || self.setup.seldom > 0
             || self.now < since + self.setup.tuning.stretched(NOTICED_US)

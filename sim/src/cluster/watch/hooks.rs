@@ -34,6 +34,7 @@ impl Hooks for Watch {
         match (name, self.node.get()) {
             ("wal.disk_full", Some(node)) => {
                 self.full.borrow_mut().entry(node).or_insert(self.now_us.get());
+                self.last_full.borrow_mut().insert(node, self.now_us.get());
             }
             ("gateway.busy_when_asked_again", Some(node)) => {
                 self.shed.borrow_mut().insert(node, self.now_us.get());
@@ -48,6 +49,15 @@ impl Hooks for Watch {
             _ => {}
         }
         *self.marks.borrow_mut().entry(name).or_default() += 1;
+    }
+
+    fn halts(&self, (cell, replica): (CellId, RaftId)) -> bool {
+        let mut halting = self.halting.borrow_mut();
+        let Some(halted) = halting.get_mut(&(replica.node(), cell)) else { return false };
+        *halted = true;
+        self.applying.borrow_mut().entry = None;
+        self.note_here("halt", &[u64::from(cell.0)], || cell.to_string());
+        true
     }
 
     fn applying(&self, witness: Witness<'_>) {
