@@ -27,6 +27,6 @@ async fn who_has_waited_for_the_lease_is_looked_at_again() {
     *served.fake.lease.lock().unwrap() = Lease::BackWithout(Principal::Account(ADA));
     let (path, body) = WITHDRAW;
     assert_eq!(ask(served.address, "POST", path, ADA_TOKEN, body).await.status, 403);
-    assert_eq!(ask(served.address, "POST", path, OPERATOR_TOKEN, body).await.status, 200);
+    assert_eq!(ask(served.address, "POST", path, OPERATOR_TOKEN, body).await.code(), "INSUFFICIENT_FUNDS");
     assert_eq!(served.fake.asked(), 1);
 }
