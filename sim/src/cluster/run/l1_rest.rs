@@ -49,6 +49,9 @@ const SEGMENTS: u64 = 4;
 /// Nodes look every two seconds for markets that are to be final; their clocks are not quite right.
 const FINAL_WITHIN_MS: u64 = 4_000;
 
+/// For so long after its disk was full a node may still hand over because of that, in virtual microseconds.
+const NEARLY_FULL_US: u64 = 9_000_000;
+
 /// By so many milliseconds any leader's clock may be ahead, and so the time of his cells.
 const AHEAD_MS: u64 = 500;
 
@@ -263,6 +266,9 @@ impl Run {
     fn unrest(&self) -> Option<String> {
         if let Some((cell, known)) = self.programs.behind(self.formats().into_iter()) {
             return Some(format!("{cell} has an older format than {known}, which all nodes know"));
+        }
+        if self.watch.was_last_full(|at| self.now < at + NEARLY_FULL_US) {
+            return Some("a log has only just found no room".into());
         }
         if self.clients.open() > 0 {
             let first: Vec<String> =
