@@ -356,7 +356,7 @@ async fn call(api: Arc<Api>, who: Principal, token: [u8; 32], id: u64, request: 
         api.has_paid(who, &request).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })?;
         let _place = api.enter(who)?;
         if !is_harmless(&request) {
-            api.confirm(token).await?;
+            api.confirm_token(token).await?;
         }
         match request {
             Request::ListOrders { account, market } if who != Principal::Operator => {
@@ -390,7 +390,7 @@ async fn issue(api: &Api, who: Principal, by: [u8; 32], account: AccountId) -> R
     if who != Principal::Operator {
         return Err(ApiError::Forbidden);
     }
-    api.confirm(by).await?;
+    api.confirm_token(by).await?;
     api.call(who, api.new_id(), Request::GetAccount { account }).await?;
     api.issue_token(Principal::Account(account), by).await
 }

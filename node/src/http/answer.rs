@@ -229,7 +229,7 @@ impl Api {
     ///
     /// # Errors
     /// Unavailable, when this node cannot find out; Forbidden, when it was.
-    pub async fn confirm(&self, token_hash: [u8; 32]) -> Result<(), ApiError> {
+    pub async fn confirm_token(&self, token_hash: [u8; 32]) -> Result<(), ApiError> {
         if !self.backend.has_token_lease() {
             self.backend.wait_for_token_lease().await?;
         }
@@ -318,13 +318,13 @@ impl Api {
                 self.charge(who, (cost(&request) - 1).min(most))?;
                 if !is_harmless(&request) {
                     let fail = |error| Problem::from(error).with_reference(reference_of(&request).cloned());
-                    self.confirm(shown(headers)?).await.map_err(fail)?;
+                    self.confirm_token(bearer_hash(headers)?).await.map_err(fail)?;
                 }
                 self.called(route.answer, who, identity.id, request, single).await?
             }
             Act::Special(special) => {
                 if route.method != Method::GET {
-                    self.confirm(shown(headers)?).await?;
+                    self.confirm_token(bearer_hash(headers)?).await?;
                 }
                 self.special(special, route.answer, input, headers, identity).await?
             }
@@ -378,7 +378,7 @@ fn bearer(headers: &HeaderMap) -> Option<&str> {
 }
 
 /// The hash of that token.
-pub(super) fn shown(headers: &HeaderMap) -> Result<[u8; 32], ApiError> {
+pub(super) fn bearer_hash(headers: &HeaderMap) -> Result<[u8; 32], ApiError> {
     bearer(headers).map(|token| TokenHash::of(token).0).ok_or(ApiError::Forbidden)
 }
 

@@ -60,6 +60,7 @@ pub trait Backend: Send + Sync + 'static {
     ) -> BoxFuture<'static, Result<(), ApiError>>;
 
     /// Ends all tokens of a principal but the one with this hash; other nodes follow within their replication lag.
+    /// Forbidden if that one has ended itself.
     fn revoke_tokens(&self, principal: Principal, but: Option<[u8; 32]>) -> BoxFuture<'static, Result<(), ApiError>>;
 
     /// Whether to send clients here; the error is a sentence saying why not.

@@ -10,7 +10,7 @@ use stakehold_actors::{
 };
 
 use super::{
-    answer::{Api, Reply, shown},
+    answer::{Api, Reply, bearer_hash},
     body::Body,
     bounds,
     feed::{Event, Subscription, sse},
@@ -43,22 +43,22 @@ impl Api {
     ) -> Result<Reply, Problem> {
         match special {
             Special::ListOrders => self.list_orders(&input, identity.id).await,
-            Special::CreateAccount => self.create_account(input.json()?, shown(headers)?, identity.id).await,
+            Special::CreateAccount => self.create_account(input.json()?, bearer_hash(headers)?, identity.id).await,
             Special::IssueToken => {
                 input.json::<Empty>()?;
                 let account = input.account()?;
                 self.call(Principal::Operator, identity.id, api::Request::GetAccount { account }).await?;
-                let token = self.issue_token(Principal::Account(account), shown(headers)?).await?;
+                let token = self.issue_token(Principal::Account(account), bearer_hash(headers)?).await?;
                 Ok(Reply::json(201, &accounts::IssuedToken { account, token }))
             }
             Special::IssueOperatorToken => {
                 input.json::<Empty>()?;
-                let token = self.issue_token(Principal::Operator, shown(headers)?).await?;
+                let token = self.issue_token(Principal::Operator, bearer_hash(headers)?).await?;
                 Ok(Reply::json(201, &accounts::OperatorToken { token }))
             }
             Special::RevokeTokens => {
                 // Whoever ended them all could issue none again.
-                let own = Some(shown(headers)?);
+                let own = Some(bearer_hash(headers)?);
                 let whose = match input.account() {
                     Ok(account) => {
                         self.call(Principal::Operator, identity.id, api::Request::GetAccount { account }).await?;
