@@ -122,6 +122,21 @@ fn a_wallet_that_forgets_shows_it() {
 }
 
 #[test]
+fn a_withdrawal_that_is_refused_takes_nobodys_line() {
+    let history = |withdrawn| {
+        [
+            moved((0, 10), "a", 100, 100),
+            statement((11, 19), &[line(1, 100, 100, Some("a"))]),
+            call((20, 30), moving("refused", -50), Answer::Refused(Refusal::InsufficientFunds)),
+            moved(withdrawn, "w", -90, 10),
+            statement((50, 60), &[line(3, 90, 100, None)]),
+        ]
+    };
+    good(&history((20, 40)));
+    bad(&history((31, 40)), NO_ORDER);
+}
+
+#[test]
 fn a_statement_is_one_list() {
     let first = moved((0, 10), "a", 100, 100);
     let a = line(1, 100, 100, Some("a"));

@@ -239,9 +239,10 @@ impl Model for Wallet<'_> {
     }
 
     /// Of what comes after the same line, first the move that puts it there: a balance is content with a
-    /// later one that nobody was shown.
+    /// later one that nobody was shown, and so is a move that was refused for it.
     fn rank(&self, call: &Call, after: &State) -> (u64, bool) {
-        (after.count, !matches!(call.op, Op::Move { .. }))
+        let writes = matches!(call.op, Op::Move { .. }) && !matches!(call.answer, Some(Answer::Refused(_)));
+        (after.count, !writes)
     }
 
     /// What adds no line only tells what was so before, or what every repeat of it is told.
