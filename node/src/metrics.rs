@@ -275,7 +275,7 @@ fn node(to: &mut Encoder<'_>, gauges: &Gauges) -> fmt::Result {
         "Times that a file of the log, snapshots or archive was found damaged",
         gauges.disk_damage,
     )?;
-    to.by_cell("leader", "1 if this node leads the cell", gauges, |cell| i64::from(cell.leads))?;
+    to.by_cell("leader", "1 if this node leads the cell, with a quorum", gauges, |cell| i64::from(cell.leads))?;
     to.by_cell("apply_lag", "Entries committed and not applied", gauges, |cell| signed(cell.apply_lag))?;
     to.by_cell("outbox_depth", "Messages to other cells that wait", gauges, |cell| signed(cell.outbox_depth))?;
     to.by_cell("outbox_age_ms", "Age of the oldest of them", gauges, |cell| signed(cell.outbox_age_ms))?;

@@ -214,7 +214,7 @@ async fn announce(node: NodeId, exchange: Arc<Exchange>) {
     while exchange.ready().is_err() {
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
-    tracing::info!(%node, "ready: all cells have a leader");
+    tracing::info!(%node, "ready: all cells whose nodes are up have a leader");
 }
 
 /// Says every day that the node's certificates end soon, while there is time to renew them.

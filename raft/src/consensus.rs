@@ -163,6 +163,8 @@ pub(crate) struct Engine {
     arrears: Mutex<arrears::Arrears>,
     /// It leads, and says nothing, so that another is elected: see [`heartbeat`].
     silent: AtomicBool,
+    /// At its last heartbeat it led, and its lease was over.
+    lapsed: AtomicBool,
 }
 
 impl fmt::Debug for Engine {
@@ -205,6 +207,7 @@ impl Engine {
                 newest_leader: watch::Sender::default(),
                 arrears: Mutex::default(),
                 silent: AtomicBool::new(false),
+                lapsed: AtomicBool::new(false),
             })
         })
     }
@@ -227,8 +230,14 @@ impl Engine {
     /// # Errors
     /// The leader, if another leads; or None when no quorum answered.
     pub async fn read_index(&self) -> Result<(), Option<Option<RaftId>>> {
-        // To ask a quorum is to send it a heartbeat.
-        if self.is_silent() && !mistake!("read.breaks_the_silence") {
+        let refuses = if self.is_silent() {
+            // To ask a quorum is to send it a heartbeat.
+            !mistake!("read.breaks_the_silence")
+        } else {
+            // Heartbeats show when there is one again: no reader need wait to find out.
+            self.has_lost_quorum() && !mistake!("read.waits_for_a_quorum_that_is_gone")
+        };
+        if refuses {
             return Err(None);
         }
         let limit = self.election * 2;

@@ -333,6 +333,7 @@ impl<M: Machine> Host<M> {
                 segments: log.segments,
                 segments_kept: self.segments_kept(log.full),
                 full: log.full,
+                nearly_full: self.disk_is_nearly_full() && self.peers().next().is_some(),
                 slow: self.disk_is_slow(),
             },
             mesh: self.mesh.status(),

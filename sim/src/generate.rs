@@ -111,6 +111,7 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
             absences::links(&profile, &mut absent)
         }
         true if Rng::new(rng::of(seed, &[0xA115])).percent(profile.ailing) => absences::ailment(&profile, &mut absent),
+        true if Rng::new(rng::of(seed, &[0xD0C3])).percent(profile.outages) => absences::outage(&profile, &mut absent),
         true => absences::steps(&profile, &mut absent),
         false => fixed,
     };

@@ -142,6 +142,7 @@ pub const MARKS: &[Mark] = &[
     mark("gateway.busy_when_asked_again", "A call whose outcome is not known is asked again, and there is no room for it."),
     mark("gateway.nobody_leads", "A call finds no leader for so long that it is told so."),
     mark("gateway.nobody_can_lead", "A call is told at once that nobody leads: nobody has for long, or can."),
+    mark("gateway.outage_known", "A call does not wait for a leader whom others have long been waiting for."),
     mark("gateway.asks_another_replica", "Whom a node takes for a leader does not lead and knows nobody who does, and the next replica is asked."),
     mark("gateway.gave_up_with_the_outcome_open", "A call whose outcome is not known is asked again until its deadline, and nobody answers."),
     mark("mesh.replies_kept", "Replies for which the transport has no room are sent later."),

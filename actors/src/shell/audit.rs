@@ -170,7 +170,7 @@ impl Exchange {
                 asked.into_iter().for_each(|node| self.host.doubt_leader(cell, node));
             }
             // It leads, and has no room or no answer now.
-            Some(Failure::Api(_)) | None => {}
+            Some(Failure::Api(_) | Failure::WalletDown) | None => {}
         }
         if self.world.clock.now_ms() >= good_until {
             return Err(ApiError::Unavailable);

@@ -14,6 +14,7 @@ use super::{
     feed::{MarketFeed, OUT_OF_TOUCH},
     market::MarketMessage,
     order::Line,
+    outages::Outages,
     relay::Relay,
     rights::permitted,
     token_lease::{self, TokenLease},
@@ -47,6 +48,7 @@ pub struct Exchange {
     pub(super) auditor: Auditor,
     pub(super) looking_back: Arc<Semaphore>,
     pub(super) token_lease: TokenLease,
+    pub(super) outages: Outages,
     /// Whoever proposes a change of the meta cell's records has this.
     pub(super) meta_turn: Mutex<()>,
 }
@@ -65,11 +67,19 @@ impl Exchange {
             .filter_map(|cell| host.cell(cell))
             .map(|group| (group.id(), Arc::new(Desk::new(group.clone(), world.clone(), limits.clone()))))
             .collect();
-        let relays = Relay::all(cells.all());
-        let (auditor, looking_back) = (Auditor::default(), Arc::new(Semaphore::new(LOOKING_BACK_MAX)));
-        let (token_lease, meta_turn) = (TokenLease::default(), Mutex::default());
-        let exchange =
-            Arc::new(Self { world, host, cells, limits, desks, relays, auditor, looking_back, token_lease, meta_turn });
+        let exchange = Arc::new(Self {
+            world,
+            host,
+            cells,
+            limits,
+            desks,
+            relays: Relay::all(cells.all()),
+            auditor: Auditor::default(),
+            looking_back: Arc::new(Semaphore::new(LOOKING_BACK_MAX)),
+            token_lease: TokenLease::default(),
+            outages: Outages::new(cells),
+            meta_turn: Mutex::default(),
+        });
         exchange.host.run_vital(token_lease::keep(Arc::downgrade(&exchange)));
         for desk in exchange.desks.values() {
             exchange.host.run_vital(desk.clone().follow());
@@ -313,7 +323,10 @@ impl Exchange {
         instructions: MostlyOne<Instruction>,
         (request_id, good_until): (u64, u64),
     ) -> Result<MostlyOne<oneshot::Receiver<Landing>>, Failure> {
-        if !desk.group().is_leader() {
+        // An order's first commit may be in its wallet's cell. Without a quorum here that money would be gone until there
+        // is one, and as much again with every retry.
+        let group = desk.group();
+        if !(group.can_commit() || (mistake!("order.funded_for_a_cell_without_quorum") && group.is_leader())) {
             return Err(Failure::NotLeader(self.host.leader_of(desk.id).map(|NodeId(n)| n)));
         }
         self.room_for_orders()?;

@@ -3,7 +3,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use stakehold_raft::CellId;
+use stakehold_raft::{CellId, mistake};
 
 use super::exchange::Exchange;
 use crate::domain::cell::Cell;
@@ -44,6 +44,7 @@ pub struct LatencyView {
 #[derive(Clone, Debug)]
 pub struct CellGauge {
     pub cell: CellId,
+    /// With a quorum: an alert goes off when no node does.
     pub leads: bool,
     /// Entries committed and not yet applied here.
     pub apply_lag: u64,
@@ -104,7 +105,8 @@ impl Exchange {
                 let outbox_depth: usize = status.outbox.values().sum();
                 CellGauge {
                     cell: desk.id,
-                    leads: desk.group().is_leader(),
+                    leads: desk.group().can_commit()
+                        || (mistake!("gauge.leader_without_quorum") && desk.group().is_leader()),
                     apply_lag: status.committed.saturating_sub(status.applied),
                     outbox_depth: outbox_depth as u64,
                     outbox_age_ms: desk.outbox_age_ms(now),
@@ -126,7 +128,8 @@ impl Exchange {
             ("clock_ahead", status.clock_ahead_ms.is_some()),
             ("clock_behind", self.host.clock_behind_ms().is_some()),
             ("clock_set_back", self.host.cells_ahead_ms().is_some()),
-            ("disk_full", status.log.full),
+            // A disk that has room for a moment with each segment that is let go must not silence the alert.
+            ("disk_full", status.log.full || status.log.nearly_full),
             ("disk_slow", status.log.slow),
             ("starved", status.starved),
             ("peers_unreached", !status.unreached.is_empty()),

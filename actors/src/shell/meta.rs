@@ -120,7 +120,7 @@ impl Exchange {
             };
             match failure {
                 Failure::Api(ApiError::Unknown) => open = true,
-                Failure::NotLeader(_) | Failure::Api(ApiError::Unavailable) => {}
+                Failure::NotLeader(_) | Failure::WalletDown | Failure::Api(ApiError::Unavailable) => {}
                 Failure::Api(_) if open => return Err(ApiError::Unknown),
                 Failure::Api(error) => return Err(error),
             }

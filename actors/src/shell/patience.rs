@@ -10,12 +10,11 @@ use std::{
     time::Duration,
 };
 
-use stakehold_raft::{CellId, NodeId, host::Host, mistake, reached, timer};
+use stakehold_raft::{CellId, NodeId, mistake, reached, timer};
 use tokio::time::Instant;
 
 use super::{
-    desk::ExchangeMachine,
-    exchange::Exchange,
+    exchange::{Exchange, RETRY},
     wire::{Answer, Failure},
 };
 use crate::{
@@ -31,6 +30,11 @@ const GRACE_MS: u64 = 600;
 /// For so many of the longest election timeouts a call looks for a leader before it is told that there is none:
 /// several elections. A cell without a quorum has none until somebody comes to start a node.
 const ELECTIONS: u32 = 6;
+/// So often it asks even where [others](super::outages) have looked for as long: the cell may be back, under a leader
+/// whom not every replica can name.
+const TRIES: u32 = 5;
+/// For so many heartbeats an answer is still waited for when it is only said that another leads.
+const HEARSAY_BEATS: u32 = 2;
 /// When to try again on a full disk.
 const FULL_RETRY_MS: u64 = 1_000;
 
@@ -66,32 +70,57 @@ fn delayed_in(request: &Request) -> Option<MarketId> {
 
 /// How long a call looks for a leader that takes it in.
 pub(super) struct Patience<'a> {
-    host: &'a Host<ExchangeMachine>,
+    exchange: &'a Exchange,
     cell: CellId,
-    most: Duration,
+    /// Those that came to nothing.
+    tries: u32,
+    /// Those that somebody began, and did not finish.
+    taken_in: u32,
     /// Since when nobody has taken it in.
     since: Option<Instant>,
 }
 
 impl Patience<'_> {
-    /// Somebody had it: leaders are there, or were until just now.
-    pub(super) fn was_taken_in(&mut self) {
-        self.since = None;
+    /// Somebody had it: leaders are there, or were until just now. Returns the pause before the next try, which grows if
+    /// that happens again and again: each try takes room, and half of a call's orders may wait for a wallet that is down.
+    pub(super) fn was_taken_in(&mut self, good_until: u64) -> Duration {
+        let Exchange { host, world, .. } = self.exchange;
+        (self.since, self.taken_in) = (None, self.taken_in + 1);
+        let pause = RETRY * 2u32.saturating_pow(self.taken_in.saturating_sub(TRIES));
+        let left = Duration::from_millis(good_until.saturating_sub(world.clock.now_ms()));
+        pause.min(host.config().election.1).min(left / 2).max(RETRY)
     }
 
-    /// After a try that came to nothing: whether nobody has led for too long. Where nobody can, others
-    /// have waited before, and nobody need wait again.
+    /// A leader has answered: whoever finds none after this waits for an election.
+    pub(super) fn was_answered(&self) {
+        self.exchange.outages.of(self.cell).end();
+    }
+
+    /// After a try that came to nothing: whether nobody has led for too long. Where nobody can, or others
+    /// have waited before, nobody need wait again.
     pub(super) fn is_over(&mut self) -> bool {
-        let waited = self.since.get_or_insert_with(Instant::now).elapsed() >= self.most;
-        let in_vain = !waited && self.host.is_cut_off(self.cell, self.most);
-        reached!("gateway.nobody_can_lead", in_vain);
-        waited || in_vain
+        let (Exchange { host, outages, world, .. }, most) = (self.exchange, self.exchange.several_elections());
+        self.tries += 1;
+        let others_waited = outages.of(self.cell).has_outlasted(most.as_nanos() as u64, world.clock.monotonic_ns());
+        if self.since.get_or_insert_with(Instant::now).elapsed() >= most {
+            return true;
+        }
+        let nobody_can = host.is_cut_off(self.cell, most);
+        reached!("gateway.nobody_can_lead", nobody_can);
+        let known = others_waited && self.tries >= TRIES && !mistake!("outage.waited_out_by_every_call");
+        reached!("gateway.outage_known", known);
+        nobody_can || known
     }
 }
 
 impl Exchange {
     pub(super) fn patience(&self, cell: CellId) -> Patience<'_> {
-        Patience { host: &self.host, cell, most: self.host.config().election.1 * ELECTIONS, since: None }
+        Patience { exchange: self, cell, tries: 0, taken_in: 0, since: None }
+    }
+
+    /// A cell that has had no leader for so long is not just electing one.
+    pub(super) fn several_elections(&self) -> Duration {
+        self.host.config().election.1 * ELECTIONS
     }
 
     /// On a full disk what is left of it is for cancels, settlement and money that is on its way.
@@ -144,6 +173,11 @@ impl Exchange {
             while moves.changed().await.is_ok() {
                 let now = self.host.leader_of(cell);
                 if now != before && now.is_some_and(|leader| leader != node) {
+                    // Without a live replica here that may be a guess, and where nobody leads every call makes another.
+                    // Whoever is there has time to say that nothing was done. In a box, or every bet would take the room.
+                    if self.host.live_cell(cell).is_none() && !mistake!("gateway.guess_taken_for_an_election") {
+                        Box::pin(timer::sleep(self.host.config().heartbeat * HEARSAY_BEATS)).await;
+                    }
                     return;
                 }
             }

@@ -243,6 +243,7 @@ impl Exchange {
         let told = status.notices.iter().next();
         let full =
             "the log's disk is full: make room; others lead its cells meanwhile, and where none can, bets are refused";
+        let nearly_full = "the log's disk was full a short while ago: make room, if you have not; others lead its cells until it has had some for a while";
         let slow = "the log's disk takes a heartbeat or more for each sync: give it less to do, or replace it; nodes with quicker ones lead its cells meanwhile";
         let starved = "it gets too little processor time: raise its container's limit, or give its machine less to do; others lead its cells meanwhile";
         let ahead =
@@ -262,6 +263,7 @@ impl Exchange {
             (None, None) if status.log.full => Some(full.to_owned()),
             (None, None) if status.starved => Some(starved.to_owned()),
             (None, None) if status.log.slow => Some(slow.to_owned()),
+            (None, None) if status.log.nearly_full => Some(nearly_full.to_owned()),
             (None, None) => (!status.unreached.is_empty()).then(|| {
                 let nodes: Vec<String> = status.unreached.iter().map(ToString::to_string).collect();
                 format!("it does not reach {}, or too slowly: repair the network between them; nodes that reach more lead its cells meanwhile", nodes.join(", "))
@@ -366,7 +368,8 @@ impl Exchange {
         founded && (up_to_date || mistake!("tokens.known_too_soon"))
     }
 
-    /// Whether this node can serve: it knows the tokens, and every cell is led.
+    /// Whether this node can serve: it knows the tokens, and every cell is led, but for those of which too many nodes are
+    /// down. Each node may have such a cell: a balancer would send nobody to any, and take all other cells down too.
     ///
     /// # Errors
     /// A sentence naming what is missing, and what to do if that is known.
@@ -374,7 +377,12 @@ impl Exchange {
         if self.host.is_draining() {
             return Err("this node is leaving: ask another".into());
         }
-        let waiting: Vec<CellId> = self.cells.all().chain([CellId::META]).filter(|cell| !self.is_led(*cell)).collect();
+        let mut waiting: Vec<CellId> = self.cells.all().filter(|cell| !self.is_led(*cell)).collect();
+        if !self.is_led(CellId::META) {
+            waiting.push(CellId::META);
+        } else if !mistake!("ready.only_with_every_cell") {
+            waiting.retain(|cell| !self.host.is_down(*cell, self.several_elections()));
+        }
         let mut notices = self.host.notices();
         if let Some(told) = waiting.iter().find_map(|cell| notices.remove(cell)) {
             return Err(told);

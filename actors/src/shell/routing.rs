@@ -77,12 +77,12 @@ impl Exchange {
         let mut open = false;
         let mut hint = None;
         let mut patience = self.patience(cell);
-        loop {
-            let mut clueless = None;
+        let answer = loop {
+            let (mut clueless, mut pause) = (None, RETRY);
             let leader = hint.take().or_else(|| self.host.leader_of(cell));
             let failure = match leader {
                 Some(node) if node == self.world.node => match self.serve_in_time(cell, &call).await {
-                    Ok(response) => return Ok(response),
+                    Ok(response) => break Ok(response),
                     Err(failure) => failure,
                 },
                 Some(node) => {
@@ -93,7 +93,7 @@ impl Exchange {
                         Ok(Answer::Response(_)) if repeatable && seldom!("gateway.answer_lost") => {
                             Failure::Api(ApiError::Unknown)
                         }
-                        Ok(Answer::Response(response)) => return Ok(response),
+                        Ok(Answer::Response(response)) => break Ok(response),
                         Ok(Answer::Failed(failure)) => failure,
                         Ok(_) => Failure::Api(ApiError::Unavailable),
                         Err(failure) => failure,
@@ -110,7 +110,7 @@ impl Exchange {
                 Failure::Api(ApiError::Unknown) if repeatable => {
                     reached!("gateway.asks_again");
                     open = !reads;
-                    patience.was_taken_in();
+                    pause = patience.was_taken_in(good_until);
                 }
                 // Nothing was done this time.
                 Failure::Api(ApiError::Busy { .. } | ApiError::DiskFull { .. })
@@ -119,6 +119,10 @@ impl Exchange {
                     reached!("gateway.busy_when_asked_again");
                     return Err(ApiError::Unknown);
                 }
+                Failure::WalletDown if open => pause = patience.was_taken_in(good_until),
+                // The market's leader has done the waiting.
+                Failure::WalletDown => break Err(ApiError::Unavailable),
+                Failure::Api(error @ ApiError::Refused(_)) => break Err(error),
                 Failure::Api(error) => return Err(error),
             }
             // With the outcome open there may yet be an answer, as long as anybody waits for it.
@@ -135,9 +139,11 @@ impl Exchange {
                 self.host.doubt_leader(cell, node);
             }
             if hint.is_none() {
-                timer::sleep(RETRY).await;
+                timer::sleep(pause).await;
             }
-        }
+        };
+        patience.was_answered();
+        answer
     }
 
     /// Somebody says who leads the cell: where there is no live replica here, nobody else does.
@@ -201,7 +207,7 @@ impl Exchange {
                 Some(node) if node == self.world.node => {
                     let (now, until) = (self.world.clock.now_ms(), good_until.saturating_add(VERDICT_GRACE_MS));
                     match in_time(now, until, pin!(self.fund_here(cell, fund, request_id))).await {
-                        Ok(()) => return Ok(()),
+                        Ok(()) => break,
                         Err(failure) => failure,
                     }
                 }
@@ -209,7 +215,7 @@ impl Exchange {
                     let ask = Ask::Fund { cell, fund: fund.clone(), request_id };
                     match self.while_leading(cell, node, pin!(self.ask(node, &ask, good_until))).await {
                         Ok(Answer::Funding) if seldom!("fund.answer_lost") => Failure::Api(ApiError::Unknown),
-                        Ok(Answer::Funding) => return Ok(()),
+                        Ok(Answer::Funding) => break,
                         Ok(Answer::Failed(failure)) => failure,
                         Ok(_) => Failure::Api(ApiError::Unavailable),
                         Err(failure) => failure,
@@ -225,10 +231,14 @@ impl Exchange {
                 // Taking the money twice is harmless: what finds its reference decided returns.
                 Failure::Api(ApiError::Unknown) => open = true,
                 Failure::NotLeader(_) | Failure::Api(ApiError::Unavailable) => clueless = leader,
-                failure @ Failure::Api(_) => return Err(failure.if_open(open)),
+                failure @ (Failure::Api(_) | Failure::WalletDown) => return Err(failure.if_open(open)),
             }
-            if self.world.clock.now_ms() >= good_until || (!open && patience.is_over()) {
+            if self.world.clock.now_ms() >= good_until {
                 return Err(Failure::Api(ApiError::Unavailable).if_open(open));
+            }
+            if !open && patience.is_over() {
+                let blames_the_market = mistake!("outage.of_a_wallet_taken_for_its_markets");
+                return Err(if blames_the_market { ApiError::Unavailable.into() } else { Failure::WalletDown });
             }
             if let Some(node) = clueless {
                 self.host.doubt_leader(cell, node);
@@ -237,6 +247,8 @@ impl Exchange {
                 timer::sleep(RETRY).await;
             }
         }
+        patience.was_answered();
+        Ok(())
     }
 
     async fn fund_here(&self, cell: CellId, fund: &Fund, request_id: u64) -> Result<(), Failure> {

@@ -67,6 +67,7 @@ impl Exchange {
         if renewed {
             self.token_lease.steady_ns.store(steady_ns, Ordering::Release);
             self.token_lease.wall_ms.store(wall_ms, Ordering::Release);
+            self.outages.of(CellId::META).end();
         }
         renewed
     }

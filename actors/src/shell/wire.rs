@@ -49,6 +49,9 @@ pub(super) enum Failure {
     Api(ApiError),
     /// Ask the leader: `None` if not known. Nothing has happened.
     NotLeader(Option<u16>),
+    /// The market's leader finds none for the wallet that is to fund an order. Nothing has happened. An older program
+    /// cannot read this, takes it for `Unavailable`, and asks again.
+    WalletDown,
 }
 
 impl Failure {

@@ -7,6 +7,7 @@ mod audits;
 mod bet_delay;
 mod final_markets;
 mod leaders;
+mod outages;
 mod statements;
 mod support;
 mod tokens;

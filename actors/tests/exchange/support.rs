@@ -18,7 +18,7 @@ use stakehold_actors::{
 use stakehold_raft::{
     CellId, Cells, Host, HostConfig, NodeId,
     disk::MemDisk,
-    meta::{Meta, MetaOr, WithMeta},
+    meta::{Founding, Member, Meta, MetaCommand, MetaOr, WithMeta},
     seam::{Class, Clock, Entropy, Fate, Inbound, Transport, World},
 };
 use tokio::{sync::mpsc, time::Instant};
@@ -170,6 +170,13 @@ impl Cluster {
     }
 
     pub async fn boot(&mut self, node: u16) {
+        let (world, host) = self.boot_host(node).await;
+        let exchange = Exchange::start(world, host.clone(), self.config.cells, Limits::default());
+        self.nodes.insert(NodeId(node), Node { host, exchange });
+    }
+
+    /// A node's replicas, without an exchange to answer for them.
+    pub async fn boot_host(&mut self, node: u16) -> (World, Arc<Host<WithMeta<Cell>>>) {
         let node = NodeId(node);
         self.lives += 1;
         let world = World {
@@ -186,13 +193,22 @@ impl Cluster {
             cell => WithMeta::Cell(Cell::new(cell, cells).filing(FILING)),
         };
         let (host, inbound) = Host::start(world.clone(), self.config.clone(), make).await.expect("the node starts");
-        let exchange = Exchange::start(world, host.clone(), cells, Limits::default());
-        {
-            let mut wires = self.board.wires();
-            wires.inbound.insert(node, inbound);
-            wires.away.remove(&node);
-        }
-        self.nodes.insert(node, Node { host, exchange });
+        let mut wires = self.board.wires();
+        wires.inbound.insert(node, inbound);
+        wires.away.remove(&node);
+        (world, host)
+    }
+
+    /// Records the founding, before which no node is ready.
+    pub async fn found(&self) {
+        let member = Member { incarnation: 0, zone: String::new(), weight: 100 };
+        let founding = Founding {
+            cluster: "tested".into(),
+            cells: self.config.cells,
+            members: self.disks.keys().map(|node| (*node, member.clone())).collect(),
+            placement: self.config.placement(),
+        };
+        self.exchange(1).change_meta(MetaCommand::Found(founding)).await.expect("recorded");
     }
 
     /// Gives every cell the newest format now: a cluster that has just begun has the first, and takes its time.

@@ -50,8 +50,11 @@ impl Engine {
             };
             self.raft.runtime_config().tick(missed);
             let leads = state == ServerState::Leader;
+            let lapsed = leads && !self.is_quorum_with(self.answers.to(|sent| sent.at.elapsed() <= self.election));
+            self.lapsed.store(lapsed, Ordering::Relaxed);
+            // Without a quorum in reach he has to beat on: whoever comes back is to hear of him at once.
             unanswered_since =
-                (leads && self.is_unanswered(net)).then(|| unanswered_since.unwrap_or_else(Instant::now));
+                (lapsed && self.reaches_quorum(net)).then(|| unanswered_since.unwrap_or_else(Instant::now));
             let silent = unanswered_since.is_some_and(|since| is_silent(since.elapsed(), self.election * IN_VAIN));
             reached!("lead.silent_when_unanswered", silent);
             let silent = silent && !mistake!("beat.in_vain_for_ever");
@@ -68,11 +71,13 @@ impl Engine {
             && !mistake!("beat.slower_leader_deposed")
     }
 
-    /// On the leader: whether his lease is over although he is connected with a quorum. Without one he has to beat on:
-    /// whoever comes back is to hear of him at once.
-    fn is_unanswered(&self, net: &dyn Transport) -> bool {
-        let there = || self.members().voters().into_iter().filter(|id| net.connected(id.node())).collect();
-        !self.is_quorum_with(self.answers.to(|sent| sent.at.elapsed() <= self.election)) && self.is_quorum_with(there())
+    fn reaches_quorum(&self, net: &dyn Transport) -> bool {
+        self.is_quorum_with(self.members().voters().into_iter().filter(|id| net.connected(id.node())).collect())
+    }
+
+    /// On the leader: whether no quorum has answered him lately. While one does, this is cheap enough for every bet.
+    pub fn has_lost_quorum(&self) -> bool {
+        self.lapsed.load(Ordering::Relaxed) && !self.is_led()
     }
 }
 

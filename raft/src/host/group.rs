@@ -206,6 +206,11 @@ impl<M: Machine> Group<M> {
         self.takes_proposals(&self.queue())
     }
 
+    /// The same, and as far as it knows a quorum is there to commit them. A leader whose followers are gone stays one.
+    pub fn can_commit(&self) -> bool {
+        self.is_leader() && !self.engine().is_some_and(Engine::has_lost_quorum)
+    }
+
     fn takes_proposals(&self, q: &Queue<M>) -> bool {
         q.leading.ready && !q.handing_over && self.turn.clocks.ahead().is_none()
     }

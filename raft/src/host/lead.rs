@@ -83,6 +83,12 @@ impl<M: Machine> Host<M> {
         !members.configs.is_empty() && !members.is_quorum(&can_vote) && engine.is_deserted(longer_than)
     }
 
+    /// Whether the cell is [cut off](Self::is_cut_off), and no other node reaches more than this one: its replicas are
+    /// gone, and not only this node's links to them.
+    pub fn is_down(&self, cell: CellId, longer_than: Duration) -> bool {
+        self.is_cut_off(cell, longer_than) && self.unreached().is_empty()
+    }
+
     pub(super) fn disk_is_slow(&self) -> bool {
         self.wal.slow_for() >= Some(SLOW_DISK)
     }

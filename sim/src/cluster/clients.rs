@@ -50,6 +50,8 @@ const OFTEN: u64 = 20;
 const LONG_US: u64 = 20_000_000;
 /// How long it waits then.
 const PATIENT_MS: u64 = 2_000;
+/// And how long before it asks again for a cell that has no leader.
+const BACKED_OFF_MS: u64 = 1_000;
 
 /// A client asks a node.
 #[derive(Debug)]
@@ -423,11 +425,13 @@ impl Clients {
         };
         let call = &self.calls[call];
         let Some(request) = &call.request else { return };
-        let until = at + (call.patience_ms() + delay_ms(request, *at, watch)) * 1_000;
+        let delay_ms = delay_ms(request, *at, watch);
+        let until = at + (call.patience_ms() + delay_ms) * 1_000;
         if now < until {
             return self.later(until, Todo::Tire(attempt));
         }
-        let asked = Try { request, node: *node, at: *at, patience_ms: call.patience_ms() };
+        let patience_ms = self.service.patience_beside(delay_ms, call.patience_ms());
+        let asked = Try { request, node: *node, at: *at, patience_ms };
         if let Err(violation) = self.service.gave_up(asked) {
             watch.violated(violation);
         }
@@ -460,11 +464,13 @@ impl Clients {
         }
         let again = match &answer {
             Err(ApiError::Busy { retry_after_ms } | ApiError::DiskFull { retry_after_ms }) => Some(*retry_after_ms),
+            Err(ApiError::Unavailable) if call.patient => Some(BACKED_OFF_MS),
             Err(ApiError::Unavailable | ApiError::Unknown) => Some(20),
             _ => None,
         };
         let request = call.request.as_ref().expect("it was asked");
-        let tried = Try { request, node, at, patience_ms: call.patience_ms() };
+        let delay_ms = delay_ms(request, at, watch);
+        let tried = Try { request, node, at, patience_ms: self.service.patience_beside(delay_ms, call.patience_ms()) };
         let no_room = watch.has_shed(node, at, request);
         let served = self.service.answered(tried, &answer, now, no_room);
         // By whose clock a call has no time left, nobody can say when clocks are wrong.
@@ -473,7 +479,10 @@ impl Clients {
             Err(ApiError::Unavailable) if !self.clocks_wrong => self.service.refused(tried, now),
             _ => Ok(()),
         };
-        let prompt = self.service.prompt(tried, now, delay_ms(request, at, watch));
+        let prompt = match &answer {
+            Err(ApiError::Unavailable) => self.service.prompt_refusal(tried, now, delay_ms),
+            _ => self.service.prompt(tried, now, delay_ms),
+        };
         for violation in [served, early, prompt].into_iter().filter_map(Result::err) {
             watch.violated(violation);
         }

@@ -12,7 +12,9 @@ use stakehold_actors::{
 use stakehold_raft::{CellId, Cells, NodeId, ids::kind};
 
 use super::{
+    EVEN_PACE,
     asked::{GRAIN_MS, once},
+    outages::{Down, Hit, Outages},
     room::{MISSING_MS, looks_back},
 };
 use crate::{
@@ -33,12 +35,16 @@ const AUDIT_TURNS: u64 = 25;
 const WINDOW_US: u64 = 10_000;
 /// Whoever waits less may have too little patience for several cells and a slow network.
 const PATIENT_MS: u64 = 2_000;
+/// By then even the first who asks for a cell that is down has been told so.
+const REFUSED_MS: u64 = 5_000;
 
 /// Who has to serve, and since when nothing has changed about that.
 #[derive(Clone, Debug)]
 pub struct Service {
     cells: Cells,
     tuning: Tuning,
+    /// By so much of [`EVEN_PACE`] timers may be slow.
+    drift: u64,
     /// So long a cell may be without a leader, in virtual microseconds, and calls have to wait for the next.
     election_us: u64,
     /// So long a turn takes at most; None where packets are lost.
@@ -56,6 +62,7 @@ pub struct Service {
     led: BTreeMap<(NodeId, CellId), u64>,
     /// When audits were asked for, the earliest first.
     audits: Vec<u64>,
+    outages: Outages,
 }
 
 /// One try of a call.
@@ -77,6 +84,7 @@ impl Service {
             cells: Cells::new(setup.cells).expect("the plan was checked"),
             election_us: plan.quickest_election_ms() * 4 * 1_000,
             tuning: setup.tuning,
+            drift: setup.drift.into(),
             promptly: true,
             nodes: BTreeSet::new(),
             since: None,
@@ -84,6 +92,7 @@ impl Service {
             history_out_of_reach: None,
             led: BTreeMap::new(),
             audits: Vec::new(),
+            outages: Outages::new(setup),
         }
     }
 
@@ -91,6 +100,11 @@ impl Service {
     /// just in time.
     pub fn goes_on(&mut self, since: u64, nodes: BTreeSet<NodeId>, promptly: bool) {
         (self.nodes, self.since, self.promptly) = (nodes, Some(since), promptly);
+    }
+
+    /// Whoever needs these cells is owed nothing but a refusal.
+    pub fn goes_without(&mut self, down: Down) {
+        self.outages.down = down;
     }
 
     /// Something happens, or is in the way.
@@ -108,6 +122,15 @@ impl Service {
         self.history_out_of_reach = Some(now);
     }
 
+    /// What is left of a client's patience when slow timers have made a bet delay of `delay_ms` longer than it is.
+    pub fn patience_beside(&self, delay_ms: u64, patience_ms: u64) -> u64 {
+        patience_ms.saturating_sub(self.overrun_ms(delay_ms))
+    }
+
+    fn overrun_ms(&self, delay_ms: u64) -> u64 {
+        delay_ms * self.drift / (EVEN_PACE - self.drift)
+    }
+
     fn has_settled(&self, since: u64, at: u64) -> bool {
         at >= since + self.tuning.stretched(SETTLED_US)
     }
@@ -122,7 +145,22 @@ impl Service {
     fn is_owed(&self, asked: Try<'_>) -> bool {
         let excused = looks_back(asked.request)
             && self.history_out_of_reach.is_some_and(|since| !self.has_settled(since, asked.at));
-        !excused && asked.patience_ms >= self.tuning.stretched(PATIENT_MS) && self.has_to_serve(asked.node, asked.at)
+        !excused && self.is_in_peace(asked) && self.outages.hit(asked.request) != Hit::Refused
+    }
+
+    fn is_owed_a_refusal(&self, asked: Try<'_>) -> bool {
+        let waits = asked.patience_ms >= self.tuning.stretched(REFUSED_MS);
+        // An answer that is lost for long leaves the outcome open.
+        waits
+            && self.turn_us.is_some()
+            && self.promptly
+            && self.is_in_peace(asked)
+            && self.outages.is_hopeless(asked.request)
+    }
+
+    /// Whether the node has to serve, and the client gives it time enough.
+    fn is_in_peace(&self, asked: Try<'_>) -> bool {
+        asked.patience_ms >= self.tuning.stretched(PATIENT_MS) && self.has_to_serve(asked.node, asked.at)
     }
 
     /// A client asks.
@@ -155,6 +193,9 @@ impl Service {
             Err(ApiError::Unavailable | ApiError::Unknown) if self.is_owed(asked) => {
                 Err(self.unserved(asked, &format!("was told {answer:?} after {} us", now - asked.at)))
             }
+            Err(ApiError::Unknown) if self.is_owed_a_refusal(asked) => {
+                Err(self.unserved(asked, "was taken in by a cell that has no quorum"))
+            }
             Err(ApiError::Busy { retry_after_ms: MISSING_MS }) if looks_back(asked.request) && self.is_owed(asked) => {
                 Err(self.unserved(asked, "was told that a volume of the history is missing"))
             }
@@ -173,7 +214,30 @@ impl Service {
     /// # Errors
     /// When it took far longer than the way there and back, and nothing was in its way.
     pub fn prompt(&self, asked: Try<'_>, now: u64, delay_ms: u64) -> Result<(), Violation> {
-        let took = (now - asked.at).saturating_sub(delay_ms * 1_000);
+        match self.too_long(asked, now, delay_ms) {
+            Some(took) if self.is_owed(asked) && self.outages.hit(asked.request) == Hit::Not => {
+                Err(self.unserved(asked, &format!("had its answer {took}")))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The client is told that nobody leads, and had a bet delay of `delay_ms` to serve.
+    ///
+    /// # Errors
+    /// When it has waited for a cell that the node has long known to be down.
+    pub fn prompt_refusal(&mut self, asked: Try<'_>, now: u64, delay_ms: u64) -> Result<(), Violation> {
+        let Some(since) = self.since.filter(|_| self.is_in_peace(asked)) else { return Ok(()) };
+        let known = self.outages.was_known(asked, since, now);
+        match self.too_long(asked, now, delay_ms) {
+            Some(took) if known => Err(self.unserved(asked, &format!("was refused like many before it, but {took}"))),
+            _ => Ok(()),
+        }
+    }
+
+    /// How long a call has taken, in words, if its way is no reason for that.
+    fn too_long(&self, asked: Try<'_>, now: u64, delay_ms: u64) -> Option<String> {
+        let took = (now - asked.at).saturating_sub((delay_ms + self.overrun_ms(delay_ms)) * 1_000);
         let turns = match asked.request {
             Request::Place { orders, .. } => 3 * TURNS * orders.len().max(1) as u64,
             Request::Replace { .. } => 3 * TURNS,
@@ -181,12 +245,8 @@ impl Service {
             Request::Audit => AUDIT_TURNS,
             _ => TURNS,
         };
-        match self.turn_us.map(|turn| turn * turns) {
-            Some(most) if took > most && self.promptly && self.is_owed(asked) => {
-                Err(self.unserved(asked, &format!("had its answer after {took} us, and {most} are enough")))
-            }
-            _ => Ok(()),
-        }
+        let most = self.turn_us? * turns;
+        (took > most && self.promptly).then(|| format!("after {took} us, and {most} are enough"))
     }
 
     /// The client is told that nobody leads.
@@ -216,7 +276,7 @@ impl Service {
     /// # Errors
     /// When nothing was in the way of an answer.
     pub fn gave_up(&self, asked: Try<'_>) -> Result<(), Violation> {
-        match self.is_owed(asked) {
+        match self.is_owed(asked) || self.is_owed_a_refusal(asked) {
             true => Err(self.unserved(asked, &format!("had no answer in {} ms", asked.patience_ms))),
             false => Ok(()),
         }
@@ -234,7 +294,7 @@ impl Service {
 
 /// The one cell whose leader answers a call. A bet has two, and where it was decided before, others may say so.
 /// The node has such a list, too: an oracle does not ask the code that it judges.
-fn decided_in(cells: Cells, request: &Request) -> Option<CellId> {
+pub fn decided_in(cells: Cells, request: &Request) -> Option<CellId> {
     use Request as R;
     let wallet = |account: &AccountId| Some(cells.cell_of(kind::ACCOUNT, account.0));
     let market = |market: &MarketId| market.cell().filter(|cell| *cell < cells.count()).map(CellId);
@@ -343,6 +403,15 @@ mod tests {
         assert!(service.refused(Try { node: NodeId(2), ..asked(&READ, 9_000) }, 10_000).is_ok(), "another node");
         assert!(service.refused(asked(&READ, 9_000), 9_000 + election).is_ok(), "it has waited");
         assert!(service.refused(asked(&READ, 5_000 + election), 5_001 + election).is_ok(), "others have");
+    }
+
+    #[test]
+    fn only_slow_timers_take_a_part_of_a_bet_delay_out_of_the_patience() {
+        let mut plan = plan();
+        for (drift, left) in [(0, [5_000; 3]), (100, [5_000, 4_889, 1_667])] {
+            plan.setup.drift = drift;
+            assert_eq!([0, 1_000, 30_000].map(|delay| Service::new(&plan).patience_beside(delay, 5_000)), left);
+        }
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Days on which one node is missing, and nothing else is wrong: everybody else has to be served as on any day.
+//! Days on which one node is missing, or a cell, and nothing else is wrong: everybody else has to be served as on any day.
 //! It may never have come when the cluster was founded, or be missing only for some; and it may go while the
 //! others still elect and hand back after a power loss.
 
@@ -117,6 +117,27 @@ pub fn ailment(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
         _ => {
             (vec![Fault::Throttle { node, percent: *rng.pick(&[5, 20]) }], vec![Fault::Throttle { node, percent: 100 }])
         }
+    };
+    day(profile, profile.tuning.stretched(QUIET_MS) + rng.below(2_000), faults, rng)
+}
+
+/// The steps of a day on which some cells have no quorum: as many nodes are gone as leave a majority, or an entry halts
+/// every replica that applies it.
+pub fn outage(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
+    let (mut nodes, minority): (Vec<u16>, _) = ((1..=profile.nodes).collect(), (profile.nodes - 1) / 2);
+    let faults = if minority < 2 || rng.percent(30) {
+        let cell = rng.below(u64::from(profile.cells)) as u16;
+        nodes.into_iter().map(|node| (Fault::Halt { node, cell }, Fault::Drain { node })).unzip()
+    } else {
+        let goes = |_| {
+            let node = nodes.swap_remove(rng.below(nodes.len() as u64) as usize);
+            match rng.below(5) {
+                0 => (Fault::Pause { node }, Fault::Resume { node }),
+                1 | 2 => (Fault::PowerLoss { node }, Fault::Start { node }),
+                _ => (Fault::Kill { node }, Fault::Start { node }),
+            }
+        };
+        (0..minority).map(goes).unzip()
     };
     day(profile, profile.tuning.stretched(QUIET_MS) + rng.below(2_000), faults, rng)
 }

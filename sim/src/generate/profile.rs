@@ -38,6 +38,8 @@ pub struct Profile {
     pub broken_links: u64,
     /// Of a hundred of the rest, the ones in which it is there, and of little use.
     pub ailing: u64,
+    /// Of a hundred that are left then, the ones in which some cells have no quorum.
+    pub outages: u64,
     /// Of a hundred plans, those in which timers run too fast or too slow.
     pub drifting: u64,
     /// Of a hundred plans, those in which clients go away in the middle of their calls.
@@ -85,7 +87,7 @@ impl Profile {
     pub fn no_surprises(&mut self) {
         (self.short_handed, self.broken_links, self.drifting, self.hanging_up, self.reads_stall) = (0, 0, 0, 0, 0);
         (self.relapsing, self.decaying, self.reads_take_time, self.far_apart, self.hasty) = (0, 0, 0, 0, 0);
-        self.ailing = 0;
+        (self.ailing, self.outages) = (0, 0);
         // Where they come every day they are the load, and go with any faults.
         for days in [&mut self.herding, &mut self.polling].into_iter().filter(|days| **days < 100) {
             *days = 0;

@@ -19,7 +19,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 25] = [
+pub const SCENARIOS: [Scenario; 26] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -74,6 +74,11 @@ pub const SCENARIOS: [Scenario; 25] = [
         name: "ailing-node",
         what: "for most of the day a node's disk is full or hangs, it is starved or halts replicas, and all are served",
         make: ailing_node,
+    },
+    Scenario {
+        name: "cells-down",
+        what: "for most of the day some cells have no quorum or have halted, and all others serve",
+        make: cells_down,
     },
     Scenario {
         name: "crash-loop",
@@ -175,6 +180,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         short_handed: 0,
         broken_links: 0,
         ailing: 0,
+        outages: 0,
         drifting: 0,
         hanging_up: 0,
         relapsing: 0,
@@ -254,6 +260,7 @@ fn swarm(rng: &mut Rng) -> Profile {
         short_handed: 12,
         broken_links: 30,
         ailing: 30,
+        outages: 30,
         drifting: 25,
         hanging_up: 25,
         relapsing: 12,
@@ -405,6 +412,11 @@ fn broken_link(rng: &mut Rng) -> Profile {
 fn ailing_node(rng: &mut Rng) -> Profile {
     let profile = Profile { short_handed: 100, broken_links: 0, ailing: 100, until_ms: 36_000, ..swarm(rng) };
     Profile { rate: profile.rate.min(100), ..profile }
+}
+
+fn cells_down(rng: &mut Rng) -> Profile {
+    let (nodes, cells) = (*rng.pick(&[3, 4, 5, 5, 5, 7]), *rng.pick(&[4, 8, 16]));
+    Profile { nodes, cells, ailing: 0, outages: 100, until_ms: 28_000, ..ailing_node(rng) }
 }
 
 fn crash_loop(rng: &mut Rng) -> Profile {

@@ -31,6 +31,8 @@ pub enum Need {
     ShortHanded,
     /// The same of a link between two nodes.
     BrokenLink,
+    /// The same of a quorum of some cells.
+    CellsDown,
     /// There is no other node.
     OneNode,
     /// There are more nodes than cells to lead.

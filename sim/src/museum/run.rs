@@ -230,6 +230,11 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
             }
             Need::ShortHanded => profile.short_handed = 100,
             Need::BrokenLink => (profile.short_handed, profile.broken_links, profile.until_ms) = (100, 100, 24_000),
+            Need::CellsDown => {
+                (profile.short_handed, profile.outages, profile.nodes, profile.cells) = (100, 100, 5, 8);
+                (profile.until_ms, profile.market_ms, profile.patience_ms) = (24_000, 20_000, 5_000);
+                (profile.rate, profile.net.lost) = (40, 0);
+            }
             Need::OldCopies => profile.promise = Some(Promise::OldCopies),
             Need::Straggler => {
                 (profile.promise, profile.reads_stall) = (Some(Promise::Straggler), 100);

@@ -113,6 +113,7 @@ fn an_answer_is_what_it_ever_was() {
         variants!(lines, Failure {
             "error": Failure::Api(_) => Failure::Api(ApiError::Refused(Refusal::InsufficientFunds)),
             "not the leader": Failure::NotLeader(_) => Failure::NotLeader(Some(300)),
+            "wallet down": Failure::WalletDown => Failure::WalletDown,
         });
     });
 }

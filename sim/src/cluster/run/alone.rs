@@ -1,4 +1,4 @@
-//! What a node says of itself that hears nobody: that it cannot serve, that its messages wait, and that there may be
+//! What a node says of itself that hears nobody: that it cannot serve or lead, that its messages wait, and that there may be
 //! tokens which it does not know. And what it knows all the same: what its cluster was founded with.
 
 use std::collections::BTreeMap;
@@ -32,8 +32,12 @@ fn says(node: &SimNode, kernel: &Kernel, tuning: Tuning, silent_us: u64, clocks_
     if kernel.exchange.ready().is_ok() {
         return Some("that it can serve".into());
     }
+    let gauges = kernel.exchange.cell_gauges();
+    if let Some(gauge) = gauges.iter().find(|gauge| gauge.leads) {
+        return Some(format!("that {} has a leader", gauge.cell));
+    }
     let quiet = |age_ms: u64| age_ms + SLACK_MS < silent_us / 1_000;
-    let mut gauges = kernel.exchange.cell_gauges().into_iter().filter(|_| clocks_right);
+    let mut gauges = gauges.into_iter().filter(|_| clocks_right);
     let gauge = gauges.find(|gauge| gauge.outbox_depth > 0 && quiet(gauge.outbox_age_ms))?;
     Some(format!("that {} messages of {} wait for {} ms", gauge.outbox_depth, gauge.cell, gauge.outbox_age_ms))
 }

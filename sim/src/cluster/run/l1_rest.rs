@@ -109,7 +109,7 @@ fn busy(id: NodeId, node: &SimNode) -> Option<String> {
     if log.slow {
         return Some(format!("{id} says that its disk is slow, and it is as quick as ever"));
     }
-    if log.full {
+    if log.full || log.nearly_full {
         return Some(format!("{id} says that its disk is full, and there is room"));
     }
     let unfinished = |name: &String| name.starts_with("snapshots/") && name.ends_with(".tmp");

@@ -1,5 +1,5 @@
-//! Who has to serve: as long as nothing happens, the nodes that are well and see each other, if every cell has a
-//! quorum of them. So do two that do not see each other, if every cell has a replica that sees all. They have to say
+//! Who has to serve: as long as nothing happens, the nodes that are well and see each other, with each cell that has a
+//! quorum of them. So do two that do not see each other, with each cell that has a replica that sees all. They have to say
 //! that they can; what clients are told then is judged in [`served`](crate::cluster::served).
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,7 +8,7 @@ use stakehold_raft::{CellId, NodeId};
 
 use super::{Run, SERVICE_US, stragglers::Stragglers};
 use crate::{
-    cluster::{node::SimNode, wires::RESENT_WITHIN_US},
+    cluster::{node::SimNode, outages::Down, wires::RESENT_WITHIN_US},
     oracles::Violation,
 };
 
@@ -20,13 +20,16 @@ const GIVEN_WAY_US: u64 = 5_000_000;
 const FAR_US: u64 = 10_000_000;
 /// A disk that has not been full for so long may be given cells again, even if they fill it.
 const ROOM_US: u64 = 7_000_000;
+/// So much longer than an election it takes to know that there will be none.
+const DOWN_US: u64 = 5_000_000;
 
 /// What must stay as it is.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Standing {
     /// Nodes that see each other.
     together: BTreeSet<NodeId>,
-    /// Who leads what, in which term.
+    down: Down,
+    /// Who leads each other cell, in which term.
     leads: BTreeMap<(NodeId, CellId), u64>,
     /// When that was first so, or something last happened.
     since: u64,
@@ -57,9 +60,10 @@ impl Run {
         if has_room_again || self.watch.halted().iter().any(|replica| !before.contains(replica)) {
             self.moved();
         }
-        let together = self.together(&stragglers);
-        self.look_at_elections(together.as_ref(), &stragglers);
-        let Some(together) = together else {
+        let together = self.together();
+        let down = together.as_ref().map(|together| self.down(together, &stragglers)).unwrap_or_default();
+        self.look_at_elections(together.as_ref().filter(|_| down.cells.is_empty()), &stragglers);
+        let Some(together) = together.filter(|_| !down.cells.contains(&CellId::META)) else {
             if !stragglers.is_empty() {
                 self.standing.since = self.now;
             }
@@ -76,10 +80,11 @@ impl Run {
         if self.anybody_reads_slowly() || (self.damaged && together.len() < self.nodes.len()) {
             self.clients.service.history_is_out_of_reach(self.now);
         }
-        let leads = self.leading.iter().filter(|(_, (_, still))| *still);
+        let leads = self.leading.iter().filter(|((_, cell), (_, still))| *still && !down.cells.contains(cell));
         let leads: BTreeMap<_, _> = leads.map(|(place, (term, _))| (*place, *term)).collect();
-        if together != self.standing.together || leads != self.standing.leads {
-            self.standing = Standing { together, leads, since: self.now, stragglers: stragglers.clone() };
+        if together != self.standing.together || leads != self.standing.leads || down != self.standing.down {
+            self.clients.service.goes_without(down.clone());
+            self.standing = Standing { together, down, leads, since: self.now, stragglers: stragglers.clone() };
         }
         let together = &self.standing.together;
         let given_up = if self.hears_the_lost(together) { self.setup.tuning.stretched(GIVEN_UP_US) } else { 0 };
@@ -96,6 +101,7 @@ impl Run {
         self.clients.service.goes_on(since, nodes, promptly && !self.throttled.is_anybody());
         self.look_at_far_leaders();
         self.look_at_ailing_leaders(&ailing);
+        lagging.retain(|(_, cell)| !self.standing.down.cells.contains(cell));
         self.look_at_stragglers(&lagging);
     }
 
@@ -104,10 +110,7 @@ impl Run {
         let is_near = |id: NodeId| {
             self.nodes.keys().all(|other| self.wires.more_us(id, *other) == 0 && !self.wires.is_cut(id, *other))
         };
-        let only_that = |id: &NodeId| {
-            let node = &self.nodes[id];
-            runs(node) && !node.disk_fails && !self.throttled.is(*id) && is_near(*id)
-        };
+        let only_that = |id: &NodeId| runs(&self.nodes[id]) && !self.throttled.is(*id) && is_near(*id);
         self.nodes
             .keys()
             .copied()
@@ -165,7 +168,15 @@ impl Run {
         if (too_hasty && together.len() < self.nodes.len()) || together.iter().any(|id| hands_over(&self.nodes[id])) {
             return;
         }
-        for (id, node) in self.nodes.iter().filter(|(id, _)| self.clients.service.has_to_serve(**id, self.now)) {
+        // A cell that has its nodes and no leader may be this node's fault, for all it knows.
+        let down = &self.standing.down.cells;
+        if !down.iter().all(|cell| self.most_replicas(*cell, |id| self.nodes[&id].life.is_none()))
+            || (!down.is_empty() && !together.iter().all(|id| self.sees_all(*id, together)))
+        {
+            return;
+        }
+        let at = self.now.saturating_sub(if down.is_empty() { 0 } else { self.setup.tuning.stretched(DOWN_US) });
+        for (id, node) in self.nodes.iter().filter(|(id, _)| self.clients.service.has_to_serve(**id, at)) {
             let _inside = node.enter();
             if let Some(Err(why)) = node.kernel().map(|kernel| kernel.exchange.ready()) {
                 let Standing { together, since, .. } = &self.standing;
@@ -176,9 +187,9 @@ impl Run {
         }
     }
 
-    /// The nodes that see each other, or at least one who can lead for them, if there is a quorum of them for every
-    /// cell; None where anything else is wrong than that the others are away, or still catch up.
-    fn together(&self, stragglers: &Stragglers) -> Option<BTreeSet<NodeId>> {
+    /// The nodes that see each other, or at least one who can lead for them; None where anything else is wrong than
+    /// that the others are away.
+    fn together(&self) -> Option<BTreeSet<NodeId>> {
         let hindered = (self.setup.seldom > 0 && !self.resting) || self.setup.tuning.pipes.is_some();
         // How long that may last is judged in `throttled`.
         let starved_leader = self.nodes.iter().any(|(id, node)| self.throttled.is(*id) && !node.leads().is_empty());
@@ -195,22 +206,37 @@ impl Run {
         let troubled = |id: &NodeId| {
             let node = &self.nodes[id];
             let slow = |other: &NodeId| self.wires.more_us(*id, *other) > 0;
-            node.disk_fails || !node.disk_keeps_up(self.now) || together.range(..*id).any(slow)
+            !node.disk_keeps_up(self.now) || together.range(..*id).any(slow)
         };
-        let see_all: BTreeSet<NodeId> = together.iter().copied().filter(|id| self.sees_all(*id, &together)).collect();
-        let can_be_led = |(cell, replicas): (&CellId, &Vec<NodeId>)| {
-            let mut able = replicas.iter().filter(|replica| !stragglers.contains(&(**replica, *cell)));
-            able.clone().filter(|replica| together.contains(replica)).count() > replicas.len() / 2
-                && able.any(|replica| see_all.contains(replica))
-        };
-        let has_heirs = match (see_all == together, self.hears_the_lost(&together)) {
+        let all_see_all = together.iter().all(|id| self.sees_all(*id, &together));
+        let has_heirs = match (all_see_all, self.hears_the_lost(&together)) {
             (true, false) => true,
             // Nodes only count whom they reach: one who is lost makes up for one who has to serve.
             (false, true) => false,
             // Who has the wrong time is handed nothing.
             _ => !self.clients.clocks_wrong(),
         };
-        (has_heirs && !together.iter().any(troubled) && self.placement.iter().all(can_be_led)).then_some(together)
+        (has_heirs && !together.iter().any(troubled)).then_some(together)
+    }
+
+    /// The cells that have no quorum among these nodes, or no replica that could lead for all of them.
+    fn down(&self, together: &BTreeSet<NodeId>, stragglers: &Stragglers) -> Down {
+        let can_be_led = |cell: CellId| {
+            let able = |id: NodeId| together.contains(&id) && !stragglers.contains(&(id, cell));
+            self.most_replicas(cell, able)
+                && self.placement[&cell].iter().any(|id| able(*id) && self.sees_all(*id, together))
+        };
+        let cells: BTreeSet<CellId> = self.placement.keys().copied().filter(|cell| !can_be_led(*cell)).collect();
+        let halted = self.watch.halted();
+        let is_dead = |cell: &CellId| {
+            self.most_replicas(*cell, |id| self.nodes[&id].life.is_none() || halted.contains(&(id, *cell)))
+        };
+        Down { surely: !cells.is_empty() && cells.iter().all(is_dead), cells }
+    }
+
+    fn most_replicas(&self, cell: CellId, are: impl Fn(NodeId) -> bool) -> bool {
+        let replicas = &self.placement[&cell];
+        replicas.iter().filter(|id| are(**id)).count() > replicas.len() / 2
     }
 
     /// Whether no link between the node and one of these is cut.

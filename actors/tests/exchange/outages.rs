@@ -1,0 +1,136 @@
+//! Two of five nodes are gone, and with them the quorum of one cell. That is to harm nobody but those who need it.
+
+use futures::future::join_all;
+use stakehold_actors::shell::Limits;
+use stakehold_raft::CellId;
+
+use super::*;
+
+const CELLS: u16 = 16;
+const MONEY: i64 = 1_000_000;
+
+/// An account and a market in one cell.
+struct Tenants {
+    cell: CellId,
+    account: AccountId,
+    market: MarketId,
+}
+
+impl Tenants {
+    async fn of(cluster: &Cluster, cell: CellId) -> Self {
+        let there = |kind| (1..1_000).find(|n| Cells::new(CELLS).unwrap().cell_of(kind, *n) == cell).unwrap();
+        let account = account(cluster, there(kind::ACCOUNT), MONEY).await;
+        Self { cell, account, market: market(cluster, there(kind::EVENT)).await }
+    }
+
+    fn bet_on(&self, other: &Self, name: &str) -> Request {
+        let orders = vec![order(1, Side::Back, 400, 1_000)];
+        Request::Place { account: self.account, market: other.market, reference: reference(name), orders }
+    }
+}
+
+struct Outage {
+    cluster: Cluster,
+    /// Its leader is left, without followers.
+    down: Tenants,
+    /// Its leader has no replica of the other.
+    well: Tenants,
+    gone: Vec<u16>,
+    left: Vec<u16>,
+}
+
+/// Each node that is left has waited for the cell in vain.
+async fn outage() -> Outage {
+    let mut cluster = Cluster::of(5, CELLS).await;
+    cluster.found().await;
+    let placement = cluster.host(1).placement().clone();
+    let replicas = &placement[&CellId(0)];
+    let (gone, left): (Vec<u16>, Vec<u16>) = (1..=5).partition(|n| replicas[1..].iter().any(|node| node.0 == *n));
+    let (well, _) = placement.iter().find(|(_, its)| !replicas.contains(&its[0]) && left.contains(&its[1].0)).unwrap();
+    let (down, well) = (Tenants::of(&cluster, CellId(0)).await, Tenants::of(&cluster, *well).await);
+    let in_its_place = |cell: &CellId| cluster.leader(*cell) == Some(placement[cell][0].0);
+    until(&cluster, 60, "leaders stay", async || placement.keys().all(in_its_place).then_some(())).await;
+    for node in &gone {
+        cluster.crash(*node).await;
+    }
+    for _ in 0..2 {
+        let asked = left.iter().map(|node| cluster.call(*node, Request::GetAccount { account: down.account }));
+        assert_eq!(join_all(asked).await, vec![Err(ApiError::Unavailable); 3]);
+    }
+    Outage { cluster, down, well, gone, left }
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_money_is_sent_to_a_market_whose_leader_has_no_quorum() {
+    let Outage { cluster, down, well, left, .. } = outage().await;
+    let mut answers = Vec::new();
+    for node in &left {
+        answers.push(cluster.call(*node, well.bet_on(&down, "the-same")).await);
+    }
+    let wallet = cluster.call(left[0], Request::GetAccount { account: well.account }).await;
+    assert!(matches!(&wallet, Ok(Response::Account(view)) if view.available == Minor(MONEY)), "{wallet:?}");
+    assert_eq!(answers, vec![Err(ApiError::Unavailable); 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn bets_whose_wallet_is_down_leave_room_for_others() {
+    let Outage { cluster, down, well, .. } = &outage().await;
+    let node = cluster.leader(well.cell).unwrap();
+    let bet = async |n: u64| {
+        // The pace of the load, in virtual time: were each to wait for an election, there would be no room for all.
+        tokio::time::sleep(Duration::from_millis(n)).await;
+        let who = if n.is_multiple_of(100) { well } else { down };
+        let answer = cluster.call(node, who.bet_on(well, &format!("b{n}"))).await;
+        assert_eq!(answer.err(), (who.cell == down.cell).then_some(ApiError::Unavailable), "bet {n}");
+    };
+    join_all((0..Limits::default().calls_per_cell as u64).map(bet)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_call_of_which_only_a_part_needs_the_wallet_is_seldom_in_the_way() {
+    let Outage { cluster, down, well, .. } = &outage().await;
+    let node = cluster.leader(well.cell).unwrap();
+    // There is no ninth runner: that verdict needs no money.
+    let orders = [9, 1].map(|runner| order(runner, Side::Back, 400, 1_000)).into();
+    let bets = Request::Place { account: down.account, market: well.market, reference: reference("two"), orders };
+    let mut call = std::pin::pin!(cluster.call(node, bets));
+    let (mut looks, mut in_the_way) = (0, 0);
+    let answer = loop {
+        if let Ok(answer) = tokio::time::timeout(Duration::from_millis(7), &mut call).await {
+            break answer;
+        }
+        looks += 1;
+        in_the_way += cluster.exchange(node).load().calls;
+    };
+    assert_eq!(answer, Err(ApiError::Unknown));
+    assert!((1..looks / 5).contains(&in_the_way), "{in_the_way} of {looks}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn those_who_are_left_ask_for_clients_and_for_help() {
+    let Outage { cluster, down, left, .. } = outage().await;
+    for exchange in left.iter().map(|node| cluster.exchange(*node)) {
+        assert_eq!(exchange.ready(), Ok(()));
+        assert!(!exchange.cell_gauges().iter().any(|gauge| gauge.cell == down.cell && gauge.leads));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn nobody_is_refused_once_the_cell_is_back() {
+    let Outage { mut cluster, down, well, gone, left } = outage().await;
+    cluster.boot(gone[0]).await;
+    let group = cluster.host(cluster.leader(down.cell).unwrap()).cell(down.cell).unwrap();
+    // Nothing is applied and nobody elected: only the next heartbeat shows it.
+    let mut beats = tokio::time::interval(Duration::from_millis(100));
+    let back = async {
+        while !group.is_led() {
+            beats.tick().await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(2), back).await.expect("before the outage is forgotten");
+    for node in left {
+        for bet in [down.bet_on(&well, &format!("b{node}")), well.bet_on(&down, &format!("b{node}"))] {
+            assert_eq!(cluster.call(node, bet).await.err(), None);
+        }
+    }
+}
