@@ -323,8 +323,8 @@ impl Exchange {
         instructions: MostlyOne<Instruction>,
         (request_id, good_until): (u64, u64),
     ) -> Result<MostlyOne<oneshot::Receiver<Landing>>, Failure> {
-        // An order's first commit may be in its wallet's cell. Without a quorum here that money would be gone until there
-        // is one, and as much again with every retry.
+        // An order's first commit may be in its wallet's cell. Without a quorum here that money would be gone until
+        // there is one, and as much again with every retry.
         let group = desk.group();
         if !(group.can_commit() || (mistake!("order.funded_for_a_cell_without_quorum") && group.is_leader())) {
             return Err(Failure::NotLeader(self.host.leader_of(desk.id).map(|NodeId(n)| n)));

@@ -12,7 +12,8 @@
 //! - [`activation`]: which actor works for whom, from the first message until it is idle.
 //! - [`order`]: an order's way from its market, through its wallet, and back.
 //! - [`feed`], [`reads`], [`audit`], [`gauges`]: what can be seen. [`relay`]: feeds of cells that have no replica here.
-//! - [`patience`]: how long anybody waits. [`outages`]: for which cells nobody does. [`wire`]: what nodes ask each other.
+//! - [`patience`]: how long anybody waits. [`outages`]: for which cells nobody does.
+//! - [`wire`]: what nodes ask each other.
 //!
 //! ractor's mailboxes are unbounded and its registries process-wide, so: a permit is taken before a
 //! message is sent ([`admission`]), no actor has a ractor name, and each desk keeps its own ordered

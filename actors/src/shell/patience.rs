@@ -32,7 +32,9 @@ const GRACE_MS: u64 = 600;
 const ELECTIONS: u32 = 6;
 /// So often it asks even where [others](super::outages) have looked for as long: the cell may be back, under a leader
 /// whom not every replica can name.
-const TRIES: u32 = 5;
+const TRIES_IN_AN_OUTAGE: u32 = 5;
+/// So often a call that is begun and not finished is repeated before the pauses grow.
+const QUICK_REPEATS: u32 = 5;
 /// For so many heartbeats an answer is still waited for when it is only said that another leads.
 const HEARSAY_BEATS: u32 = 2;
 /// When to try again on a full disk.
@@ -72,21 +74,21 @@ fn delayed_in(request: &Request) -> Option<MarketId> {
 pub(super) struct Patience<'a> {
     exchange: &'a Exchange,
     cell: CellId,
-    /// Those that came to nothing.
-    tries: u32,
-    /// Those that somebody began, and did not finish.
+    /// Tries that came to nothing.
+    in_vain: u32,
+    /// Tries that somebody began, and did not finish.
     taken_in: u32,
     /// Since when nobody has taken it in.
     since: Option<Instant>,
 }
 
 impl Patience<'_> {
-    /// Somebody had it: leaders are there, or were until just now. Returns the pause before the next try, which grows if
-    /// that happens again and again: each try takes room, and half of a call's orders may wait for a wallet that is down.
+    /// Somebody had it: leaders are there, or were until just now. Returns the pause before the next try, which grows
+    /// if that keeps happening: each try takes room, and some of a call's orders may wait for a wallet that is down.
     pub(super) fn was_taken_in(&mut self, good_until: u64) -> Duration {
         let Exchange { host, world, .. } = self.exchange;
         (self.since, self.taken_in) = (None, self.taken_in + 1);
-        let pause = RETRY * 2u32.saturating_pow(self.taken_in.saturating_sub(TRIES));
+        let pause = RETRY * 2u32.saturating_pow(self.taken_in.saturating_sub(QUICK_REPEATS));
         let left = Duration::from_millis(good_until.saturating_sub(world.clock.now_ms()));
         pause.min(host.config().election.1).min(left / 2).max(RETRY)
     }
@@ -100,14 +102,14 @@ impl Patience<'_> {
     /// have waited before, nobody need wait again.
     pub(super) fn is_over(&mut self) -> bool {
         let (Exchange { host, outages, world, .. }, most) = (self.exchange, self.exchange.several_elections());
-        self.tries += 1;
+        self.in_vain += 1;
         let others_waited = outages.of(self.cell).has_outlasted(most.as_nanos() as u64, world.clock.monotonic_ns());
         if self.since.get_or_insert_with(Instant::now).elapsed() >= most {
             return true;
         }
         let nobody_can = host.is_cut_off(self.cell, most);
         reached!("gateway.nobody_can_lead", nobody_can);
-        let known = others_waited && self.tries >= TRIES && !mistake!("outage.waited_out_by_every_call");
+        let known = others_waited && self.in_vain >= TRIES_IN_AN_OUTAGE && !mistake!("outage.waited_out_by_every_call");
         reached!("gateway.outage_known", known);
         nobody_can || known
     }
@@ -115,7 +117,7 @@ impl Patience<'_> {
 
 impl Exchange {
     pub(super) fn patience(&self, cell: CellId) -> Patience<'_> {
-        Patience { exchange: self, cell, tries: 0, taken_in: 0, since: None }
+        Patience { exchange: self, cell, in_vain: 0, taken_in: 0, since: None }
     }
 
     /// A cell that has had no leader for so long is not just electing one.
@@ -173,8 +175,8 @@ impl Exchange {
             while moves.changed().await.is_ok() {
                 let now = self.host.leader_of(cell);
                 if now != before && now.is_some_and(|leader| leader != node) {
-                    // Without a live replica here that may be a guess, and where nobody leads every call makes another.
-                    // Whoever is there has time to say that nothing was done. In a box, or every bet would take the room.
+                    // Without a live replica here that may be a guess, and with no leader every call makes another.
+                    // Whoever is there gets time to say that nothing was done. Boxed to keep each bet's future small.
                     if self.host.live_cell(cell).is_none() && !mistake!("gateway.guess_taken_for_an_election") {
                         Box::pin(timer::sleep(self.host.config().heartbeat * HEARSAY_BEATS)).await;
                     }

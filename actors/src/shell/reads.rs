@@ -368,8 +368,8 @@ impl Exchange {
         founded && (up_to_date || mistake!("tokens.known_too_soon"))
     }
 
-    /// Whether this node can serve: it knows the tokens, and every cell is led, but for those of which too many nodes are
-    /// down. Each node may have such a cell: a balancer would send nobody to any, and take all other cells down too.
+    /// Whether this node can serve: it knows the tokens, and every cell is led, but for those that have lost most of
+    /// their nodes. If those counted, no node might be ready, and a balancer would take all other cells down too.
     ///
     /// # Errors
     /// A sentence naming what is missing, and what to do if that is known.

@@ -122,6 +122,7 @@ impl Exchange {
                 Failure::WalletDown if open => pause = patience.was_taken_in(good_until),
                 // The market's leader has done the waiting.
                 Failure::WalletDown => break Err(ApiError::Unavailable),
+                // Only this error shows that somebody leads, and so ends an outage.
                 Failure::Api(error @ ApiError::Refused(_)) => break Err(error),
                 Failure::Api(error) => return Err(error),
             }

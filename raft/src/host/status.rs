@@ -129,7 +129,7 @@ pub struct LogStatus {
     pub segments_kept: usize,
     /// The disk has no room for another segment: what is prepared is for cancels and settlement.
     pub full: bool,
-    /// That was so lately, and there are other nodes: they lead, or it would soon be so again.
+    /// The disk was full lately: other nodes lead meanwhile, so that it does not fill again. Never on a lone node.
     pub nearly_full: bool,
     /// Every sync has taken a heartbeat or more for some seconds: nodes with quicker disks lead meanwhile.
     pub slow: bool,

@@ -12,9 +12,10 @@ use stakehold_raft::{CellId, Cells, NodeId, ids::kind};
 use super::served::{Try, decided_in};
 use crate::plan::Setup;
 
-/// Refusals that are fewer elections apart are of one outage; after so many of that, the node knows of it.
-const APART: u64 = 4;
-const KNOWN: u64 = 8;
+/// Refusals that are no further apart are of one outage.
+const APART_ELECTIONS: u64 = 4;
+/// An outage that has lasted so long is known to the node.
+const KNOWN_AFTER_ELECTIONS: u64 = 8;
 
 /// The cells that have no quorum of nodes that are well.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -105,10 +106,10 @@ impl Outages {
     pub fn was_known(&mut self, asked: Try<'_>, since: u64, now: u64) -> bool {
         let Some(cells) = self.needed(asked.request).filter(|_| self.down.surely) else { return false };
         let (first, last) = self.refusals.entry((asked.node, cells)).or_insert((now, now));
-        if *first < since || now > *last + APART * self.election_us {
+        if *first < since || now > *last + APART_ELECTIONS * self.election_us {
             *first = now;
         }
         *last = now;
-        asked.at >= *first + KNOWN * self.election_us
+        asked.at >= *first + KNOWN_AFTER_ELECTIONS * self.election_us
     }
 }

@@ -145,7 +145,7 @@ impl Service {
     fn is_owed(&self, asked: Try<'_>) -> bool {
         let excused = looks_back(asked.request)
             && self.history_out_of_reach.is_some_and(|since| !self.has_settled(since, asked.at));
-        !excused && self.is_in_peace(asked) && self.outages.hit(asked.request) != Hit::Refused
+        !excused && self.has_time_to_serve(asked) && self.outages.hit(asked.request) != Hit::Refused
     }
 
     fn is_owed_a_refusal(&self, asked: Try<'_>) -> bool {
@@ -154,12 +154,12 @@ impl Service {
         waits
             && self.turn_us.is_some()
             && self.promptly
-            && self.is_in_peace(asked)
+            && self.has_time_to_serve(asked)
             && self.outages.is_hopeless(asked.request)
     }
 
     /// Whether the node has to serve, and the client gives it time enough.
-    fn is_in_peace(&self, asked: Try<'_>) -> bool {
+    fn has_time_to_serve(&self, asked: Try<'_>) -> bool {
         asked.patience_ms >= self.tuning.stretched(PATIENT_MS) && self.has_to_serve(asked.node, asked.at)
     }
 
@@ -227,7 +227,7 @@ impl Service {
     /// # Errors
     /// When it has waited for a cell that the node has long known to be down.
     pub fn prompt_refusal(&mut self, asked: Try<'_>, now: u64, delay_ms: u64) -> Result<(), Violation> {
-        let Some(since) = self.since.filter(|_| self.is_in_peace(asked)) else { return Ok(()) };
+        let Some(since) = self.since.filter(|_| self.has_time_to_serve(asked)) else { return Ok(()) };
         let known = self.outages.was_known(asked, since, now);
         match self.too_long(asked, now, delay_ms) {
             Some(took) if known => Err(self.unserved(asked, &format!("was refused like many before it, but {took}"))),

@@ -1,5 +1,5 @@
-//! Days on which one node is missing, or a cell, and nothing else is wrong: everybody else has to be served as on any day.
-//! It may never have come when the cluster was founded, or be missing only for some; and it may go while the
+//! Days on which one node is missing, or a cell, and nothing else is wrong: all others have to be served as ever.
+//! The node may never have come when the cluster was founded, or be missing only for some; and it may go while the
 //! others still elect and hand back after a power loss.
 
 use super::{

@@ -1,5 +1,5 @@
-//! What a node says of itself that hears nobody: that it cannot serve or lead, that its messages wait, and that there may be
-//! tokens which it does not know. And what it knows all the same: what its cluster was founded with.
+//! What a node says of itself that hears nobody: that it cannot serve or lead, that its messages wait, and that there
+//! may be tokens which it does not know. And what it knows all the same: what its cluster was founded with.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! Who has to serve: as long as nothing happens, the nodes that are well and see each other, with each cell that has a
-//! quorum of them. So do two that do not see each other, with each cell that has a replica that sees all. They have to say
-//! that they can; what clients are told then is judged in [`served`](crate::cluster::served).
+//! quorum of them. So do two that do not see each other, with each cell that has a replica that sees all. They have to
+//! say that they can; what clients are told then is judged in [`served`](crate::cluster::served).
 
 use std::collections::{BTreeMap, BTreeSet};
 
