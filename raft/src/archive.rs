@@ -2,8 +2,10 @@
 //! its bytes and nothing else. What they must be, the machine's state knows by hash. So a file is never trusted
 //! because it is there, and one that is not what it must be counts as missing: other replicas have it, too.
 
+mod numbers;
+
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     fmt, io,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
@@ -13,6 +15,7 @@ use std::{
 
 use bytes::Bytes;
 
+use self::numbers::Numbers;
 use crate::{
     history::{VolumeHash, hash},
     mistake,
@@ -26,7 +29,7 @@ const DIR: &str = "archive";
 #[derive(Clone)]
 pub struct Archive {
     disk: Arc<dyn Disk>,
-    there: Arc<Mutex<BTreeMap<Group, BTreeSet<u32>>>>,
+    there: Arc<Mutex<BTreeMap<Group, Numbers>>>,
     damage_found: Arc<AtomicU64>,
 }
 
@@ -42,7 +45,7 @@ impl Archive {
     /// # Errors
     /// When the disk does.
     pub async fn open(disk: Arc<dyn Disk>) -> io::Result<Self> {
-        let mut there: BTreeMap<Group, BTreeSet<u32>> = BTreeMap::new();
+        let mut there: BTreeMap<Group, Numbers> = BTreeMap::new();
         for name in disk.list(DIR).await? {
             if let Some((group, volume)) = parse(&name) {
                 there.entry(group).or_default().insert(volume);
@@ -51,7 +54,7 @@ impl Archive {
         Ok(Self { disk, there: Arc::new(Mutex::new(there)), damage_found: Arc::default() })
     }
 
-    fn there(&self) -> MutexGuard<'_, BTreeMap<Group, BTreeSet<u32>>> {
+    fn there(&self) -> MutexGuard<'_, BTreeMap<Group, Numbers>> {
         self.there.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -85,7 +88,7 @@ impl Archive {
             Err(error) => return Err(error),
         };
         // Several may have read it at once.
-        if self.there().entry(group).or_default().remove(&volume) {
+        if self.there().entry(group).or_default().remove(volume) {
             self.damage_found.fetch_add(1, Ordering::Relaxed);
             tracing::error!("{file} is damaged ({what}): the other replicas are asked for it; look at the disk");
         }
@@ -99,17 +102,12 @@ impl Archive {
 
     /// Whether the volume has a file of which nothing bad is known.
     pub fn has(&self, group: Group, volume: u32) -> bool {
-        self.there().get(&group).is_some_and(|volumes| volumes.contains(&volume))
+        self.there().get(&group).is_some_and(|volumes| volumes.contains(volume))
     }
 
-    /// The first of these volumes of the group, which are in order, that is not there.
-    pub fn missing(&self, group: Group, mut volumes: impl Iterator<Item = u32>) -> Option<u32> {
-        let there = self.there();
-        let mut there = there.get(&group).into_iter().flatten().copied().peekable();
-        volumes.find(|volume| {
-            while there.next_if(|other| other < volume).is_some() {}
-            there.peek() != Some(volume)
-        })
+    /// The group's first volume, from this one on, that is not there. It takes no longer for millions than for a few.
+    pub fn missing(&self, group: Group, from: u32) -> u32 {
+        self.there().get(&group).map_or(from, |volumes| volumes.first_absent(from))
     }
 }
 
@@ -139,15 +137,14 @@ mod tests {
 
     async fn round_trip(disk: Arc<dyn Disk>) {
         let archive = Archive::open(disk.clone()).await.unwrap();
-        assert_eq!((archive.missing(7, 0..0), archive.missing(7, 0..1)), (None, Some(0)));
+        assert_eq!(archive.missing(7, 0), 0);
         for volume in [0, 1, 3] {
             archive.write(7, volume, body(volume)).await.unwrap();
         }
         archive.write(8, 2, body(9)).await.unwrap();
         let again = Archive::open(disk.clone()).await.unwrap();
         for archive in [archive, again] {
-            assert_eq!((archive.missing(7, 0..2), archive.missing(7, 0..9)), (None, Some(2)));
-            assert_eq!(archive.missing(7, [1, 3, 4].into_iter()), Some(4));
+            assert_eq!([0, 2, 3, 9].map(|from| archive.missing(7, from)), [2, 2, 4, 9]);
             assert!(has(&archive, 0).await && has(&archive, 3).await && !has(&archive, 2).await);
         }
         let names = disk.list("archive").await.unwrap();
@@ -167,14 +164,14 @@ mod tests {
         let archive = Archive::open(Arc::new(disk.boot())).await.unwrap();
         archive.write(7, 0, body(0)).await.unwrap();
         disk.flip("archive/7-0.volume", 50, 1);
-        assert_eq!(archive.missing(7, 0..1), None, "nobody has looked");
+        assert_eq!(archive.missing(7, 0), 1, "nobody has looked");
         assert!(!has(&archive, 0).await);
-        assert_eq!(archive.missing(7, 0..1), Some(0));
+        assert_eq!(archive.missing(7, 0), 0);
         archive.write(7, 0, body(0)).await.unwrap();
-        assert!(has(&archive, 0).await && archive.missing(7, 0..1).is_none());
+        assert!(has(&archive, 0).await && archive.missing(7, 0) == 1);
         disk.set_faults(Faults { fail_read: Some(1), ..Faults::default() });
         assert!(archive.read(7, 0, &hash(&body(0))).await.is_err());
-        assert_eq!(archive.missing(7, 0..1), None, "who cannot read does not know");
+        assert_eq!(archive.missing(7, 0), 1, "who cannot read does not know");
         assert_eq!(archive.damage_found(), 1);
     }
 }

@@ -127,8 +127,13 @@ impl<M: Machine> Host<M> {
 
     fn missing_from(&self, cell: CellId, first: u32) -> Option<u32> {
         self.cell(cell)?.read(|replica| {
-            let saved = replica.machine().history()?.saved();
-            self.archive.missing(cell.0, saved.skip_while(|volume| *volume < first))
+            let history = replica.machine().history()?;
+            let mut volume = self.archive.missing(cell.0, first);
+            // What is in memory need not be on the disk yet.
+            while history.volume(volume).is_some() {
+                volume = self.archive.missing(cell.0, volume + 1);
+            }
+            (volume < history.closed()).then_some(volume)
         })
     }
 

@@ -1,0 +1,70 @@
+//! The numbers of the volumes that are on a disk. A busy cell has millions, with hardly a gap between them, and each
+//! second it is asked where the first gap is, while nothing else can be done with the cell.
+
+use std::collections::BTreeMap;
+
+/// Runs of numbers: the first of each, and the one behind its last. No two touch, and none is empty.
+#[derive(Debug, Default)]
+pub(super) struct Numbers(BTreeMap<u32, u32>);
+
+impl Numbers {
+    /// The run that has this number.
+    fn run_of(&self, number: u32) -> Option<(u32, u32)> {
+        let (first, end) = self.0.range(..=number).next_back()?;
+        (number < *end).then_some((*first, *end))
+    }
+
+    pub fn contains(&self, number: u32) -> bool {
+        self.run_of(number).is_some()
+    }
+
+    pub fn first_absent(&self, from: u32) -> u32 {
+        self.run_of(from).map_or(from, |(_, end)| end)
+    }
+
+    /// No closed volume has the highest number there is: that one is never taken.
+    pub fn insert(&mut self, number: u32) {
+        let Some(next) = number.checked_add(1).filter(|_| !self.contains(number)) else { return };
+        let before = number.checked_sub(1).and_then(|before| self.run_of(before));
+        let end = self.0.remove(&next).unwrap_or(next);
+        self.0.insert(before.map_or(number, |(first, _)| first), end);
+    }
+
+    /// Whether it was there.
+    pub fn remove(&mut self, number: u32) -> bool {
+        let Some((first, end)) = self.run_of(number) else { return false };
+        self.0.remove(&first);
+        self.0.extend([(first, number), (number + 1, end)].into_iter().filter(|(first, end)| first < end));
+        true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use proptest::{collection::vec, prelude::*};
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn it_is_a_set_with_one_entry_a_run(steps in vec((prop::bool::weighted(0.7), 0..12_u32), 0..60)) {
+            let (mut numbers, mut plain) = (Numbers::default(), BTreeSet::new());
+            numbers.insert(u32::MAX);
+            for (comes, number) in steps {
+                if comes {
+                    numbers.insert(number);
+                    plain.insert(number);
+                } else {
+                    prop_assert_eq!(numbers.remove(number), plain.remove(&number));
+                }
+                for from in 0..14 {
+                    prop_assert_eq!(numbers.contains(from), plain.contains(&from));
+                    prop_assert_eq!(Some(numbers.first_absent(from)), (from..14).find(|n| !plain.contains(n)));
+                }
+                prop_assert_eq!(numbers.0.len(), plain.iter().filter(|n| !plain.contains(&(*n + 1))).count());
+            }
+        }
+    }
+}
