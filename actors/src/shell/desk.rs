@@ -290,7 +290,7 @@ impl Desk {
     /// Whether orders may be on their way to the market of which this node knows nothing: whoever led before had taken
     /// them in, and their money comes from another cell, or their gateways ask again.
     pub(super) fn has_lately_taken_over(&self, market: MarketId) -> bool {
-        let term = self.group().on_leadership().borrow().term;
+        let term = self.group().leadership().term;
         let Some(led) = lock(&self.led).filter(|led| led.term == term) else { return true };
         let delay_ms = self.read(|cell| cell.market(market).map_or(0, Market::bet_delay_ms));
         let longest = self.limits.deadline_ms + delay_ms + VERDICT_GRACE_MS;
@@ -398,7 +398,7 @@ impl Desk {
         let mut leadership = self.group().on_leadership();
         loop {
             let Leadership { leading, term } = *leadership.borrow_and_update();
-            let markets = self.read(|cell| cell.market_ids().count() as u64);
+            let markets = self.read(|cell| cell.market_ids().len() as u64);
             *lock(&self.led) = leading.then(|| Led { term, since_ms: self.steady_ms(), markets });
             reached!(
                 "settle.resumed",

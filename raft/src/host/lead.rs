@@ -298,7 +298,7 @@ async fn leave_poor_disk<M: Machine>(host: &Host<M>) {
 /// All at once. Each takes a round trip and two syncs, one that is lost takes seconds, and a node may lead hundreds.
 async fn hand_over_all<M: Machine>(host: &Host<M>, is_better: impl Fn(NodeId) -> bool) -> usize {
     let mut hand_overs = Vec::new();
-    for group in host.groups.values().filter(|group| group.on_leadership().borrow().leading) {
+    for group in host.groups.values().filter(|group| group.leadership().leading) {
         let (Some(engine), Some(replicas)) = (group.engine(), host.placement.get(&group.id())) else { continue };
         match heir(host, engine, replicas.iter().filter(|node| is_better(**node))) {
             Some(to) if mistake!("lead.given_up_one_by_one") => hand_over(host, group, to).await,
@@ -342,7 +342,7 @@ async fn retire<M: Machine>(host: &Host<M>) {
 
 /// Whether this node leads the cell, and another may be able to soon.
 fn may_find_heir<M: Machine>(host: &Host<M>, group: &Group<M>) -> bool {
-    let leading = group.on_leadership().borrow().leading;
+    let leading = group.leadership().leading;
     leading && host.placement.get(&group.id()).into_iter().flatten().any(|node| may_lead(host, *node))
 }
 
@@ -350,7 +350,7 @@ fn may_find_heir<M: Machine>(host: &Host<M>, group: &Group<M>) -> bool {
 /// an election may bring back what was handed over.
 pub(super) async fn drain<M: Machine>(host: &Host<M>) {
     retire(host).await;
-    let kept = host.groups.values().filter(|group| group.on_leadership().borrow().leading).count();
+    let kept = host.groups.values().filter(|group| group.leadership().leading).count();
     // Where others decline, they may all be leaving together.
     if kept > 0 && host.declining().is_empty() {
         tracing::warn!(cells = kept, "nobody is near enough to be handed leadership");

@@ -41,7 +41,7 @@ impl Markets {
     }
 
     /// In the order of their numbers.
-    pub fn iter(&self) -> impl Iterator<Item = &Slot> {
+    pub fn iter(&self) -> impl ExactSizeIterator<Item = &Slot> {
         self.0.iter()
     }
 

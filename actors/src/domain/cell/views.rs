@@ -81,7 +81,7 @@ impl Cell {
         self.markets.get(&market).map(|slot| &*slot.market)
     }
 
-    pub fn market_ids(&self) -> impl Iterator<Item = MarketId> + '_ {
+    pub fn market_ids(&self) -> impl ExactSizeIterator<Item = MarketId> + '_ {
         self.markets.iter().map(|slot| slot.market.id())
     }
 

@@ -110,6 +110,11 @@ impl<M: Machine> Group<M> {
         reason
     }
 
+    /// Whether this node leads the cell now, and in which term.
+    pub fn leadership(&self) -> Leadership {
+        *self.leadership.borrow()
+    }
+
     /// Follows whether this node leads the cell.
     pub fn on_leadership(&self) -> watch::Receiver<Leadership> {
         self.leadership.subscribe()

@@ -69,7 +69,7 @@ impl Run {
         };
         let mut behind = Vec::new();
         for (leader, kernel) in self.nodes.keys().filter_map(|id| Some((*id, well(*id)?))) {
-            for group in kernel.host.cells().filter(|group| group.on_leadership().borrow().leading) {
+            for group in kernel.host.cells().filter(|group| group.leadership().leading) {
                 let (cell, led) = (group.id(), group.status());
                 let lacks = |follower: &RaftId| {
                     let connection = self.wires.open(leader, follower.node())?;

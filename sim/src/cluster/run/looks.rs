@@ -95,7 +95,7 @@ impl Run {
                 failing.insert(*id, self.failing.get(id).copied().unwrap_or(self.now));
             }
             for group in kernel.host.cells() {
-                let lead = *group.on_leadership().borrow();
+                let lead = group.leadership();
                 if lead.leading {
                     self.watch.leads(group.id(), lead.term, *id);
                     leading.insert((*id, group.id()), lead.term);

@@ -23,7 +23,7 @@ impl Run {
             let (cell, id) = (newcomer.id(), newcomer.raft_id());
             let replicas = self.nodes.values().filter_map(|node| node.kernel()?.host.cell(cell));
             let votes = replicas
-                .filter(|replica| replica.on_leadership().borrow().leading)
+                .filter(|replica| replica.leadership().leading)
                 .any(|leader| leader.status().voters.contains(&id));
             if !votes {
                 continue;

@@ -44,7 +44,7 @@ fn runs(node: &SimNode) -> bool {
 /// Whether it is in the middle of a hand-over: for that moment the heir knows no leader.
 fn hands_over(node: &SimNode) -> bool {
     let mut cells = node.kernel().into_iter().flat_map(|kernel| kernel.host.cells());
-    cells.any(|group| group.on_leadership().borrow().leading && !group.is_leader())
+    cells.any(|group| group.leadership().leading && !group.is_leader())
 }
 
 impl Run {
