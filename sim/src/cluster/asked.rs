@@ -402,7 +402,7 @@ impl Asked {
                 _ => {}
             }
         }
-        self.delays.note_epochs(entry.cell, books, now_us);
+        self.delays.note_epochs(entry, books, now_us);
         Ok(())
     }
 

@@ -42,8 +42,6 @@ pub const SYMBOLS: u64 = 10_000_000;
 const INTRUDERS: u64 = 8;
 /// Marks the attempts of those.
 const INTRUDER: u64 = 1 << 62;
-/// Until a call whose market is not there yet looks again.
-const WAIT_US: u64 = 100_000;
 /// Tries after which a client is patient.
 const OFTEN: u64 = 20;
 /// The same after so long: where each try has a bet delay to serve, that many take longer than the cluster has to rest.
@@ -314,12 +312,12 @@ impl Clients {
             return;
         }
         if call.request.is_none() {
-            call.request = resolve(&call.planned.request, &self.markets, &self.orders);
+            match resolve(&call.planned.request, &self.markets, &self.orders) {
+                Ok(request) => call.request = Some(request),
+                Err(maker) => return self.wait_for_name(now, id, maker),
+            }
         }
-        let Some(request) = &call.request else {
-            self.later(now + WAIT_US, Todo::Try(id));
-            return;
-        };
+        let request = call.request.as_ref().expect("its names are known");
         if call.began.is_none() {
             call.began = Some(now);
             self.open += 1;

@@ -6,14 +6,17 @@ use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
     cell::Cell,
-    command::{Admission, Instruction},
+    command::{Admission, Command, Effect, Instruction},
     market::Market,
     types::{AccountId, MarketId},
 };
-use stakehold_raft::CellId;
+use stakehold_raft::{CellId, replica::Item};
 
 use super::{EVEN_PACE, asked::GRAIN_MS};
-use crate::{books::Books, table::Table};
+use crate::{
+    books::{Books, Entry},
+    table::Table,
+};
 
 /// So long after a follower a leader may apply a new bet delay, where it is made to be late twice in a row. Until then it
 /// admits orders with the old one, and has told nobody of the new.
@@ -23,8 +26,8 @@ const APPLIED_LATE_US: u64 = 60_000;
 pub struct Delays {
     /// Who has ordered something in each market.
     orderers: BTreeMap<MarketId, Table<AccountId, Cancels>>,
-    /// Each market of a cell when it was last looked at.
-    stands: BTreeMap<CellId, Vec<Stand>>,
+    /// How many markets a cell had when it was last looked at, and each that could still change.
+    stands: BTreeMap<CellId, (usize, Vec<Stand>)>,
     /// The bet delays of each market in each of its epochs, in milliseconds, and since when, in virtual microseconds.
     epochs: BTreeMap<(MarketId, u64), Vec<(u64, u64)>>,
     /// By so many thousandths nodes' timers may run too fast.
@@ -53,6 +56,12 @@ struct Cancels {
 /// The rule itself, not what nodes make of it.
 fn bet_delay_ms(market: &Market) -> u64 {
     u64::from(market.in_play()) * u64::from(market.definition().bet_delay_s) * 1_000
+}
+
+/// Not if it has nothing but orders, and nobody's heartbeat has run out by it.
+fn may_cancel_all(entry: &Entry<'_>) -> bool {
+    !entry.items.iter().all(|item| matches!(item, Item::Command(Command::Execute { .. } | Command::Fund(_))))
+        || entry.effects.iter().any(|effect| matches!(effect, Effect::HeartbeatExpired { .. }))
 }
 
 impl Delays {
@@ -129,13 +138,18 @@ impl Delays {
     }
 
     /// A cell has committed an entry.
-    pub fn note_epochs(&mut self, id: CellId, books: &Books, now_us: u64) {
-        let cell = books.cell(id);
-        let stands = self.stands.entry(id).or_default();
-        // None is ever taken out, and new ones come last.
+    pub fn note_epochs(&mut self, entry: &Entry<'_>, books: &Books, now_us: u64) {
+        let cell = books.cell(entry.cell);
+        let (ever, stands) = self.stands.entry(entry.cell).or_default();
+        stands.retain(|stand| !stand.is_final);
         let known = stands.len();
-        stands.extend(cell.market_ids().skip(known).filter_map(|id| Stand::of(cell, id)));
-        for (nth, stand) in stands.iter_mut().enumerate().filter(|(nth, stand)| !stand.is_final || *nth >= known) {
+        // A cell never takes one out, and new ones come last.
+        if cell.market_ids().len() > *ever {
+            stands.extend(cell.market_ids().skip(*ever).filter_map(|id| Stand::of(cell, id)));
+            *ever = cell.market_ids().len();
+        }
+        let may_cancel = may_cancel_all(entry);
+        for (nth, stand) in stands.iter_mut().enumerate() {
             let Some(now) = Stand::of(cell, stand.market) else { continue };
             let changed = std::mem::replace(stand, now) != now || nth >= known;
             if changed {
@@ -147,7 +161,8 @@ impl Delays {
             if now.delay_ms == 0 && !changed {
                 continue;
             }
-            for (account, cancels) in self.orderers.get_mut(&now.market).into_iter().flatten() {
+            let orderers = self.orderers.get_mut(&now.market).into_iter().flatten();
+            for (account, cancels) in orderers.filter(|(_, cancels)| changed || may_cancel || cancels.last.is_none()) {
                 match cell.admission(*account, now.market, 0).filter(|_| now.delay_ms > 0) {
                     Some(admission) => cancels.note(admission.cancel_epoch, now_us),
                     None => *cancels = Cancels::default(),

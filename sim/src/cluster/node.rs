@@ -221,7 +221,7 @@ impl SimNode {
     /// The cells it says it leads.
     pub fn leads(&self) -> Vec<CellId> {
         let cells = self.kernel().into_iter().flat_map(|kernel| kernel.host.cells());
-        cells.filter(|group| group.on_leadership().borrow().leading).map(|group| group.id()).collect()
+        cells.filter(|group| group.leadership().leading).map(|group| group.id()).collect()
     }
 
     /// Whether it may say that it cannot start on what is on its disk.
@@ -275,7 +275,7 @@ impl SimNode {
             left,
             kernel: None,
             arrived: Vec::new(),
-            alarms: Alarms::default(),
+            alarms: Alarms::new(began),
             idle: 0,
             paused: false,
             suspended: false,

@@ -96,23 +96,13 @@ pub(super) fn search<M: Model>(model: &M, calls: &[Call]) -> Result<(), Unexplai
             }
         }
         let candidates = next.iter().map(|at| (must[*at], Some(*at))).chain(unknown.into_iter().map(|n| (n, None)));
-        let mut successors: Vec<_> = candidates
+        let steps = candidates
             .flat_map(|(call, at)| {
                 model.after(&config.state, &calls[call]).into_iter().map(move |state| (call, at, state))
             })
             .collect();
-        // Of equals, the answered call that returned earliest.
-        successors.sort_by_cached_key(|(call, _, state)| model.rank(&calls[*call], state));
-        let free = (0..successors.len()).find(|nth| {
-            let (call, _, state) = &successors[*nth];
-            model.is_free(&config.state, &calls[*call], state, *nth == 0)
-        });
-        if let Some(free) = free {
-            successors = vec![successors.swap_remove(free)];
-        }
         // The last that is pushed is tried first.
-        for (call, at, state) in successors.into_iter().rev() {
-            let successor = config.with(at, call, state);
+        for successor in worth_trying(model, calls, &config, steps).into_iter().rev() {
             if seen.insert(successor.clone()) {
                 stack.push(successor);
             }
@@ -130,6 +120,31 @@ pub(super) fn search<M: Model>(model: &M, calls: &[Call]) -> Result<(), Unexplai
         must.len(),
         next.join("; ")
     )))
+}
+
+/// A call that can come next, its place among the answered ones if it is one, and the state that it leaves.
+type Step<S> = (usize, Option<usize>, S);
+
+/// Where these steps lead from `config`, the likeliest first, but for those that need not be tried.
+fn worth_trying<M: Model>(
+    model: &M,
+    calls: &[Call],
+    config: &Config<M::State>,
+    mut steps: Vec<Step<M::State>>,
+) -> Vec<Config<M::State>> {
+    let is_free = |(call, _, state): &Step<_>, least| model.is_free(&config.state, &calls[*call], state, least);
+    // Each of these is as free after the others. In a hot market they are hundreds.
+    let idle = steps.iter().filter(|step| is_free(step, false) && step.2 == config.state);
+    let idle: Vec<usize> = idle.filter_map(|(_, at, _)| *at).collect();
+    if !idle.is_empty() {
+        return vec![config.with(&idle, None, config.state.clone())];
+    }
+    // Of equals, the answered call that returned earliest.
+    steps.sort_by_cached_key(|(call, _, state)| model.rank(&calls[*call], state));
+    if let Some(free) = (0..steps.len()).find(|nth| is_free(&steps[*nth], *nth == 0)) {
+        steps = vec![steps.swap_remove(free)];
+    }
+    steps.into_iter().map(|(call, at, state)| config.with(at.as_slice(), at.is_none().then_some(call), state)).collect()
 }
 
 /// The places in `must` of those that may come next, the earliest return first, and that return.
@@ -157,22 +172,17 @@ impl<S> Config<S> {
         self.first + self.beyond.len()
     }
 
-    /// The same with one more call done: an answered one at its place, or one of unknown outcome.
-    fn with(&self, at: Option<usize>, call: usize, state: S) -> Self {
-        let (mut first, mut beyond, mut effects) = (self.first, self.beyond.clone(), self.effects.clone());
-        match at {
-            None => {
-                let place = effects.binary_search(&call).unwrap_or_else(|place| place);
-                effects.insert(place, call);
-            }
-            Some(at) => {
-                let place = beyond.binary_search(&at).unwrap_or_else(|place| place);
-                beyond.insert(place, at);
-                let run = beyond.iter().zip(first..).take_while(|(done, next)| **done == *next).count();
-                beyond.drain(..run);
-                first += run;
-            }
-        }
-        Config { first, beyond, effects, state }
+    /// The same with more calls done: answered ones by their places, and perhaps one of unknown outcome.
+    fn with(&self, answered: &[usize], unknown: Option<usize>, state: S) -> Self {
+        let joined = |done: &[usize], more: &[usize]| {
+            let mut all = [done, more].concat();
+            all.sort();
+            all.dedup();
+            all
+        };
+        let mut beyond = joined(&self.beyond, answered);
+        let run = beyond.iter().zip(self.first..).take_while(|(done, next)| **done == *next).count();
+        beyond.drain(..run);
+        Config { first: self.first + run, beyond, effects: joined(&self.effects, unknown.as_slice()), state }
     }
 }

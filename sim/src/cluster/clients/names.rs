@@ -7,21 +7,38 @@ use stakehold_actors::{
     domain::types::{MarketId, OrderId},
 };
 
-use super::SYMBOLS;
+use super::{Clients, SYMBOLS, Todo};
 use crate::table::Table;
 
-/// The request with the numbers that markets and orders turned out to have; None while one of them
-/// is not known.
+/// Until a call whose market is not there yet looks again.
+const WAIT_US: u64 = 100_000;
+
+impl Clients {
+    /// A call names what the call `maker` has not made. If that is over, as when an order was refused, it never will
+    /// be there, and nobody waits: in a long run, looking again would be most of what clients do.
+    pub(super) fn wait_for_name(&mut self, now: u64, id: u64, maker: u64) {
+        if self.calls.get(&maker).is_some_and(|maker| maker.done) {
+            self.calls.get_mut(&id).expect("it was planned").done = true;
+        } else {
+            self.later(now + WAIT_US, Todo::Try(id));
+        }
+    }
+}
+
+/// The request with the numbers that markets and orders turned out to have.
+///
+/// # Errors
+/// While one of them is not known: the call that is to make it.
 pub(super) fn resolve(
     request: &Request,
     markets: &BTreeMap<u64, MarketId>,
     orders: &Table<u64, OrderId>,
-) -> Option<Request> {
+) -> Result<Request, u64> {
     let mut request = request.clone();
     if let Some(market) = market_of(&mut request)
         && market.0 < SYMBOLS
     {
-        *market = *markets.get(&market.0)?;
+        *market = *markets.get(&market.0).ok_or(market.0)?;
     }
     match &mut request {
         Request::Replace { order, .. } | Request::SetPersistence { order, .. } => *order = known(*order, orders)?,
@@ -35,11 +52,11 @@ pub(super) fn resolve(
         }
         _ => {}
     }
-    Some(request)
+    Ok(request)
 }
 
-fn known(order: OrderId, orders: &Table<u64, OrderId>) -> Option<OrderId> {
-    if order.0 < SYMBOLS { orders.get(&order.0).copied() } else { Some(order) }
+fn known(order: OrderId, orders: &Table<u64, OrderId>) -> Result<OrderId, u64> {
+    if order.0 < SYMBOLS { orders.get(&order.0).copied().ok_or(order.0) } else { Ok(order) }
 }
 
 fn market_of(request: &mut Request) -> Option<&mut MarketId> {
