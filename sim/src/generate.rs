@@ -32,7 +32,7 @@ pub use scenarios::{SCENARIOS, Scenario};
 use stakehold_actors::{api::Request, domain::market::BET_DELAY_MAX_S};
 
 use crate::{
-    plan::{Plan, Setup, Step, What},
+    plan::{Plan, PlannedCall, Setup, Step, What},
     rng::{self, Rng},
 };
 
@@ -152,12 +152,27 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     if reads.percent(profile.reads_take_time) {
         setup.disk.read_us = (0, *reads.pick(&[1_000, 4_000, 10_000]));
     }
+    if setup.laps() > 1 {
+        fit_to_its_length(&mut setup, &mut steps);
+    }
     if hang_up {
         setup.hang_ups = HANG_UPS;
     }
     // It is served anew where nobody knows what came of the bet.
     setup.rest_ms += longest_bet_delay_ms(&steps);
     Plan { setup, steps }
+}
+
+/// Snapshots come [more seldom](Setup::laps), and nobody asks for a whole statement at once. No real client can,
+/// and here it would be read from thousands of tiny volumes, for longer than anybody waits.
+fn fit_to_its_length(setup: &mut Setup, steps: &mut [Step]) {
+    const LINES: u32 = 64;
+    setup.tuning.snapshot_every *= setup.laps();
+    for step in steps {
+        if let What::Call(PlannedCall { request: Request::Statement { limit, .. }, .. }) = &mut step.what {
+            *limit = LINES.min(*limit);
+        }
+    }
 }
 
 /// The longest that a market of this day may ask a bet to wait.

@@ -87,6 +87,12 @@ impl Setup {
         self.seldom == 0 && self.tuning.pipes.is_none()
     }
 
+    /// How often two minutes begin in it. Cells grow all day, so what goes through all of a cell is done so many times
+    /// more seldom: or a plan twice as long would take four times the time.
+    pub fn laps(&self) -> u64 {
+        self.until_ms.div_ceil(120_000).max(1)
+    }
+
     /// # Errors
     /// A sentence, when no cluster can be set up like this.
     pub fn check(&self) -> Result<(), String> {

@@ -53,7 +53,7 @@ fn has_state(cell: &Cell, state: &[u8]) -> bool {
 impl Run {
     /// How often a cell is compared: each about once in two seconds, or as often as that can be paid for.
     pub(super) fn compare_us(&self) -> u64 {
-        (2_000_000 / u64::from(self.setup.cells)).max(250_000)
+        (2_000_000 / u64::from(self.setup.cells)).max(250_000) * self.setup.laps()
     }
 
     /// I7: replicas that have applied the same are the same, and are what the log says. In its `turn` one
