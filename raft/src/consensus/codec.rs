@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::types::{
     CommittedLeaderId, LeaderId, LogId, Membership, Payload, RaftEntry, RaftVote, SnapshotMeta, StoredMembership, Types,
 };
-use crate::{ids::RaftId, plain};
+use crate::{ids::RaftId, mistake, plain};
 
 const BLANK: u8 = 0;
 /// The first byte of a batch's body; whoever encodes a batch writes it.
@@ -173,7 +173,8 @@ pub(crate) fn put_append(to: &mut Vec<u8>, request: &AppendEntriesRequest<Types>
 }
 
 /// Copies the entries out of the frame once, so that a small entry in the log does not keep a
-/// large frame in memory.
+/// large frame in memory. None also if one does not follow the one before: only a debug build
+/// of openraft looks at that.
 pub(crate) fn take_append(from: &mut Bytes) -> Option<AppendEntriesRequest<Types>> {
     let vote = take_vote(from)?;
     let prev_log_id = take_optional_log_id(from)?;
@@ -181,8 +182,12 @@ pub(crate) fn take_append(from: &mut Bytes) -> Option<AppendEntriesRequest<Types
     let count = from.try_get_u32_le().ok()? as usize;
     let mut own = if count == 0 { Bytes::new() } else { Bytes::copy_from_slice(from) };
     let mut entries = Vec::with_capacity(count.min(4096));
-    for _ in 0..count {
+    let first = prev_log_id.map_or(Some(0), |prev| prev.index.checked_add(1))?;
+    for nth in 0..count as u64 {
         let id = take_log_id(&mut own)?;
+        if id.index != first.checked_add(nth)? && !mistake!("append.leaves_a_gap") {
+            return None;
+        }
         let length = own.try_get_u32_le().ok()? as usize;
         if length > own.len() {
             return None;

@@ -201,7 +201,13 @@ impl RaftLogReader<Types> for GroupLog {
         Ok(self.mem().range(range))
     }
 
+    /// Nothing if `start` is purged. openraft may purge under a stream that it has given up and not stopped, as after a
+    /// follower has forgotten entries, and would send whatever it is given as if it began at `start`. Such a stream is
+    /// ended by the [network](super::network).
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<RaftEntry>, io::Error> {
+        if start < self.mem().first() && !mistake!("append.leaves_a_gap") {
+            return Ok(Vec::new());
+        }
         let mut entries = self.mem().range(start..end);
         entries.truncate(sent_together(&entries));
         Ok(entries)

@@ -139,6 +139,7 @@ impl RaftNetworkV2<Types> for Link {
             held: None,
             entries_sent: None,
             pace: None,
+            stood_at: None,
             failed: false,
         };
         async move { Ok(Box::pin(pipeline) as BoxStream<'s, _>) }.boxed()
@@ -221,6 +222,8 @@ struct Pipeline<'s, S> {
     entries_sent: Option<Instant>,
     /// How long the last two requests with entries were apart.
     pace: Option<Duration>,
+    /// Where the last request began, if it had no entries although more are committed.
+    stood_at: Option<u64>,
     failed: bool,
 }
 
@@ -232,6 +235,14 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Pipeline<'_, S> {
             codec::put_append(to, request);
         });
         self.under_way.push_back(UnderWay { answer, sent: links.answers.sending(request.vote.leader_id.term) });
+    }
+
+    /// Whether what this stream is to send is purged. openraft would send nothing for ever, if the follower agrees to
+    /// that, and begin no other stream for him. One such request says nothing: a heartbeat is that.
+    fn is_stuck(&mut self, request: &AppendEntriesRequest<Types>) -> bool {
+        let stands = request.entries.is_empty() && request.leader_commit > request.prev_log_id;
+        let at = stands.then(|| request.prev_log_id.map_or(0, |prev| prev.index + 1));
+        std::mem::replace(&mut self.stood_at, at) == at && stands && !mistake!("link.stuck_behind_a_purge")
     }
 
     /// Sends a request, or holds it back to be dropped for the next.
@@ -287,6 +298,11 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Stream for Pipeline<
         while this.under_way.len() < WINDOW {
             let Some(input) = &mut this.input else { break };
             match Pin::new(input).poll_next(cx) {
+                Poll::Ready(Some(request)) if this.is_stuck(&request) => {
+                    this.failed = true;
+                    let why = NetworkError::from_string("what the follower is to be sent next has been purged");
+                    return Poll::Ready(Some(Err(RPCError::Network(why))));
+                }
                 Poll::Ready(Some(request)) => this.take(request),
                 Poll::Ready(None) => this.input = None,
                 Poll::Pending => break,
@@ -341,30 +357,45 @@ mod tests {
         }
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn a_stream_that_is_given_up_waits_for_no_answers() {
-        let mesh = Arc::new(Mesh::new(Arc::new(Silent), Arc::default(), 4, 0));
+    fn link() -> Link {
         let links = Links {
-            mesh: mesh.clone(),
+            mesh: Arc::new(Mesh::new(Arc::new(Silent), Arc::default(), 4, 0)),
             group: 0,
             answers: Arc::default(),
             patience: Duration::from_secs(1),
             snapshot_stall: Duration::from_secs(5),
             snapshot_chunk: 1_024,
         };
-        let target = RaftId::new(NodeId(2), 0);
-        let heartbeat = AppendEntriesRequest {
-            vote: RaftVote::new(1, target),
-            prev_log_id: None,
+        Link { links, target: RaftId::new(NodeId(2), 0) }
+    }
+
+    fn without_entries((prev, committed): (u64, u64)) -> AppendEntriesRequest<Types> {
+        AppendEntriesRequest {
+            vote: RaftVote::new(1, RaftId::new(NodeId(1), 0)),
+            prev_log_id: Some(codec::log_id(1, prev)),
             entries: Vec::new(),
-            leader_commit: None,
-        };
-        let mut link = Link { links, target };
-        let option = RPCOption::new(Duration::from_secs(1));
+            leader_commit: Some(codec::log_id(1, committed)),
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stream_that_is_given_up_waits_for_no_answers() {
+        let (mut link, option) = (link(), RPCOption::new(Duration::from_secs(1)));
+        let (mesh, heartbeat) = (link.links.mesh.clone(), without_entries((0, 0)));
         let mut answers = link.stream_append(stream::iter([heartbeat]), option).await.expect("it is connected");
         assert!(answers.next().now_or_never().is_none());
         assert_eq!(mesh.status().pending, 1);
         drop(answers);
         assert_eq!(mesh.status().pending, 0);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stream_ends_that_stays_behind_what_is_committed() {
+        for (requests, ends) in [(vec![(5, 9), (5, 9)], true), (vec![(5, 9)], false), (vec![(5, 4), (5, 5)], false)] {
+            let (mut link, option) = (link(), RPCOption::new(Duration::from_secs(1)));
+            let input = stream::iter(requests.clone()).map(without_entries);
+            let mut answers = link.stream_append(input, option).await.expect("it is connected");
+            assert_eq!(matches!(answers.next().now_or_never(), Some(Some(Err(_)))), ends, "{requests:?}");
+        }
     }
 }

@@ -116,6 +116,11 @@ impl<M: Machine> Driven for Watched<M> {
         };
         #[cfg(feature = "simulation")]
         crate::points::applying(witness);
+        let next = state.applied.map_or(0, |last| last.index + 1);
+        if id.index != next {
+            state.halted = true;
+            return Err(format!("I7: entry {} is to be applied where {next} comes next", id.index));
+        }
         let applied = match payload {
             Entry::Blank => None,
             Entry::Membership(membership) => {

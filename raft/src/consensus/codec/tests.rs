@@ -116,3 +116,22 @@ fn what_voters_tell_each_other_is_what_it_ever_was() {
         }
     });
 }
+
+#[test]
+fn entries_that_do_not_follow_each_other_are_no_append() {
+    for (prev, indexes, is_one) in [
+        (None, [0, 1], true),
+        (Some(4), [5, 6], true),
+        (None, [1, 2], false),
+        (Some(4), [9, 10], false),
+        (Some(4), [4, 5], false),
+        (Some(4), [5, 7], false),
+        (Some(u64::MAX - 1), [u64::MAX, 0], false),
+    ] {
+        let entries = indexes.map(|index| RaftEntry { log_id: log_id(7, index), payload: EntryPayload::Blank }).into();
+        let prev_log_id = prev.map(|index| log_id(7, index));
+        let mut bytes = Vec::new();
+        put_append(&mut bytes, &AppendEntriesRequest { vote: vote(true), prev_log_id, entries, leader_commit: None });
+        assert_eq!(take_append(&mut bytes.into()).is_some(), is_one, "{indexes:?} behind {prev:?}");
+    }
+}
