@@ -2,7 +2,10 @@
 //! needed), or a commit in the wallet's cell that sends money and order together, and the verdict
 //! that comes back from the market's cell (architecture, section 2).
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use futures::{FutureExt, future::Shared};
 use stakehold_raft::{mistake, reached, timer};
@@ -33,19 +36,24 @@ type Signal = Shared<oneshot::Receiver<()>>;
 /// An order's place among those of its call, which are carried out in the order they were given.
 ///
 /// Those that need money go to the wallet's cell one behind the other and stay in order by themselves;
-/// one that needs none would overtake them, so it waits until they have landed.
+/// one that needs none would overtake them, so it waits until they have landed. Where there is no room for one,
+/// those that have not set out yet are turned away with it: they come again behind it.
 #[derive(Debug, Default)]
 pub(super) struct Line {
     /// Of the order before: it is on its way; nothing can come before what follows it any longer.
     before: Option<(Signal, Signal)>,
     sent: Option<oneshot::Sender<()>>,
     passed: Option<oneshot::Sender<()>>,
+    /// What the first was told for which there was no room. None for an order that is alone.
+    turned_away: Option<Arc<OnceLock<Failure>>>,
 }
 
 impl Line {
     /// Places for so many orders.
     pub(super) fn form(count: usize) -> MostlyOne<Line> {
-        let mut line: MostlyOne<Line> = std::iter::repeat_with(Line::default).take(count).collect();
+        let turned_away = (count > 1).then(Arc::default);
+        let place = || Line { turned_away: turned_away.clone(), ..Line::default() };
+        let mut line: MostlyOne<Line> = std::iter::repeat_with(place).take(count).collect();
         for second in 1..count {
             let ((sent, is_sent), (passed, has_passed)) = (oneshot::channel(), oneshot::channel());
             (line[second - 1].sent, line[second - 1].passed) = (Some(sent), Some(passed));
@@ -57,6 +65,16 @@ impl Line {
     /// Whether there is an order before this one.
     fn follows_another(&self) -> bool {
         self.before.is_some()
+    }
+
+    fn turn_away(&self, why: &Failure) {
+        if let Some(turned_away) = self.turned_away.as_ref().filter(|_| !mistake!("order.passes_one_without_room")) {
+            turned_away.get_or_init(|| why.clone());
+        }
+    }
+
+    fn is_turned_away(&self) -> Option<Failure> {
+        self.turned_away.as_ref()?.get().cloned()
     }
 
     // A signal that is dropped says the same as one that is given: that order is out of the way.
@@ -117,6 +135,9 @@ impl Run {
             Ok(Err(Refusal::MarketChanged)) if mistake!("order.change_told_as_expiry") => Ok(Err(Refusal::Expired)),
             result => result,
         };
+        if let Err(why @ Failure::Api(ApiError::Busy { .. })) = &result {
+            self.line.turn_away(why);
+        }
         desk.land(&self.key, &result);
         self.line.until_passed().await;
         self.line.passed();
@@ -172,6 +193,9 @@ impl Run {
             Needed::Funds(amount) => (amount, 1),
             Needed::More { short, attempt } => (short, attempt + 1),
         };
+        if let Some(why) = self.line.is_turned_away().filter(|_| attempt == 1) {
+            return Err(why);
+        }
         loop {
             if attempt == 1 && amount == Minor::ZERO {
                 // What the rules refuse goes through the log too, to be remembered.

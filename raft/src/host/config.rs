@@ -58,7 +58,7 @@ pub struct HostConfig {
     /// While a round is under way, the next begins only when so many items have gathered, or when
     /// that one is through: an entry costs about as much as forty items.
     pub gather: usize,
-    /// Commands and messages that may wait for a round of one cell; above it, Busy.
+    /// Commands and messages that may wait for a round of one cell; above it, commands are told Busy.
     pub max_queue: usize,
     /// Items in one round.
     pub max_round: usize,

@@ -106,6 +106,9 @@ pub struct Group<M: Machine> {
     pub(crate) raft_id: RaftId,
     turn: Arc<Turn>,
     max_queue: usize,
+    /// Room beyond that for deliveries: as many as all other cells may have under way. They end what was begun, and a
+    /// stream that is refused waits ever longer, while new commands take each place that comes free.
+    max_deliveries: usize,
     max_in_flight: usize,
     gather: usize,
     max_round: usize,
@@ -148,6 +151,7 @@ impl<M: Machine> Group<M> {
             raft_id,
             turn,
             max_queue: config.max_queue,
+            max_deliveries: config.max_runs * usize::from(config.cells.count()),
             max_in_flight: config.max_in_flight,
             gather: config.gather,
             max_round: config.max_round,
@@ -261,7 +265,9 @@ impl<M: Machine> Group<M> {
             reached!("lead.alone");
             return Err(ProposeError::NotLeader { leader: None });
         }
-        if q.waiting.len() >= self.max_queue || seldom!("busy.queue_full") {
+        let is_delivery = matches!(item, Item::Deliver(_)) && !mistake!("stream.crowded_out_by_commands");
+        let room = self.max_queue + if is_delivery { self.max_deliveries } else { 0 };
+        if q.waiting.len() >= room || seldom!("busy.queue_full") {
             reached!("busy.cell_refused");
             return Err(ProposeError::Busy(self.id));
         }

@@ -19,7 +19,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 26] = [
+pub const SCENARIOS: [Scenario; 27] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -104,6 +104,11 @@ pub const SCENARIOS: [Scenario; 26] = [
         name: "narrow-pipes",
         what: "a swarm in which so little may be under way that rounds, streams and links are often full",
         make: narrow_pipes,
+    },
+    Scenario {
+        name: "overload",
+        what: "far more calls than the cells have room for, and no fault that would excuse anything",
+        make: overload,
     },
     Scenario {
         name: "old-copies",
@@ -281,6 +286,18 @@ fn swarm(rng: &mut Rng) -> Profile {
         extremes: 10,
         tuning: tuning(rng),
     }
+}
+
+fn overload(rng: &mut Rng) -> Profile {
+    // Nothing is in play: after a bet delay orders queue for room, and no oracle knows how long that may take.
+    let mut profile = Profile { rate: 100, surge: 20, in_play: 0, until_ms: 10_000, ..swarm(rng) };
+    profile.no_surprises();
+    profile.nothing_else_is_wrong();
+    profile.upgrade = Some(Upgrade::Over);
+    profile.tuning.calls_per_cell = *rng.pick(&[32, 64, 128, 256]);
+    // As a real node's. In a shorter one the rest of a call that was begun may find no room until its deadline.
+    profile.tuning.max_queue = 2 * profile.tuning.calls_per_cell;
+    profile
 }
 
 fn cup_final(rng: &mut Rng) -> Profile {

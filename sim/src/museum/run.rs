@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 42] = [
+const PLANS: [&str; 46] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -24,6 +24,7 @@ const PLANS: [&str; 42] = [
     include_str!("../../corpus/cell-is-not-handed-back-to-who-answers-late.plan"),
     include_str!("../../corpus/cell-that-ends-takes-its-node-along.plan"),
     include_str!("../../corpus/directory-wiped-twice-in-a-second.plan"),
+    include_str!("../../corpus/follower-is-sent-no-entries-behind-a-gap.plan"),
     include_str!("../../corpus/follower-keeps-to-whoever-told-it.plan"),
     include_str!("../../corpus/format-waits-for-those-who-are-down.plan"),
     include_str!("../../corpus/founder-dies-when-others-have-voted-for-him.plan"),
@@ -38,6 +39,8 @@ const PLANS: [&str; 42] = [
     include_str!("../../corpus/log-is-missed-where-there-is-no-room-for-a-new-one.plan"),
     include_str!("../../corpus/log-that-fails-ends-the-node.plan"),
     include_str!("../../corpus/log-written-to-the-wrong-place-is-missed.plan"),
+    include_str!("../../corpus/money-finds-room-in-a-full-queue.plan"),
+    include_str!("../../corpus/no-order-passes-one-that-found-no-room.plan"),
     include_str!("../../corpus/node-serves-under-a-leader-with-slower-timers.plan"),
     include_str!("../../corpus/node-that-cannot-write-knows-its-successor.plan"),
     include_str!("../../corpus/node-that-leaves-hands-over-all-cells-at-once.plan"),
@@ -51,6 +54,7 @@ const PLANS: [&str; 42] = [
     include_str!("../../corpus/replica-that-cannot-write-knows-that-it-is-behind.plan"),
     include_str!("../../corpus/starved-node-moves-no-cells-between-others.plan"),
     include_str!("../../corpus/stream-leaves-a-leader-whom-its-peers-have-lost.plan"),
+    include_str!("../../corpus/stream-whose-entries-are-purged-ends.plan"),
     include_str!("../../corpus/tick-does-not-spin-before-its-line.plan"),
     include_str!("../../corpus/token-that-was-recorded-twice-is-not-given-out.plan"),
     include_str!("../../corpus/truncation-is-on-the-disk-before-a-snapshot.plan"),

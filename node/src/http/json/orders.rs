@@ -60,6 +60,8 @@ pub struct Place {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub account: Option<AccountId>,
+    /// They are placed in this order. One may be passed by those behind it if it turns out to need more money, if its
+    /// wallet is busy, or if a node fails meanwhile.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(min_items = 1, max_items = 200)]
     pub orders: Option<Vec<PlaceOrder>>,

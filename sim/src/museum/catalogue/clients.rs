@@ -105,6 +105,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "An order of a call is sent to be funded before the one in front of it." },
     Exhibit { name: "order.free_one_goes_ahead", layer: "actors", level: Cluster, oracle: "I5", also: &[], needs: &[Calm],
         what: "An order that needs no money goes to its market before those in front of it have come back from the wallet." },
+    Exhibit { name: "order.passes_one_without_room", layer: "actors", level: Plan, oracle: "I5", also: &[], needs: &[],
+        what: "An order of a call goes on although the one in front of it has found its cell's queue full." },
     Exhibit { name: "admission.delayed_count_for_ever", layer: "actors", level: Cluster, oracle: "L1", also: &[], needs: &[InPlay],
         what: "Orders whose bet delay is over go on counting as delayed." },
     Exhibit { name: "status.digest_of_an_older_entry", layer: "actors", level: Cluster, oracle: "I8", also: &[], needs: &[Audits],
