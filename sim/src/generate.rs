@@ -46,6 +46,9 @@ const HANG_UPS: u32 = 20;
 /// Of a thousand frames, so many come late where packets are to be lost.
 const LATE: u32 = 100;
 
+/// The most that is asked of a statement at once in a plan of several [laps](Setup::laps).
+pub const LINES_OF_A_LONG_DAY: u32 = 64;
+
 /// What a person asked for; None leaves it to the scenario and the seed.
 #[derive(Clone, Debug, Default)]
 pub struct Wish {
@@ -166,11 +169,10 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
 /// Snapshots come [more seldom](Setup::laps), and nobody asks for a whole statement at once. No real client can,
 /// and here it would be read from thousands of tiny volumes, for longer than anybody waits.
 fn fit_to_its_length(setup: &mut Setup, steps: &mut [Step]) {
-    const LINES: u32 = 64;
     setup.tuning.snapshot_every *= setup.laps();
     for step in steps {
         if let What::Call(PlannedCall { request: Request::Statement { limit, .. }, .. }) = &mut step.what {
-            *limit = LINES.min(*limit);
+            *limit = LINES_OF_A_LONG_DAY.min(*limit);
         }
     }
 }

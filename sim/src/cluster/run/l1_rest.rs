@@ -23,6 +23,7 @@ use stakehold_raft::{
 use super::{Run, TOKEN_HASH, l1_work::STAGE_US, ruin};
 use crate::{
     cluster::{EPOCH_MS, asked::FINAL_AFTER_MS, node::SimNode},
+    generate::LINES_OF_A_LONG_DAY,
     oracles::Violation,
     plan::{Fault, PlannedCall},
 };
@@ -396,7 +397,8 @@ impl Run {
         let accounts: Vec<AccountId> =
             self.watch.books(|books| books.cells.all().flat_map(|cell| books.cell(cell).accounts()).collect());
         let account = accounts.get(id.0 as usize * 7 % accounts.len().max(1)).copied();
-        let statement = account.map(|account| Request::Statement { account, before: None, limit: 1_000 });
+        let limit = if self.setup.laps() > 1 { LINES_OF_A_LONG_DAY } else { 1_000 };
+        let statement = account.map(|account| Request::Statement { account, before: None, limit });
         let past: Vec<(AccountId, MarketId, OrderId)> = self.watch.books(|books| {
             let finals = books.cells.all().map(|cell| books.cell(cell)).flat_map(|cell| {
                 let finals = cell.market_ids().filter(|id| cell.market(*id).is_some_and(Market::finalised));
