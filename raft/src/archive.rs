@@ -2,7 +2,7 @@
 //! its bytes and nothing else. What they must be, the machine's state knows by hash. So a file is never trusted
 //! because it is there, and one that is not what it must be counts as missing: other replicas have it, too.
 
-mod numbers;
+mod volume_set;
 
 use std::{
     collections::BTreeMap,
@@ -15,7 +15,7 @@ use std::{
 
 use bytes::Bytes;
 
-use self::numbers::Numbers;
+use self::volume_set::VolumeSet;
 use crate::{
     history::{VolumeHash, hash},
     mistake,
@@ -29,7 +29,7 @@ const DIR: &str = "archive";
 #[derive(Clone)]
 pub struct Archive {
     disk: Arc<dyn Disk>,
-    there: Arc<Mutex<BTreeMap<Group, Numbers>>>,
+    there: Arc<Mutex<BTreeMap<Group, VolumeSet>>>,
     damage_found: Arc<AtomicU64>,
 }
 
@@ -45,7 +45,7 @@ impl Archive {
     /// # Errors
     /// When the disk does.
     pub async fn open(disk: Arc<dyn Disk>) -> io::Result<Self> {
-        let mut there: BTreeMap<Group, Numbers> = BTreeMap::new();
+        let mut there: BTreeMap<Group, VolumeSet> = BTreeMap::new();
         for name in disk.list(DIR).await? {
             if let Some((group, volume)) = parse(&name) {
                 there.entry(group).or_default().insert(volume);
@@ -54,7 +54,7 @@ impl Archive {
         Ok(Self { disk, there: Arc::new(Mutex::new(there)), damage_found: Arc::default() })
     }
 
-    fn there(&self) -> MutexGuard<'_, BTreeMap<Group, Numbers>> {
+    fn there(&self) -> MutexGuard<'_, BTreeMap<Group, VolumeSet>> {
         self.there.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -106,8 +106,8 @@ impl Archive {
     }
 
     /// The group's first volume, from this one on, that is not there. It takes no longer for millions than for a few.
-    pub fn missing(&self, group: Group, from: u32) -> u32 {
-        self.there().get(&group).map_or(from, |volumes| volumes.first_absent(from))
+    pub fn first_missing(&self, group: Group, from: u32) -> u32 {
+        self.there().get(&group).map_or(from, |volumes| volumes.first_missing(from))
     }
 }
 
@@ -137,14 +137,14 @@ mod tests {
 
     async fn round_trip(disk: Arc<dyn Disk>) {
         let archive = Archive::open(disk.clone()).await.unwrap();
-        assert_eq!(archive.missing(7, 0), 0);
+        assert_eq!(archive.first_missing(7, 0), 0);
         for volume in [0, 1, 3] {
             archive.write(7, volume, body(volume)).await.unwrap();
         }
         archive.write(8, 2, body(9)).await.unwrap();
         let again = Archive::open(disk.clone()).await.unwrap();
         for archive in [archive, again] {
-            assert_eq!([0, 2, 3, 9].map(|from| archive.missing(7, from)), [2, 2, 4, 9]);
+            assert_eq!([0, 2, 3, 9].map(|from| archive.first_missing(7, from)), [2, 2, 4, 9]);
             assert!(has(&archive, 0).await && has(&archive, 3).await && !has(&archive, 2).await);
         }
         let names = disk.list("archive").await.unwrap();
@@ -164,14 +164,14 @@ mod tests {
         let archive = Archive::open(Arc::new(disk.boot())).await.unwrap();
         archive.write(7, 0, body(0)).await.unwrap();
         disk.flip("archive/7-0.volume", 50, 1);
-        assert_eq!(archive.missing(7, 0), 1, "nobody has looked");
+        assert_eq!(archive.first_missing(7, 0), 1, "nobody has looked");
         assert!(!has(&archive, 0).await);
-        assert_eq!(archive.missing(7, 0), 0);
+        assert_eq!(archive.first_missing(7, 0), 0);
         archive.write(7, 0, body(0)).await.unwrap();
-        assert!(has(&archive, 0).await && archive.missing(7, 0) == 1);
+        assert!(has(&archive, 0).await && archive.first_missing(7, 0) == 1);
         disk.set_faults(Faults { fail_read: Some(1), ..Faults::default() });
         assert!(archive.read(7, 0, &hash(&body(0))).await.is_err());
-        assert_eq!(archive.missing(7, 0), 1, "who cannot read does not know");
+        assert_eq!(archive.first_missing(7, 0), 1, "who cannot read does not know");
         assert_eq!(archive.damage_found(), 1);
     }
 }

@@ -23,6 +23,8 @@ pub mod scenarios;
 mod stalls;
 mod workload;
 
+use std::num::NonZeroU32;
+
 pub use faults::{KINDS, Kind};
 pub use fixed::Promise;
 pub use profile::Profile;
@@ -46,7 +48,10 @@ const HANG_UPS: u32 = 20;
 /// Of a thousand frames, so many come late where packets are to be lost.
 const LATE: u32 = 100;
 
-/// The most that is asked of a statement at once in a plan of several [laps](Setup::laps).
+/// A day that is wished longer than this, and longer than its scenario's own, is [thinned](Setup::thinned).
+const LONG_DAY_MS: u64 = 120_000;
+
+/// The most that is asked of a statement at once on a thinned day.
 pub const LINES_OF_A_LONG_DAY: u32 = 64;
 
 /// What a person asked for; None leaves it to the scenario and the seed.
@@ -85,6 +90,7 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     profile.nodes = wish.nodes.unwrap_or(profile.nodes);
     profile.cells = wish.cells.unwrap_or(profile.cells);
     profile.clients = wish.clients.unwrap_or(profile.clients);
+    let long_ms = profile.until_ms.max(LONG_DAY_MS);
     profile.until_ms = wish.until_ms.unwrap_or(profile.until_ms);
     profile.rate = wish.rate.unwrap_or(profile.rate);
     if profile.nodes == 1 {
@@ -155,8 +161,8 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     if reads.percent(profile.reads_take_time) {
         setup.disk.read_us = (0, *reads.pick(&[1_000, 4_000, 10_000]));
     }
-    if setup.laps() > 1 {
-        fit_to_its_length(&mut setup, &mut steps);
+    if profile.until_ms > long_ms {
+        thin_out(&mut setup, &mut steps, profile.until_ms.div_ceil(long_ms) as u32);
     }
     if hang_up {
         setup.hang_ups = HANG_UPS;
@@ -166,10 +172,11 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     Plan { setup, steps }
 }
 
-/// Snapshots come [more seldom](Setup::laps), and nobody asks for a whole statement at once. No real client can,
-/// and here it would be read from thousands of tiny volumes, for longer than anybody waits.
-fn fit_to_its_length(setup: &mut Setup, steps: &mut [Step]) {
-    setup.tuning.snapshot_every *= setup.laps();
+/// Cells grow all day: what goes through all of one is done so many `times` more seldom, or a day twice as long would
+/// take four times the time. Statements are kept short: L1 allows no time for reading them from many tiny volumes.
+fn thin_out(setup: &mut Setup, steps: &mut [Step], times: u32) {
+    setup.thinned = NonZeroU32::new(times);
+    setup.tuning.snapshot_every *= u64::from(times);
     for step in steps {
         if let What::Call(PlannedCall { request: Request::Statement { limit, .. }, .. }) = &mut step.what {
             *limit = LINES_OF_A_LONG_DAY.min(*limit);
@@ -193,6 +200,19 @@ fn longest_bet_delay_ms(steps: &[Step]) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_day_that_is_wished_longer_is_thinned() {
+        let setup = |scenario, seed, until_ms| {
+            let wish = Wish { until_ms, rate: Some(1), ..Wish::default() };
+            plan(Scenario::named(scenario).expect("it is one"), seed, &wish).setup
+        };
+        let slow = (1..=30).map(|seed| setup("new-timers", seed, None)).find(|setup| setup.until_ms > LONG_DAY_MS);
+        assert_eq!(slow.expect("slow timers make long days").thinned, None);
+        let [usual, long] = [1, 3].map(|times| setup("quiet-day", 1, Some(times * LONG_DAY_MS)));
+        assert_eq!((usual.thinned, long.thinned), (None, NonZeroU32::new(3)));
+        assert_eq!(long.tuning.snapshot_every, 3 * usual.tuning.snapshot_every);
+    }
 
     #[test]
     fn clients_hang_up_on_some_days_and_where_that_is_asked_for_and_nothing_else_changes_by_it() {

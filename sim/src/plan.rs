@@ -59,6 +59,10 @@ pub struct Setup {
     /// So many accounts are given tokens, and lose some of them again. Unless it is none, one more has a token stolen.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub tokens: u32,
+    /// A day that was made very long: whole replicas are compared only every so many times, and the statements that
+    /// are read at its end are short.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub thinned: Option<std::num::NonZeroU32>,
     /// The newest format that the program knows which all nodes run at first: see
     /// [`format`](mod@stakehold_actors::domain::format). Another is installed by [`Fault::Install`].
     #[serde(default = "first_format", skip_serializing_if = "is_first_format")]
@@ -85,12 +89,6 @@ impl Setup {
     /// Whether nothing but faults gets in the way: nothing seldom happens, and no pipe is narrow.
     pub fn is_smooth(&self) -> bool {
         self.seldom == 0 && self.tuning.pipes.is_none()
-    }
-
-    /// How often two minutes begin in it. Cells grow all day, so what goes through all of a cell is done so many times
-    /// more seldom: or a plan twice as long would take four times the time.
-    pub fn laps(&self) -> u64 {
-        self.until_ms.div_ceil(120_000).max(1)
     }
 
     /// # Errors

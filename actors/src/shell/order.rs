@@ -73,7 +73,7 @@ impl Line {
         }
     }
 
-    fn is_turned_away(&self) -> Option<Failure> {
+    fn why_turned_away(&self) -> Option<Failure> {
         self.turned_away.as_ref()?.get().cloned()
     }
 
@@ -193,7 +193,8 @@ impl Run {
             Needed::Funds(amount) => (amount, 1),
             Needed::More { short, attempt } => (short, attempt + 1),
         };
-        if let Some(why) = self.line.is_turned_away().filter(|_| attempt == 1) {
+        // One for which money is held already has set out before.
+        if let Some(why) = self.line.why_turned_away().filter(|_| attempt == 1) {
             return Err(why);
         }
         loop {

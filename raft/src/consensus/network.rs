@@ -139,7 +139,7 @@ impl RaftNetworkV2<Types> for Link {
             held: None,
             entries_sent: None,
             pace: None,
-            stood_at: None,
+            stood_still: false,
             failed: false,
         };
         async move { Ok(Box::pin(pipeline) as BoxStream<'s, _>) }.boxed()
@@ -222,8 +222,8 @@ struct Pipeline<'s, S> {
     entries_sent: Option<Instant>,
     /// How long the last two requests with entries were apart.
     pace: Option<Duration>,
-    /// Where the last request began, if it had no entries although more are committed.
-    stood_at: Option<u64>,
+    /// The last request had no entries although more were committed.
+    stood_still: bool,
     failed: bool,
 }
 
@@ -237,12 +237,11 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Pipeline<'_, S> {
         self.under_way.push_back(UnderWay { answer, sent: links.answers.sending(request.vote.leader_id.term) });
     }
 
-    /// Whether what this stream is to send is purged. openraft would send nothing for ever, if the follower agrees to
-    /// that, and begin no other stream for him. One such request says nothing: a heartbeat is that.
+    /// Whether what this stream is to send is purged. openraft would go on with empty requests for as long as the
+    /// follower takes them, and begin no other stream. It takes two in a row to tell: a heartbeat looks the same.
     fn is_stuck(&mut self, request: &AppendEntriesRequest<Types>) -> bool {
         let stands = request.entries.is_empty() && request.leader_commit > request.prev_log_id;
-        let at = stands.then(|| request.prev_log_id.map_or(0, |prev| prev.index + 1));
-        std::mem::replace(&mut self.stood_at, at) == at && stands && !mistake!("link.stuck_behind_a_purge")
+        std::mem::replace(&mut self.stood_still, stands) && stands && !mistake!("link.stuck_behind_a_purge")
     }
 
     /// Sends a request, or holds it back to be dropped for the next.

@@ -10,6 +10,8 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
+use openraft::LogIdOptionExt;
+
 use super::{
     applier::{Driven, Entry, Frozen, Install},
     types::{LogId, Payload, SnapshotMeta, StoredMembership},
@@ -116,7 +118,7 @@ impl<M: Machine> Driven for Watched<M> {
         };
         #[cfg(feature = "simulation")]
         crate::points::applying(witness);
-        let next = state.applied.map_or(0, |last| last.index + 1);
+        let next = state.applied.next_index();
         if id.index != next {
             state.halted = true;
             return Err(format!("I7: entry {} is to be applied where {next} comes next", id.index));

@@ -128,10 +128,10 @@ impl<M: Machine> Host<M> {
     fn missing_from(&self, cell: CellId, first: u32) -> Option<u32> {
         self.cell(cell)?.read(|replica| {
             let history = replica.machine().history()?;
-            let mut volume = self.archive.missing(cell.0, first);
+            let mut volume = self.archive.first_missing(cell.0, first);
             // What is in memory need not be on the disk yet.
             while history.volume(volume).is_some() {
-                volume = self.archive.missing(cell.0, volume + 1);
+                volume = self.archive.first_missing(cell.0, volume + 1);
             }
             (volume < history.closed()).then_some(volume)
         })

@@ -275,7 +275,7 @@ impl SimNode {
             left,
             kernel: None,
             arrived: Vec::new(),
-            alarms: Alarms::new(began),
+            alarms: Alarms::default(),
             idle: 0,
             paused: false,
             suspended: false,

@@ -135,6 +135,7 @@ impl Profile {
             slow_followers: self.slow_followers,
             drift: 0,
             hang_ups: 0,
+            thinned: None,
             tokens: self.tokens,
             mistake: None,
             guards: None,

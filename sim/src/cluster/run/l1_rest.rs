@@ -397,7 +397,7 @@ impl Run {
         let accounts: Vec<AccountId> =
             self.watch.books(|books| books.cells.all().flat_map(|cell| books.cell(cell).accounts()).collect());
         let account = accounts.get(id.0 as usize * 7 % accounts.len().max(1)).copied();
-        let limit = if self.setup.laps() > 1 { LINES_OF_A_LONG_DAY } else { 1_000 };
+        let limit = if self.setup.thinned.is_some() { LINES_OF_A_LONG_DAY } else { 1_000 };
         let statement = account.map(|account| Request::Statement { account, before: None, limit });
         let past: Vec<(AccountId, MarketId, OrderId)> = self.watch.books(|books| {
             let finals = books.cells.all().map(|cell| books.cell(cell)).flat_map(|cell| {

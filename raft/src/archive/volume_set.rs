@@ -1,13 +1,13 @@
-//! The numbers of the volumes that are on a disk. A busy cell has millions, with hardly a gap between them, and each
-//! second it is asked where the first gap is, while nothing else can be done with the cell.
+//! The numbers of the volumes that are on a disk. A busy cell comes to millions, with hardly a gap between them, and
+//! each second it is asked where the first gap is, while nothing else can be done with the cell.
 
 use std::collections::BTreeMap;
 
 /// Runs of numbers: the first of each, and the one behind its last. No two touch, and none is empty.
 #[derive(Debug, Default)]
-pub(super) struct Numbers(BTreeMap<u32, u32>);
+pub(super) struct VolumeSet(BTreeMap<u32, u32>);
 
-impl Numbers {
+impl VolumeSet {
     /// The run that has this number.
     fn run_of(&self, number: u32) -> Option<(u32, u32)> {
         let (first, end) = self.0.range(..=number).next_back()?;
@@ -18,7 +18,7 @@ impl Numbers {
         self.run_of(number).is_some()
     }
 
-    pub fn first_absent(&self, from: u32) -> u32 {
+    pub fn first_missing(&self, from: u32) -> u32 {
         self.run_of(from).map_or(from, |(_, end)| end)
     }
 
@@ -50,7 +50,7 @@ mod tests {
     proptest! {
         #[test]
         fn it_is_a_set_with_one_entry_a_run(steps in vec((prop::bool::weighted(0.7), 0..12_u32), 0..60)) {
-            let (mut numbers, mut plain) = (Numbers::default(), BTreeSet::new());
+            let (mut numbers, mut plain) = (VolumeSet::default(), BTreeSet::new());
             numbers.insert(u32::MAX);
             for (comes, number) in steps {
                 if comes {
@@ -61,7 +61,7 @@ mod tests {
                 }
                 for from in 0..14 {
                     prop_assert_eq!(numbers.contains(from), plain.contains(&from));
-                    prop_assert_eq!(Some(numbers.first_absent(from)), (from..14).find(|n| !plain.contains(n)));
+                    prop_assert_eq!(Some(numbers.first_missing(from)), (from..14).find(|n| !plain.contains(n)));
                 }
                 prop_assert_eq!(numbers.0.len(), plain.iter().filter(|n| !plain.contains(&(*n + 1))).count());
             }
