@@ -54,6 +54,8 @@ pub struct Asked {
     orders: Table<OrderKey, Order>,
     /// When a market was settled, at first and after each correction, by its cell's time.
     settled: BTreeMap<MarketId, BTreeSet<Stamp>>,
+    /// Results that were the last, and old enough, at a moment when a node asked for some to be final.
+    ripe: BTreeMap<MarketId, Stamp>,
     /// Since when cells know when their markets were settled, by their own time.
     noting: BTreeMap<CellId, Stamp>,
     /// When a market last became final, in virtual microseconds.
@@ -372,7 +374,7 @@ impl Asked {
                 Command::Finalise { market } => {
                     let mut settled = self.settled.get(market).into_iter().flatten();
                     let seen = settled.rfind(|settled| **settled + SAID_BEFORE_MS <= entry.stamp);
-                    seen.is_some_and(|settled| entry.stamp >= settled + FINAL_AFTER_MS)
+                    seen.into_iter().chain(self.ripe.get(market)).any(|settled| entry.stamp >= settled + FINAL_AFTER_MS)
                 }
                 _ => false,
             };
@@ -404,6 +406,13 @@ impl Asked {
         }
         self.delays.note_epochs(entry, books, now_us);
         Ok(())
+    }
+
+    /// A node whose clock says `now` asks for a result to be final. It knows of no correction that is not committed,
+    /// however long its cell takes over both.
+    pub fn finalising(&mut self, now: Stamp) {
+        let last = self.settled.iter().filter_map(|(market, settled)| Some((*market, *settled.last()?)));
+        self.ripe.extend(last.filter(|(_, settled)| settled + FINAL_AFTER_MS <= now));
     }
 
     /// A market that was settled before `stamp`, and not again since, and can still be corrected.

@@ -35,17 +35,19 @@ struct Share {
     looks_back: bool,
     calls: usize,
     orders: Vec<OrderKey>,
+    /// [`Room::others_done`] when it came.
+    others_done: usize,
 }
 
 impl Share {
-    fn of(request: &Request) -> Self {
+    fn of(request: &Request, others_done: usize) -> Self {
         let calls = match request {
             Request::Place { orders, .. } => orders.len(),
             Request::Cancel { orders, .. } => orders.len(),
             _ => 1,
         };
         let orders = instructions_of(request).iter().map(Instruction::key).collect();
-        Self { order: is_order(request), looks_back: looks_back(request), calls, orders }
+        Self { order: is_order(request), looks_back: looks_back(request), calls, orders, others_done }
     }
 }
 
@@ -55,17 +57,19 @@ pub struct Room {
     /// Calls that a cell has room for; none, where cells may be busy for other reasons.
     most: usize,
     served: BTreeMap<u64, (NodeId, Share)>,
+    /// Calls that are no orders and were carried out. Those that filled a cell may be answered before whom it refused.
+    others_done: usize,
 }
 
 impl Room {
     pub fn new(setup: &Setup) -> Self {
         let tuning = &setup.tuning;
         let alone = setup.is_smooth() && tuning.max_queue >= tuning.calls_per_cell;
-        Self { most: if alone { tuning.calls_per_cell } else { 0 }, served: BTreeMap::new() }
+        Self { most: if alone { tuning.calls_per_cell } else { 0 }, served: BTreeMap::new(), others_done: 0 }
     }
 
     pub fn enter(&mut self, attempt: u64, node: NodeId, request: &Request) {
-        self.served.insert(attempt, (node, Share::of(request)));
+        self.served.insert(attempt, (node, Share::of(request, self.others_done)));
     }
 
     /// The process of a node is gone, and all it worked on.
@@ -93,6 +97,9 @@ impl Room {
         congested: impl Fn(&OrderKey) -> bool,
     ) -> Result<(), Violation> {
         let Some((_, own)) = self.served.remove(&attempt) else { return Ok(()) };
+        if !own.order && answer.is_ok() {
+            self.others_done += own.calls;
+        }
         let Err(ApiError::Busy { retry_after_ms }) = answer else { return Ok(()) };
         let missing = own.looks_back && *retry_after_ms == MISSING_MS;
         if self.most == 0 || missing || own.orders.iter().any(congested) {
@@ -101,7 +108,7 @@ impl Room {
         let under_way = |order: bool| -> usize {
             self.served.values().filter(|(_, share)| share.order == order).map(|(_, share)| share.calls).sum()
         };
-        let (orders, others) = (under_way(true), under_way(false));
+        let (orders, others) = (under_way(true), under_way(false) + self.others_done - own.others_done);
         let (kind, possible) = if own.order {
             ("orders", self.most < SMALL || 4 * (orders + own.calls) + others > self.most / 2)
         } else {
@@ -117,5 +124,25 @@ impl Room {
                 "{kind} found a cell busy that has room for {most}, with {orders} orders and {others} other calls under way"
             ),
         ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stakehold_actors::domain::types::AccountId;
+
+    use super::*;
+
+    #[test]
+    fn who_was_carried_out_may_have_been_in_the_way_only_of_those_who_had_come_by_then() {
+        let call = Request::Heartbeat { account: AccountId(1), timeout_ms: 0 };
+        let mut room = Room { most: 4, served: BTreeMap::new(), others_done: 0 };
+        let busy = Err(ApiError::Busy { retry_after_ms: 20 });
+        room.enter(1, NodeId(1), &call);
+        room.enter(2, NodeId(2), &call);
+        room.leave(1, &Ok(Response::Done), |_| false).unwrap();
+        assert!(room.leave(2, &busy, |_| false).is_ok());
+        room.enter(3, NodeId(2), &call);
+        assert!(room.leave(3, &busy, |_| false).is_err());
     }
 }

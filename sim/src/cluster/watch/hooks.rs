@@ -42,6 +42,7 @@ impl Hooks for Watch {
             ("snapshot.received", Some(node)) => {
                 self.sent_snapshots.borrow_mut().insert(node);
             }
+            ("settle.final_by_itself", _) => self.asked(|asked| asked.finalising(self.clock_ms.get())),
             ("busy.cell_refused", _) => self.refused_us.set(self.now_us.get()),
             ("wal.room_again", Some(node)) => {
                 self.full.borrow_mut().remove(&node);
