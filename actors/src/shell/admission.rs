@@ -3,20 +3,30 @@
 //!
 //! An order in a bet delay gives its room to others meanwhile: were it to keep it, a market in play
 //! would take no more orders in each delay than there is room for, however fast the cell is.
+//!
+//! Calls are turned away at the door rather than half way: an order whose delay is over queues for room, and so does,
+//! for a while, the funding of one that was taken in. Whoever is refused then has to serve the delay once more.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicUsize, Ordering},
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Duration,
 };
 
-use stakehold_raft::{mistake, reached, seldom};
+use stakehold_raft::{mistake, reached, seldom, timer};
 use tokio::sync::{Mutex, Notify};
 
+use super::desk::MostlyOne;
 use crate::{api::ApiError, domain::command::Command};
 
 /// Orders that may be in a bet delay, for each call that may be under way: the kilobyte or two that each of
 /// them takes is all it costs.
 const DELAYED_PER_CALL: usize = 8;
+/// So long a funding queues at most. Its order has room in another cell meanwhile, which a wallet's cell that stands
+/// still must not keep from others.
+const FUNDING_WAITS: Duration = Duration::from_secs(1);
 
 /// How much may be under way, and for how long.
 #[derive(Clone, Debug)]
@@ -84,11 +94,35 @@ struct Room {
     most: usize,
     /// Orders in a bet delay, and those that wait for room after it.
     delayed: AtomicUsize,
-    /// Those whose delay is over and for whom there is no room yet; the first of them has the turn.
+    /// Those whose delay is over.
+    orders: Queue,
+    fundings: Queue,
+}
+
+/// Calls of one kind for which there is no room yet; the first of them has the turn.
+#[derive(Debug)]
+struct Queue {
+    /// They go on while fewer calls than this are under way.
+    below: usize,
     waiting: AtomicUsize,
     turn: Mutex<()>,
     /// A call has left.
     left: Notify,
+}
+
+impl Queue {
+    fn new(below: usize) -> Self {
+        Self { below, waiting: AtomicUsize::new(0), turn: Mutex::new(()), left: Notify::new() }
+    }
+
+    fn waiting(&self) -> usize {
+        self.waiting.load(Ordering::Relaxed)
+    }
+
+    /// What `below` is for a call that comes now: it passes nobody.
+    fn for_newcomers(&self) -> usize {
+        if self.waiting() > 0 { 0 } else { self.below }
+    }
 }
 
 #[derive(Debug)]
@@ -130,28 +164,39 @@ impl Room {
         taken
     }
 
-    fn for_orders(&self) -> usize {
-        self.most / 2
+    /// Takes a place when all who came to the queue before have one.
+    async fn take_in_turn(&self, queue: &Queue) {
+        let _waiting = Waiting::begin(&queue.waiting);
+        let _turn = queue.turn.lock().await;
+        // Only one ever waits here, so a call that leaves between the look and the wait is not missed.
+        while !self.take(queue.below) {
+            queue.left.notified().await;
+        }
     }
 
     fn leave(&self) {
         let before = self.under_way.fetch_sub(1, Ordering::Relaxed);
         if before >= self.most || !mistake!("admission.waiter_not_woken") {
-            self.left.notify_one();
+            self.fundings.left.notify_one();
+            self.orders.left.notify_one();
         }
+    }
+
+    fn may_delay(&self, orders: usize) -> bool {
+        self.delayed.load(Ordering::Relaxed) + orders <= self.most.saturating_mul(DELAYED_PER_CALL)
     }
 }
 
 impl Permit {
-    /// A bet delay begins: others have the room meanwhile. Where too many are delayed already, this one keeps it.
+    /// A bet delay begins: others have the room meanwhile, [however many](Admission::may_delay) are delayed. Whoever
+    /// kept it would keep it from those whose delay is over, and from all other markets of the cell.
     pub(super) fn begin_delay(&mut self) {
-        let room = &self.room;
-        if room.delayed.fetch_add(1, Ordering::Relaxed) < room.most.saturating_mul(DELAYED_PER_CALL) {
-            self.delayed = true;
-            room.leave();
-        } else {
-            room.delayed.fetch_sub(1, Ordering::Relaxed);
+        if mistake!("admission.room_kept_through_a_delay") && !self.room.may_delay(1) {
+            return;
         }
+        self.room.delayed.fetch_add(1, Ordering::Relaxed);
+        self.delayed = true;
+        self.room.leave();
     }
 
     /// The delay is over: waits for room, behind those whose delay ended before and in front of orders that
@@ -161,14 +206,9 @@ impl Permit {
             return;
         }
         let room = &self.room;
-        if room.waiting.load(Ordering::Relaxed) > 0 || !room.take(room.for_orders()) {
+        if !room.take(room.orders.for_newcomers()) {
             reached!("order.waited_for_room");
-            let _waiting = Waiting::begin(&room.waiting);
-            let _turn = room.turn.lock().await;
-            // Only one ever waits here, so a call that leaves between the look and the wait is not missed.
-            while !room.take(room.for_orders()) {
-                room.left.notified().await;
-            }
+            room.take_in_turn(&room.orders).await;
         }
         if !mistake!("admission.delayed_count_for_ever") {
             room.delayed.fetch_sub(1, Ordering::Relaxed);
@@ -187,36 +227,62 @@ impl Drop for Permit {
     }
 }
 
+/// What a call is told for which there is no room.
+pub(super) fn busy() -> ApiError {
+    reached!("busy.refused");
+    ApiError::Busy { retry_after_ms: 20 }
+}
+
 impl Admission {
     pub(super) fn new(limits: &Limits) -> Self {
         Self(Arc::new(Room {
             under_way: AtomicUsize::new(0),
             most: limits.calls_per_cell,
             delayed: AtomicUsize::new(0),
-            waiting: AtomicUsize::new(0),
-            turn: Mutex::new(()),
-            left: Notify::new(),
+            orders: Queue::new(limits.calls_per_cell / 2),
+            fundings: Queue::new(limits.calls_per_cell * 3 / 4),
         }))
     }
 
     pub(super) fn enter(&self, urgency: Urgency) -> Result<Permit, ApiError> {
         let room = &self.0;
         let most = match urgency {
-            // Whose delay is over has waited longer.
-            Urgency::NewOrder if room.waiting.load(Ordering::Relaxed) > 0 => 0,
-            Urgency::NewOrder => room.for_orders(),
-            Urgency::Funding => room.most * 3 / 4,
-            Urgency::Other if mistake!("admission.others_shed_like_orders") => room.for_orders(),
+            Urgency::NewOrder => room.orders.for_newcomers(),
+            Urgency::Funding => room.fundings.for_newcomers(),
+            Urgency::Other if mistake!("admission.others_shed_like_orders") => room.orders.below,
             Urgency::Other => room.most,
             Urgency::Operator => room.most + room.most.div_ceil(8),
         };
         let most = if mistake!("admission.no_limit") { usize::MAX } else { most };
-        if !seldom!("busy.at_once") && room.take(most) {
-            Ok(Permit { room: room.clone(), delayed: false })
-        } else {
-            reached!("busy.refused");
-            Err(ApiError::Busy { retry_after_ms: 20 })
+        if !seldom!("busy.at_once") && room.take(most) { Ok(self.permit()) } else { Err(busy()) }
+    }
+
+    /// Room for all parts of a call, or for none: of a call that is refused for want of room nothing is done.
+    pub(super) fn enter_all(&self, urgency: Urgency, parts: usize) -> Result<MostlyOne<Permit>, ApiError> {
+        (0..parts).map(|_| self.enter(urgency)).collect()
+    }
+
+    /// Room for a funding, in the order in which they come. As many may queue as calls may be under way.
+    pub(super) async fn enter_funding(&self) -> Result<Permit, ApiError> {
+        let (room, queue) = (&self.0, &self.0.fundings);
+        let queues = self.under_way() >= queue.for_newcomers() && queue.waiting() < room.most;
+        if !queues || mistake!("admission.funding_turned_away") {
+            return self.enter(Urgency::Funding);
         }
+        reached!("fund.waited_for_room");
+        // In a box, or every bet would take the memory for it.
+        Box::pin(timer::timeout(FUNDING_WAITS, room.take_in_turn(queue))).await.map_err(|_| busy())?;
+        Ok(self.permit())
+    }
+
+    /// Whether so many more orders may wait out a bet delay. Those that are taken in and have not begun theirs are not
+    /// counted: they are one roomful at most.
+    pub(super) fn may_delay(&self, orders: usize) -> bool {
+        self.0.may_delay(orders) || mistake!("admission.room_kept_through_a_delay")
+    }
+
+    fn permit(&self) -> Permit {
+        Permit { room: self.0.clone(), delayed: false }
     }
 
     pub(super) fn under_way(&self) -> usize {
@@ -231,6 +297,8 @@ impl Admission {
 
 #[cfg(test)]
 mod tests {
+    use futures::FutureExt;
+
     use super::*;
     use crate::domain::types::{AccountId, MarketId};
 
@@ -271,20 +339,36 @@ mod tests {
         let admission = Admission::new(&Limits { calls_per_cell: 4, ..Limits::default() });
         let mut all = Vec::new();
         for _ in 0..4 * DELAYED_PER_CALL {
+            assert!(admission.may_delay(1));
             let mut permit = admission.enter(Urgency::NewOrder).unwrap();
             permit.begin_delay();
             all.push(permit);
         }
         assert_eq!((admission.under_way(), admission.delayed()), (0, 4 * DELAYED_PER_CALL));
-        // One more than may be delayed stays where it was.
+        assert!(!admission.may_delay(1));
+        // As one that was taken in just before its market turned in play.
         let mut one_more = admission.enter(Urgency::NewOrder).unwrap();
         one_more.begin_delay();
-        assert_eq!((admission.under_way(), admission.delayed()), (1, 4 * DELAYED_PER_CALL));
+        assert_eq!((admission.under_way(), admission.delayed()), (0, 4 * DELAYED_PER_CALL + 1));
         one_more.end_delay().await;
         all[0].end_delay().await;
         assert_eq!((admission.under_way(), admission.delayed()), (2, 4 * DELAYED_PER_CALL - 1));
         drop((all, one_more));
         assert_eq!((admission.under_way(), admission.delayed()), (0, 0));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn fundings_queue_in_turn_but_not_too_many_nor_for_long() {
+        let admission = Admission::new(&Limits { calls_per_cell: 4, ..Limits::default() });
+        let mut others = admission.enter_all(Urgency::Funding, 3).unwrap();
+        let mut queue: Vec<_> = (0..4).map(|_| Box::pin(admission.enter_funding())).collect();
+        assert!(queue.iter_mut().all(|funding| funding.now_or_never().is_none()));
+        others.pop();
+        assert!(matches!(admission.enter_funding().now_or_never(), Some(Err(_))), "one too many, and it passes nobody");
+        let last_first = futures::future::join_all(queue.into_iter().rev()).await;
+        assert_eq!(last_first.iter().map(Result::is_ok).collect::<Vec<_>>(), [false, false, false, true]);
+        drop(last_first);
+        assert!(matches!(admission.enter_funding().now_or_never(), Some(Ok(_))), "nobody queues any more");
     }
 
     #[tokio::test]

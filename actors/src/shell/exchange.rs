@@ -8,7 +8,7 @@ use stakehold_raft::{CellId, Cells, NodeId, host::Host, mistake, seam::World, ti
 use tokio::sync::{Mutex, Semaphore, oneshot};
 
 use super::{
-    admission::{Limits, Urgency},
+    admission::{self, Limits, Permit, Urgency},
     audit::Auditor,
     desk::{Desk, ExchangeMachine, Landing, MostlyOne},
     feed::{MarketFeed, OUT_OF_TOUCH},
@@ -25,6 +25,7 @@ use crate::{
     api::{ApiError, Call, CancelReport, PlaceReport, Request, Response},
     domain::{
         command::{Command, Instruction, Replacement, Verdict},
+        market::Market,
         types::{AccountId, MarketId, OrderId, OrderRequest, OrderView, Refusal},
     },
 };
@@ -236,7 +237,7 @@ impl Exchange {
                     plain_or_view(self.market_command(desk, market, command).await?, desk, Some(market))
                 }
                 Some((Owner::Wallet(account), command @ Command::CancelEverywhere { .. })) => {
-                    plain(self.wallet_command(desk, account, command)?.await?)?;
+                    plain(self.wallet_command(desk, account, command).await?)?;
                     // Each market cancels when the word reaches it. Who is answered and bets again would have that
                     // cancelled, too, where the word comes later than the bet.
                     let others = self.cells.all().filter(|cell| *cell != desk.id);
@@ -248,7 +249,7 @@ impl Exchange {
                     Ok(Response::Cancelled { reports: Vec::new(), funds_pending })
                 }
                 Some((Owner::Wallet(account), command)) => {
-                    let verdict = self.wallet_command(desk, account, command)?.await?;
+                    let verdict = self.wallet_command(desk, account, command).await?;
                     let shows_account = matches!(
                         (&verdict, &request),
                         (Verdict::Done, Request::CreateAccount { .. })
@@ -330,9 +331,11 @@ impl Exchange {
             return Err(Failure::NotLeader(self.host.leader_of(desk.id).map(|NodeId(n)| n)));
         }
         self.room_for_orders()?;
-        // Room for all of them, or for none: of a call that is refused for want of room nothing is done.
-        let room = || desk.admission.enter(Urgency::NewOrder);
-        let permits = std::iter::repeat_with(room).take(instructions.len()).collect::<Result<MostlyOne<_>, _>>()?;
+        let is_delayed = || desk.read(|cell| cell.market(market).map_or(0, Market::bet_delay_ms)) > 0;
+        if !desk.admission.may_delay(instructions.len()) && is_delayed() {
+            return Err(admission::busy().into());
+        }
+        let permits = desk.admission.enter_all(Urgency::NewOrder, instructions.len())?;
         let line = Line::form(instructions.len());
         let sent = instructions.into_iter().zip(line).zip(permits).map(|((instruction, line), permit)| {
             let (reply, receiver) = oneshot::channel();
@@ -358,27 +361,37 @@ impl Exchange {
         market: MarketId,
         command: Command,
     ) -> Result<Verdict, Failure> {
+        let permit = desk.admission.enter(Urgency::of(&command))?;
+        self.ask_market(desk, market, command, permit).await
+    }
+
+    async fn ask_market(
+        &self,
+        desk: &Arc<Desk>,
+        market: MarketId,
+        command: Command,
+        permit: Permit,
+    ) -> Result<Verdict, Failure> {
         if mistake!("disk.full_refuses_cancels") {
             self.room_for_orders()?;
         }
-        let permit = desk.admission.enter(Urgency::of(&command))?;
         let (reply, receiver) = oneshot::channel();
         desk.to_market(market, |busy| MarketMessage::Command { command, reply, permit, busy })?;
         receiver.await.map_err(|_| Failure::NotLeader(None))?
     }
 
+    async fn wallet_command(&self, desk: &Arc<Desk>, account: AccountId, command: Command) -> Result<Verdict, Failure> {
+        let permit = desk.admission.enter(Urgency::of(&command))?;
+        Self::ask_wallet(desk, account, command, permit)?.await
+    }
+
     /// Hands a command to the wallet's actor at once; what is returned waits for its verdict.
-    pub(super) fn wallet_command(
-        &self,
+    pub(super) fn ask_wallet(
         desk: &Arc<Desk>,
         account: AccountId,
         command: Command,
+        permit: Permit,
     ) -> Result<impl Future<Output = Result<Verdict, Failure>> + use<>, Failure> {
-        let urgency = Urgency::of(&command);
-        if urgency == Urgency::Funding {
-            self.room_for_orders()?;
-        }
-        let permit = desk.admission.enter(urgency)?;
         let (reply, receiver) = oneshot::channel();
         desk.to_wallet(account, |busy| WalletMessage { command, reply, permit, busy })?;
         Ok(async { receiver.await.map_err(|_| Failure::NotLeader(None))? })
@@ -393,10 +406,16 @@ impl Exchange {
     ) -> Result<Response, Failure> {
         let mut reports = Vec::with_capacity(orders.len());
         let mut money = crate::domain::types::Minor::ZERO;
-        let verdicts = futures::future::join_all(orders.into_iter().map(|order| {
+        // A reduction cannot be asked for again: with room for only some, its client would not know which were made.
+        let permits: MostlyOne<_> = if mistake!("cancel.taken_in_by_halves") {
+            orders.iter().map(|_| desk.admission.enter(Urgency::Other)).collect()
+        } else {
+            desk.admission.enter_all(Urgency::Other, orders.len())?.into_iter().map(Ok).collect()
+        };
+        let verdicts = futures::future::join_all(orders.into_iter().zip(permits).map(|(order, permit)| async move {
             let command =
                 Command::Cancel { account, market, which: order.which, reduction: order.reduction, in_funding: false };
-            self.market_command(desk, market, command)
+            self.ask_market(desk, market, command, permit?).await
         }))
         .await;
         let verdicts = if mistake!("cancel.part_is_nothing") {

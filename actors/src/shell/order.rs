@@ -42,6 +42,9 @@ type Signal = Shared<oneshot::Receiver<()>>;
 pub(super) struct Line {
     /// Of the order before: it is on its way; nothing can come before what follows it any longer.
     before: Option<(Signal, Signal)>,
+    /// Of the order before: it has room, or its place in the queue for it.
+    before_queued: Option<oneshot::Receiver<()>>,
+    queued: Option<oneshot::Sender<()>>,
     sent: Option<oneshot::Sender<()>>,
     passed: Option<oneshot::Sender<()>>,
     /// What the first was told for which there was no room. None for an order that is alone.
@@ -58,6 +61,8 @@ impl Line {
             let ((sent, is_sent), (passed, has_passed)) = (oneshot::channel(), oneshot::channel());
             (line[second - 1].sent, line[second - 1].passed) = (Some(sent), Some(passed));
             line[second].before = Some((is_sent.shared(), has_passed.shared()));
+            let (queued, is_queued) = oneshot::channel();
+            (line[second - 1].queued, line[second].before_queued) = (Some(queued), Some(is_queued));
         }
         line
     }
@@ -79,6 +84,17 @@ impl Line {
 
     // A signal that is dropped says the same as one that is given: that order is out of the way.
 
+    /// Takes room again after a bet delay, right behind the order before. Sooner, it could keep that one from the room
+    /// it needs; later, it would fall behind all whose delay has ended meanwhile.
+    async fn queue(&mut self, permit: &mut Permit) {
+        if let Some(queued) = self.before_queued.take() {
+            let _ = queued.await;
+        }
+        // It has its place before whoever waits for this runs.
+        self.queued.take();
+        permit.end_delay().await;
+    }
+
     async fn until_sent(&self) {
         if let Some((sent, _)) = self.before.as_ref().filter(|_| !mistake!("order.sends_without_waiting")) {
             let _ = sent.clone().await;
@@ -92,6 +108,7 @@ impl Line {
     }
 
     fn sent(&mut self) {
+        self.queued.take();
         self.sent.take();
     }
 
@@ -176,10 +193,9 @@ impl Run {
             } else if mistake!("order.cancel_in_its_delay_overlooked") {
                 self.admission.cancel_epoch = now().cancel_epoch;
             }
+            self.line.queue(permit).await;
         }
         self.line.until_sent().await;
-        // Only now: whoever took room and waited for the one in front could keep it from the room it needs.
-        permit.end_delay().await;
         // Where nothing was waited for, nothing has changed.
         if !self.delay.is_zero() || self.line.follows_another() {
             needed = look(&self.instruction);

@@ -254,7 +254,11 @@ impl Exchange {
 
     async fn fund_here(&self, cell: CellId, fund: &Fund, request_id: u64) -> Result<(), Failure> {
         let desk = self.desk(cell)?;
-        let verdict = self.wallet_command(desk, fund.instruction.account(), Command::Fund(fund.clone()))?;
+        self.room_for_orders()?;
+        let permit = desk.admission.enter_funding().await?;
+        // The disk may have filled while it queued.
+        self.room_for_orders()?;
+        let verdict = Self::ask_wallet(desk, fund.instruction.account(), Command::Fund(fund.clone()), permit)?;
         match verdict.await? {
             Verdict::Funding => {
                 let OrderKey { account, market, reference, index } = fund.instruction.key();

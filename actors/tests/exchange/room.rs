@@ -1,25 +1,26 @@
 //! More orders at once than a cell has room for: 2,048 new ones, and 3,072 together with their fundings.
 
+use std::time::Duration;
+
 use stakehold_actors::{
     api::{ApiError, Request, Response},
-    domain::types::Side,
+    domain::types::{AccountId, MarketId, Side},
 };
-use stakehold_raft::{Cells, ids::kind};
+use stakehold_raft::{Cells, disk::Faults, ids::kind};
+use tokio::time::{Instant, sleep};
 
 use crate::{account, assert_audit_is_zero, market, order, reference, support::Cluster};
 
+const ORDERS: usize = 200;
+
 /// Eleven calls of 200 orders: each is placed whole and in its order, or not at all. How many are told to be busy.
 async fn turned_away(wallet_beside_market: bool) -> usize {
-    const ORDERS: usize = 200;
     let cells = if wallet_beside_market { 1 } else { 2 };
     let cluster = Cluster::start(cells).await;
     let market = market(&cluster, 1).await;
     let is_beside = |id: &u64| market.cell() == Some(Cells::new(cells).unwrap().cell_of(kind::ACCOUNT, *id).0);
     let ada = account(&cluster, (17..99).find(|id| is_beside(id) == wallet_beside_market).unwrap(), 10_000_000).await;
-    let calls = (0..11).map(|call| {
-        let orders = vec![order(1, Side::Back, 300, 200); ORDERS];
-        cluster.call(1, Request::Place { account: ada, market, reference: reference(&format!("c{call}")), orders })
-    });
+    let calls = (0..11).map(|call| cluster.call(1, ladder(ada, market, call)));
     let answers = futures::future::join_all(calls).await;
     let Ok(Response::Orders(mut all)) = cluster.call(2, Request::ListOrders { account: ada, market: None }).await
     else {
@@ -43,6 +44,46 @@ async fn of_a_call_that_finds_no_room_nothing_is_placed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_order_passes_one_whose_funding_finds_no_room() {
-    assert_eq!(turned_away(true).await, 3, "one for its orders, and two for their first funding");
+async fn what_was_taken_in_is_not_turned_away_for_its_funding() {
+    assert_eq!(turned_away(true).await, 1, "half of the fundings have to queue");
+}
+
+/// A call of [`ORDERS`] orders, of which each needs money.
+fn ladder(account: AccountId, market: MarketId, call: u32) -> Request {
+    let orders = vec![order(1, Side::Back, 300, 200); ORDERS];
+    Request::Place { account, market, reference: reference(&format!("c{call}")), orders }
+}
+
+/// Calls come a millisecond apart, in virtual time, and far quicker than the disks serve them. 32,768 orders may be
+/// in a bet delay.
+#[tokio::test(start_paused = true)]
+async fn a_rush_in_play_is_served_in_turn_or_refused_at_once_and_leaves_its_room_to_others_in_the_delay() {
+    const DELAY: Duration = Duration::from_secs(12);
+    let cluster = &Cluster::start(1).await;
+    let (hot, calm) = (market(cluster, 1).await, market(cluster, 2).await);
+    let mut accounts = Vec::new();
+    for id in 1..=180 {
+        accounts.push(account(cluster, id, 1_000_000).await);
+    }
+    cluster.call(1, Request::TurnInPlay { market: hot, bet_delay_s: DELAY.as_secs() as u16 }).await.expect("in play");
+    let sync = Duration::from_millis(20);
+    (1..=3).for_each(|node| cluster.disk(node).set_faults(Faults { sync_delay: (sync, sync), ..Faults::default() }));
+    let began = Instant::now();
+    let calls = accounts.iter().zip(1..).map(|(account, call)| async move {
+        sleep(Duration::from_millis(call.into())).await;
+        let market = if call < 180 { hot } else { calm };
+        (cluster.call(1, ladder(*account, market, call)).await, began.elapsed())
+    });
+    let mut answers = futures::future::join_all(calls).await;
+    let (elsewhere, after) = answers.pop().unwrap();
+    assert!(elsewhere.is_ok() && after < DELAY, "{elsewhere:?} after {after:?}");
+    for (answer, after) in answers.split_off(32_768 / ORDERS) {
+        assert!(matches!(answer, Err(ApiError::Busy { .. })) && after < DELAY, "{answer:?} after {after:?}");
+    }
+    let placed = answers.into_iter().flat_map(|(answer, _)| match answer {
+        Ok(Response::Placed { reports, .. }) => reports,
+        other => panic!("{other:?}"),
+    });
+    assert!(placed.map(|report| report.outcome.expect("it rests").order).is_sorted(), "priority is by the delay's end");
+    assert_audit_is_zero(cluster).await;
 }
