@@ -4,13 +4,14 @@
 //! - [`node`]: a node's disk and its lives. `seam`: the world it sees. [`wires`]: what is between nodes.
 //! - `alarms`: when a node has something to do by itself. `told`: what an entry is, as the trace says it.
 //! - [`clients`]: who asks. [`watch`]: who looks. `asked`, `delays`, `overdue`: what commands are held against;
-//!   `answers`, `missed`, `room`, `served`, `outages`, `i8_verdicts`, `i8_reads`, `history`, `feeds`: what answers,
-//!   feeds and leaders are; `memory`: what logs find again.
+//!   `answers`, `missed`, `room`, `backlog`, `served`, `outages`, `i8_verdicts`, `i8_reads`, `history`, `feeds`: what
+//!   answers, feeds and leaders are; `memory`: what logs find again.
 //! - [`coverage`]: what was tried.
 
 mod alarms;
 mod answers;
 mod asked;
+mod backlog;
 pub mod clients;
 pub mod coverage;
 mod delays;

@@ -5,7 +5,8 @@
 //!   `programs`: which program nodes run, and when they get another. `absences`: who is missing on a day on which
 //!   nothing else is wrong. `onlookers`: who looks where something is wrong, and `echoes`: who says it twice.
 //!   `relapses`: who dies again while he starts. `decay`: what rots under nodes that run. `stalls`: who reads slowly.
-//!   `herds`: many who ask for the same at once, and `pollers`: who asks for it all day.
+//!   `herds`: many who ask for the same at once, and `pollers`: who asks for it all day. `rushes`: who bets
+//!   after a goal.
 
 mod absences;
 mod decay;
@@ -19,6 +20,7 @@ mod pollers;
 mod profile;
 mod programs;
 mod relapses;
+mod rushes;
 pub mod scenarios;
 mod stalls;
 mod workload;
@@ -144,6 +146,9 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     let mut poll = Rng::new(rng::of(seed, &[0x9011]));
     if poll.percent(profile.polling) {
         steps.extend(pollers::steps(&profile, &steps, &mut poll));
+    }
+    if profile.rush {
+        steps.extend(rushes::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x60A1]))));
     }
     if decays {
         profile.tuning.scrub_ms = Some(*rot.pick(&decay::SCRUB_MS));

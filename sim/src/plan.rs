@@ -100,6 +100,9 @@ impl Setup {
         if !(matches!(nodes, 1 | 3..=NODES_MAX) && cells.is_power_of_two() && *cells <= 1_024) {
             return Err(format!("{nodes} nodes and {cells} cells are no cluster"));
         }
+        if tuning.replicas.is_some_and(|replicas| replicas < 3 || replicas.is_multiple_of(2)) {
+            return wrong("`replicas` is an odd number, three at least");
+        }
         if self.until_ms > MS_MAX || self.rest_ms > MS_MAX {
             return wrong(&format!("`until_ms` and `rest_ms` are at most {MS_MAX}"));
         }

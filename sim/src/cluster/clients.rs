@@ -428,9 +428,8 @@ impl Clients {
         if now < until {
             return self.later(until, Todo::Tire(attempt));
         }
-        let patience_ms = self.service.patience_beside(delay_ms, call.patience_ms());
-        let asked = Try { request, node: *node, at: *at, patience_ms };
-        if let Err(violation) = self.service.gave_up(asked) {
+        let asked = Try { request, node: *node, at: *at, patience_ms: call.patience_ms() };
+        if let Err(violation) = self.service.gave_up(self.service.after_delay(asked, delay_ms)) {
             watch.violated(violation);
         }
         self.give_up(now, attempt);
@@ -468,7 +467,7 @@ impl Clients {
         };
         let request = call.request.as_ref().expect("it was asked");
         let delay_ms = delay_ms(request, at, watch);
-        let tried = Try { request, node, at, patience_ms: self.service.patience_beside(delay_ms, call.patience_ms()) };
+        let tried = self.service.after_delay(Try { request, node, at, patience_ms: call.patience_ms() }, delay_ms);
         let no_room = watch.has_shed(node, at, request);
         let served = self.service.answered(tried, &answer, now, no_room);
         // By whose clock a call has no time left, nobody can say when clocks are wrong.

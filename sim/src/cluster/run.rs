@@ -205,7 +205,7 @@ impl Run {
             extra: vec![CellId::META],
             congested_at: CONGESTED_AT,
             snapshot_stall: SNAPSHOT_STALL,
-            ..HostConfig::new(cells, ids.iter().copied())
+            ..setup.tuning.applied_to(HostConfig::new(cells, ids.iter().copied()))
         };
         let choice = |what: u64, id: &NodeId| rng::of(setup.choices, &[what, u64::from(id.0)]);
         let pace = |id: &NodeId| EVEN_PACE - drift + choice(0xD21F, id) % (2 * drift + 1);

@@ -14,6 +14,7 @@ use stakehold_raft::{CellId, Cells, NodeId, ids::kind};
 use super::{
     EVEN_PACE,
     asked::{GRAIN_MS, once},
+    backlog::Backlog,
     outages::{Down, Hit, Outages},
     room::{MISSING_MS, looks_back},
 };
@@ -32,6 +33,9 @@ const TURNS: u64 = 20;
 /// marker, its own for every cell, theirs for each other), each behind a round that has just begun: 16. The markers
 /// between them: 2. Asking for a part that was just not ready: 3.
 const AUDIT_TURNS: u64 = 25;
+/// So long an order has its room: to its wallet and back (2), and a commit in either cell, each behind a round that has
+/// just begun (8).
+const ROOMFUL_TURNS: u64 = 10;
 const WINDOW_US: u64 = 10_000;
 /// Whoever waits less may have too little patience for several cells and a slow network.
 const PATIENT_MS: u64 = 2_000;
@@ -63,6 +67,7 @@ pub struct Service {
     /// When audits were asked for, the earliest first.
     audits: Vec<u64>,
     outages: Outages,
+    backlog: Backlog,
 }
 
 /// One try of a call.
@@ -93,6 +98,7 @@ impl Service {
             led: BTreeMap::new(),
             audits: Vec::new(),
             outages: Outages::new(setup),
+            backlog: Backlog::new(setup),
         }
     }
 
@@ -123,8 +129,23 @@ impl Service {
     }
 
     /// What is left of a client's patience when slow timers have made a bet delay of `delay_ms` longer than it is.
-    pub fn patience_beside(&self, delay_ms: u64, patience_ms: u64) -> u64 {
+    fn patience_beside(&self, delay_ms: u64, patience_ms: u64) -> u64 {
         patience_ms.saturating_sub(self.overrun_ms(delay_ms))
+    }
+
+    /// The try with what is left of its patience after a bet delay of `delay_ms`, and the queue behind that.
+    pub fn after_delay<'a>(&self, asked: Try<'a>, delay_ms: u64) -> Try<'a> {
+        let patience_ms = self.patience_beside(delay_ms, asked.patience_ms);
+        Try { patience_ms: patience_ms.saturating_sub(self.queued_us(asked, delay_ms) / 1_000), ..asked }
+    }
+
+    /// How long it may have [queued](Backlog) by now. Where packets are lost, nobody knows how long a roomful takes.
+    fn queued_us(&self, asked: Try<'_>, delay_ms: u64) -> u64 {
+        if delay_ms == 0 {
+            return 0;
+        }
+        let roomfuls = self.backlog.roomfuls_ahead(asked.request, asked.at + delay_ms * 1_000);
+        self.turn_us.unwrap_or(u64::MAX).saturating_mul(roomfuls * ROOMFUL_TURNS)
     }
 
     fn overrun_ms(&self, delay_ms: u64) -> u64 {
@@ -200,6 +221,7 @@ impl Service {
                 Err(self.unserved(asked, "was told that a volume of the history is missing"))
             }
             Ok(_) => {
+                self.backlog.served(asked.request, asked.at, now);
                 if let Some(cell) = decided_in(self.cells, asked.request) {
                     self.led.insert((asked.node, cell), asked.at);
                 }
@@ -245,7 +267,7 @@ impl Service {
             Request::Audit => AUDIT_TURNS,
             _ => TURNS,
         };
-        let most = self.turn_us? * turns;
+        let most = self.turn_us? * turns + self.queued_us(asked, delay_ms);
         (took > most && self.promptly).then(|| format!("after {took} us, and {most} are enough"))
     }
 

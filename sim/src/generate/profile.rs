@@ -72,6 +72,8 @@ pub struct Profile {
     pub patience_ms: u64,
     /// Of a hundred markets, those that turn in-play.
     pub in_play: u64,
+    /// Whether one more does, and gets more orders than may be in a bet delay. Only for cells with little room.
+    pub rush: bool,
     /// Calls with something in them that makes no sense; of a hundred calls, one more.
     pub extremes: usize,
 }
@@ -92,6 +94,12 @@ impl Profile {
         for days in [&mut self.herding, &mut self.polling].into_iter().filter(|days| **days < 100) {
             *days = 0;
         }
+    }
+
+    /// Cells take in so many calls, with a queue in the proportion of a real node's. In a shorter one the rest of a
+    /// call that was begun may find no room until its deadline.
+    pub fn make_room_for(&mut self, calls: usize) {
+        (self.tuning.calls_per_cell, self.tuning.max_queue) = (calls, 2 * calls);
     }
 
     /// There and back takes longer than the usual heartbeat, and the operator has done what nodes tell him then.

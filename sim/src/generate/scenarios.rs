@@ -19,7 +19,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 27] = [
+pub const SCENARIOS: [Scenario; 31] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -111,6 +111,21 @@ pub const SCENARIOS: [Scenario; 27] = [
         make: overload,
     },
     Scenario {
+        name: "in-play-rush",
+        what: "more orders than may wait out a bet delay, and no fault that would excuse anything",
+        make: in_play_rush,
+    },
+    Scenario {
+        name: "little-room",
+        what: "a swarm with a surge or a rush, and cells that take in few calls",
+        make: little_room,
+    },
+    Scenario {
+        name: "short-logs",
+        what: "a swarm in which logs keep next to nothing: whoever misses a moment is sent a snapshot",
+        make: short_logs,
+    },
+    Scenario {
         name: "old-copies",
         what: "a swarm in which nodes are started on older copies of their disks, when the others can make up for it",
         make: old_copies,
@@ -125,6 +140,7 @@ pub const SCENARIOS: [Scenario; 27] = [
         what: "a node comes back far behind, or with nothing, to peers whose disks read slowly, and all are served",
         make: catching_up,
     },
+    Scenario { name: "five-replicas", what: "a swarm whose cells have five replicas each", make: five_replicas },
     Scenario { name: "one-node", what: "a swarm of one node: no replica makes up for what it loses", make: one_node },
     Scenario {
         name: "many-nodes",
@@ -152,6 +168,7 @@ fn tuning(rng: &mut Rng) -> Tuning {
         segment_bytes: *rng.pick(&[256 << 10, 512 << 10, 1 << 20]),
         pipes: None,
         scrub_ms: None,
+        replicas: None,
         heartbeat_ms: 100,
         election_ms: (USUAL_ELECTION_MS / 2, USUAL_ELECTION_MS),
         calls_per_cell: *rng.pick(&[256, 1_024, 4_096]),
@@ -203,6 +220,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         repeats: 5,
         patience_ms: 5_000,
         in_play: 40,
+        rush: false,
         extremes: 10,
     }
 }
@@ -283,21 +301,39 @@ fn swarm(rng: &mut Rng) -> Profile {
         repeats: *rng.pick(&[0, 5, 30]),
         patience_ms: *rng.pick(&[300, 1_500, 5_000]),
         in_play: *rng.pick(&[0, 40, 100]),
+        rush: false,
         extremes: 10,
         tuning: tuning(rng),
     }
 }
 
 fn overload(rng: &mut Rng) -> Profile {
-    // Nothing is in play: after a bet delay orders queue for room, and no oracle knows how long that may take.
-    let mut profile = Profile { rate: 100, surge: 20, in_play: 0, until_ms: 10_000, ..swarm(rng) };
+    let mut profile = Profile { rate: 100, surge: 20, until_ms: 10_000, ..swarm(rng) };
     profile.no_surprises();
     profile.nothing_else_is_wrong();
     profile.upgrade = Some(Upgrade::Over);
-    profile.tuning.calls_per_cell = *rng.pick(&[32, 64, 128, 256]);
-    // As a real node's. In a shorter one the rest of a call that was begun may find no room until its deadline.
-    profile.tuning.max_queue = 2 * profile.tuning.calls_per_cell;
+    profile.make_room_for(*rng.pick(&[32, 64, 128, 256]));
     profile
+}
+
+fn in_play_rush(rng: &mut Rng) -> Profile {
+    let mut profile = Profile { rush: true, rate: 30, surge: 1, until_ms: 15_000, ..overload(rng) };
+    profile.make_room_for(*rng.pick(&[32, 64]));
+    profile
+}
+
+fn little_room(rng: &mut Rng) -> Profile {
+    let mut profile = Profile { rate: 50, surge: 20, until_ms: 12_000, short_handed: 0, ..swarm(rng) };
+    profile.make_room_for(*rng.pick(&[32, 64]));
+    if rng.percent(50) { Profile { rush: true, surge: 1, ..profile } } else { profile }
+}
+
+fn short_logs(rng: &mut Rng) -> Profile {
+    let mut profile = if rng.percent(25) { old_copies(rng) } else { Profile { short_handed: 0, ..swarm(rng) } };
+    (profile.tuning.snapshot_every, profile.tuning.keep_log) = (*rng.pick(&[3, 8]), *rng.pick(&[1, 4, 10]));
+    // A follower that is ahead of its disk, and dies so.
+    profile.faults.extend([Kind::FullDisk, Kind::SlowDisk, Kind::PowerLoss]);
+    Profile { rate: profile.rate.min(50), surge: profile.surge.min(5), cells: profile.cells.min(4), ..profile }
 }
 
 fn cup_final(rng: &mut Rng) -> Profile {
@@ -506,6 +542,12 @@ fn catching_up(rng: &mut Rng) -> Profile {
     (profile.tuning.snapshot_every, profile.tuning.keep_log) = (profile.tuning.snapshot_every.min(50), 20);
     profile.nothing_else_is_wrong();
     Profile { promise: Some(Promise::Straggler), rate: profile.rate.min(100), ..profile }
+}
+
+fn five_replicas(rng: &mut Rng) -> Profile {
+    let mut profile = Profile { nodes: *rng.pick(&[5, 5, 7]), short_handed: 40, ..swarm(rng) };
+    profile.tuning.replicas = Some(5);
+    Profile { cells: profile.cells.min(8), rate: profile.rate.min(100), ..profile }
 }
 
 fn one_node(rng: &mut Rng) -> Profile {

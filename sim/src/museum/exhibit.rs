@@ -85,6 +85,8 @@ pub enum Need {
     Mishaps,
     /// Few calls may be under way in a cell.
     SmallQueues,
+    /// More orders than may wait out a bet delay, and nothing else.
+    Rush,
     /// So many bets that more waits for a cell that is out of reach than a stream takes.
     Congestion,
     /// References come again: with the same content, with another, and at other nodes.

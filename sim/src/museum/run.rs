@@ -265,6 +265,11 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
                 profile.rate = 160;
             }
             Need::SmallQueues => (profile.tuning.calls_per_cell, profile.tuning.max_queue) = (16, 16),
+            Need::Rush => {
+                (profile.rush, profile.rate, profile.net.lost) = (true, 20, 0);
+                profile.nothing_else_is_wrong();
+                profile.make_room_for(32);
+            }
             Need::Congestion => (profile.rate, profile.cells) = (400, 2),
             Need::Retries => profile.repeats = 40,
             Need::Herds => profile.herding = 100,

@@ -25,6 +25,9 @@ pub struct Tuning {
     /// Between two times that a node reads its disk back. None: as long as a real node's, and longer than most plans.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scrub_ms: Option<u64>,
+    /// Of each cell, as far as there are nodes. None: three.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicas: Option<usize>,
 }
 
 /// How much may be under way at once: see [`HostConfig`]. A real node's are full only under more load than a plan has.
@@ -74,6 +77,7 @@ impl Tuning {
             max_queue: self.max_queue,
             snapshot_chunk: self.snapshot_chunk,
             scrub_every: self.scrub_ms.map_or(config.scrub_every, ms),
+            replicas: self.replicas.unwrap_or(config.replicas),
             ..config
         };
         let Some(pipes) = self.pipes else { return config };
