@@ -146,6 +146,12 @@ mod tests {
         episode(65_798).unwrap_or_else(|failure| panic!("{failure}"));
     }
 
+    /// What is left of a stopped write has the number of that batch, and names another group.
+    #[test]
+    fn a_lost_segment_of_one_batch_may_be_anybodys() {
+        episode(427_583).unwrap_or_else(|failure| panic!("{failure}"));
+    }
+
     #[test]
     fn everything_happens_and_nothing_is_lost() {
         let mut counts = Counts::new();

@@ -10,7 +10,7 @@ use bytes::Bytes;
 
 use super::{
     Group, GroupState, Position, Record,
-    batch::{BLOCK, Bad, Item, segment_file},
+    batch::{BLOCK, Bad, Header, Item, segment_file},
     book::{Book, Op},
     frame::{self, Checkpoint, Frame},
     labels::{Mark, SLOTS},
@@ -110,7 +110,7 @@ impl<'a> Fold<'a> {
                 Item::Good { header, body, groups } => match frame::decode(&data[body]) {
                     Some(frames) => {
                         let end = header.place.offset + header.extent();
-                        self.good(header.number, header.place, end, frames);
+                        self.good(&header, end, frames);
                         self.last_groups = groups;
                         if last_good == Some(n) {
                             let mut batch = data[header.place.offset as usize..end as usize].to_vec();
@@ -131,12 +131,13 @@ impl<'a> Fold<'a> {
         }
     }
 
-    fn good(&mut self, number: u64, place: Position, end: u64, frames: Vec<(Group, Frame)>) {
+    fn good(&mut self, header: &Header, end: u64, frames: Vec<(Group, Frame)>) {
+        let Header { number, place, durable, .. } = *header;
         let base = self.expected.is_none() && self.pending.is_empty();
         let expected =
             self.expected.unwrap_or(if base { number } else { self.first_pending().min(number.saturating_sub(1)) });
         if number > expected {
-            self.missing(expected, number - 1);
+            self.missing(expected, number - 1, Some(durable.segment));
         } else if number < expected {
             self.lose(format!("{}: batch {number} lies where batch {expected} belongs", self.at(place)));
         }
@@ -265,7 +266,7 @@ impl<'a> Fold<'a> {
             Tail { next: first, cut_bytes, cut: true, clean: self.pending.is_empty() }
         } else {
             let through = rotten.into_iter().fold(proven.max(first), u64::max);
-            self.missing(if beginning_gone { 1 } else { first }, through);
+            self.missing(if beginning_gone { 1 } else { first }, through, None);
             // A stopped write behind what is missing is cut, too: its number is taken again.
             let next = if mistake!("wal.stopped_write_missed") { through.max(highest) + 1 } else { through + 1 };
             Tail { next, cut_bytes: 0, cut: false, clean: false }
@@ -296,8 +297,9 @@ impl<'a> Fold<'a> {
         }
     }
 
-    /// Batches `first..=last` were durable and are gone: whose were they?
-    fn missing(&mut self, first: u64, last: u64) {
+    /// Batches `first..=last` were durable and are gone: whose were they? A batch that follows them says which segment
+    /// the log had `reached`.
+    fn missing(&mut self, first: u64, last: u64, reached: Option<u64>) {
         let before = self.last_good.map(|place| place.segment);
         self.book.hole(self.pending.last().map(|(segment, _)| *segment).or(before).unwrap_or_default());
         let tells = |mark: &Mark| !mark.groups.is_empty() && (first..=last).contains(&mark.number);
@@ -307,7 +309,7 @@ impl<'a> Fold<'a> {
         let marked =
             self.marks.iter().flatten().filter(|mark| tells(mark)).map(|mark| (mark.number, Some(&mark.groups)));
         let strays = self.strays.iter().map(|(number, groups)| (*number, groups.as_ref()));
-        let rotten = self.claims(false, first..=last);
+        let rotten = self.claims(false, first..=last, reached);
         let sure: Vec<_> = strays.chain(rotten).chain(marked).collect();
         let mut owners: BTreeMap<u64, BTreeSet<Group>> = BTreeMap::new();
         for (number, groups) in &sure {
@@ -320,7 +322,7 @@ impl<'a> Fold<'a> {
             let open = |number: &u64| {
                 sure.iter().all(|(other, _)| other != number) || mistake!("wal.remains_name_the_missing")
             };
-            for (number, groups) in self.claims(true, first..=last).filter(|(number, _)| open(number)) {
+            for (number, groups) in self.claims(true, first..=last, reached).filter(|(number, _)| open(number)) {
                 match groups {
                     Some(groups) => owners.insert(number, groups.clone()),
                     None => owners.remove(&number),
@@ -352,18 +354,20 @@ impl<'a> Fold<'a> {
     /// The numbers of what did not read back and looks `torn`, or does not, and whose each was if that can be believed.
     ///
     /// The number of a stopped write is taken again in the next segment, and its remains may rot and look like a batch
-    /// that was durable. So nothing is believed where a later segment may have had the same of the `missing` numbers.
+    /// that was durable. So nothing is believed where a later segment may have had the same of the `missing` numbers,
+    /// even if nothing is left of it but that the log had `reached` it.
     fn claims(
         &self,
         torn: bool,
         missing: RangeInclusive<u64>,
+        reached: Option<u64>,
     ) -> impl Iterator<Item = (u64, Option<&BTreeSet<Group>>)> {
         self.pending.iter().filter(move |(_, bad)| bad.torn == torn).filter_map(move |(segment, bad)| {
             let (number, groups) = bad.batch.as_ref()?;
             let may_be_it = |bad: &Bad| bad.batch.as_ref().map_or(!bad.torn, |(other, _)| other == number);
             let has_rival = self.pending.iter().any(|(later, bad)| later > segment && may_be_it(bad));
             let went_on = |mark: &Mark| missing.contains(&mark.number) && mark.durable.segment > *segment;
-            let is_doubtful = has_rival || self.marks.iter().flatten().any(went_on);
+            let is_doubtful = has_rival || reached > Some(*segment) || self.marks.iter().flatten().any(went_on);
             Some((*number, groups.as_ref().filter(|_| !is_doubtful || mistake!("wal.remains_name_the_missing"))))
         })
     }

@@ -133,3 +133,27 @@ fn an_old_mark_does_not_answer_for_the_unreadable_beginning_of_a_later_segment()
         assert!(is_missed(&found, 1) && is_missed(&found, 2), "{found:?}");
     });
 }
+
+/// The segment that is gone had one batch, which took the number of a stopped write and replaced an entry: no later
+/// checkpoint differs for that.
+#[test]
+fn a_stopped_write_does_not_answer_for_the_segment_behind_it_that_is_gone() {
+    run(async {
+        let disk = MemDisk::new(1);
+        for (term, segment) in [(1, SEGMENT), (2, SECOND)] {
+            let (wal, _) = open(&disk, roomy()).await;
+            put(&wal, 2, entries(0, 0, term, 10)).await.unwrap();
+            put(&wal, 1, vote("stopped")).await.unwrap();
+            disk.kill();
+            disk.cut(segment, BLOCK + BLOCK / 2);
+            disk.take(|name| name == MARK);
+        }
+        let (wal, found) = open(&disk, roomy()).await;
+        assert!(!is_missed(&found, 2), "{found:?}");
+        put(&wal, 3, vote("later")).await.unwrap();
+        wal.close().await;
+        disk.take(|name| name == SECOND || name == MARK);
+        let (_, found) = open(&disk, roomy()).await;
+        assert!(is_missed(&found, 2), "{found:?}");
+    });
+}
