@@ -140,9 +140,10 @@ fn an_old_mark_does_not_answer_for_the_unreadable_beginning_of_a_later_segment()
 fn a_stopped_write_does_not_answer_for_the_segment_behind_it_that_is_gone() {
     run(async {
         let disk = MemDisk::new(1);
-        for (term, segment) in [(1, SEGMENT), (2, SECOND)] {
+        // Entry 0 is not replaced, and keeps the first segment.
+        for (first, term, segment) in [(0, 1, SEGMENT), (1, 2, SECOND)] {
             let (wal, _) = open(&disk, roomy()).await;
-            put(&wal, 2, entries(0, 0, term, 10)).await.unwrap();
+            put(&wal, 2, entries(first, 1, term, 10)).await.unwrap();
             put(&wal, 1, vote("stopped")).await.unwrap();
             disk.kill();
             disk.cut(segment, BLOCK + BLOCK / 2);
