@@ -190,6 +190,11 @@ impl Desk {
         self.group().read(|replica| look(replica.machine().cell()))
     }
 
+    /// The market's bet delay as this replica has it; 0 if there is no such market.
+    pub(super) fn bet_delay_ms(&self, market: MarketId) -> u64 {
+        self.read(|cell| cell.market(market).map_or(0, Market::bet_delay_ms))
+    }
+
     /// Returns once a read here sees everything that was acknowledged before the call.
     pub(super) async fn fresh(&self) -> Result<(), Failure> {
         self.group().read_index().await.map_err(unreadable)
@@ -292,7 +297,7 @@ impl Desk {
     pub(super) fn has_lately_taken_over(&self, market: MarketId) -> bool {
         let term = self.group().leadership().term;
         let Some(led) = lock(&self.led).filter(|led| led.term == term) else { return true };
-        let delay_ms = self.read(|cell| cell.market(market).map_or(0, Market::bet_delay_ms));
+        let delay_ms = self.bet_delay_ms(market);
         let longest = self.limits.deadline_ms + delay_ms + VERDICT_GRACE_MS;
         self.steady_ms() < led.since_ms + longest && market.number().is_some_and(|number| number <= led.markets)
     }

@@ -25,7 +25,6 @@ use crate::{
     api::{ApiError, Call, CancelReport, PlaceReport, Request, Response},
     domain::{
         command::{Command, Instruction, Replacement, Verdict},
-        market::Market,
         types::{AccountId, MarketId, OrderId, OrderRequest, OrderView, Refusal},
     },
 };
@@ -331,8 +330,7 @@ impl Exchange {
             return Err(Failure::NotLeader(self.host.leader_of(desk.id).map(|NodeId(n)| n)));
         }
         self.room_for_orders()?;
-        let is_delayed = || desk.read(|cell| cell.market(market).map_or(0, Market::bet_delay_ms)) > 0;
-        if !desk.admission.may_delay(instructions.len()) && is_delayed() {
+        if !desk.admission.may_delay(instructions.len()) && desk.bet_delay_ms(market) > 0 {
             return Err(admission::busy().into());
         }
         let permits = desk.admission.enter_all(Urgency::NewOrder, instructions.len())?;

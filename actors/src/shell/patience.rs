@@ -19,10 +19,7 @@ use super::{
 };
 use crate::{
     api::{ApiError, Call, Request, Response},
-    domain::{
-        market::{BET_DELAY_MAX_S, Market},
-        types::MarketId,
-    },
+    domain::{market::BET_DELAY_MAX_S, types::MarketId},
 };
 
 /// Past its deadline a call may still get the answer that the deadline itself has brought about.
@@ -142,9 +139,7 @@ impl Exchange {
     /// quorum a proposal waits until there is one.
     pub(super) async fn serve_in_time(self: &Arc<Self>, cell: CellId, call: &Call) -> Result<Response, Failure> {
         let delay_ms = match delayed_in(&call.request) {
-            Some(market) if !mistake!("bet_delay.not_waited_for_here") => {
-                self.desk(cell)?.read(|cell| cell.market(market).map_or(0, Market::bet_delay_ms))
-            }
+            Some(market) if !mistake!("bet_delay.not_waited_for_here") => self.desk(cell)?.bet_delay_ms(market),
             _ => 0,
         };
         let left = call.good_until.saturating_add(delay_ms + GRACE_MS).saturating_sub(self.world.clock.now_ms());

@@ -205,6 +205,7 @@ impl Run {
             extra: vec![CellId::META],
             congested_at: CONGESTED_AT,
             snapshot_stall: SNAPSHOT_STALL,
+            // Oracles take the placement from here, and that depends on how many replicas there are.
             ..setup.tuning.applied_to(HostConfig::new(cells, ids.iter().copied()))
         };
         let choice = |what: u64, id: &NodeId| rng::of(setup.choices, &[what, u64::from(id.0)]);
