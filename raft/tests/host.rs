@@ -192,10 +192,14 @@ async fn a_poisoned_command_halts_one_cell_and_no_other() {
     assert_eq!(cluster.ended.count(), 0, "a node goes on for its other cells");
 }
 
+fn is_led_as_placed(cluster: &Cluster) -> bool {
+    cluster.config.placement().iter().all(|(cell, nodes)| cluster.group(nodes[0], *cell).is_leader())
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_node_whose_replica_has_halted_finds_the_cell_elsewhere() {
     let cluster = Cluster::start(Cluster::config(4, 3)).await;
-    tokio::time::sleep(Duration::from_secs(5)).await;
+    cluster.until("every cell is led where it belongs", is_led_as_placed).await;
     let leader = cluster.leader(CELL).await;
     // It leads another cell, which has something to send to this one.
     let (mut from, mut halted) = (CELL, leader);
@@ -321,9 +325,7 @@ async fn leaders_are_spread_and_hand_over_when_a_node_drains() {
 async fn heartbeats_of_all_cells_to_a_peer_are_one_frame() {
     const BEATS: u32 = 100;
     let cluster = Cluster::start(Cluster::config(16, 3)).await;
-    let placement = cluster.config.placement();
-    let leads = |c: &Cluster| placement.iter().all(|(cell, nodes)| c.group(nodes[0], *cell).is_leader());
-    cluster.until("every cell is led where it belongs", leads).await;
+    cluster.until("every cell is led where it belongs", is_led_as_placed).await;
     cluster.settle().await;
     let before = cluster.host(1).status().mesh;
     tokio::time::sleep(cluster.config.heartbeat * BEATS).await;
@@ -332,7 +334,7 @@ async fn heartbeats_of_all_cells_to_a_peer_are_one_frame() {
     let frames = (after.frames_sent - before.frames_sent) / u64::from(BEATS);
     let messages = (after.messages_sent - before.messages_sent) / u64::from(BEATS);
     assert!(frames <= 4 && messages >= 16, "{messages} messages a beat in {frames} frames");
-    assert!(leads(&cluster), "they keep every leader where it is");
+    assert!(is_led_as_placed(&cluster), "they keep every leader where it is");
 }
 
 /// Adds under fresh references until it is told to stop; what was acknowledged is returned.
@@ -517,7 +519,11 @@ async fn a_node_with_a_full_disk_leads_nothing_while_others_have_room() {
         assert!(!leads(&cluster), "it was handed leadership again");
     }
     cluster.disks[&full].set_faults(Faults::default());
+    let log = || cluster.hosts[&full].status().log;
+    cluster.until("it has room", |_| !log().full).await;
+    assert!(log().nearly_full && !leads(&cluster), "its operator is told why it still leads nothing");
     cluster.until("it leads its share again", |cluster| cluster.group(full, CELL).is_leader()).await;
+    assert!(!log().nearly_full);
     cluster.settle().await;
     assert_eq!(cluster.total(), reference as i64);
 }

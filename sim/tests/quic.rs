@@ -219,6 +219,12 @@ impl Node {
         Self { mesh, ear, peer: peer_id, sent: BTreeMap::new() }
     }
 
+    /// Whether the last frame of each class has arrived.
+    fn has_heard_all_of(&self, peer: &Self) -> bool {
+        let heard = lock(&self.ear.0);
+        peer.sent.iter().all(|(class, sent)| heard.last.get(class).is_some_and(|(last, _)| last == sent))
+    }
+
     /// One frame of each class, if there is a connection that takes it.
     fn speak(&mut self) {
         for class in Class::ALL {
@@ -270,13 +276,16 @@ async fn conversation(seed: u64) {
         speak(&mut nodes, 3_000).await;
         assert!(nodes.iter().all(|node| node.mesh.connected(node.peer)));
     }
-    // What is under way at the end arrives.
-    tokio::time::sleep(Duration::from_secs(10)).await;
-    for (node, peer) in [(&nodes[0], &nodes[1]), (&nodes[1], &nodes[0])] {
+    let arrives = async {
+        while !(nodes[0].has_heard_all_of(&nodes[1]) && nodes[1].has_heard_all_of(&nodes[0])) {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(10), arrives).await.expect("what is under way at the end arrives");
+    for node in &nodes {
         let heard = lock(&node.ear.0);
         for class in Class::ALL {
             let (last, count) = heard.last[&(class as u8)];
-            assert_eq!(last, peer.sent[&(class as u8)], "{class:?}");
             assert!(count > last / 3, "{class:?}: {count} of {last}");
         }
         assert!(heard.gaps > 0, "frames were under way when connections ended");

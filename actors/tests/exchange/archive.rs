@@ -1,11 +1,10 @@
-//! How nodes look after the volumes of a history that nobody asks for. Time is virtual here, and is what is tested: each
-//! sleep is as long as the nodes are given.
+//! How nodes look after the volumes of a history that nobody asks for. Time is virtual here.
 
 use std::time::Duration;
 
 use stakehold_actors::{api::Request, domain::types::Minor};
 use stakehold_raft::{CellId, disk::Faults};
-use tokio::time::sleep;
+use tokio::time::{interval, sleep, timeout};
 
 use crate::{account, reference, statements::volumes, support::Cluster};
 
@@ -33,12 +32,23 @@ async fn restart(cluster: &mut Cluster, node: u16) {
     cluster.boot(node).await;
 }
 
-/// Node 3 starts without its archive: the files that it still lacks after a while.
-async fn not_fetched(cluster: &mut Cluster) -> Vec<String> {
+/// Waits for what nodes do to their files, which no cell tells of, and fails if that takes more than [`A_WHILE`].
+async fn soon(what: &str, condition: impl Fn() -> bool) {
+    let mut looks = interval(A_WHILE / 100);
+    let wait = async {
+        while !condition() {
+            looks.tick().await;
+        }
+    };
+    timeout(A_WHILE, wait).await.unwrap_or_else(|_| panic!("not in time: {what}"));
+}
+
+/// Node 3 starts without its archive, and soon lacks only these files.
+async fn fetches_all_but(cluster: &mut Cluster, lacking: &[&str]) {
     let had = cluster.disk(3).take(|name| name.starts_with("archive/"));
     restart(cluster, 3).await;
-    sleep(A_WHILE).await;
-    had.names().into_iter().filter(|name| cluster.disk(3).contents(name) != had.contents(name)).collect()
+    let lacks = |name: &&String| cluster.disk(3).contents(name) != had.contents(name);
+    soon("node 3 has its volumes", || had.names().iter().filter(lacks).eq(lacking)).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -47,7 +57,7 @@ async fn a_peer_whose_disk_hangs_is_not_waited_for_with_every_volume() {
         let mut cluster = with_a_history().await;
         let hangs = Duration::from_secs(60);
         cluster.disk(peer).set_faults(Faults { read_delay: (hangs, hangs), ..Faults::default() });
-        assert_eq!(not_fetched(&mut cluster).await, [""; 0], "node {peer} hangs");
+        fetches_all_but(&mut cluster, &[]).await;
     }
 }
 
@@ -55,14 +65,14 @@ async fn a_peer_whose_disk_hangs_is_not_waited_for_with_every_volume() {
 async fn a_volume_that_nobody_has_holds_up_no_other_and_comes_back_from_a_backup() {
     let mut cluster = with_a_history().await;
     let [backup, _] = [1, 2].map(|node| cluster.disk(node).take(|name| name == FIRST));
-    assert_eq!(not_fetched(&mut cluster).await, [FIRST]);
+    fetches_all_but(&mut cluster, &[FIRST]).await;
     cluster.disk(1).put_back(&backup.copy());
     restart(&mut cluster, 1).await;
-    sleep(A_WHILE).await;
-    for node in 1..=3 {
-        assert_eq!(cluster.disk(node).contents(FIRST), backup.contents(FIRST));
-        assert!(cluster.host(node).notices().is_empty());
-    }
+    let has_it = |node| cluster.disk(node).contents(FIRST) == backup.contents(FIRST);
+    soon("all have it, and miss nothing", || {
+        (1..=3).all(|node| has_it(node) && cluster.host(node).notices().is_empty())
+    })
+    .await;
 }
 
 /// An operator who sees no note may empty the node that has the last copy.
@@ -84,11 +94,13 @@ async fn the_operator_learns_of_each_volume_that_was_mended() {
     assert!(cluster.disk(3).flip(FIRST, 20, 1));
     cluster.disk(3).spoil("archive/0-1.volume", 0);
     restart(&mut cluster, 3).await;
-    sleep(A_WHILE).await;
+    let is_mended = || cluster.exchange(3).load().disk_damage >= 2 && cluster.host(3).missing_volume(CELL).is_none();
+    soon("both are found and mended", is_mended).await;
     assert_eq!(cluster.disk(3).contents(FIRST).as_ref(), whole.get(FIRST));
     assert_eq!([1, 2, 3].map(|node| cluster.exchange(node).load().disk_damage), [0, 0, 2]);
 }
 
+/// The two spans are what is tested: the time that the nodes are given, and one in which nothing is to happen.
 #[tokio::test(start_paused = true)]
 async fn new_volumes_are_read_back_within_a_while_and_then_left_alone() {
     let cluster = with_a_history().await;

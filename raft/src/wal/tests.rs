@@ -15,17 +15,20 @@ use std::{
     future::Future,
     io,
     sync::{Arc, Mutex},
+    time::Duration,
 };
 
 use bytes::Bytes;
 use tokio::sync::oneshot;
 
-use super::{Group, GroupState, LogEntry, Record, Recovered, Wal, WalConfig, WalError};
+use super::{Group, GroupState, LogEntry, Record, Recovered, Wal, WalConfig, WalError, batch::Seed, labels::Mark};
 use crate::{
     disk::MemDisk,
     ids::NodeId,
     seam::{Class, Clock, Disk, Entropy, Fate, Transport, World},
 };
+
+const MARK: &str = "wal/mark";
 
 /// A world of which only the disk and the fate are real.
 #[derive(Clone, Default)]
@@ -117,6 +120,28 @@ fn later(wal: &Wal, group: Group, record: Record) -> oneshot::Receiver<io::Resul
     };
     wal.submit(group, record, Some(Box::new(done)));
     result
+}
+
+/// Waits for what the log's own tasks do and tell nobody of, and fails after so many virtual milliseconds.
+async fn until(within_ms: u64, what: &str, condition: impl Fn() -> bool) {
+    for _ in 0..within_ms {
+        if condition() {
+            return;
+        }
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
+    assert!(condition(), "not within {within_ms} ms: {what}");
+}
+
+/// Waits until a log that has nothing to do has marked its last batch.
+async fn marked(wal: &Wal, disk: &MemDisk) {
+    let marks = || Mark::read(&disk.contents(MARK).unwrap(), Seed::new(&tiny().identity));
+    until(50, "it writes its mark", || marks().iter().flatten().any(|mark| mark.durable == wal.stats().durable)).await;
+}
+
+/// Waits until there is a spare segment, or no room for one.
+async fn prepared(wal: &Wal) {
+    until(20, "it prepares a segment", || wal.stats().spares > 0 || wal.stats().full).await;
 }
 
 fn vote(name: &str) -> Record {

@@ -129,15 +129,15 @@ async fn a_cell_without_a_quorum_does_not_keep_the_log_from_shrinking() {
     // What was never committed, and may be yet.
     cluster.board.cut(last, true);
     let orphan = cluster.group(last, CELL).propose(Command::Add { reference: 2, n: 1 }).expect("it does not know yet");
-    tokio::time::sleep(Duration::from_millis(50)).await;
-    for node in &gone {
-        cluster.crash(*node, 1).await;
-    }
-    cluster.board.cut(last, false);
     let tail = |cluster: &Cluster| {
         let status = cluster.group(last, CELL).status();
         (status.last_log, status.last_log > status.committed)
     };
+    cluster.until("it is in the log", |cluster| tail(cluster).1).await;
+    for node in &gone {
+        cluster.crash(*node, 1).await;
+    }
+    cluster.board.cut(last, false);
     let before = tail(&cluster);
     assert!(before.1, "there is something that is not committed");
     for life in 0..2 {
@@ -146,8 +146,7 @@ async fn a_cell_without_a_quorum_does_not_keep_the_log_from_shrinking() {
         assert!(log.segments <= 5, "in life {life} old segments are deleted: {log:?}");
         cluster.crash(last, 5).await;
         cluster.boot(last).await;
-        // Its core says what it has found a moment later.
-        tokio::time::sleep(Duration::from_secs(1)).await;
+        cluster.until("its core says what it has found", |cluster| tail(cluster).0 > 0).await;
         assert_eq!(tail(&cluster), before, "in life {life} nothing of it is lost");
     }
     drop(orphan);

@@ -1,17 +1,10 @@
 //! A disk that crumbles: several harms at once.
 
-use std::time::Duration;
-
 use super::{
     damage::{BLOCK, SECOND, SEGMENT, is_missed},
     *,
 };
-use crate::wal::{
-    batch::{HEADER, Seed, segment_file},
-    labels::Mark,
-};
-
-const MARK: &str = "wal/mark";
+use crate::wal::batch::{HEADER, segment_file};
 
 /// A log of three segments, which an entry of group 1 keeps. Group 2 has votes in all of them, and one in the last.
 async fn three_segments(disk: &MemDisk) -> Wal {
@@ -82,8 +75,7 @@ fn the_newest_segment_is_missed_though_the_last_mark_was_torn() {
             for _ in 0..batches {
                 put(&wal, 2, vote("later")).await.unwrap();
             }
-            // In virtual time: an idle log writes its mark.
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            until(50, "it writes its mark", || disk.contents(MARK).unwrap() != before).await;
             disk.kill();
             let at = disk.contents(MARK).unwrap().iter().zip(&before).position(|(now, before)| now != before);
             assert!(disk.flip(MARK, at.expect("a mark was written"), 1));

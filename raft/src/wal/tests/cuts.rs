@@ -83,7 +83,7 @@ async fn stopped_again_and_again(seed: u64, lives: &[Life]) {
             }
         }
         if life.unmarked {
-            disk.boot().remove("wal/mark").await.unwrap();
+            disk.boot().remove(MARK).await.unwrap();
         }
         let found;
         (wal, found) = open(&disk, tiny()).await;
@@ -122,11 +122,10 @@ fn a_segment_that_is_gone_proves_the_batch_that_made_it_superfluous() {
         let first = "wal/0000000000000001.wal";
         let superfluous = disk.contents(first).unwrap();
         put(&wal, 1, purge(3)).await.unwrap();
-        tokio::time::sleep(Duration::from_millis(1)).await;
-        assert_eq!(disk.contents(first), None, "it is unlinked");
+        until(1, "it is unlinked", || disk.contents(first).is_none()).await;
         disk.kill();
         drop(wal);
-        disk.boot().remove("wal/mark").await.unwrap();
+        disk.boot().remove(MARK).await.unwrap();
         for cut in [0, 1, SECTOR, 4000] {
             let disk = disk.copy();
             disk.cut("wal/0000000000000002.wal", before.offset as usize + cut);

@@ -54,7 +54,7 @@ async fn killed_at_once(disk: &MemDisk) -> (Vec<usize>, Vec<Naive>) {
 /// The same, after a kill when the mark was written: the log has had nothing to do for a while.
 async fn killed_at_rest(disk: &MemDisk) -> (Vec<usize>, Vec<Naive>) {
     let (wal, places, states) = written(disk).await;
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    marked(&wal, disk).await;
     disk.kill();
     drop(wal);
     (places, states)
@@ -88,7 +88,7 @@ fn a_cut_at_any_byte_of_the_last_batch_leaves_the_batches_before_it() {
 }
 
 pub(super) async fn remove_mark(disk: &MemDisk) {
-    disk.boot().remove("wal/mark").await.unwrap();
+    disk.boot().remove(MARK).await.unwrap();
 }
 
 /// What was recovered can be written on, and recovered again.
@@ -257,7 +257,7 @@ fn an_old_mark_does_not_answer_for_a_log_of_which_nothing_is_left() {
         let disk = MemDisk::new(1);
         let (wal, _) = open(&disk, roomy()).await;
         put(&wal, 1, vote("marked")).await.unwrap();
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        marked(&wal, &disk).await;
         put(&wal, 2, vote("not marked")).await.unwrap();
         disk.kill();
         drop(wal);
@@ -272,11 +272,11 @@ fn a_damaged_mark_harms_nothing() {
     run(async {
         let disk = MemDisk::new(1);
         let (wal, _, states) = written(&disk).await;
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        marked(&wal, &disk).await;
         wal.close().await;
         for at in (0..2 * BLOCK).step_by(3) {
             let disk = disk.copy();
-            disk.flip("wal/mark", at, 0x40);
+            disk.flip(MARK, at, 0x40);
             let (_, found) = open(&disk, roomy()).await;
             assert_eq!(found.groups, states[4].groups);
             assert!(found.damaged.is_empty() && found.lost.is_none());
@@ -424,7 +424,7 @@ fn of_several_remains_with_one_number_only_the_last_can_say_whose_the_batch_was(
             let wal = after_a_stopped_write(&disk).await;
             put(&wal, 3, entries(0, 0, 1, 900)).await.unwrap();
             put(&wal, 4, vote("the last")).await.unwrap();
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            marked(&wal, &disk).await;
             disk.kill();
             drop(wal);
             disk.boot().write(SECOND, left, vec![0; 2 * BLOCK - left as usize].into(), true).await.unwrap();
@@ -496,7 +496,7 @@ fn several_blocks_that_the_disk_cannot_read_may_be_several_batches() {
         put(&wal, 2, entries(0, 5, 1, 900)).await.unwrap();
         put(&wal, 1, note("later", "1")).await.unwrap();
         put(&wal, 3, vote("named by the mark")).await.unwrap();
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        marked(&wal, &disk).await;
         put(&wal, 1, vote("in the last block")).await.unwrap();
         assert_eq!(wal.stats().durable.offset as usize, 6 * BLOCK);
         disk.kill();
@@ -516,7 +516,7 @@ fn what_the_disk_cannot_read_and_nobody_wrote_is_not_missed() {
     run(async {
         let disk = MemDisk::new(1);
         let (places, states) = killed_at_rest(&disk).await;
-        for (file, at) in [(SEGMENT, places[4] + BLOCK), ("wal/mark", 0), ("wal/mark", BLOCK), ("wal/superblock", 0)] {
+        for (file, at) in [(SEGMENT, places[4] + BLOCK), (MARK, 0), (MARK, BLOCK), ("wal/superblock", 0)] {
             let disk = disk.copy();
             disk.spoil(file, at);
             let (wal, found) = open(&disk, roomy()).await;

@@ -1,7 +1,5 @@
 //! A disk that is dying: what one harm has left is still there when the next comes.
 
-use std::time::Duration;
-
 use super::{
     damage::{BLOCK, SECOND, SEGMENT, after_a_stopped_write, is_missed, remove_mark},
     *,
@@ -14,9 +12,9 @@ async fn with_remains(disk: &MemDisk) -> Wal {
     let wal = after_a_stopped_write(disk).await;
     put(&wal, 3, entries(0, 0, 1, 900)).await.unwrap();
     remove_mark(disk).await;
-    disk.boot().create("wal/mark", 2 * BLOCK as u64).await.unwrap();
+    disk.boot().create(MARK, 2 * BLOCK as u64).await.unwrap();
     put(&wal, 4, vote("the last")).await.unwrap();
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    marked(&wal, disk).await;
     wal
 }
 
@@ -59,7 +57,7 @@ fn what_was_missed_is_still_missed_after_another_stopped_write() {
         disk.cut(SECOND, 0);
         let (wal, found) = open(&disk, roomy()).await;
         assert!(is_missed(&found, 3), "{found:?}");
-        let marks = disk.copy().take(|name| name == "wal/mark");
+        let marks = disk.copy().take(|name| name == MARK);
         wal.submit(4, Record::Forget, None);
         put(&wal, 4, entries(0, 2, 1, 900)).await.unwrap();
         let newest = segment_file("wal", wal.stats().durable.segment);

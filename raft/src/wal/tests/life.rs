@@ -330,14 +330,14 @@ fn a_full_disk_is_told_before_the_reserve_is_used_and_forgotten_when_there_is_ro
         let (world, still) = world(Arc::new(disk.boot()));
         let (wal, _) = Wal::open(&world, tiny()).await.unwrap();
         put(&wal, 1, entries(1, 1, 1, 3000)).await.unwrap();
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        prepared(&wal).await;
         let used: usize = disk.names().iter().map(|name| disk.contents(name).unwrap().len()).sum();
         disk.set_faults(Faults { capacity: Some(used as u64), ..Faults::default() });
         let mut index = 1;
         while !wal.stats().full {
             index += 1;
             put(&wal, 1, entries(index, index, 1, 3000)).await.unwrap();
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            prepared(&wal).await;
             assert!(index < 10);
         }
         // The spare was taken, another cannot be made: the rest of it is the reserve.
@@ -358,8 +358,7 @@ fn a_full_disk_is_told_before_the_reserve_is_used_and_forgotten_when_there_is_ro
         for answer in waiting {
             answer.await.unwrap().unwrap();
         }
-        tokio::time::sleep(Duration::from_millis(20)).await;
-        assert!(!wal.stats().full);
+        until(20, "it has room", || !wal.stats().full).await;
         disk.kill();
         let (_, found) = open(&disk, tiny()).await;
         assert_eq!(found.groups[&1].entries.len() as u64, index);
@@ -372,7 +371,7 @@ fn a_batch_that_needs_more_than_a_segment_waits_for_room() {
         let disk = MemDisk::new(1);
         let (world, still) = world(Arc::new(disk.boot()));
         let (wal, _) = Wal::open(&world, tiny()).await.unwrap();
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        prepared(&wal).await;
         let room = tiny().segment_bytes / 2;
         disk.set_faults(Faults { capacity: Some(disk.used() + room), ..Faults::default() });
         let mut answer = later(&wal, 1, entries(1, 1, 1, 2 * tiny().segment_bytes as usize));
@@ -381,8 +380,7 @@ fn a_batch_that_needs_more_than_a_segment_waits_for_room() {
         disk.set_faults(Faults::default());
         answer.await.unwrap().unwrap();
         assert!(still.ended().is_empty());
-        tokio::time::sleep(Duration::from_secs(1)).await;
-        assert!(!wal.stats().full);
+        until(1_000, "it has room", || !wal.stats().full).await;
     });
 }
 
@@ -414,10 +412,10 @@ fn a_log_that_is_closed_while_the_disk_is_full_says_what_was_not_written() {
         let disk = MemDisk::new(1);
         let (world, still) = world(Arc::new(disk.boot()));
         let (wal, _) = Wal::open(&world, tiny()).await.unwrap();
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        prepared(&wal).await;
         disk.set_faults(Faults { capacity: Some(0), ..Faults::default() });
         let answers: Vec<_> = (1..=20).map(|index| later(&wal, 1, entries(index, index, 1, 3000))).collect();
-        tokio::time::sleep(Duration::from_secs(2)).await;
+        until(2_000, "it has no room", || wal.stats().full).await;
         wal.close().await;
         let mut kept = 0;
         for answer in answers {
