@@ -11,10 +11,16 @@ const PAGE: u32 = 1_000;
 
 /// Which orders, and those that have come.
 ///
-/// ```ignore
+/// ```
+/// # use stakehold::order_pages::Orders;
+/// # use stakehold_actors::{api::Response, domain::types::AccountId};
+/// # let call = |_| Response::Orders(Vec::new());
+/// let mut orders = Orders::of(AccountId(7), None, false);
 /// while let Some(request) = orders.next() {
-///     orders.came(call(request).await?).map_err(|other| unexpected(&other))?;
+///     orders.came(call(request))?;
 /// }
+/// assert_eq!(orders.all(), []);
+/// # Ok::<_, Box<Response>>(())
 /// ```
 #[derive(Clone, Debug)]
 pub struct Orders {
