@@ -33,8 +33,9 @@ use crate::{
     rng::{self, Rng},
 };
 
-/// Names the dice of the log's story, of the snapshots', and of what happens seldom.
+/// Names the dice of the log's two stories, of the snapshots', and of what happens seldom.
 const LOG: u64 = 0xD15C_0106;
+const FORKS: u64 = 0xD15C_F04C;
 const SNAPSHOTS: u64 = 0xD15C_54A9;
 const SELDOM: u64 = 0xD15C_5E1D;
 /// One thing in ten that happens seldom happens.
@@ -57,7 +58,8 @@ pub struct Failure {
 }
 
 /// One disk's story: a log that is opened, written and stopped, again and again, and then snapshots in the
-/// same way. The same seed is the same story, as long as the log writes the same to the same places.
+/// same way, and then a young log with many futures. The same seed is the same story, as long as the log writes the
+/// same to the same places.
 ///
 /// # Errors
 /// The first violation.
@@ -79,7 +81,8 @@ fn told(seed: u64, mistake: Option<&'static str>) -> Result<Episode, Failure> {
     let story = || {
         log::live(rng::of(seed, &[LOG]), &mut counts, &mut told)?;
         told.clear();
-        snapshots::live(rng::of(seed, &[SNAPSHOTS]), &mut counts)
+        snapshots::live(rng::of(seed, &[SNAPSHOTS]), &mut counts)?;
+        log::forks::live(rng::of(seed, &[FORKS]), &mut counts, &mut told)
     };
     let result = hooks::with(mistake, SELDOM_PERCENT, dice, || catch_unwind(AssertUnwindSafe(story)));
     let violation = match result {

@@ -231,11 +231,21 @@ pub(super) struct Bad {
     pub batch: Option<(u64, Option<BTreeSet<Group>>)>,
     /// Batches of other places of which the beginning lies here: a write that went to the wrong place. They
     /// may be nowhere else.
-    pub strays: Vec<(u64, Option<BTreeSet<Group>>)>,
+    pub strays: Vec<Stray>,
     pub bytes: Bytes,
     /// A stopped write can have left it like this.
     pub torn: bool,
     pub what: String,
+}
+
+/// A batch whose beginning lies at another place than its own.
+#[derive(Clone, Debug)]
+pub(super) struct Stray {
+    pub number: u64,
+    /// Where it belongs.
+    pub segment: u64,
+    /// If they can be read.
+    pub groups: Option<BTreeSet<Group>>,
 }
 
 /// A segment, read through.
@@ -316,13 +326,14 @@ pub(super) fn whole(piece: &[u8], place: Position, seed: Seed) -> Result<usize, 
 }
 
 /// Headers from `place` to `end` that belong elsewhere: disks write whole sectors, wherever they write them.
-fn strays(data: &[u8], place: Position, end: usize, seed: Seed) -> Vec<(u64, Option<BTreeSet<Group>>)> {
+fn strays(data: &[u8], place: Position, end: usize, seed: Seed) -> Vec<Stray> {
     let mut strays = Vec::new();
     for at in (place.offset as usize..end).step_by(SECTOR) {
         if let Parsed::Header(header) = Header::decode(&data[at..at + HEADER], seed)
             && header.place != (Position { segment: place.segment, offset: at as u64 })
         {
-            strays.push((header.number, group_ids(data, at + header.extent() as usize, &header, seed)));
+            let groups = group_ids(data, at + header.extent() as usize, &header, seed);
+            strays.push(Stray { number: header.number, segment: header.place.segment, groups });
         }
     }
     strays

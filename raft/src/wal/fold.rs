@@ -10,7 +10,7 @@ use bytes::Bytes;
 
 use super::{
     Group, GroupState, Position, Record,
-    batch::{BLOCK, Bad, Header, Item, segment_file},
+    batch::{BLOCK, Bad, Header, Item, Stray, segment_file},
     book::{Book, Op},
     frame::{self, Checkpoint, Frame},
     labels::{Mark, SLOTS},
@@ -43,8 +43,8 @@ pub(super) struct Fold<'a> {
     pub last_batch: Vec<u8>,
     /// What did not read back since the last intact batch.
     pub pending: Vec<(u64, Bad)>,
-    /// Batches that were found at another place than their own, and their groups if those could be read.
-    strays: BTreeMap<u64, Option<BTreeSet<Group>>>,
+    /// Batches that were found at another place than their own.
+    strays: Vec<Stray>,
     /// Segments without a readable beginning, while nothing good was found.
     headless: Vec<(u64, Vec<Item>, Vec<u8>)>,
     pub marks: [Option<Mark>; SLOTS],
@@ -68,7 +68,7 @@ impl<'a> Fold<'a> {
             last_groups: BTreeSet::new(),
             last_batch: Vec::new(),
             pending: Vec::new(),
-            strays: BTreeMap::new(),
+            strays: Vec::new(),
             headless: Vec::new(),
             marks,
             telling: [false; SLOTS],
@@ -104,7 +104,7 @@ impl<'a> Fold<'a> {
         for (n, item) in items.into_iter().enumerate() {
             match item {
                 Item::Bad(mut bad) => {
-                    self.strays.extend(bad.strays.drain(..));
+                    self.strays.append(&mut bad.strays);
                     self.pending.push((segment, bad));
                 }
                 Item::Good { header, body, groups } => match frame::decode(&data[body]) {
@@ -246,14 +246,15 @@ impl<'a> Fold<'a> {
         let proven = if cut_short { marked.max(highest).max(first) + 1 } else { marked.max(highest.saturating_sub(1)) };
         // What was written to the wrong place is not in its own.
         let blind = mistake!("wal.written_elsewhere_and_not_missed");
-        let elsewhere = self.strays.range(first..).map(|(number, _)| *number);
+        let elsewhere = self.strays.iter().map(|stray| stray.number).filter(|number| *number >= first);
         let mut rotten: Vec<u64> = elsewhere.filter(|_| !blind).collect();
         let mut next = first;
-        for (_, bad) in &self.pending {
+        for (segment, bad) in &self.pending {
             let last = bad.batch.as_ref().map(|(number, _)| *number);
             let is_rotten = !bad.torn && !mistake!("wal.rot_taken_for_torn");
             // Without a number that can be read there may be a batch in each block, behind those before it.
-            let most = next + (bad.end - bad.offset) / BLOCK - 1;
+            let counted = next + (bad.end - bad.offset) / BLOCK - 1;
+            let most = counted.max(self.marked_before(Position { segment: *segment, offset: bad.end }) + 1);
             if let Some(number) = last.or_else(|| is_rotten.then_some(if blind { first } else { most })) {
                 next = next.max(number + 1);
                 rotten.extend(is_rotten.then_some(number));
@@ -273,6 +274,12 @@ impl<'a> Fold<'a> {
         };
         self.check_entries();
         tail
+    }
+
+    /// The latest batch that a mark says has ended before this place; 0 if none does. What lies behind it has a higher
+    /// number, which counting falls short of where a segment is gone.
+    fn marked_before(&self, place: Position) -> u64 {
+        self.marks.iter().flatten().filter(|mark| mark.durable < place).map(|mark| mark.number).max().unwrap_or(0)
     }
 
     /// The live entries of every group must all have been read. If not, although no batch seems to
@@ -308,7 +315,10 @@ impl<'a> Fold<'a> {
         }
         let marked =
             self.marks.iter().flatten().filter(|mark| tells(mark)).map(|mark| (mark.number, Some(&mark.groups)));
-        let strays = self.strays.iter().map(|(number, groups)| (*number, groups.as_ref()));
+        let strays = self.strays.iter().map(|Stray { number, segment, groups }| {
+            let is_doubtful = self.may_be_taken_again(*number, *segment, &(first..=last), reached);
+            (*number, groups.as_ref().filter(|_| !is_doubtful))
+        });
         let rotten = self.claims(false, first..=last, reached);
         let sure: Vec<_> = strays.chain(rotten).chain(marked).collect();
         let mut owners: BTreeMap<u64, BTreeSet<Group>> = BTreeMap::new();
@@ -352,10 +362,6 @@ impl<'a> Fold<'a> {
     }
 
     /// The numbers of what did not read back and looks `torn`, or does not, and whose each was if that can be believed.
-    ///
-    /// The number of a stopped write is taken again in the next segment, and its remains may rot and look like a batch
-    /// that was durable. So nothing is believed where a later segment may have had the same of the `missing` numbers,
-    /// even if nothing is left of it but that the log had `reached` it.
     fn claims(
         &self,
         torn: bool,
@@ -364,12 +370,28 @@ impl<'a> Fold<'a> {
     ) -> impl Iterator<Item = (u64, Option<&BTreeSet<Group>>)> {
         self.pending.iter().filter(move |(_, bad)| bad.torn == torn).filter_map(move |(segment, bad)| {
             let (number, groups) = bad.batch.as_ref()?;
-            let may_be_it = |bad: &Bad| bad.batch.as_ref().map_or(!bad.torn, |(other, _)| other == number);
-            let has_rival = self.pending.iter().any(|(later, bad)| later > segment && may_be_it(bad));
-            let went_on = |mark: &Mark| missing.contains(&mark.number) && mark.durable.segment > *segment;
-            let is_doubtful = has_rival || reached > Some(*segment) || self.marks.iter().flatten().any(went_on);
+            let is_doubtful = self.may_be_taken_again(*number, *segment, &missing, reached);
             Some((*number, groups.as_ref().filter(|_| !is_doubtful || mistake!("wal.remains_name_the_missing"))))
         })
+    }
+
+    /// Whether a segment later than this one may have had the same of the `missing` numbers, even if nothing is left of
+    /// it but that the log had `reached` it.
+    ///
+    /// The number of a stopped write is taken again in the next segment. Its remains may rot, or turn up at another
+    /// place, and then look like a batch that was durable: whose they say it was must not be believed.
+    fn may_be_taken_again(
+        &self,
+        number: u64,
+        segment: u64,
+        missing: &RangeInclusive<u64>,
+        reached: Option<u64>,
+    ) -> bool {
+        let may_be_it = |bad: &Bad| bad.batch.as_ref().map_or(!bad.torn, |(other, _)| *other == number);
+        let has_rival = self.pending.iter().any(|(later, bad)| *later > segment && may_be_it(bad));
+        let was_left = reached > Some(segment) && !mistake!("wal.remains_speak_for_a_lost_segment");
+        let went_on = |mark: &Mark| missing.contains(&mark.number) && mark.durable.segment > segment;
+        has_rival || was_left || self.marks.iter().flatten().any(went_on)
     }
 
     /// Whether nothing at all is left, or what is left begins with something that has no number. Any batch may be

@@ -37,8 +37,17 @@ pub(super) fn mark_file(dir: &str) -> String {
 
 /// Places for a mark: each loss may keep one more. Older programs know the first two or three.
 pub(super) const SLOTS: usize = 16;
-/// Bytes of the mark's file, until more than two places are needed.
-pub(super) const MARK_FILE: u64 = 2 * BLOCK;
+
+/// Makes the mark's file, durably, with room for all its places: when one more is needed the disk may be full. If it is
+/// now, the two that older programs make must do.
+pub(super) async fn make_room_for_marks(disk: &dyn Disk, file: &str) -> io::Result<()> {
+    const LEAST: u64 = 2 * BLOCK;
+    let all = if mistake!("wal.no_room_kept_for_marks") { LEAST } else { SLOTS as u64 * BLOCK };
+    match disk.create(file, all).await {
+        Err(error) if error.kind() == io::ErrorKind::StorageFull => disk.create(file, LEAST).await,
+        made => made,
+    }
+}
 
 pub(super) fn superblock(identity: &[u8; 32], node: NodeId) -> Bytes {
     let mut copy = Vec::with_capacity(BLOCK as usize);
@@ -191,6 +200,17 @@ mod tests {
             assert_eq!(place_of_a_mark(telling as u64 + 1, telling, true).await, Some(telling + 1));
         }
         assert_eq!(place_of_a_mark(SLOTS as u64, SLOTS, true).await, Some(SLOTS - 1));
+    }
+
+    #[tokio::test]
+    async fn the_file_of_an_older_program_does_on_a_full_disk_and_grows_when_there_is_room() {
+        let disk = MemDisk::new(1).boot();
+        disk.create("wal/mark", 2 * BLOCK).await.unwrap();
+        for (capacity, blocks) in [(Some(0), 2), (None, SLOTS as u64)] {
+            disk.set_faults(Faults { capacity, ..Faults::default() });
+            make_room_for_marks(&disk, "wal/mark").await.unwrap();
+            assert_eq!(disk.used(), blocks * BLOCK);
+        }
     }
 
     #[tokio::test]

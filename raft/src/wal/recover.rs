@@ -28,7 +28,7 @@ use super::{
     Recovered, WalConfig, WalError,
     batch::{self, BLOCK, Bad, Seed, UNREADABLE, segment_file},
     fold::{Fold, Tail},
-    labels::{self, MARK_FILE, Mark, SLOTS, Slots, mark_file},
+    labels::{self, Mark, SLOTS, Slots, mark_file},
     writer::{Active, Start},
 };
 use crate::{
@@ -118,7 +118,7 @@ pub(super) async fn open(world: &World, config: &WalConfig) -> Result<Opened, Wa
     let mark_file = mark_file(dir);
     // With its own name those of the segments are durable: a spare one may be from a process that was killed
     // before that was so, and what is written to it now is to be found after a power loss.
-    disk.create(&mark_file, MARK_FILE).await.map_err(failed(&mark_file))?;
+    labels::make_room_for_marks(disk, &mark_file).await.map_err(failed(&mark_file))?;
     settle(disk, config, seed, fold, files, tail).await
 }
 
@@ -145,7 +145,7 @@ fn newest_mark<'a>(fold: &'a Fold<'_>) -> Option<(usize, &'a Mark)> {
 fn is_cut_short(fold: &Fold<'_>, files: &[Segment]) -> bool {
     let Some((_, mark)) = newest_mark(fold) else { return false };
     let segment = mark.durable.segment;
-    // A later batch may be in a segment with a lower number: a log that has lost segments takes their names again.
+    // A later batch may be in a segment with a lower number: older programs take the names of lost ones again.
     let went_on = fold.expected.is_some_and(|next| next > mark.number + 1);
     let went_elsewhere = went_on && fold.last_good.is_some_and(|last| last.segment != segment);
     let was_written = mark.open_to > 0 && !went_elsewhere;
@@ -187,7 +187,11 @@ async fn settle(
     }
     let mut active = None;
     let mut spares = VecDeque::new();
-    let mut next_segment = 1;
+    // That the mark's segment is gone or blank may be all that says how much is missing. Its name is not taken again: a
+    // stopped write there would make it look as if it had its end.
+    let marked = newest_mark(&fold).map_or(0, |(_, mark)| mark.durable.segment);
+    let first_free = if mistake!("wal.lost_segment_named_again") { 1 } else { marked + 1 };
+    let mut next_segment = first_free;
     // Damage stays, and what is written from now on must lie behind it: not in an older segment that has lost everything.
     let newest_kept = if tail.cut {
         last.map(|place| place.segment)
@@ -197,7 +201,7 @@ async fn settle(
     for file in files {
         let beyond = Some(file.id) > newest_kept;
         if beyond {
-            if file.empty && file.len >= config.segment_bytes {
+            if file.empty && file.len >= config.segment_bytes && file.id >= first_free {
                 spares.push_back(file.id);
             } else {
                 let name = segment_file(dir, file.id);
@@ -220,7 +224,7 @@ async fn settle(
             // all that lay beside it would be missed each time the log is opened.
             fold.book.touch(file.id);
         }
-        next_segment = file.id + 1;
+        next_segment = first_free.max(file.id + 1);
     }
     let mut slots = Slots { telling: fold.telling, relied_on: newest_mark(&fold).map(|(slot, _)| slot) };
     // The last life may have ended between a segment's first batch and the mark that tells of it.

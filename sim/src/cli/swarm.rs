@@ -55,8 +55,8 @@ enum Level {
     Cluster,
 }
 
-/// Disks' stories of a seed: each takes a millisecond.
-const DISKS: u64 = 60;
+/// Disks' stories of a seed: each takes some milliseconds.
+const DISKS: u64 = 40;
 
 impl Level {
     /// The arguments that run it.

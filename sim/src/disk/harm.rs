@@ -12,9 +12,11 @@ const YOUNG: u64 = 8 << 10;
 const SECTOR: usize = 512;
 /// What a file system gives a file, and a log its batches, whole numbers of.
 const BLOCK: usize = 4096;
+/// What a sector is filled with that is garbled.
+const GARBAGE: u8 = 0x5A;
 
 /// A bit that has flipped.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Flip {
     file: String,
     at: usize,
@@ -80,6 +82,39 @@ pub fn cross_link(disk: &MemDisk, rng: &mut Rng, which: impl Fn(&str) -> bool) -
     Some(format!("the block at {at} of {name}, now the one at {from} of {other},"))
 }
 
+/// The block at this byte of this file cannot be read, or is garbled at its beginning, its end or between. Only if it
+/// `may_zero` anything, it can be blank or read as one of the `others` does.
+pub fn block(
+    disk: &MemDisk,
+    rng: &mut Rng,
+    may_zero: bool,
+    (name, at): (&str, usize),
+    others: impl Fn(&str) -> bool,
+) -> Option<String> {
+    let how = match rng.below(if may_zero { 5 } else { 2 }) {
+        0 => {
+            disk.spoil(name, at);
+            "unreadable".into()
+        }
+        1 => {
+            let from = *rng.pick(&[0, SECTOR, BLOCK - SECTOR]);
+            cover(disk, name, at + from, &[GARBAGE; SECTOR]);
+            format!("garbled in the sector at {from}")
+        }
+        2 => {
+            cover(disk, name, at, &[0; BLOCK]);
+            "zeros".into()
+        }
+        _ => {
+            let (other, data) = pick(disk, rng, others)?;
+            let from = rng.below(data.len() as u64) as usize / BLOCK * BLOCK;
+            cover(disk, name, at, data[from..].chunks(BLOCK).next()?);
+            format!("the one at {from} of {other}")
+        }
+    };
+    Some(format!("the block at {at} of {name}, now {how},"))
+}
+
 /// Other bytes in the place of those from `from` on, as far as the file goes.
 fn cover(disk: &MemDisk, name: &str, from: usize, with: &[u8]) {
     let data = disk.contents(name).unwrap_or_default();
@@ -140,11 +175,13 @@ pub fn lose_file(disk: &MemDisk, rng: &mut Rng, name: &str) -> String {
 
 /// Where the zeros begin that nobody wrote.
 pub fn written_bytes(data: &[u8]) -> usize {
-    data.iter().rposition(|byte| *byte != 0).map_or(0, |at| at + 1)
+    // By the sector first: a segment is mostly zeros.
+    let blank = data.rchunks_exact(SECTOR).take_while(|sector| **sector == [0; SECTOR]).count();
+    data[..data.len() - blank * SECTOR].iter().rposition(|byte| *byte != 0).map_or(0, |at| at + 1)
 }
 
 /// Those of these files in which anything was ever written, and what.
-fn written(disk: &MemDisk, which: impl Fn(&str) -> bool) -> Vec<(String, Vec<u8>)> {
+pub fn written(disk: &MemDisk, which: impl Fn(&str) -> bool) -> Vec<(String, Vec<u8>)> {
     let with_contents = |name: String| {
         let mut data = disk.contents(&name)?;
         data.truncate(written_bytes(&data));

@@ -4,6 +4,7 @@
 
 mod asks;
 mod checks;
+pub mod forks;
 mod strangers;
 mod trouble;
 
@@ -32,7 +33,7 @@ use crate::{
 
 /// What must happen in a hundred episodes.
 #[cfg(test)]
-pub const HAPPENS: [&str; 20] = [
+pub const HAPPENS: [&str; 24] = [
     "answered",
     "crashed",
     "killed",
@@ -53,10 +54,16 @@ pub const HAPPENS: [&str; 20] = [
     "written out",
     "taken along",
     "kept from strangers",
+    "forked",
+    "set otherwise",
+    "scrubbed",
+    "opened on a full disk",
 ];
 
 const IDENTITY: [u8; 32] = [7; 32];
 const BLOCK: u64 = 4096;
+const LABEL: &str = "wal/superblock";
+const MARKS: &str = "wal/mark";
 /// In virtual time, nothing takes as long.
 const PATIENCE: Duration = Duration::from_secs(30);
 /// So long all of the log's tasks have come to rest.
@@ -74,6 +81,15 @@ const CRUMBLING_LIVES: i64 = 10;
 
 type Answers = Vec<(usize, oneshot::Receiver<io::Result<()>>)>;
 
+/// How much a log does between two openings.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Lives {
+    /// Anything, and up to several segments of it.
+    Long,
+    /// Three batches or so at most.
+    Brief,
+}
+
 struct Story<'a> {
     rng: Rng,
     disk: MemDisk,
@@ -85,6 +101,9 @@ struct Story<'a> {
     states: Vec<State>,
     /// The last of them that cannot be.
     certain: usize,
+    /// The one that was found last, if groups were lost in it and nothing has harmed the disk since; else 0. They stay
+    /// lost until they are forgotten.
+    verdict: usize,
     /// Of those that wait: after which record, and where they hear.
     answers: Answers,
     /// Something was done to what was synced, since the log was last opened.
@@ -94,6 +113,7 @@ struct Story<'a> {
     /// The newest segment that there was then: their names are in the order of their numbers.
     harmed_through: Option<String>,
     health: Health,
+    lives: Lives,
     flipped: BTreeSet<harm::Flip>,
     /// One of those has flipped once more since the last life.
     flipped_back: bool,
@@ -120,39 +140,9 @@ struct Story<'a> {
 /// The first thing that must not be.
 pub fn live(seed: u64, counts: &mut Counts, told: &mut Vec<String>) -> Result<(), Violation> {
     let mut rng = Rng::new(seed);
-    let segment_bytes = *rng.pick(&[8_u64 << 10, 16 << 10, 32 << 10]);
-    let config = WalConfig {
-        segment_bytes,
-        reserve_bytes: *rng.pick(&[0, segment_bytes, 3 * segment_bytes]),
-        max_batch_bytes: *rng.pick(&[2 << 10, 8 << 10, 64 << 10]),
-        linger: Duration::from_micros(*rng.pick(&[0, 0, 200])),
-        ..WalConfig::new(IDENTITY)
-    };
-    let (disk, lives, rots) = (MemDisk::new(rng.draw()), rng.between(4, 14), rng.percent(70));
-    let mut story = Story {
-        rng,
-        disk,
-        counts,
-        told,
-        config,
-        states: vec![State::default()],
-        certain: 0,
-        answers: Vec::new(),
-        harmed: false,
-        was_harmed: false,
-        harmed_through: None,
-        health: Health::Sound,
-        flipped: BTreeSet::new(),
-        flipped_back: false,
-        label_harmed: false,
-        mark_harmed: false,
-        unsynced: false,
-        proven: false,
-        rested: false,
-        relies_on_rest: false,
-        taken: (0, 0),
-        term: 1,
-    };
+    let config = config(&mut rng);
+    let mut story = Story::new(rng, config, counts, told);
+    let (lives, rots) = (story.rng.between(4, 14), story.rng.percent(70));
     story.lives(lives, rots)?;
     if story.rng.percent(DYING_PERCENT) {
         story.tell("the disk is dying");
@@ -166,11 +156,53 @@ pub fn live(seed: u64, counts: &mut Counts, told: &mut Vec<String>) -> Result<()
     Ok(())
 }
 
+fn config(rng: &mut Rng) -> WalConfig {
+    let segment_bytes = *rng.pick(&[8_u64 << 10, 16 << 10, 32 << 10]);
+    WalConfig {
+        segment_bytes,
+        reserve_bytes: *rng.pick(&[0, segment_bytes, 3 * segment_bytes]),
+        max_batch_bytes: *rng.pick(&[2 << 10, 8 << 10, 64 << 10]),
+        linger: Duration::from_micros(*rng.pick(&[0, 0, 200])),
+        ..WalConfig::new(IDENTITY)
+    }
+}
+
 fn does_not_open(error: WalError) -> Violation {
     Violation::new("Disk", format!("a log does not open, and nothing has happened to its disk: {error}"))
 }
 
-impl Story<'_> {
+impl<'a> Story<'a> {
+    /// On an empty disk.
+    fn new(mut rng: Rng, config: WalConfig, counts: &'a mut Counts, told: &'a mut Vec<String>) -> Self {
+        let disk = MemDisk::new(rng.draw());
+        Self {
+            rng,
+            disk,
+            counts,
+            told,
+            config,
+            states: vec![State::default()],
+            certain: 0,
+            verdict: 0,
+            answers: Vec::new(),
+            harmed: false,
+            was_harmed: false,
+            harmed_through: None,
+            health: Health::Sound,
+            lives: Lives::Long,
+            flipped: BTreeSet::new(),
+            flipped_back: false,
+            label_harmed: false,
+            mark_harmed: false,
+            unsynced: false,
+            proven: false,
+            rested: false,
+            relies_on_rest: false,
+            taken: (0, 0),
+            term: 1,
+        }
+    }
+
     fn count(&mut self, what: &'static str) {
         *self.counts.entry(what).or_default() += 1;
     }
@@ -184,6 +216,9 @@ impl Story<'_> {
     }
 
     fn delays(&mut self) -> Faults {
+        if self.lives == Lives::Brief {
+            return Faults { sync_delay: forks::SYNC, ..Faults::default() };
+        }
         let slowest = *self.rng.pick(&[0, 300, 3_000]);
         Faults {
             write_delay: (Duration::ZERO, Duration::from_micros(slowest / 10)),
@@ -199,18 +234,36 @@ impl Story<'_> {
     /// So many lives, and what becomes of the disk between them.
     fn lives(&mut self, lives: i64, rots: bool) -> Result<(), Violation> {
         for _ in 0..lives {
-            let runtime = runtime(self.rng.draw());
-            runtime.block_on(self.life(rots))?;
-            drop(runtime);
-            self.between_lives(rots);
-            // A bit that flips back may bring back a write that was cut, and that nobody was told of. No harm is
-            // done by that, and the model has forgotten it.
-            if std::mem::take(&mut self.flipped_back) && self.health != Health::Sound {
+            self.one_life(rots)?;
+            if !self.ages(rots) {
                 return Ok(());
             }
+        }
+        self.last_word()
+    }
+
+    fn one_life(&mut self, harms: bool) -> Result<(), Violation> {
+        runtime(self.rng.draw()).block_on(self.life(harms))
+    }
+
+    /// The time between two lives. False if the story cannot go on.
+    fn ages(&mut self, rots: bool) -> bool {
+        self.between_lives(rots);
+        let goes_on = !self.has_outrun_its_model();
+        if goes_on {
             self.outlive_harm();
         }
-        // What is there in the end is there for whoever comes last, too.
+        goes_on
+    }
+
+    /// A bit that flips back may bring back a write that was cut, and that nobody was told of. No harm is done by that,
+    /// and the model has forgotten it.
+    fn has_outrun_its_model(&mut self) -> bool {
+        std::mem::take(&mut self.flipped_back) && self.health != Health::Sound
+    }
+
+    /// What is there in the end is there for whoever comes last, too.
+    fn last_word(&mut self) -> Result<(), Violation> {
         let before = (self.states.clone(), self.certain, self.harmed, self.mark_harmed);
         for _ in 0..2 {
             runtime(self.rng.draw()).block_on(async {
@@ -240,10 +293,11 @@ impl Story<'_> {
         let before = (self.states.clone(), self.certain, self.mark_harmed);
         self.judge(&found)?;
         if !self.last().broken.is_empty() && !self.begin_anew(&wal, &delays).await? {
-            // That something is lost is not on the disk yet: it may look otherwise next time.
+            // That something is lost is not written down yet: after another harm it may look otherwise.
             self.harmed = true;
             let forgotten = std::mem::replace(&mut self.states, before.0);
-            self.states.extend(forgotten.into_iter().skip(1));
+            self.verdict = self.states.len();
+            self.states.extend(forgotten);
             (self.certain, self.mark_harmed) = (before.1, before.2);
             // A process that is gone leaves all that it had written: more often it is the power.
             if self.rng.percent(50) {
@@ -254,16 +308,14 @@ impl Story<'_> {
             return Ok(());
         }
         let trouble = self.trouble(harms, &delays);
-        let mut goes_on = true;
-        let steps = *self.rng.pick(&[1, 6, 60, 60]);
-        for _ in 0..self.rng.between(1, steps) {
-            if !self.step(&wal, &fate, &delays).await? {
-                let failed = !self.disk.failed().is_empty();
-                ensure!(failed, "Disk", "a record failed, and nothing has happened to the disk");
-                self.refuses_everything(&wal, &fate).await?;
-                goes_on = false;
-                break;
-            }
+        let goes_on = match self.lives {
+            Lives::Long => self.steps(&wal, &fate, &delays).await?,
+            Lives::Brief => self.few_batches(&wal, &delays).await?,
+        };
+        if !goes_on {
+            let failed = !self.disk.failed().is_empty();
+            ensure!(failed, "Disk", "a record failed, and nothing has happened to the disk");
+            self.refuses_everything(&wal, &fate).await?;
         }
         // Whether the log went on, whatever it said.
         let asked_to_fail = matches!(trouble, Trouble::FailWrite(_) | Trouble::FailSync(_));
@@ -279,7 +331,8 @@ impl Story<'_> {
         }
         // More can be done to a log that was closed.
         let closes = if self.health == Health::Crumbling { 60 } else { 20 };
-        if goes_on && self.rng.percent(closes) {
+        let is_to_be_torn = self.lives == Lives::Brief && !self.answers.is_empty();
+        if goes_on && !is_to_be_torn && self.rng.percent(closes) {
             self.close(&wal, &fate).await?;
         }
         self.end()
@@ -295,6 +348,13 @@ impl Story<'_> {
             0 => faults.fail_read = number,
             1 => faults.fail_write = number,
             _ => faults.fail_sync = number,
+        }
+        // To be founded, or to mend its label, it needs room.
+        let names = self.disk.names();
+        let is_founded = [LABEL, MARKS].map(String::from).iter().all(|file| names.contains(file)) && !self.label_harmed;
+        if self.lives == Lives::Brief && is_founded && self.rng.percent(20) {
+            faults.capacity = Some(self.disk.used() - BLOCK * self.rng.below(2));
+            self.count("opened on a full disk");
         }
         self.tell(format!("opens the log; {faults:?}"));
         self.disk.set_faults(faults);
@@ -335,6 +395,12 @@ impl Story<'_> {
         let fits = self.states.iter().rposition(|state| state.fits(found, self.harmed));
         ensure!(fits.is_some_and(|at| at >= self.certain), "Disk", "{}", self.mismatch(found, fits));
         ensure!(
+            fits >= Some(self.verdict),
+            "Disk",
+            "a log takes back what it has said is lost, and nothing has happened to its disk since: {}",
+            self.states[self.verdict].differences(found)
+        );
+        ensure!(
             found.lost.is_none() || self.was_harmed,
             "Disk",
             "a log misses something, and nothing has ever happened to its disk: {:?}",
@@ -347,7 +413,7 @@ impl Story<'_> {
         if !found.damaged.is_empty() {
             self.count("damage named");
         }
-        (self.states, self.certain) = (vec![State::of(found)], 0);
+        (self.states, self.certain, self.verdict) = (vec![State::of(found)], 0, 0);
         (self.harmed, self.label_harmed, self.proven) = (false, false, false);
         (self.rested, self.relies_on_rest, self.mark_harmed) = (false, false, false);
         Ok(())
@@ -387,13 +453,26 @@ impl Story<'_> {
             self.record(wal, group);
         }
         if stopped <= 2 {
-            time::sleep(Duration::from_micros(self.rng.below(slowest + 1))).await;
+            match self.lives {
+                Lives::Long => time::sleep(Duration::from_micros(self.rng.below(slowest + 1))).await,
+                Lives::Brief => self.until_it_writes().await,
+            }
             return Ok(false);
         }
         self.settle(wal, delays).await
     }
 
     /// False when the log has failed.
+    async fn steps(&mut self, wal: &Wal, fate: &Arc<SimFate>, delays: &Faults) -> Result<bool, Violation> {
+        let most = *self.rng.pick(&[1, 6, 60, 60]);
+        for _ in 0..self.rng.between(1, most) {
+            if !self.step(wal, fate, delays).await? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
     async fn step(&mut self, wal: &Wal, fate: &Arc<SimFate>, delays: &Faults) -> Result<bool, Violation> {
         match self.rng.below(100) {
             0..15 => return self.settle(wal, delays).await,
@@ -471,7 +550,8 @@ impl Story<'_> {
 
     /// The process ends, or the machine.
     fn stop(&mut self) {
-        if self.rng.percent(60) && !self.relies_on_rest {
+        let power = if self.lives == Lives::Brief { 85 } else { 60 };
+        if self.rng.percent(power) && !self.relies_on_rest {
             return self.lose_power();
         }
         self.answers.clear();
@@ -484,7 +564,12 @@ impl Story<'_> {
     fn lose_power(&mut self) {
         self.answers.clear();
         let seed = self.rng.draw();
+        let marks = self.disk.contents(MARKS);
         self.disk.crash(seed);
+        // An older mark that is back may know whose a batch was that seemed to be anybody's.
+        if self.disk.contents(MARKS) != marks {
+            self.verdict = 0;
+        }
         self.count("crashed");
         self.rested = false;
         self.tell(format!("the power is gone; {} are certain", self.certain));

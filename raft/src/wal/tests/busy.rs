@@ -104,16 +104,27 @@ fn it_is_missed_however_many_marks_tell_of_what_was_missed_before() {
 #[test]
 fn a_log_that_has_begun_anew_does_not_miss_the_segment_of_an_old_mark() {
     run(async {
-        let disk = busy_to_the_end().await;
-        disk.take(|name| name.ends_with(".wal"));
-        let old_marks = disk.copy().take(|name| name == "wal/mark");
-        let (wal, _) = open(&disk, tiny()).await;
-        wal.submit(1, Record::Forget, None);
-        put(&wal, 1, vote("anew")).await.unwrap();
-        disk.crash(1);
-        // As if there had been no room for another.
-        disk.put_back(&old_marks);
-        let (_, found) = open(&disk, tiny()).await;
-        assert!(found.lost.is_none() && found.damaged.is_empty() && found.groups.len() == 1, "{found:?}");
+        for names_again in [false, true] {
+            let disk = busy_to_the_end().await;
+            disk.take(|name| name.ends_with(".wal"));
+            let old_marks = disk.copy().take(|name| name == MARK);
+            if names_again {
+                // As older programs do, which pay no heed to the mark's segment.
+                let seed = Seed::new(&tiny().identity);
+                let marks = Mark::read(&disk.contents(MARK).unwrap(), seed).into_iter().flatten();
+                let mut newest = marks.max_by_key(|mark| mark.number).unwrap();
+                newest.durable.segment = 0;
+                disk.boot().replace(MARK, newest.encode(seed)).await.unwrap();
+            }
+            let (wal, _) = open(&disk, tiny()).await;
+            wal.submit(1, Record::Forget, None);
+            put(&wal, 1, vote("anew")).await.unwrap();
+            assert_eq!(wal.stats().durable.segment == 1, names_again);
+            disk.crash(1);
+            // As if there had been no room for another.
+            disk.put_back(&old_marks);
+            let (_, found) = open(&disk, tiny()).await;
+            assert!(found.lost.is_none() && found.damaged.is_empty() && found.groups.len() == 1, "{found:?}");
+        }
     });
 }

@@ -1,7 +1,7 @@
 //! A disk that crumbles: several harms at once.
 
 use super::{
-    damage::{BLOCK, SECOND, SEGMENT, is_missed},
+    damage::{BLOCK, SECOND, SEGMENT, after_a_stopped_write, is_missed},
     *,
 };
 use crate::wal::batch::{HEADER, segment_file};
@@ -147,6 +147,72 @@ fn a_stopped_write_does_not_answer_for_the_segment_behind_it_that_is_gone() {
         wal.close().await;
         disk.take(|name| name == SECOND || name == MARK);
         let (_, found) = open(&disk, roomy()).await;
+        assert!(is_missed(&found, 2), "{found:?}");
+    });
+}
+
+/// The mark names groups 1 and 2. That group 3 has lost its vote is known only because the segment is missed.
+#[test]
+fn a_stopped_write_does_not_take_the_place_of_the_segment_that_is_gone() {
+    run(async {
+        for is_blank in [false, true] {
+            let disk = MemDisk::new(1);
+            let wal = three_segments(&disk).await;
+            put(&wal, 3, vote("not marked")).await.unwrap();
+            disk.kill();
+            let newest = segment_file("wal", 3);
+            disk.cut(&newest, 0);
+            disk.take(|name| name == segment_file("wal", 4) || name == newest && !is_blank);
+
+            let (wal, found) = open(&disk, tiny()).await;
+            assert!(is_missed(&found, 3), "{found:?}");
+            let marks = disk.copy().take(|name| name == MARK);
+            put(&wal, 3, Record::Forget).await.unwrap();
+            disk.kill();
+            // As if the power had gone: of that batch neither end has arrived, and no mark.
+            disk.put_back(&marks);
+            let segment = segment_file("wal", wal.stats().durable.segment);
+            disk.cut(&segment, BLOCK / 2);
+            disk.boot().write(&segment, 0, vec![0; 512].into(), true).await.unwrap();
+
+            let (_, again) = open(&disk, tiny()).await;
+            assert!(is_missed(&again, 3), "{again:?}");
+        }
+    });
+}
+
+#[test]
+fn a_stopped_write_that_turns_up_elsewhere_does_not_say_whose_its_number_was() {
+    run(async {
+        let disk = MemDisk::new(1);
+        let wal = after_a_stopped_write(&disk).await;
+        put(&wal, 3, entries(0, 0, 1, BLOCK)).await.unwrap();
+        put(&wal, 4, vote("the last")).await.unwrap();
+        disk.kill();
+        disk.take(|name| name == MARK);
+        let remains = disk.contents(SEGMENT).unwrap()[BLOCK..3 * BLOCK].to_vec();
+        disk.boot().write(SECOND, 0, remains.into(), true).await.unwrap();
+        let (_, found) = open(&disk, roomy()).await;
+        assert!(is_missed(&found, 3), "{found:?}");
+    });
+}
+
+/// Two blocks cannot be read, and two marks name the two batches that follow the last good one. But three are missing.
+#[test]
+fn unreadable_blocks_are_not_counted_from_before_a_segment_that_is_gone() {
+    run(async {
+        let disk = MemDisk::new(1);
+        let (wal, _) = open(&disk, tiny()).await;
+        for index in 0..2 {
+            put(&wal, 1, entries(index, index, 1, 3 * BLOCK)).await.unwrap();
+        }
+        put(&wal, 1, vote("marked")).await.unwrap();
+        put(&wal, 2, vote("not marked")).await.unwrap();
+        disk.kill();
+        disk.take(|name| name == SECOND);
+        disk.spoil(&segment_file("wal", 3), 0);
+        disk.spoil(&segment_file("wal", 3), BLOCK);
+        let (_, found) = open(&disk, tiny()).await;
         assert!(is_missed(&found, 2), "{found:?}");
     });
 }

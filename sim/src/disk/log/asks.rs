@@ -4,7 +4,7 @@ use bytes::Bytes;
 use stakehold_raft::wal::{Done, Group, LogEntry, Record, Wal};
 use tokio::sync::oneshot;
 
-use super::Story;
+use super::{Lives, Story};
 
 impl Story<'_> {
     pub fn purge(&mut self, wal: &Wal, group: Group, through: u64) {
@@ -64,7 +64,11 @@ impl Story<'_> {
 
     fn entries(&mut self, first: u64) -> Record {
         let count = 1 + self.rng.below(5);
-        let most = *self.rng.pick(&[1, 300, 3_000]);
+        let most = *self.rng.pick(match self.lives {
+            Lives::Long => &[1, 300, 3_000],
+            // A few sectors: a stopped write often leaves a batch's ends, and not all between them.
+            Lives::Brief => &[1_000, 1_000, 3_000],
+        });
         let size = self.rng.below(most) as usize;
         let (filler, term) = (*self.rng.pick(b".\0"), self.term);
         let entries = (first..first + count).map(|index| {

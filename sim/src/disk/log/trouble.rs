@@ -2,7 +2,7 @@
 
 use stakehold_raft::disk::Faults;
 
-use super::{Story, is_segment};
+use super::{BLOCK, Story, is_segment};
 use crate::disk::harm;
 
 /// How soon one harm follows the other.
@@ -142,6 +142,52 @@ impl Story<'_> {
         }
     }
 
+    /// This segment is gone, or its end is. False if nothing would be left that tells of it, and nothing is done.
+    pub fn lose(&mut self, segment: &str) -> bool {
+        if self.mark_harmed {
+            return false;
+        }
+        self.harmed = true;
+        let lost = harm::lose_file(&self.disk, &mut self.rng, segment);
+        self.has_rotted(Some(lost));
+        true
+    }
+
+    /// All segments have their luck tried, and all their blocks: far more is gone than is left to tell of it. False if
+    /// the mark may not be there to tell of the end, and nothing is done.
+    pub fn ravage(&mut self) -> bool {
+        if self.mark_harmed {
+            return false;
+        }
+        for (segment, data) in harm::written(&self.disk, is_segment) {
+            let Some(share) = *self.rng.pick(&[None, Some(0), Some(0), Some(40), Some(100)]) else {
+                self.lose(&segment);
+                continue;
+            };
+            for at in (0..data.len()).step_by(BLOCK as usize) {
+                if self.rng.percent(share) {
+                    self.harmed = true;
+                    let rotted = harm::block(&self.disk, &mut self.rng, self.proven, (&segment, at), is_segment);
+                    self.has_rotted(rotted);
+                }
+            }
+        }
+        true
+    }
+
+    /// What can happen to a segment while the log runs.
+    pub fn harm_in_use(&mut self) {
+        if self.mark_harmed {
+            return;
+        }
+        self.harmed = true;
+        let rotted = match self.rng.percent(50) {
+            true => harm::spoil(&self.disk, &mut self.rng, is_segment),
+            false => self.rot(false, is_segment),
+        };
+        self.has_rotted(rotted);
+    }
+
     /// See [`harm::rot`].
     fn rot(&mut self, may_zero: bool, which: impl Fn(&str) -> bool) -> Option<String> {
         harm::rot(&self.disk, &mut self.rng, may_zero, which).map(|flip| self.flipped(flip))
@@ -157,6 +203,7 @@ impl Story<'_> {
     fn has_rotted(&mut self, place: Option<String>) {
         self.was_harmed |= self.harmed;
         if let Some(place) = place {
+            self.verdict = 0;
             self.tell(format!("{place} rots"));
             self.count("byte rotted");
         }
