@@ -23,7 +23,7 @@ use stakehold_raft::{
     replica::{Item, Outcome},
 };
 
-use super::{delays::Delays, room::is_order};
+use super::{delays::Delays, room::is_order, seam::EPOCH_MS};
 use crate::{
     books::{Books, Entry},
     oracles::Violation,
@@ -81,8 +81,8 @@ struct Order {
     deadlines: SmallVec<[u64; 2]>,
     /// When a node was first asked for it, in virtual microseconds.
     first_us: u64,
-    /// It was not funded, once at least, because too much waited for its market's cell.
-    congested: bool,
+    /// When it was last not funded because too much waited for its market's cell, in virtual microseconds.
+    congested_us: Option<u64>,
 }
 
 #[derive(Debug)]
@@ -374,7 +374,10 @@ impl Asked {
                 Command::Finalise { market } => {
                     let mut settled = self.settled.get(market).into_iter().flatten();
                     let seen = settled.rfind(|settled| **settled + SAID_BEFORE_MS <= entry.stamp);
-                    seen.into_iter().chain(self.ripe.get(market)).any(|settled| entry.stamp >= settled + FINAL_AFTER_MS)
+                    // The node's clock may have been set back since it asked, and the result is no younger for that.
+                    let now = entry.stamp.max(EPOCH_MS + now_us / 1_000);
+                    seen.is_some_and(|settled| entry.stamp >= settled + FINAL_AFTER_MS)
+                        || self.ripe.get(market).is_some_and(|settled| now >= settled + FINAL_AFTER_MS)
                 }
                 _ => false,
             };
@@ -428,7 +431,14 @@ impl Asked {
 
     /// Whether the order was once not funded because too much waited for its market's cell.
     pub fn was_congested(&self, order: &OrderKey) -> bool {
-        self.orders.get(order).is_some_and(|order| order.congested)
+        self.orders.get(order).is_some_and(|order| order.congested_us.is_some())
+    }
+
+    /// Whether that has happened, since then, to one of several orders in this call: others may have their verdicts.
+    pub fn was_congested_in_part(&self, request: &Request, since_us: u64) -> bool {
+        let instructions = instructions_of(request);
+        let mut orders = instructions.iter().filter_map(|instruction| self.orders.get(&instruction.key()));
+        instructions.len() > 1 && orders.any(|order| order.congested_us >= Some(since_us))
     }
 
     fn one(
@@ -453,7 +463,9 @@ impl Asked {
             return wrong(UNASKED);
         };
         if let Command::Fund(fund) = command {
-            order.congested |= *verdict == Verdict::Busy;
+            if *verdict == Verdict::Busy {
+                order.congested_us = Some(now_us);
+            }
             if fund.attempt > 1 && !wish.short.contains(&(fund.attempt - 1, fund.amount)) {
                 return wrong(&format!(
                     "it is to bring what was short, and that was (funding, short) {:?}",
