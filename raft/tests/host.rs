@@ -199,7 +199,7 @@ fn is_led_as_placed(cluster: &Cluster) -> bool {
 #[tokio::test(start_paused = true)]
 async fn a_node_whose_replica_has_halted_finds_the_cell_elsewhere() {
     let cluster = Cluster::start(Cluster::config(4, 3)).await;
-    cluster.until("every cell is led where it belongs", is_led_as_placed).await;
+    cluster.within(Duration::from_secs(5), "every cell is led where it belongs", is_led_as_placed).await;
     let leader = cluster.leader(CELL).await;
     // It leads another cell, which has something to send to this one.
     let (mut from, mut halted) = (CELL, leader);

@@ -133,7 +133,7 @@ async fn a_cell_without_a_quorum_does_not_keep_the_log_from_shrinking() {
         let status = cluster.group(last, CELL).status();
         (status.last_log, status.last_log > status.committed)
     };
-    cluster.until("it is in the log", |cluster| tail(cluster).1).await;
+    cluster.within(Duration::from_millis(50), "it is in the log", |cluster| tail(cluster).1).await;
     for node in &gone {
         cluster.crash(*node, 1).await;
     }
@@ -146,7 +146,7 @@ async fn a_cell_without_a_quorum_does_not_keep_the_log_from_shrinking() {
         assert!(log.segments <= 5, "in life {life} old segments are deleted: {log:?}");
         cluster.crash(last, 5).await;
         cluster.boot(last).await;
-        cluster.until("its core says what it has found", |cluster| tail(cluster).0 > 0).await;
+        cluster.within(Duration::from_secs(1), "its core says what it has found", |cluster| tail(cluster).0 > 0).await;
         assert_eq!(tail(&cluster), before, "in life {life} nothing of it is lost");
     }
     drop(orphan);

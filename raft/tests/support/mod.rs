@@ -361,17 +361,22 @@ impl Cluster {
     }
 
     /// Waits for a condition that must come about.
-    pub async fn until(&self, what: &str, mut condition: impl FnMut(&Self) -> bool) {
+    pub async fn until(&self, what: &str, condition: impl FnMut(&Self) -> bool) {
+        self.within(Duration::from_secs(60), what, condition).await;
+    }
+
+    /// The same, where it may take no longer than this.
+    pub async fn within(&self, limit: Duration, what: &str, mut condition: impl FnMut(&Self) -> bool) {
         let wait = async {
             while !condition(self) {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
         };
-        if tokio::time::timeout(Duration::from_secs(60), wait).await.is_err() {
+        if tokio::time::timeout(limit, wait).await.is_err() {
             for host in self.hosts.values() {
                 eprintln!("{:#?}", host.status());
             }
-            panic!("not within 60 s: {what}");
+            panic!("not within {limit:?}: {what}");
         }
     }
 

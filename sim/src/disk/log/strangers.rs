@@ -9,7 +9,7 @@ use stakehold_raft::{
     wal::{Wal, WalError},
 };
 
-use super::{Story, contents, is_segment};
+use super::{LABEL, Story, contents, is_segment};
 use crate::{
     disk::world,
     oracles::{Violation, ensure},
@@ -20,7 +20,7 @@ impl Story<'_> {
     pub async fn strangers(&mut self) -> Result<(), Violation> {
         let tries = self.rng.percent(10);
         let kind = self.rng.below(3);
-        let label = format!("{}/superblock", self.config.dir);
+        let label = LABEL.to_owned();
         let names = self.disk.names();
         if !tries || !names.contains(&label) {
             return Ok(());

@@ -2,7 +2,7 @@
 
 use stakehold_raft::disk::Faults;
 
-use super::{BLOCK, Story, is_segment};
+use super::{BLOCK, LABEL, MARKS, Story, is_segment};
 use crate::disk::harm;
 
 /// How soon one harm follows the other.
@@ -79,13 +79,13 @@ impl Story<'_> {
             // Of its two copies the label needs one.
             0 => {
                 self.label_harmed = true;
-                self.rot(true, |name| !label_harmed && name.ends_with("superblock"))
+                self.rot(true, |name| !label_harmed && name == LABEL)
             }
             // The mark proves something while it is there, and may be all that says what is missing.
             1 if may_harm => {
                 self.harmed |= again;
                 (self.proven, self.rested, self.mark_harmed) = (false, false, true);
-                self.rot(true, |name| name.ends_with("mark"))
+                self.rot(true, |name| name == MARKS)
             }
             2 | 3 if may_harm && (self.proven || self.rested) => {
                 (self.harmed, self.relies_on_rest) = (true, !self.proven);
@@ -104,7 +104,7 @@ impl Story<'_> {
                 // A bit that has flipped tells of itself, and older programs leave no mark of a busy log.
                 if !again && self.rng.percent(50) {
                     (self.proven, self.rested, self.mark_harmed) = (false, false, true);
-                    self.disk.take(|name| name.ends_with("mark"));
+                    self.disk.take(|name| name == MARKS);
                     self.tell("the mark is gone");
                 }
                 // Without the mark nobody can tell a sector of zeros from one that a stopped write left out.
