@@ -1,10 +1,17 @@
 //! Makes a plan that fails smaller, as long as it fails in the same way: steps are taken out first, in
-//! halving chunks, then values are made simpler, and so on until nothing can go any more. What is tried
-//! depends on the plan alone: only whoever asked may end it earlier, and then has what stands so far.
+//! halving chunks, then values are made simpler, and so on until nothing can go any more. A run costs as much as
+//! its plan is large, so large chunks of everything come before small ones of anything. What is kept depends on the
+//! plan alone, and not on how many run at once: only whoever asked may end it earlier, and has what stands so far.
 
 mod values;
 
-use std::collections::BTreeMap;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    panic::resume_unwind,
+    thread,
+};
+
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{
     cluster::run::Run,
@@ -15,6 +22,10 @@ use crate::{
 
 /// So long after the violation a candidate may still show it, in milliseconds.
 const SLACK_MS: u64 = 1_000;
+/// As much as a run has on the main thread.
+const STACK_BYTES: usize = 8 << 20;
+/// The cluster itself is made simpler after chunks of this part of the steps: that takes about as many runs.
+const SETUP_AFTER_PARTS: usize = 4;
 
 /// There is nothing that a smaller plan could show.
 #[derive(Debug, thiserror::Error)]
@@ -46,19 +57,25 @@ fn words(text: &str) -> impl Iterator<Item = char> {
     text.chars().filter(|c| !c.is_ascii_digit())
 }
 
-/// Makes the plan smaller. `go_on` hears of every run, and ends it with false.
+/// Makes the plan smaller, with so many runs at once. `go_on` hears of every run, and ends it with false.
 ///
 /// # Errors
 /// When the plan does not fail, or not because of the mistake that it names.
-pub fn shrink(plan: &Plan, go_on: &mut dyn FnMut(&Smaller) -> bool) -> Result<Smaller, Futile> {
-    shrink_by(plan, &fails, go_on)
+pub fn shrink(plan: &Plan, jobs: usize, go_on: &mut dyn FnMut(&Smaller) -> bool) -> Result<Smaller, Futile> {
+    shrink_by(plan, jobs, &fails, go_on)
 }
 
 /// The violation that a plan ends in, and when. Both times are virtual and in microseconds; after the
 /// one that is given nobody waits for a violation.
-type Judge = dyn Fn(&Plan, u64) -> Option<(Violation, u64)>;
+type Judge = dyn Fn(&Plan, u64) -> Found + Sync;
+type Found = Option<(Violation, u64)>;
 
-fn shrink_by(plan: &Plan, judge: &Judge, go_on: &mut dyn FnMut(&Smaller) -> bool) -> Result<Smaller, Futile> {
+fn shrink_by(
+    plan: &Plan,
+    jobs: usize,
+    judge: &Judge,
+    go_on: &mut dyn FnMut(&Smaller) -> bool,
+) -> Result<Smaller, Futile> {
     let (violation, at) = judge(plan, u64::MAX).ok_or(Futile::Passes)?;
     let mut right = plan.clone();
     if let Some(mistake) = right.setup.mistake.take()
@@ -67,7 +84,8 @@ fn shrink_by(plan: &Plan, judge: &Judge, go_on: &mut dyn FnMut(&Smaller) -> bool
         return Err(Futile::NotTheMistake(mistake));
     }
     let best = Smaller { plan: plan.clone(), violation, at, runs: 1 };
-    let mut search = Search { best, earlier: Vec::new(), judge, go_on, over: false };
+    let mut search =
+        Search { best, earlier: Vec::new(), tried: BTreeSet::new(), jobs: jobs.max(1), judge, go_on, over: false };
     if search.best.violation.oracle == "L1" {
         // A run that never comes to rest takes all the time it is given for that: it is given less. What
         // is left in the end must fail with the whole of it as well, or it only was too slow.
@@ -83,17 +101,31 @@ fn shrink_by(plan: &Plan, judge: &Judge, go_on: &mut dyn FnMut(&Smaller) -> bool
 }
 
 /// Runs the plan.
-fn fails(plan: &Plan, limit: u64) -> Option<(Violation, u64)> {
+fn fails(plan: &Plan, limit: u64) -> Found {
     let mut run = Run::new(plan, Trace::default());
     while run.now() < limit && !run.step() {}
     let outcome = run.finish();
     outcome.violation.map(|violation| (violation, outcome.at))
 }
 
+/// Runs a candidate, and says what it shows if that is what the `best` plan does.
+fn fails_alike(judge: &Judge, plan: &Plan, best: &Smaller) -> Found {
+    // What was seen before the cluster came to rest is looked for there only: a run that is right
+    // would take its time to rest.
+    let limit = if best.at < best.plan.setup.until_ms * 1_000 { plan.setup.until_ms * 1_000 } else { u64::MAX };
+    let found = judge(plan, limit).filter(|(violation, _)| same(violation, &best.violation))?;
+    // A plan that fails with and without its mistake shows something else.
+    let mut right = plan.clone();
+    (right.setup.mistake.take().is_none() || judge(&right, limit).is_none()).then_some(found)
+}
+
 struct Search<'a> {
     best: Smaller,
     /// What was best before, from the whole plan on.
     earlier: Vec<Smaller>,
+    /// Digests of the candidates that have been run.
+    tried: BTreeSet<u64>,
+    jobs: usize,
     judge: &'a Judge,
     go_on: &'a mut dyn FnMut(&Smaller) -> bool,
     over: bool,
@@ -105,7 +137,15 @@ impl Search<'_> {
         self.cut();
         loop {
             let before = self.best.plan.clone();
-            self.steps();
+            let mut parts = 1;
+            while parts < 2 * self.best.plan.steps.len() && !self.over {
+                self.steps(parts);
+                if parts == SETUP_AFTER_PARTS {
+                    self.setup();
+                }
+                parts *= 2;
+            }
+            self.setup();
             self.values();
             self.cut();
             if self.over || self.best.plan == before {
@@ -126,6 +166,7 @@ impl Search<'_> {
     /// when time is over: or all that was gained before would be lost.
     fn go_back(&mut self, rest_ms: u64) {
         let earlier = std::mem::take(&mut self.earlier);
+        self.tried.clear();
         let mut last = earlier[0].clone();
         let (mut fails, mut passes) = (0, earlier.len());
         while fails + 1 < passes {
@@ -138,29 +179,52 @@ impl Search<'_> {
         self.best = Smaller { runs: self.best.runs, ..last };
     }
 
-    /// Whether the code is right where it does not make the plan's mistake: a plan that fails with and without
-    /// it shows something else.
-    fn is_the_mistakes(&self, plan: &Plan, limit: u64) -> bool {
-        if plan.setup.mistake.is_none() {
-            return true;
-        }
-        let mut right = plan.clone();
-        right.setup.mistake = None;
-        (self.judge)(&right, limit).is_none()
-    }
-
     /// Runs a candidate; if it fails in the same way, it is the best so far.
     fn attempt(&mut self, plan: Plan) -> bool {
-        if self.over || plan == self.best.plan {
-            return false;
+        self.sweep(&[plan], |plan, candidate| plan.clone_from(candidate))
+    }
+
+    /// Makes one change after the other, and keeps those with which the plan still fails; whether there was any. Most
+    /// are not kept, so the next ones are run side by side. Those behind one that is kept are run again.
+    fn sweep<C>(&mut self, changes: &[C], make: impl Fn(&mut Plan, &C)) -> bool {
+        let (mut next, mut any) = (0, false);
+        while next < changes.len() && !self.over {
+            let candidates = (next..changes.len()).filter_map(|nth| {
+                let mut plan = self.best.plan.clone();
+                make(&mut plan, &changes[nth]);
+                let digest = (plan != self.best.plan).then(|| xxh3_64(plan.to_string().as_bytes()))?;
+                (!self.tried.contains(&digest)).then_some(((nth, digest), plan))
+            });
+            let (names, plans): (Vec<_>, Vec<_>) = candidates.take(self.jobs).unzip();
+            let verdicts = self.side_by_side(&plans);
+            next = names.last().map_or(changes.len(), |(nth, _)| nth + 1);
+            for (((nth, digest), plan), found) in names.into_iter().zip(plans).zip(verdicts) {
+                // Two changes may come to the same.
+                if self.tried.insert(digest) && !self.over && self.take(plan, found) {
+                    (next, any) = (nth + 1, true);
+                    break;
+                }
+            }
         }
-        // What was seen before the cluster came to rest is looked for there only: a run that is right
-        // would take its time to rest.
-        let until = plan.setup.until_ms * 1_000;
-        let limit = if self.best.at < self.best.plan.setup.until_ms * 1_000 { until } else { u64::MAX };
+        any
+    }
+
+    /// What each of these shows of the violation that is looked for.
+    fn side_by_side(&self, plans: &[Plan]) -> Vec<Found> {
+        let (judge, best) = (self.judge, &self.best);
+        thread::scope(|scope| {
+            let start = |plan| {
+                let thread = thread::Builder::new().stack_size(STACK_BYTES);
+                thread.spawn_scoped(scope, move || fails_alike(judge, plan, best)).expect("a thread for each job")
+            };
+            let runs: Vec<_> = plans.iter().map(start).collect();
+            runs.into_iter().map(|run| run.join().unwrap_or_else(|panic| resume_unwind(panic))).collect()
+        })
+    }
+
+    /// A candidate has been run. Whether it is the best so far.
+    fn take(&mut self, plan: Plan, found: Found) -> bool {
         self.best.runs += 1;
-        let found = (self.judge)(&plan, limit).filter(|(violation, _)| same(violation, &self.best.violation));
-        let found = found.filter(|_| self.is_the_mistakes(&plan, limit));
         let is_one = found.is_some();
         if let Some((violation, at)) = found {
             let better = Smaller { plan, violation, at, runs: self.best.runs };
@@ -174,9 +238,13 @@ impl Search<'_> {
     fn cut(&mut self) {
         let mut plan = self.best.plan.clone();
         if self.best.at < plan.setup.until_ms * 1_000 {
-            plan.setup.until_ms = plan.setup.until_ms.min(self.best.at / 1_000 + SLACK_MS);
             plan.steps.retain(|step| step.at <= self.best.at);
-            self.attempt(plan);
+            let mut shorter = plan.clone();
+            shorter.setup.until_ms = plan.setup.until_ms.min(self.best.at / 1_000 + SLACK_MS);
+            // Some things are spread over the day, such as tokens: a shorter day is another from its beginning.
+            if !self.attempt(shorter) {
+                self.attempt(plan);
+            }
             return;
         }
         // It shows when everything should have come to rest: that may begin sooner.
@@ -194,62 +262,40 @@ impl Search<'_> {
         }
     }
 
-    /// Takes steps out until none can go.
-    fn steps(&mut self) {
+    /// Takes out what is at least one of so many `parts` of the faults, or of the calls.
+    fn steps(&mut self, parts: usize) {
         let is_fault = |step: &Step| matches!(step.what, What::Fault(_));
-        loop {
-            let before = self.best.plan.steps.len();
-            self.without_groups(values::node);
-            self.in_chunks(is_fault);
-            self.without_groups(values::kind);
-            self.in_chunks(|step| !is_fault(step));
-            if self.over || self.best.plan.steps.len() == before {
-                return;
-            }
-            self.cut();
-        }
+        self.without_groups(parts, values::node);
+        self.in_chunks(parts, is_fault);
+        self.cut();
+        self.without_groups(parts, values::kind);
+        self.in_chunks(parts, |step| !is_fault(step) && !values::is_groundwork(step));
+        self.in_chunks(parts, values::is_groundwork);
+        self.cut();
     }
 
     /// Takes out all steps of a group at once, the largest first.
-    fn without_groups<K: Ord + Clone>(&mut self, group: impl Fn(&Step) -> Option<K>) {
+    fn without_groups<K: Ord>(&mut self, parts: usize, group: impl Fn(&Step) -> Option<K>) {
         let mut sizes: BTreeMap<K, usize> = BTreeMap::new();
         for key in self.best.plan.steps.iter().filter_map(&group) {
             *sizes.entry(key).or_default() += 1;
         }
+        let least = sizes.values().sum::<usize>() / parts;
         let mut groups: Vec<(usize, K)> = sizes.into_iter().map(|(key, size)| (size, key)).collect();
+        groups.retain(|(size, _)| *size >= least);
         groups.sort_by(|a, b| b.cmp(a));
-        for (_, key) in groups {
-            let mut plan = self.best.plan.clone();
-            plan.steps.retain(|step| group(step).as_ref() != Some(&key));
-            self.attempt(plan);
-        }
+        self.sweep(&groups, |plan, (_, key)| plan.steps.retain(|step| group(step).as_ref() != Some(key)));
     }
 
-    /// Takes out chunks of those that may go, each time half as long, until no single one can: the
-    /// latest first, on which nothing else rests.
-    fn in_chunks(&mut self, may_go: impl Fn(&Step) -> bool) {
-        let places = |plan: &Plan| -> Vec<usize> {
-            plan.steps.iter().enumerate().filter(|(_, step)| may_go(step)).map(|(at, _)| at).collect()
-        };
-        let mut chunk = places(&self.best.plan).len();
-        while chunk > 0 && !self.over {
-            let mut went = false;
-            let mut end = places(&self.best.plan).len();
-            while end > 0 && !self.over {
-                let start = end.saturating_sub(chunk);
-                let gone = places(&self.best.plan)[start..end].to_vec();
-                let mut plan = self.best.plan.clone();
-                let mut at = 0;
-                plan.steps.retain(|_| {
-                    at += 1;
-                    gone.binary_search(&(at - 1)).is_err()
-                });
-                went |= self.attempt(plan);
-                end = start;
-            }
-            // Single steps are tried until none of them goes.
-            chunk = if chunk == 1 && went { 1 } else { chunk / 2 };
-        }
+    /// Takes out each of so many chunks of those that may go: the latest first, on which nothing else rests.
+    fn in_chunks(&mut self, parts: usize, may_go: impl Fn(&Step) -> bool) {
+        let steps = self.best.plan.steps.iter().enumerate();
+        let places: Vec<usize> = steps.filter(|(_, step)| may_go(step)).map(|(at, _)| at).collect();
+        let chunks: Vec<&[usize]> = places.rchunks(places.len().div_ceil(parts).max(1)).collect();
+        self.sweep(&chunks, |plan, gone| {
+            let mut places = 0..;
+            plan.steps.retain(|_| places.next().is_some_and(|at| gone.binary_search(&at).is_err()));
+        });
     }
 
     fn while_simpler(&mut self, change: values::Change) {
@@ -257,11 +303,13 @@ impl Search<'_> {
         while change(&mut plan) && self.attempt(plan.clone()) {}
     }
 
-    /// Makes values simpler, one after the other.
+    /// Makes the cluster simpler.
+    fn setup(&mut self) {
+        while self.sweep(&values::OF_ALL, |plan, change| _ = change(plan)) {}
+    }
+
+    /// Makes the values of steps simpler, one after the other.
     fn values(&mut self) {
-        for change in values::OF_ALL {
-            self.while_simpler(change);
-        }
         let mut at = 0;
         while at < self.best.plan.steps.len() && !self.over {
             let mut nth = 0;

@@ -13,6 +13,11 @@ use anyhow::{Context, Result};
 
 use super::CRASH;
 
+/// So many jobs run at once if nobody says.
+pub fn cores() -> usize {
+    thread::available_parallelism().map_or(1, usize::from)
+}
+
 /// Those that run, each under the key that it was started with.
 #[derive(Debug)]
 pub struct Pool<K> {
@@ -35,7 +40,6 @@ pub struct Done<K> {
 impl<K: Send + 'static> Pool<K> {
     /// So many at a time; as many as there are cores if nobody says.
     pub fn new(jobs: Option<usize>) -> Self {
-        let cores = || thread::available_parallelism().map_or(1, usize::from);
         let (told, hears) = channel();
         Self { jobs: jobs.unwrap_or_else(cores).max(1), running: 0, told, hears }
     }

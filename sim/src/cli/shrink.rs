@@ -12,6 +12,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 use super::{
     OK, corpus,
+    pool::cores,
     replay::read,
     values::{minutes, writable},
 };
@@ -30,6 +31,9 @@ pub struct ShrinkArgs {
     /// For so long at most.
     #[arg(long, default_value_t = 2.0, value_parser = minutes, allow_negative_numbers = true)]
     minutes: f64,
+    /// Runs at once; as many as there are cores if it is left out. The small plan is the same with any number.
+    #[arg(long)]
+    jobs: Option<usize>,
     /// Puts the small plan into the corpus too, under the plan's name: from then on it must pass.
     #[arg(long)]
     test: bool,
@@ -51,7 +55,7 @@ pub fn shrink(args: &ShrinkArgs) -> Result<u8> {
     let limit = Duration::from_secs_f64(args.minutes * 60.0);
     let bar = ProgressBar::new(plan.steps.len() as u64).with_style(ProgressStyle::with_template("{bar:30} {msg}")?);
     let mut in_time = true;
-    let small = shrink::shrink(&plan, &mut |smaller| {
+    let small = shrink::shrink(&plan, args.jobs.unwrap_or_else(cores), &mut |smaller| {
         bar.set_position((plan.steps.len() - smaller.plan.steps.len()) as u64);
         bar.set_message(line(&plan, smaller, began.elapsed()));
         in_time = began.elapsed() < limit;

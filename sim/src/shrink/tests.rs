@@ -39,7 +39,7 @@ fn slow_link_then_order(plan: &Plan, limit: u64) -> Option<(Violation, u64)> {
 fn only_what_is_needed_is_left_and_that_as_simple_as_can_be() {
     let large = with_a_slow_link();
     let mut heard = 0;
-    let small = shrink_by(&large, &slow_link_then_order, &mut |_| {
+    let small = shrink_by(&large, 2, &slow_link_then_order, &mut |_| {
         heard += 1;
         true
     });
@@ -57,13 +57,34 @@ fn only_what_is_needed_is_left_and_that_as_simple_as_can_be() {
 }
 
 #[test]
+fn the_way_there_is_the_same_however_many_run_at_once() {
+    let way = |jobs| {
+        let mut way = Vec::new();
+        let small = shrink_by(&with_a_slow_link(), jobs, &slow_link_then_order, &mut |best| {
+            way.push((best.runs, best.plan.steps.len()));
+            true
+        });
+        (way, small.expect("it fails").plan)
+    };
+    assert_eq!(way(1), way(5));
+}
+
+#[test]
+fn what_comes_too_late_goes_at_once_even_if_the_day_cannot_be_shorter() {
+    const AT: u64 = 2_000_000;
+    let whole_day = |plan: &Plan, _| (plan.setup.until_ms == 4_000).then(|| (Violation::new("I1", "early"), AT));
+    let small = shrink_by(&plan(None), 1, &whole_day, &mut |best| best.runs < 3).expect("it fails").plan;
+    assert!(small.steps.iter().all(|step| step.at <= AT));
+}
+
+#[test]
 fn only_what_never_comes_to_rest_is_waited_for_less() {
     let never = |plan: &Plan, _| {
         let after = (plan.setup.until_ms + plan.setup.rest_ms) * 1_000;
         plan.calls().next().map(|_| (Violation::new("L1", "a call has no answer"), after))
     };
     let large = plan(None);
-    let small = shrink_by(&large, &never, &mut |_| true).expect("it fails");
+    let small = shrink_by(&large, 2, &never, &mut |_| true).expect("it fails");
     assert_eq!(small.plan.steps.len(), 1);
     assert!(small.plan.setup.rest_ms < large.setup.rest_ms && small.plan.setup.until_ms < large.setup.until_ms);
 }
@@ -77,7 +98,7 @@ fn what_is_too_slow_with_less_time_to_rest_is_not_taken_for_what_never_rests() {
         restless.then(|| (Violation::new("L1", "a call has no answer"), after))
     };
     let large = with_a_slow_link();
-    let small = shrink_by(&large, &slow, &mut |_| true).expect("it fails");
+    let small = shrink_by(&large, 2, &slow, &mut |_| true).expect("it fails");
     assert_eq!(small.plan.faults().count(), 1);
     assert_eq!(small.plan.setup.rest_ms, large.setup.rest_ms, "with less it would fail when the bug is fixed, too");
 }
@@ -90,7 +111,7 @@ fn what_was_gained_before_a_plan_only_was_too_slow_is_kept_when_time_is_over() {
         restless.then(|| (Violation::new("L1", "a call has no answer"), after))
     };
     let large = with_a_slow_link();
-    let small = shrink_by(&large, &slow, &mut |best| !best.plan.steps.is_empty()).expect("it fails").plan;
+    let small = shrink_by(&large, 2, &slow, &mut |best| !best.plan.steps.is_empty()).expect("it fails").plan;
     assert!((1..large.steps.len() / 2).contains(&small.steps.len()), "{small}");
     assert_eq!(small.setup.rest_ms, large.setup.rest_ms);
 }
@@ -99,7 +120,7 @@ fn what_was_gained_before_a_plan_only_was_too_slow_is_kept_when_time_is_over() {
 fn whoever_asked_may_end_it_and_has_what_stands_so_far() {
     let large = plan(Some("pump.receipt_before_commit"));
     let (first, _) = fails(&large, u64::MAX).expect("it fails");
-    let small = shrink(&large, &mut |smaller| smaller.runs < 8).expect("it fails");
+    let small = shrink(&large, 2, &mut |smaller| smaller.runs < 8).expect("it fails");
     assert_eq!((small.runs, small.violation.oracle), (8, first.oracle));
     assert!(small.plan.steps.len() < large.steps.len());
     assert_eq!(fails(&small.plan, u64::MAX), Some((small.violation, small.at)));
@@ -107,14 +128,14 @@ fn whoever_asked_may_end_it_and_has_what_stands_so_far() {
 
 #[test]
 fn a_plan_that_does_not_fail_is_refused() {
-    assert!(shrink_by(&plan(None), &|_, _| None, &mut |_| true).is_err());
+    assert!(shrink_by(&plan(None), 2, &|_, _| None, &mut |_| true).is_err());
 }
 
 #[test]
 fn a_plan_that_fails_without_its_mistake_too_is_refused_at_once() {
     let mut plan = with_a_slow_link();
     plan.setup.mistake = Some("pump.receipt_before_commit".to_owned());
-    let refused = shrink_by(&plan, &slow_link_then_order, &mut |_| panic!("nothing is tried"));
+    let refused = shrink_by(&plan, 2, &slow_link_then_order, &mut |_| panic!("nothing is tried"));
     assert!(matches!(refused, Err(Futile::NotTheMistake(_))));
 }
 

@@ -127,6 +127,13 @@ pub fn kind(step: &Step) -> Option<String> {
     }
 }
 
+/// Whether other calls come to nothing without it: a chunk that holds one such can seldom go.
+pub fn is_groundwork(step: &Step) -> bool {
+    let What::Call(call) = &step.what else { return false };
+    use Request::{CreateAccount, CreateMarket, Deposit, OpenMarket};
+    matches!(call.request, CreateAccount { .. } | Deposit { .. } | CreateMarket { .. } | OpenMarket { .. })
+}
+
 /// The step with its `nth` value simpler; None when there are no more of them.
 pub fn simpler(step: &Step, nth: usize) -> Option<Step> {
     let what = match &step.what {
