@@ -133,6 +133,8 @@ impl Recent {
         let mut state = lock(&self.state);
         if seldom!("feed.recent_forgotten") {
             state.kept = None;
+            // As in `begin`: others who wait would learn of it only when their questions have run out.
+            self.more.notify_waiters();
         }
         let RecentState { at, kept } = &mut *state;
         let begin = || Kept { after: *at, asked: Instant::now(), entries: VecDeque::new(), deltas: 0 };
