@@ -355,7 +355,12 @@ impl SnapshotStore {
 
     /// Whether no group has a snapshot, good or damaged.
     pub fn is_empty(&self) -> bool {
-        self.there().values().all(BTreeMap::is_empty)
+        self.is_empty_without(&[])
+    }
+
+    /// Whether no group but these has one.
+    pub(crate) fn is_empty_without(&self, groups: &[Group]) -> bool {
+        self.there().iter().all(|(group, listed)| listed.is_empty() || groups.contains(group))
     }
 
     /// How large the newest snapshots of all groups are together.

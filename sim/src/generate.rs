@@ -6,7 +6,7 @@
 //!   nothing else is wrong. `onlookers`: who looks where something is wrong, and `echoes`: who says it twice.
 //!   `relapses`: who dies again while he starts. `decay`: what rots under nodes that run. `stalls`: who reads slowly.
 //!   `herds`: many who ask for the same at once, and `pollers`: who asks for it all day. `rushes`: who bets
-//!   after a goal.
+//!   after a goal. `lemons`: who loses his data again and again.
 
 mod absences;
 mod decay;
@@ -14,6 +14,7 @@ mod echoes;
 mod faults;
 mod fixed;
 mod herds;
+mod lemons;
 mod oddities;
 mod onlookers;
 mod pollers;

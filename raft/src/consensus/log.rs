@@ -3,7 +3,7 @@
 //!
 //! What must hold here: an entry is readable as soon as it is appended and reported flushed only
 //! when it is on disk; a vote is on disk before `save_vote` returns; the commit index and purges
-//! ride along without a sync of their own.
+//! ride along without a sync of their own, but for a purge beyond the log's end.
 
 use std::{
     collections::VecDeque,
@@ -315,6 +315,7 @@ impl RaftLogStorage<Types> for GroupLog {
     }
 
     async fn purge(&mut self, id: LogId) -> Result<(), io::Error> {
+        let is_beyond = self.mem().last().is_none_or(|last| last.index < id.index);
         {
             let mut mem = self.mem();
             let gone = (id.index + 1).saturating_sub(mem.first()).min(mem.entries.len() as u64) as usize;
@@ -322,7 +323,13 @@ impl RaftLogStorage<Types> for GroupLog {
             reached!("log.purged", gone > 0);
             mem.purged = mem.purged.max(Some(id));
         }
-        self.wal.submit(self.group, Record::Purge { through: id.index, id: log_id_bytes(&id) }, None);
+        let record = Record::Purge { through: id.index, id: log_id_bytes(&id) };
+        // A peer's snapshot is acknowledged next. Only by this record would the log miss it, were it lost: without, the
+        // replica would go on voting with less than it has said that it has.
+        if is_beyond && !mistake!("install.not_in_the_log") {
+            return self.write(record).await;
+        }
+        self.wal.submit(self.group, record, None);
         Ok(())
     }
 }

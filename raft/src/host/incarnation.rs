@@ -10,11 +10,11 @@
 //! A later incarnation is the number of seconds since the epoch, and more than any that is noted.
 //! It is always higher than those before: founding uses 0, and a directory that was wiped, note and
 //! all, was wiped after its last incarnation was chosen. Two in one second are kept apart by not
-//! asking to be taken in before the second is over. Should a clock have been set back, the leader
-//! refuses the incarnation, because it knows a later one. And it refuses one from a clock that is far
-//! ahead: the node's next ones would be earlier.
+//! asking to be taken in before the second is over, and by not choosing one before its second has come.
+//! Should a clock have been set back, the leader refuses the incarnation, because it knows a later one.
+//! And it refuses one from a clock that is far ahead: the node's next ones would be earlier.
 
-use std::{collections::BTreeMap, io};
+use std::{collections::BTreeMap, io, time::Duration};
 
 use bytes::Bytes;
 use tokio::sync::oneshot;
@@ -27,10 +27,14 @@ use crate::{
     reached,
     seam::{Clock, Disk, World},
     snapshots::{SnapshotError, SnapshotStore},
-    wal::{GroupState, Record, Recovered, Wal},
+    timer,
+    wal::{Group, GroupState, Record, Recovered, Wal},
 };
 
 const NOTE: &str = "incarnation";
+/// An empty file in the place of the last snapshots, from before a start removes them until the log has forgotten that
+/// it needed them. It tells the next start that their folder is mounted.
+const CLEARED: &str = "cleared";
 
 /// How a replica comes up.
 #[derive(Debug, Default)]
@@ -54,6 +58,16 @@ pub(super) fn second(clock: &dyn Clock) -> u32 {
     u32::try_from(clock.now_ms() / 1_000).unwrap_or(u32::MAX)
 }
 
+/// An incarnation after the `known` one. One that ran ahead of the clock would be chosen again after a wipe, so the
+/// next second is waited for; a clock that was set back is not.
+async fn later_than(known: u32, clock: &dyn Clock) -> u32 {
+    if second(clock) == known && !mistake!("incarnation.ahead_of_the_clock") {
+        // A fifth of a second longer: timers and the clock need not go at the same pace.
+        timer::sleep(Duration::from_millis(1_200 - clock.now_ms() % 1_000)).await;
+    }
+    second(clock).max(known.saturating_add(1))
+}
+
 /// Decides for every cell of this node, and makes it durable.
 ///
 /// # Errors
@@ -67,18 +81,27 @@ pub(super) async fn settle(
     placement: &Placement,
     found: bool,
 ) -> Result<BTreeMap<CellId, Standing>, HostError> {
-    refuse_half_a_directory(&recovered, snapshots)?;
+    let was_cleared = world.disk.len(&cleared_file()).await.is_ok();
+    refuse_half_a_directory(&recovered, snapshots, was_cleared)?;
     // A founding permit is good for an empty directory, and for nothing else.
     let founding = found && recovered.is_empty();
     let mut standings = BTreeMap::new();
     let mut notes = Vec::new();
+    let mut useless = Vec::new();
     for (&cell, replicas) in placement.iter().filter(|(_, replicas)| replicas.contains(&world.node)) {
         let state = recovered.groups.remove(&cell.0);
         let note = state.as_ref().map(noted).transpose();
         let new = state.is_none();
         let lost = match (recovered.damaged.remove(&cell.0), &state) {
             (Some(damage), _) => Some(damage),
-            (None, Some(state)) if note.is_ok() => missing_snapshot(snapshots, cell, state).await?,
+            (None, Some(state)) if note.is_ok() => match snapshot_damage(snapshots, cell, state).await? {
+                Some(damage) if state.purged.is_none() => {
+                    tracing::warn!(%cell, damage, "a snapshot that is not needed is removed");
+                    useless.push(cell.0);
+                    None
+                }
+                damage => damage,
+            },
             (None, Some(_)) => Some("the note of its incarnation is unreadable".into()),
             (None, None) if founding => None,
             (None, None) => recovered.lost.clone().or(Some("this node's data directory holds nothing of it".into())),
@@ -86,9 +109,7 @@ pub(super) async fn settle(
         let known = note.ok().flatten();
         let incarnation = match &lost {
             Some(_) if mistake!("incarnation.same_again") => known.unwrap_or(0).max(1),
-            Some(_) if !mistake!("rejoin.keeps_its_vote") => {
-                second(&*world.clock).max(known.unwrap_or(0).saturating_add(1))
-            }
+            Some(_) if !mistake!("rejoin.keeps_its_vote") => later_than(known.unwrap_or(0), &*world.clock).await,
             _ => known.unwrap_or(0),
         };
         if let Some(why) = &lost {
@@ -97,8 +118,7 @@ pub(super) async fn settle(
             }
             reached!("rejoin.new_incarnation");
             tracing::error!(%cell, incarnation, why, "the replica lost its data and comes back as a new incarnation");
-            // Before the log forgets: a snapshot without its log is never taken for a state.
-            snapshots.forget(cell.0).await.map_err(unusable)?;
+            useless.push(cell.0);
             notes.push((cell.0, true, Some(incarnation).filter(|_| !mistake!("incarnation.not_noted"))));
         } else if new {
             notes.push((cell.0, false, Some(incarnation)));
@@ -108,17 +128,47 @@ pub(super) async fn settle(
     }
     // Groups that no longer live here: while they count as damaged, no segment is unlinked.
     notes.extend(recovered.damaged.keys().map(|group| (*group, true, None)));
+    // Before the log forgets: a snapshot without its log is never taken for a state.
+    let is_cleared = remove_snapshots(&*world.disk, snapshots, &useless).await?;
     write(wal, notes).await?;
+    if was_cleared || is_cleared {
+        world.disk.remove(&cleared_file()).await.map_err(cleared_failed)?;
+    }
     Ok(standings)
+}
+
+fn cleared_file() -> String {
+    format!("{SNAPSHOT_DIR}/{CLEARED}")
+}
+
+fn cleared_failed(source: io::Error) -> HostError {
+    unusable(SnapshotError::Io { file: cleared_file(), source })
+}
+
+/// Removes those of these groups. True if they were the last, so that [`CLEARED`] may be there.
+async fn remove_snapshots(disk: &dyn Disk, snapshots: &SnapshotStore, groups: &[Group]) -> Result<bool, HostError> {
+    let last = !snapshots.is_empty() && snapshots.is_empty_without(groups);
+    if last && !mistake!("start.misses_what_it_has_removed") {
+        match disk.create(&cleared_file(), 0).await {
+            // What follows makes room.
+            Err(error) if error.kind() == io::ErrorKind::StorageFull => {}
+            made => made.map_err(cleared_failed)?,
+        }
+    }
+    for group in groups {
+        snapshots.forget(*group).await.map_err(unusable)?;
+    }
+    Ok(last)
 }
 
 /// Refuses snapshots without any log, and a log that needs some without any snapshot. That is a volume which is not
 /// mounted, or a copy that is not complete, and likely so on all nodes: were each to forget the half that it has, putting
 /// the other back would bring back nothing.
-fn refuse_half_a_directory(recovered: &Recovered, snapshots: &SnapshotStore) -> Result<(), HostError> {
+fn refuse_half_a_directory(recovered: &Recovered, snapshots: &SnapshotStore, cleared: bool) -> Result<(), HostError> {
     // A damaged group's snapshots may have been removed by a start that did not get to its end.
     let mut whole = recovered.groups.iter().filter(|(group, _)| !recovered.damaged.contains_key(group));
-    if snapshots.is_empty() && whole.any(|(_, state)| state.purged.is_some()) && !mistake!("start.without_snapshots") {
+    let needs_some = whole.any(|(_, state)| state.purged.is_some());
+    if snapshots.is_empty() && !cleared && needs_some && !mistake!("start.without_snapshots") {
         Err(HostError::HalfMissing { missing: "every snapshot" })
     } else if recovered.is_empty() && !snapshots.is_empty() && !mistake!("start.without_the_log") {
         Err(HostError::HalfMissing { missing: "the whole log" })
@@ -177,9 +227,8 @@ fn unusable(error: SnapshotError) -> HostError {
     HostError::Snapshots(error.to_string())
 }
 
-/// A sentence if the log begins after a snapshot that is not there or not whole. A damaged one that
-/// is not needed is removed: the log has everything.
-async fn missing_snapshot(
+/// A sentence if the cell's snapshot is not whole, or the log begins after one that is not there.
+async fn snapshot_damage(
     snapshots: &SnapshotStore,
     cell: CellId,
     state: &GroupState,
@@ -196,10 +245,5 @@ async fn missing_snapshot(
         (Err(e @ SnapshotError::Damaged { .. }), _) => e.to_string(),
         (Err(e), _) => return Err(unusable(e)),
     };
-    if state.purged.is_none() {
-        tracing::warn!(%cell, damage, "a snapshot that is not needed was removed");
-        snapshots.forget(cell.0).await.map_err(unusable)?;
-        return Ok(None);
-    }
     Ok(Some(damage))
 }

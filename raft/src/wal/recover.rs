@@ -113,7 +113,12 @@ pub(super) async fn open(world: &World, config: &WalConfig) -> Result<Opened, Wa
         if founded {
             tracing::warn!(file = super_file, "one of two copies was damaged and is written again");
         }
-        disk.replace(&super_file, superblock).await.map_err(failed(&super_file))?;
+        // One copy will do until a start finds room.
+        let can_wait = founded && !mistake!("log.label_written_at_every_start");
+        match disk.replace(&super_file, superblock).await {
+            Err(error) if can_wait && error.kind() == io::ErrorKind::StorageFull => {}
+            replaced => replaced.map_err(failed(&super_file))?,
+        }
     }
     let mark_file = mark_file(dir);
     // With its own name those of the segments are durable: a spare one may be from a process that was killed

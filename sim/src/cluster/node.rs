@@ -127,6 +127,8 @@ pub struct SimNode {
     pub slow_read_us: u64,
     /// How much its disk has room for, in bytes, if that is not enough: it is as full for the next life.
     pub capacity: Option<u64>,
+    /// The least that it has been in this life: a call that finds no room may say so when there is some again.
+    pub least_capacity: Option<u64>,
     /// Whether another node has said anything to this life, and since when none has, in virtual microseconds.
     pub heard: bool,
     pub silent_since: u64,
@@ -180,6 +182,7 @@ impl SimNode {
             slow_read_us: 0,
             slow_until: 0,
             capacity: None,
+            least_capacity: None,
             heard: false,
             silent_since: 0,
             bulk_at: 0,
@@ -195,6 +198,7 @@ impl SimNode {
             self.slow_until = self.slow_until.max(now + us);
         }
         self.capacity = faults.capacity;
+        self.least_capacity = self.least_capacity.into_iter().chain(self.capacity).min();
         self.disk.set_faults(faults);
     }
 
@@ -224,14 +228,10 @@ impl SimNode {
         cells.filter(|group| group.leadership().leading).map(|group| group.id()).collect()
     }
 
-    /// Whether it may say that it cannot start on what is on its disk.
-    pub fn is_excused(&self) -> bool {
-        self.disk_fails || self.disk_harmed || self.log_harmed
-    }
-
     /// Begins a life on what is on the disk.
     pub fn start(&mut self, now_us: u64, choices: u64, mut config: HostConfig, limits: Limits, record: Record) {
         self.lives += 1;
+        self.least_capacity = self.capacity;
         config.found = !self.member;
         let seed = rng::of(choices, &[0x11FE, u64::from(self.id.0), self.lives]);
         let runtime = Builder::new_current_thread()

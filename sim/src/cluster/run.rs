@@ -11,6 +11,7 @@
 //!   `followers`: that they catch up. `only_replica`: what becomes of a damaged disk where there is no other.
 //!   `decay`: and of one that rots under a node that runs. `backups`: and of an old copy that comes back.
 //!   `histories`: that every replica keeps all of them. `thief`: what a stolen token is good for.
+//!   `excuses`: when a node may refuse to start.
 //! - `state`: where it all stands, for people; `entity`: one market or wallet.
 
 mod alone;
@@ -20,6 +21,7 @@ mod board;
 mod decay;
 mod elections;
 pub mod entity;
+mod excuses;
 mod faults;
 mod files;
 mod followers;
@@ -170,6 +172,7 @@ pub struct Run {
     flips: Vec<only_replica::Flip>,
     decayed: decay::Decayed,
     unmounted: files::Unmounted,
+    harms: BTreeMap<NodeId, excuses::Harms>,
     backups: backups::Backups,
 }
 
@@ -247,6 +250,7 @@ impl Run {
             flips: Vec::new(),
             decayed: BTreeMap::new(),
             unmounted: BTreeMap::new(),
+            harms: BTreeMap::new(),
             backups: BTreeMap::new(),
             config,
             retuned: BTreeMap::new(),
@@ -468,6 +472,7 @@ impl Run {
                 (node.log_harmed, node.silent_since) = (false, to);
                 self.watch.note_here("up", &[], String::new);
                 self.unmounted.remove(&id);
+                self.harms.entry(id).or_default().got_over();
                 self.look_at_only_replica(id);
                 for change in self.wires.joined(to, id) {
                     self.changed(&change);

@@ -2,6 +2,7 @@
 //! destroys data that was synced (rot, a misdirected write, lost files, a wiped disk) hits one node of a plan only,
 //! and gives it time to be rebuilt in between; if it is nothing but disks that are replaced, that may be one after
 //! the other. Everything else may hit any number of nodes at once: it costs time, not data.
+//! Losses with no time in between are in [`lemons`](super::lemons).
 
 use stakehold_raft::CellId;
 

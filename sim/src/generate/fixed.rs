@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use super::{faults::QUIET_MS, profile::Profile};
+use super::{faults::QUIET_MS, lemons, profile::Profile};
 use crate::{
     plan::{Fault, Step, Tuning, What},
     rng::Rng,
@@ -24,6 +24,8 @@ pub enum Promise {
     OldCopies,
     /// A node is away for long, and comes back with what it had, or with a new disk.
     Straggler,
+    /// A node is a [lemon](lemons).
+    Lemon,
 }
 
 struct Maker<'a> {
@@ -47,6 +49,7 @@ pub fn steps(profile: &Profile, surge: &Range<u64>, random: &[Step], rng: &mut R
         Some(Promise::DeathInTheSurge) => maker.death_in(surge, random),
         Some(Promise::OldCopies) => maker.old_copies(),
         Some(Promise::Straggler) => maker.straggler(),
+        Some(Promise::Lemon) => return lemons::steps(profile, maker.rng),
     }
     maker.steps
 }

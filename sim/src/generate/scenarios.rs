@@ -19,7 +19,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 31] = [
+pub const SCENARIOS: [Scenario; 32] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -85,6 +85,7 @@ pub const SCENARIOS: [Scenario; 31] = [
         what: "a swarm in which nodes die again while they start, from the founding on",
         make: crash_loop,
     },
+    Scenario { name: "lemon", what: "a swarm in which a node loses data again before it is rebuilt", make: lemon },
     Scenario {
         name: "far-apart",
         what: "a swarm of nodes in several regions, with slower heartbeats and elections",
@@ -474,6 +475,19 @@ fn cells_down(rng: &mut Rng) -> Profile {
 
 fn crash_loop(rng: &mut Rng) -> Profile {
     Profile { relapsing: 100, short_handed: 0, ..swarm(rng) }
+}
+
+fn lemon(rng: &mut Rng) -> Profile {
+    let mut profile = Profile { short_handed: 0, relapsing: 0, decaying: 0, reads_stall: 0, surge: 1, ..swarm(rng) };
+    // Between two losses a clock that is set back takes an operator: incarnations are read from it.
+    profile.faults.retain(|kind| !kind.destroys() && *kind != Kind::Clock);
+    if rng.percent(50) {
+        profile.nothing_else_is_wrong();
+    }
+    (profile.tuning.snapshot_every, profile.tuning.keep_log) = (*rng.pick(&[8, 20, 200]), *rng.pick(&[4, 20]));
+    (profile.cells, profile.rate) = (*rng.pick(&[1, 2, 2, 4, 8]), profile.rate.min(30));
+    profile.tuning.replicas = (profile.nodes >= 5 && rng.percent(60)).then_some(5);
+    Profile { promise: Some(Promise::Lemon), ..profile }
 }
 
 fn far_apart(rng: &mut Rng) -> Profile {

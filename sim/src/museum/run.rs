@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 46] = [
+const PLANS: [&str; 49] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -44,6 +44,7 @@ const PLANS: [&str; 46] = [
     include_str!("../../corpus/node-serves-under-a-leader-with-slower-timers.plan"),
     include_str!("../../corpus/node-that-cannot-write-knows-its-successor.plan"),
     include_str!("../../corpus/node-that-leaves-hands-over-all-cells-at-once.plan"),
+    include_str!("../../corpus/node-that-removed-its-last-snapshot-starts-again.plan"),
     include_str!("../../corpus/node-whose-disk-hangs-hands-over-what-it-leads.plan"),
     include_str!("../../corpus/node-with-unreadable-disk-does-not-start.plan"),
     include_str!("../../corpus/purge-that-was-forgotten-gets-a-newer-snapshot.plan"),
@@ -51,7 +52,9 @@ const PLANS: [&str; 46] = [
     include_str!("../../corpus/read-waits-for-a-round-of-its-own.plan"),
     include_str!("../../corpus/rebuilt-node-sends-money-to-cells-that-wait.plan"),
     include_str!("../../corpus/reduction-that-makes-no-sense-is-refused.plan"),
+    include_str!("../../corpus/replica-lost-twice-in-a-second-and-then-wiped.plan"),
     include_str!("../../corpus/replica-that-cannot-write-knows-that-it-is-behind.plan"),
+    include_str!("../../corpus/snapshot-of-a-peer-is-missed-when-it-is-lost.plan"),
     include_str!("../../corpus/starved-node-moves-no-cells-between-others.plan"),
     include_str!("../../corpus/stream-leaves-a-leader-whom-its-peers-have-lost.plan"),
     include_str!("../../corpus/stream-whose-entries-are-purged-ends.plan"),

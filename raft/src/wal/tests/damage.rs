@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use super::*;
+use crate::disk::Faults;
 
 pub(super) const SEGMENT: &str = "wal/0000000000000001.wal";
 pub(super) const SECOND: &str = "wal/0000000000000002.wal";
@@ -144,7 +145,7 @@ fn any_subset_of_sectors_of_a_write_in_flight_is_cut_or_taken_whole() {
             let (_, _, states) = written(&disk).await;
             let (wal, _) = open(&disk, roomy()).await;
             put(&wal, 4, vote("answered")).await.unwrap();
-            disk.set_faults(crate::disk::Faults {
+            disk.set_faults(Faults {
                 sync_delay: (Duration::from_millis(5), Duration::from_millis(5)),
                 ..Default::default()
             });
@@ -337,7 +338,7 @@ fn a_batch_whose_sync_failed_is_on_the_platter_before_it_is_believed() {
             let disk = MemDisk::new(seed);
             let (wal, _) = open(&disk, roomy()).await;
             put(&wal, 1, vote("old")).await.unwrap();
-            disk.set_faults(crate::disk::Faults { fail_sync: Some(1), ..Default::default() });
+            disk.set_faults(Faults { fail_sync: Some(1), ..Default::default() });
             assert!(put(&wal, 1, vote("new")).await.is_err());
             disk.kill();
             let (_, found) = open(&disk, roomy()).await;
@@ -377,7 +378,7 @@ pub(super) async fn after_a_stopped_write(disk: &MemDisk) -> Wal {
     put(&wal, 1, entries(0, 0, 1, 10)).await.unwrap();
     let end = wal.stats().durable.offset as usize;
     let slow = Duration::from_millis(20);
-    disk.set_faults(crate::disk::Faults { sync_delay: (slow, slow), ..Default::default() });
+    disk.set_faults(Faults { sync_delay: (slow, slow), ..Default::default() });
     let stopped = later(&wal, 1, entries(1, 5, 1, 900));
     tokio::time::sleep(slow / 2).await;
     disk.kill();
@@ -534,7 +535,7 @@ fn a_read_that_fails_for_another_reason_says_nothing_of_damage() {
         killed_at_once(&disk).await;
         for number in 1..=3 {
             let before = disk.copy();
-            disk.set_faults(crate::disk::Faults { fail_read: Some(number), ..Default::default() });
+            disk.set_faults(Faults { fail_read: Some(number), ..Default::default() });
             let error = refused(&disk, roomy()).await.to_string();
             assert!(error.contains("injected: the read failed"), "{error}");
             assert!(disk.names().iter().all(|name| disk.contents(name) == before.contents(name)));
@@ -551,6 +552,9 @@ fn a_superblock_survives_one_damaged_copy_and_not_two() {
             let intact = disk.contents("wal/superblock");
             let disk = disk.copy();
             disk.flip("wal/superblock", at, 0x10);
+            let full = disk.copy();
+            full.set_faults(Faults { capacity: Some(0), ..Faults::default() });
+            open(&full, roomy()).await.0.close().await;
             open(&disk, roomy()).await.0.close().await;
             assert_eq!(disk.contents("wal/superblock"), intact, "the damaged copy is made whole");
             disk.flip("wal/superblock", at, 0x10);

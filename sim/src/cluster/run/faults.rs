@@ -100,6 +100,7 @@ impl Run {
             Fault::FailRead { node, after } => self.disk(node, |faults| faults.fail_read = Some(after)),
             Fault::Misdirect { node, after } => {
                 self.harmed(NodeId(node), true);
+                self.harms.entry(NodeId(node)).or_default().misdirected = true;
                 self.disk(node, |faults| faults.misdirect = Some(after));
             }
             Fault::SlowDisk { node, sync_ms } => {
@@ -220,7 +221,7 @@ impl Run {
         };
         let contents = contents(name);
         let written = contents.len();
-        if written == 0 {
+        if written == 0 || self.harms.entry(id).or_default().would_hide_harm_to(name) {
             return;
         }
         let from = written.saturating_sub(within);
@@ -241,6 +242,7 @@ impl Run {
                 self.watch.note("rot", Some(id), &[at as u64], || name.clone());
             }
         }
+        self.harms.entry(id).or_default().note(&node.disk, name);
         self.harmed(id, dir != "wal/");
     }
 
@@ -258,6 +260,7 @@ impl Run {
         node.capacity = None;
         (node.member, node.disk_harmed, node.log_harmed) = (true, false, false);
         self.unmounted.remove(&id);
+        self.harms.remove(&id);
         self.watch.disk_damaged(id);
         self.damaged = true;
         self.founded.remove(&id);

@@ -29,7 +29,7 @@ impl Run {
 
     /// The node has no log, here or unmounted, and its whole disk is too small for an empty one.
     pub(super) fn cannot_begin_a_log(&self, id: NodeId) -> bool {
-        !self.unmounted.contains_key(&id) && self.nodes[&id].capacity.is_some_and(|bytes| bytes < EMPTY_LOG)
+        !self.unmounted.contains_key(&id) && self.nodes[&id].least_capacity.is_some_and(|bytes| bytes < EMPTY_LOG)
     }
 
     pub(super) fn unmount(&mut self, id: NodeId, snapshots: bool) {
@@ -68,18 +68,24 @@ impl Run {
         let folder = *dice.pick(&folders);
         names.retain(|name| name.starts_with(folder));
         let whole_folder = dice.percent(25);
+        let harms = self.harms.entry(id).or_default();
         if !whole_folder {
             names = vec![dice.pick(&names).clone()];
+            if harms.would_hide_harm_to(&names[0]) {
+                return;
+            }
         }
         for name in names {
             let gone = if whole_folder {
                 disk.take(|other| other == name);
-                name
+                name.clone()
             } else {
                 harm::lose_file(&disk, &mut dice, &name)
             };
             self.watch.note("gone", Some(id), &[], || gone);
+            harms.note(&disk, &name);
         }
+        harms.log_files_lost |= folder == LOG;
         self.harmed(id, folder != LOG);
     }
 }

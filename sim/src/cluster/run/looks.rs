@@ -11,7 +11,7 @@ use super::Run;
 use crate::{
     cluster::{
         EPOCH_MS,
-        node::{End, Reads, SimNode},
+        node::{Reads, SimNode},
     },
     oracles::Violation,
     rng,
@@ -117,22 +117,6 @@ impl Run {
             self.watch.violated(Violation::new("Raft", message));
         }
         failed.is_some()
-    }
-
-    /// Every node starts on what it has written and goes on, unless its disk is at fault. One that is full only
-    /// makes it wait, if it has a log or room to begin one.
-    pub(super) fn look_at_start(&self, id: NodeId, end: &End) {
-        let (what, reason) = match end {
-            End::NoStart(reason) if self.cannot_begin_a_log(id) && reason.contains("no storage space") => return,
-            End::NoStart(reason) => ("does not start", reason),
-            End::Fate(reason) => ("ends itself", reason),
-            End::Panic(_) | End::Drained(_) => return,
-        };
-        if !self.nodes[&id].is_excused() && !self.has_lost_the_only_replica() {
-            let full = if self.nodes[&id].capacity.is_some() { " but that it is full" } else { "" };
-            let message = format!("{id} {what}, and nothing is wrong with its disk{full}: {reason}");
-            self.watch.violated(Violation::new("Raft", message));
-        }
     }
 
     /// No cell takes in more than it has room for, and an eighth of that again for what only operators say.
