@@ -1,6 +1,7 @@
 //! A group host of several nodes in one process, with a snapshot every 50 entries.
 
 mod catching_up;
+mod clearing_up;
 mod rejoin;
 mod shrinking;
 mod support;
@@ -16,6 +17,7 @@ use stakehold_raft::{
 use support::{
     Cluster,
     tally::{Command, Effect, Verdict},
+    wire,
 };
 
 const CELL: CellId = CellId(0);
@@ -545,8 +547,10 @@ async fn a_node_with_a_full_disk_stops_when_it_is_told_to() {
         }
     }
     // The other one asks for its vote, which has to be written before it is given.
+    cluster.board.record();
     cluster.crash(leader, 1).await;
-    tokio::time::sleep(Duration::from_secs(3)).await;
+    let is_asked = |cluster: &Cluster| cluster.board.was_sent_to(full, |m| m.kind == wire::VOTE && !m.reply);
+    cluster.within(Duration::from_secs(3), "it is asked for its vote", is_asked).await;
     let host = cluster.hosts.remove(&full).unwrap();
     tokio::time::timeout(Duration::from_secs(5), host.stop()).await.expect("it stops");
 }
@@ -572,9 +576,9 @@ async fn requests_reach_the_layer_above_on_another_node() {
 async fn a_node_starts_on_a_disk_without_room_for_its_snapshots_once_more() {
     let mut cluster = Cluster::start(Cluster::config(1, 3)).await;
     shrinking::fill(&cluster, CELL, 0..200).await;
-    let leader = cluster.leader(CELL).await;
+    let leader = cluster.preferred_leader(CELL).await;
     let away = *cluster.hosts.keys().find(|node| **node != leader).unwrap();
-    assert!(cluster.group(away, CELL).status().snapshot > 0);
+    cluster.within(Duration::from_secs(20), "it has a snapshot", |c| c.group(away, CELL).status().snapshot > 0).await;
     cluster.crash(away, 3).await;
     let disk = &cluster.disks[&away];
     disk.set_faults(Faults { capacity: Some(disk.used()), ..Faults::default() });

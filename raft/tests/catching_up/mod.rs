@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use stakehold_raft::{NodeId, disk::Faults, host::HostConfig};
-use tokio::time::{Instant, interval};
+use tokio::time::{Instant, interval, sleep};
 
 use crate::{
     CELL,
@@ -14,16 +14,21 @@ use crate::{
 const READ: Duration = Duration::from_secs(2);
 /// Many snapshots are due while one is read.
 const BETWEEN_COMMANDS: Duration = Duration::from_millis(20);
+/// Far longer than a leader keeps entries for a follower that is silent, or a cell from one that should lead it.
+const LONG: Duration = Duration::from_secs(20);
 
 /// A cluster to which this follower has just come back.
 async fn with_a_straggler(segment_bytes: u64) -> (Cluster, NodeId) {
     let mut cluster = Cluster::start(HostConfig { segment_bytes, ..Cluster::config(1, 3) }).await;
     fill(&cluster, CELL, 0..1).await;
-    let leader = cluster.leader(CELL).await;
+    let leader = cluster.preferred_leader(CELL).await;
     let away = *cluster.hosts.keys().find(|node| **node != leader).unwrap();
     cluster.crash(away, 3).await;
-    fill(&cluster, CELL, 1..2).await;
-    fill(&cluster, CELL, 2..300).await;
+    // It stays away for long, before it misses much and after.
+    for references in [1..2, 2..300] {
+        fill(&cluster, CELL, references).await;
+        sleep(LONG).await;
+    }
     cluster.disks[&leader].delay_reads((READ, READ));
     cluster.boot(away).await;
     (cluster, away)
@@ -65,11 +70,14 @@ async fn what_came_meanwhile_is_still_in_the_log_when_the_snapshot_has_arrived()
 async fn a_quiet_cell_is_not_handed_back_to_a_replica_that_has_halted() {
     let cluster = Cluster::start(Cluster::config(1, 3)).await;
     fill(&cluster, CELL, 0..1).await;
-    let preferred = cluster.leader(CELL).await;
+    let preferred = cluster.preferred_leader(CELL).await;
     assert!(cluster.group(preferred, CELL).propose(Command::PoisonOn(preferred)).unwrap().await.is_err());
     let term = async || cluster.group(cluster.leader(CELL).await, CELL).status().term;
     fill(&cluster, CELL, 1..2).await;
     let before = term().await;
+    // Nothing is to happen in that time.
+    sleep(LONG).await;
     fill(&cluster, CELL, 2..3).await;
+    sleep(LONG).await;
     assert_eq!(term().await, before, "there were elections");
 }

@@ -400,7 +400,11 @@ async fn what_an_old_incarnation_said_or_was_told_changes_nothing() {
         let all = tape.iter().flat_map(|(_, _, frame)| wire::messages(frame));
         all.filter(|m| m.reply && m.kind == wire::VOTE && m.id == id).map(|m| m.body).collect::<Vec<_>>()
     };
-    tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+    let a_while = std::time::Duration::from_secs(2);
+    let is_answered = |(id, to)| cluster.board.was_sent_to(to, |m| m.reply && m.kind == wire::VOTE && m.id == id);
+    cluster.within(a_while, "all are answered", |_| (1..).zip([N3, N3, N1, N3]).all(is_answered)).await;
+    // Nothing is to come of them in that time.
+    tokio::time::sleep(a_while).await;
     let tape = cluster.board.tape();
     for id in 1..=4 {
         assert_eq!(answers(&tape, id), [Vec::<u8>::new()], "request {id} is answered with nothing");

@@ -2,12 +2,18 @@
 
 use std::time::Duration;
 
-use stakehold_raft::{CellId, NodeId, host::Halted};
+use stakehold_raft::{
+    CellId, NodeId,
+    host::{Halted, HostStatus},
+};
 
 use crate::{
     CELL,
     support::{Cluster, tally::Command},
 };
+
+/// A log that can shrink has done so by then.
+const SHRINKS_WITHIN: Duration = Duration::from_secs(20);
 
 #[tokio::test(start_paused = true)]
 async fn an_idle_cell_does_not_keep_the_log_from_shrinking() {
@@ -44,7 +50,6 @@ pub async fn fill(cluster: &Cluster, cell: CellId, references: std::ops::Range<u
     for reference in references {
         cluster.commit(cell, Command::Add { reference, n: 1 }).await;
     }
-    tokio::time::sleep(Duration::from_secs(20)).await;
 }
 
 async fn halt(cluster: &Cluster) -> Option<Halted> {
@@ -59,11 +64,9 @@ async fn halt_and_shrink(cluster: &mut Cluster, lives: u64, most: u64) {
     let halted = halt(cluster).await;
     for life in 0..lives {
         fill(cluster, CellId(1), life * 1_000..(life + 1) * 1_000).await;
-        for host in cluster.hosts.values() {
-            let status = host.status();
-            assert!(status.log.segments <= most, "in life {life} old segments are deleted: {:?}", status.log);
-            assert_eq!(status.cells[&CELL].halted, halted, "in life {life} it has all up to there");
-        }
+        let is_well = |status: HostStatus| status.log.segments <= most && status.cells[&CELL].halted == halted;
+        let what = format!("in life {life} old segments are deleted, and it has all up to {halted:?}");
+        cluster.within(SHRINKS_WITHIN, &what, |c| c.hosts.values().all(|host| is_well(host.status()))).await;
         for node in 1..=3 {
             cluster.crash(NodeId(node), life).await;
         }
@@ -108,6 +111,8 @@ async fn a_log_that_an_older_program_may_have_to_read_grows_rather_than_carry_en
     cluster.commit(CELL, Command::Add { reference: 1, n: 7 }).await;
     halt(&cluster).await;
     fill(&cluster, CellId(1), 0..1_000).await;
+    // Nothing is to happen in that time.
+    tokio::time::sleep(SHRINKS_WITHIN).await;
     for host in cluster.hosts.values() {
         let log = host.status().log;
         assert!(log.segments > 5, "the halted cell's entries stay where they are: {log:?}");
@@ -142,8 +147,8 @@ async fn a_cell_without_a_quorum_does_not_keep_the_log_from_shrinking() {
     assert!(before.1, "there is something that is not committed");
     for life in 0..2 {
         fill(&cluster, *other, life * 1_000..(life + 1) * 1_000).await;
-        let log = cluster.hosts[&last].status().log;
-        assert!(log.segments <= 5, "in life {life} old segments are deleted: {log:?}");
+        let what = format!("in life {life} old segments are deleted");
+        cluster.within(SHRINKS_WITHIN, &what, |cluster| cluster.hosts[&last].status().log.segments <= 5).await;
         cluster.crash(last, 5).await;
         cluster.boot(last).await;
         cluster.within(Duration::from_secs(1), "its core says what it has found", |cluster| tail(cluster).0 > 0).await;

@@ -176,6 +176,13 @@ impl Switchboard {
         self.wires().tape.take().expect("it is being recorded")
     }
 
+    /// Whether such a message is among what has been recorded for a node.
+    pub fn was_sent_to(&self, node: NodeId, which: impl Fn(&wire::Message) -> bool) -> bool {
+        let wires = self.wires();
+        let tape = wires.tape.as_ref().expect("it is being recorded");
+        tape.iter().any(|(_, to, frame)| *to == node && wire::messages(frame).iter().any(&which))
+    }
+
     /// A frame arrives that nobody sends now.
     pub fn inject(&self, from: NodeId, to: NodeId, frame: Bytes) {
         let inbound = self.wires().inbound[&to].clone();
@@ -294,7 +301,8 @@ impl Cluster {
         old
     }
 
-    fn world(&mut self, node: NodeId) -> World {
+    /// What the next life of a node runs on.
+    pub fn world(&mut self, node: NodeId) -> World {
         self.lives += 1;
         let right = self.clock.clone();
         let clock =
@@ -338,6 +346,13 @@ impl Cluster {
             }
         };
         tokio::time::timeout(Duration::from_secs(30), find).await.expect("a leader within 30 s")
+    }
+
+    /// The node that should lead the cell, once it does.
+    pub async fn preferred_leader(&self, cell: CellId) -> NodeId {
+        let node = self.config.placement()[&cell][0];
+        self.within(Duration::from_secs(20), "leadership rests", |cluster| cluster.group(node, cell).is_leader()).await;
+        node
     }
 
     /// Proposes until there is a verdict, through whoever leads.
