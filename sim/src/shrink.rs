@@ -89,7 +89,7 @@ fn shrink_by(
     if search.best.violation.oracle == "L1" {
         // A run that never comes to rest takes all the time it is given for that: it is given less. What
         // is left in the end must fail with the whole of it as well, or it only was too slow.
-        search.while_simpler(values::less_rest);
+        search.while_simpler(&[values::less_rest]);
     }
     search.all();
     let rest_ms = plan.setup.rest_ms;
@@ -141,11 +141,11 @@ impl Search<'_> {
             while parts < 2 * self.best.plan.steps.len() && !self.over {
                 self.steps(parts);
                 if parts == SETUP_AFTER_PARTS {
-                    self.setup();
+                    self.while_simpler(&values::OF_ALL);
                 }
                 parts *= 2;
             }
-            self.setup();
+            self.while_simpler(&values::OF_ALL);
             self.values();
             self.cut();
             if self.over || self.best.plan == before {
@@ -298,14 +298,9 @@ impl Search<'_> {
         });
     }
 
-    fn while_simpler(&mut self, change: values::Change) {
-        let mut plan = self.best.plan.clone();
-        while change(&mut plan) && self.attempt(plan.clone()) {}
-    }
-
-    /// Makes the cluster simpler.
-    fn setup(&mut self) {
-        while self.sweep(&values::OF_ALL, |plan, change| _ = change(plan)) {}
+    /// Makes these changes to the whole plan, as long as any of them is kept.
+    fn while_simpler(&mut self, changes: &[values::Change]) {
+        while self.sweep(changes, |plan, change| _ = change(plan)) {}
     }
 
     /// Makes the values of steps simpler, one after the other.

@@ -1,7 +1,7 @@
 //! The two small files beside the segments. Each holds its content twice, so that one damaged
 //! copy harms nothing.
 //!
-//! `superblock`: whose log this is. Written when the log is founded, replaced never.
+//! `superblock`: whose log this is. Written when the log is founded, and again if a copy is damaged.
 //! ```text
 //! two copies, at 0 and 4096:
 //!  0 magic "STAKESUP" | 8 version u16 | 10 node u16 | 12 identity 32 | 44 checksum of 0..44

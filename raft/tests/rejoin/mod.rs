@@ -369,8 +369,7 @@ async fn what_an_old_incarnation_said_or_was_told_changes_nothing() {
     cluster.config.found = false;
     cluster.wipe(N3).await;
     everyone_votes(&cluster).await;
-    let preferred = cluster.config.placement()[&BUSY][0];
-    cluster.until("leadership rests", |c| c.group(preferred, BUSY).is_leader()).await;
+    cluster.preferred_leader(BUSY).await;
     let (old, new) = (RaftId::new(N3, 0), id(&cluster, N3, BUSY));
     let facts = |cluster: &Cluster| {
         [N1, N2, N3].map(|node| {

@@ -31,7 +31,7 @@ pub struct ShrinkArgs {
     /// For so long at most.
     #[arg(long, default_value_t = 2.0, value_parser = minutes, allow_negative_numbers = true)]
     minutes: f64,
-    /// Runs at once; as many as there are cores if it is left out. The small plan is the same with any number.
+    /// Runs at once; as many as there are cores if it is left out. Given time, any number comes to the same plan.
     #[arg(long)]
     jobs: Option<usize>,
     /// Puts the small plan into the corpus too, under the plan's name: from then on it must pass.

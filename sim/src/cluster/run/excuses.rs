@@ -1,7 +1,7 @@
 //! When a node may refuse to start, or end itself. That its disk was harmed is no reason: where there are peers, it has
 //! to throw away what is damaged and come back by itself, however often it dies on the way. It may call for its operator
 //! only where a harm has left it unable to tell a loss from a volume that is not mounted, or from another node's disk,
-//! or without room to make the files of its log anew.
+//! or without room to make the files of its log anew. A disk that fails or writes astray still excuses everything.
 
 use std::collections::BTreeSet;
 
