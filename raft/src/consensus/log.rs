@@ -3,7 +3,7 @@
 //!
 //! What must hold here: an entry is readable as soon as it is appended and reported flushed only
 //! when it is on disk; a vote is on disk before `save_vote` returns; the commit index and purges
-//! ride along without a sync of their own, but for a purge beyond the log's end.
+//! ride along without a sync of their own, but for the purge behind a peer's snapshot.
 
 use std::{
     collections::VecDeque,
@@ -55,6 +55,8 @@ struct Mem {
     vote: Option<RaftVote>,
     committed: Option<LogId>,
     written: u64,
+    /// The last entry of those that were found on the disk at the start, and are not cut off since.
+    found: Option<u64>,
 }
 
 impl Mem {
@@ -64,6 +66,12 @@ impl Mem {
 
     fn last(&self) -> Option<LogId> {
         self.entries.back().map(|e| e.log_id).or(self.purged)
+    }
+
+    /// Whether only a peer's snapshot can reach so far: this replica has not applied the entry, and may have it in
+    /// memory alone, or not at all.
+    fn is_ahead(&self, index: u64) -> bool {
+        Some(index) > self.found.max(self.committed.min(self.last()).map(|id| id.index))
     }
 
     fn range(&self, range: impl RangeBounds<u64>) -> Vec<RaftEntry> {
@@ -118,6 +126,7 @@ impl GroupLog {
         if mistake!("log.truncate_committed") {
             mem.entries.pop_back();
         }
+        mem.found = mem.last().map(|id| id.index);
         if let Some(mut id) = found.committed {
             let id = codec::take_log_id(&mut id).ok_or_else(|| unreadable("the commit index"))?;
             // It was written without a sync of its own, yet never before what it commits.
@@ -302,6 +311,7 @@ impl RaftLogStorage<Types> for GroupLog {
             let mut mem = self.mem();
             let keep = keep.saturating_sub(mem.first()) as usize;
             mem.entries.truncate(keep);
+            mem.found = mem.found.min(last.map(|id| id.index));
         }
         kept!(self.replica, Kept::Truncated { after: last.map(|id| id.index) });
         let record = Record::Truncate { after: last.map(|id| id.index) };
@@ -315,7 +325,7 @@ impl RaftLogStorage<Types> for GroupLog {
     }
 
     async fn purge(&mut self, id: LogId) -> Result<(), io::Error> {
-        let is_beyond = self.mem().last().is_none_or(|last| last.index < id.index);
+        let is_of_a_peer = self.mem().is_ahead(id.index);
         {
             let mut mem = self.mem();
             let gone = (id.index + 1).saturating_sub(mem.first()).min(mem.entries.len() as u64) as usize;
@@ -326,7 +336,7 @@ impl RaftLogStorage<Types> for GroupLog {
         let record = Record::Purge { through: id.index, id: log_id_bytes(&id) };
         // A peer's snapshot is acknowledged next. Only by this record would the log miss it, were it lost: without, the
         // replica would go on voting with less than it has said that it has.
-        if is_beyond && !mistake!("install.not_in_the_log") {
+        if is_of_a_peer && !mistake!("install.not_in_the_log") {
             return self.write(record).await;
         }
         self.wal.submit(self.group, record, None);
@@ -377,9 +387,67 @@ fn log_id_bytes(id: &LogId) -> Bytes {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
+    use futures::FutureExt;
+
     use super::*;
+    use crate::{
+        disk::{Faults, MemDisk},
+        ids::NodeId,
+        wal::tests::{open, roomy, run},
+    };
 
     const HALF: usize = SENT_TOGETHER / 2;
+
+    fn entry(term: u64, index: u64) -> RaftEntry {
+        codec::entry(term, index, vec![codec::BATCH].into()).expect("it is a batch")
+    }
+
+    /// The log as a start finds it, on a disk that takes its time from then on.
+    async fn started(disk: &MemDisk) -> GroupLog {
+        let (wal, mut found) = open(disk, roomy()).await;
+        let second = Duration::from_secs(1);
+        disk.set_faults(Faults { sync_delay: (second, second), ..Faults::default() });
+        let found = found.groups.remove(&0).unwrap_or_default();
+        GroupLog::new((CellId(0), RaftId::new(NodeId(1), 0)), Arc::new(wal), found).unwrap()
+    }
+
+    /// A log that was started with entries 0 to 2.
+    async fn restarted(disk: &MemDisk) -> GroupLog {
+        let entries = (0..=2).map(|index| stored(&entry(1, index))).collect();
+        started(disk).await.write(Record::Append { entries }).await.unwrap();
+        disk.kill();
+        started(disk).await
+    }
+
+    #[test]
+    fn the_purge_behind_a_snapshot_of_a_peer_outlasts_a_power_loss() {
+        // Beyond the log's end; as far as what is in memory only; the same in the place of what was cut off.
+        for (kept, snapshot) in [(2, 9), (2, 4), (0, 2)] {
+            run(async {
+                let disk = MemDisk::new(1);
+                let mut log = restarted(&disk).await;
+                log.truncate_after(Some(entry(1, kept).log_id)).await.unwrap();
+                log.append((kept + 1..=4).map(|index| entry(2, index)), IOFlushed::noop()).await.unwrap();
+                let snapshot = entry(2, snapshot).log_id;
+                log.purge(snapshot).await.unwrap();
+                disk.crash(1);
+                assert_eq!(started(&disk).await.mem().purged, Some(snapshot));
+            });
+        }
+    }
+
+    #[test]
+    fn the_purge_behind_a_snapshot_of_its_own_waits_for_no_disk() {
+        run(async {
+            let mut log = restarted(&MemDisk::new(1)).await;
+            assert!(log.purge(entry(1, 2).log_id).now_or_never().is_some(), "it was applied in an earlier life");
+            log.append([entry(1, 3)], IOFlushed::noop()).await.unwrap();
+            log.save_committed(Some(entry(1, 3).log_id)).await.unwrap();
+            assert!(log.purge(entry(1, 3).log_id).now_or_never().is_some(), "it was applied in this one");
+        });
+    }
 
     #[test]
     fn large_entries_travel_one_after_the_other_and_small_ones_together() {

@@ -94,11 +94,11 @@ fn tiny() -> WalConfig {
 }
 
 /// Segments that nothing here fills.
-fn roomy() -> WalConfig {
+pub(crate) fn roomy() -> WalConfig {
     WalConfig { segment_bytes: 32 << 10, ..tiny() }
 }
 
-async fn open(disk: &MemDisk, config: WalConfig) -> (Wal, Recovered) {
+pub(crate) async fn open(disk: &MemDisk, config: WalConfig) -> (Wal, Recovered) {
     Wal::open(&world(Arc::new(disk.boot())).0, config).await.expect("the log opens")
 }
 
@@ -171,7 +171,7 @@ fn indices(state: &GroupState) -> Vec<u64> {
 }
 
 /// Runs on a tokio of its own with a virtual clock.
-fn run<T>(test: impl Future<Output = T>) -> T {
+pub(crate) fn run<T>(test: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(test)
 }
