@@ -322,6 +322,11 @@ impl Engine {
         facts.role != Role::Stopped && (facts.committed > facts.snapshot || to_purge)
     }
 
+    /// The error that has ended the group, such as that of its disk. A panic leaves none.
+    pub fn failure(&self) -> Option<String> {
+        self.raft.metrics().borrow_watched().running_state.as_ref().err().map(ToString::to_string)
+    }
+
     pub fn facts(&self) -> Facts {
         let metrics = self.raft.metrics();
         let m = metrics.borrow_watched();

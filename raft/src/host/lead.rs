@@ -165,7 +165,7 @@ async fn follow<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
         .await;
     // Whoever stops the host has ended this task before. What ends a group is its disk: the node must
     // not go on with the others and be a replica short; started again, it is whole again or says why.
-    if let (Some(reason), Some(host)) = (group.died(), host.upgrade())
+    if let (Some(reason), Some(host)) = (group.died(engine.failure().as_deref()), host.upgrade())
         && !mistake!("lead.node_goes_on_without_a_cell")
     {
         tracing::error!(cell = %group.id(), %reason, "this node ends");

@@ -472,7 +472,8 @@ impl Run {
                 (node.log_harmed, node.silent_since) = (false, to);
                 self.watch.note_here("up", &[], String::new);
                 self.unmounted.remove(&id);
-                self.harms.entry(id).or_default().got_over();
+                // It has got over all that a start finds.
+                self.harms.remove(&id);
                 self.look_at_only_replica(id);
                 for change in self.wires.joined(to, id) {
                     self.changed(&change);

@@ -97,11 +97,12 @@ impl<M: Machine> Group<M> {
 
     /// openraft has stopped the group, and nobody asked it to. The reason, unless it is known already
     /// that this replica goes no further.
-    pub(crate) fn died(&self) -> Option<String> {
+    pub(crate) fn died(&self, failure: Option<&str>) -> Option<String> {
+        let why = failure.unwrap_or("the node's log says why");
         let reason = {
             let mut q = self.queue();
             let At { term, index } = q.applied;
-            let message = format!("the consensus of {} has ended by itself; the node's log says why", self.id);
+            let message = format!("the consensus of {} has ended by itself: {why}", self.id);
             let new = q.halted.is_none().then(|| message.clone());
             q.halted.get_or_insert(Halted { term, index, message });
             new

@@ -1,7 +1,7 @@
 //! When a node may refuse to start, or end itself. That its disk was harmed is no reason: where there are peers, it has
 //! to throw away what is damaged and come back by itself, however often it dies on the way. It may call for its operator
 //! only where a harm has left it unable to tell a loss from a volume that is not mounted, or from another node's disk,
-//! or without room to make the files of its log anew. A disk that fails or writes astray still excuses everything.
+//! or without room to make the files of its log anew. It may end with a disk that fails, if it names that disk's error.
 
 use std::collections::BTreeSet;
 
@@ -9,6 +9,9 @@ use stakehold_raft::{NodeId, disk::MemDisk};
 
 use super::Run;
 use crate::{cluster::node::End, oracles::Violation};
+
+/// So begin the errors that a [`MemDisk`] is made to return.
+const DISK_ERROR: &str = "injected: ";
 
 /// What was done to a node's disk since it last got through a start.
 #[derive(Debug, Default)]
@@ -19,8 +22,6 @@ pub(super) struct Harms {
     pub log_files_lost: bool,
     /// No snapshot was left.
     snapshots_lost: bool,
-    /// A write was to go astray, in this life or an earlier one: that may be found at any time.
-    pub misdirected: bool,
 }
 
 impl Harms {
@@ -29,11 +30,6 @@ impl Harms {
         let has_snapshots = disk.names().iter().any(|name| name.ends_with(".snap"));
         self.snapshots_lost |= file.starts_with("snapshots/") && !has_snapshots;
         self.files.insert(file.to_owned());
-    }
-
-    /// The node has started, so it has got over all that a start finds.
-    pub fn got_over(&mut self) {
-        *self = Self { misdirected: self.misdirected, ..Self::default() };
     }
 
     /// Whether this file is to be spared. No log can notice that its end is gone together with the mark that told of
@@ -45,9 +41,8 @@ impl Harms {
 
     fn excuse(&self, reason: &str) -> bool {
         let no_room_for = |file: &String| reason.contains(&format!("{file}: no storage space"));
-        self.misdirected
-            // No log is run without its small files.
-            || self.log_files_lost && self.files.iter().any(no_room_for)
+        // No log is run without its small files.
+        self.log_files_lost && self.files.iter().any(no_room_for)
             || self.files.contains("wal/superblock") && reason.contains("superblock is damaged or missing")
             || self.log_files_lost && reason.contains("the whole log is missing")
             || self.snapshots_lost && reason.contains("every snapshot is missing")
@@ -66,7 +61,7 @@ impl Run {
         };
         let node = &self.nodes[&id];
         let harmed = node.disk_harmed || node.log_harmed;
-        if node.disk_fails
+        if node.disk_fails && reason.contains(DISK_ERROR)
             || self.is_one_node() && harmed
             || self.has_lost_the_only_replica()
             || self.harms.get(&id).is_some_and(|harms| harms.excuse(reason))
@@ -74,6 +69,7 @@ impl Run {
             return;
         }
         let but = match node.capacity {
+            _ if node.disk_fails => " that it names",
             _ if harmed => " that its peers cannot make up for",
             Some(_) => " but that it is full",
             None => "",

@@ -100,7 +100,6 @@ impl Run {
             Fault::FailRead { node, after } => self.disk(node, |faults| faults.fail_read = Some(after)),
             Fault::Misdirect { node, after } => {
                 self.harmed(NodeId(node), true);
-                self.harms.entry(NodeId(node)).or_default().misdirected = true;
                 self.disk(node, |faults| faults.misdirect = Some(after));
             }
             Fault::SlowDisk { node, sync_ms } => {
