@@ -32,6 +32,7 @@ pub use faults::{KINDS, Kind};
 pub use fixed::Promise;
 pub use profile::Profile;
 pub use programs::Upgrade;
+pub use rushes::Rush;
 pub use scenarios::{SCENARIOS, Scenario};
 
 use stakehold_actors::{api::Request, domain::market::BET_DELAY_MAX_S};
@@ -148,8 +149,8 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     if poll.percent(profile.polling) {
         steps.extend(pollers::steps(&profile, &steps, &mut poll));
     }
-    if profile.rush {
-        steps.extend(rushes::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x60A1]))));
+    if let Some(rush) = profile.rush {
+        steps.extend(rushes::steps(rush, &profile, &steps, &mut Rng::new(rng::of(seed, &[0x60A1]))));
     }
     if decays {
         profile.tuning.scrub_ms = Some(*rot.pick(&decay::SCRUB_MS));

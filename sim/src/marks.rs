@@ -42,6 +42,7 @@ pub const MARKS: &[Mark] = &[
     mark("order.market_changed_meanwhile", "An order comes that was taken in before its market changed."),
     mark("order.bet_delay_served", "An order in play has waited for the bet delay."),
     mark("order.waited_for_room", "An order's bet delay is over, and there is no room for it yet."),
+    mark("order.tries_again_after_its_delay", "An order has served its bet delay, and something on its way is full."),
     mark("fund.waited_for_room", "An order was taken in, and its wallet's cell has no room for its funding yet."),
     mark("order.leadership_lost_in_funding", "The node that waits for an order's verdict leads its market no longer."),
 

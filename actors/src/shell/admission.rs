@@ -24,9 +24,9 @@ use crate::{api::ApiError, domain::command::Command};
 /// Orders that may be in a bet delay, for each call that may be under way: the kilobyte or two that each of
 /// them takes is all it costs.
 const DELAYED_PER_CALL: usize = 8;
-/// So long a funding queues at most. Its order has room in another cell meanwhile, which a wallet's cell that stands
-/// still must not keep from others.
-const FUNDING_WAITS: Duration = Duration::from_secs(1);
+/// So long a funding queues at most, and so long an order of which nothing is done tries again after its bet delay. It
+/// has room in its market's cell meanwhile, which a wallet's cell that stands still must not keep from others.
+pub(super) const FUNDING_WAITS: Duration = Duration::from_secs(1);
 
 /// How much may be under way, and for how long.
 #[derive(Clone, Debug)]

@@ -60,6 +60,13 @@ pub(super) struct Enqueued {
     proposal: Result<Proposal<<ExchangeMachine as Machine>::Verdict>, ProposeError>,
 }
 
+impl Enqueued {
+    /// Whether it has a place in the queue, which nothing that comes later passes.
+    pub(super) fn is_taken(&self) -> bool {
+        self.proposal.is_ok()
+    }
+}
+
 /// What became of an instruction that was sent to be funded.
 #[derive(Clone, Debug)]
 pub(super) enum Decision {

@@ -12,7 +12,8 @@ use super::{
     admission::Permit,
     desk::{Desk, OrderReply},
     exchange::Exchange,
-    order::{Line, Run},
+    line::Line,
+    order::Run,
     wire::Failure,
 };
 use crate::domain::command::{Command, Instruction, OrderKey, Verdict};

@@ -2,19 +2,16 @@
 //! needed), or a commit in the wallet's cell that sends money and order together, and the verdict
 //! that comes back from the market's cell (architecture, section 2).
 
-use std::{
-    sync::{Arc, OnceLock},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
-use futures::{FutureExt, future::Shared};
 use stakehold_raft::{mistake, reached, timer};
-use tokio::sync::oneshot;
+use tokio::{sync::oneshot, time::Instant};
 
 use super::{
-    admission::Permit,
-    desk::{Decision, Desk, MostlyOne},
+    admission::{FUNDING_WAITS, Permit},
+    desk::{Decision, Desk, Landing},
     exchange::Exchange,
+    line::Line,
     wire::Failure,
 };
 use crate::{
@@ -22,7 +19,7 @@ use crate::{
     domain::{
         cell::views::Needed,
         command::{Admission, Command, Fund, Instruction, OrderKey, Verdict},
-        types::{Minor, OrderView, Refusal},
+        types::{Minor, Refusal},
     },
 };
 
@@ -30,93 +27,6 @@ use crate::{
 const ATTEMPTS: u8 = 3;
 /// Time past an order's deadline in which its verdict (EXPIRED, most likely) may still arrive.
 pub(super) const VERDICT_GRACE_MS: u64 = 500;
-
-type Signal = Shared<oneshot::Receiver<()>>;
-
-/// An order's place among those of its call, which are carried out in the order they were given.
-///
-/// Those that need money go to the wallet's cell one behind the other and stay in order by themselves;
-/// one that needs none would overtake them, so it waits until they have landed. Where there is no room for one,
-/// those that have not set out yet are turned away with it: they come again behind it.
-#[derive(Debug, Default)]
-pub(super) struct Line {
-    /// Of the order before: it is on its way; nothing can come before what follows it any longer.
-    before: Option<(Signal, Signal)>,
-    /// Of the order before: it has room, or its place in the queue for it.
-    before_queued: Option<oneshot::Receiver<()>>,
-    queued: Option<oneshot::Sender<()>>,
-    sent: Option<oneshot::Sender<()>>,
-    passed: Option<oneshot::Sender<()>>,
-    /// What the first was told for which there was no room. None for an order that is alone.
-    turned_away: Option<Arc<OnceLock<Failure>>>,
-}
-
-impl Line {
-    /// Places for so many orders.
-    pub(super) fn form(count: usize) -> MostlyOne<Line> {
-        let turned_away = (count > 1).then(Arc::default);
-        let place = || Line { turned_away: turned_away.clone(), ..Line::default() };
-        let mut line: MostlyOne<Line> = std::iter::repeat_with(place).take(count).collect();
-        for second in 1..count {
-            let ((sent, is_sent), (passed, has_passed)) = (oneshot::channel(), oneshot::channel());
-            (line[second - 1].sent, line[second - 1].passed) = (Some(sent), Some(passed));
-            line[second].before = Some((is_sent.shared(), has_passed.shared()));
-            let (queued, is_queued) = oneshot::channel();
-            (line[second - 1].queued, line[second].before_queued) = (Some(queued), Some(is_queued));
-        }
-        line
-    }
-
-    /// Whether there is an order before this one.
-    fn follows_another(&self) -> bool {
-        self.before.is_some()
-    }
-
-    fn turn_away(&self, why: &Failure) {
-        if let Some(turned_away) = self.turned_away.as_ref().filter(|_| !mistake!("order.passes_one_without_room")) {
-            turned_away.get_or_init(|| why.clone());
-        }
-    }
-
-    fn why_turned_away(&self) -> Option<Failure> {
-        self.turned_away.as_ref()?.get().cloned()
-    }
-
-    // A signal that is dropped says the same as one that is given: that order is out of the way.
-
-    /// Takes room again after a bet delay, right behind the order before. Sooner, it could keep that one from the room
-    /// it needs; later, it would fall behind all whose delay has ended meanwhile.
-    async fn queue(&mut self, permit: &mut Permit) {
-        if let Some(queued) = self.before_queued.take() {
-            let _ = queued.await;
-        }
-        // It has its place before whoever waits for this runs.
-        self.queued.take();
-        permit.end_delay().await;
-    }
-
-    async fn until_sent(&self) {
-        if let Some((sent, _)) = self.before.as_ref().filter(|_| !mistake!("order.sends_without_waiting")) {
-            let _ = sent.clone().await;
-        }
-    }
-
-    async fn until_passed(&self) {
-        if let Some((_, passed)) = self.before.as_ref().filter(|_| !mistake!("order.free_one_goes_ahead")) {
-            let _ = passed.clone().await;
-        }
-    }
-
-    fn sent(&mut self) {
-        self.queued.take();
-        self.sent.take();
-    }
-
-    fn passed(&mut self) {
-        self.sent();
-        self.passed.take();
-    }
-}
 
 /// An order between its arrival and its verdict.
 pub(super) struct Run {
@@ -128,6 +38,8 @@ pub(super) struct Run {
     admission: Admission,
     delay: Duration,
     line: Line,
+    /// Money is held for it, and is too little.
+    is_short: bool,
 }
 
 impl Run {
@@ -141,31 +53,30 @@ impl Run {
             let until = if mistake!("order.deadline_not_prolonged") { good_until } else { good_until + delay_ms };
             (cell.admission(key.account, key.market, until).unwrap_or(unseen), delay_ms)
         });
-        Self { request_id, instruction, key, admission, delay: Duration::from_millis(delay_ms), line }
+        Self { request_id, instruction, key, admission, delay: Duration::from_millis(delay_ms), line, is_short: false }
     }
 
     pub(super) async fn fly(&mut self, desk: &Desk, exchange: &Arc<Exchange>, permit: &mut Permit) {
         let result = self.decide(desk, exchange, permit).await;
+        // What it was given before may decide it yet.
+        let result = result.map_err(|why| why.if_open(self.is_short && !mistake!("order.nothing_done_although_short")));
         let (request_id, result_ok) = (RequestId(self.request_id), result.as_ref().map(Result::is_ok));
         tracing::debug!(%request_id, cell = %desk.id, result = ?result_ok, "landed");
         let result = match result {
             Ok(Err(Refusal::MarketChanged)) if mistake!("order.change_told_as_expiry") => Ok(Err(Refusal::Expired)),
             result => result,
         };
-        if let Err(why @ Failure::Api(ApiError::Busy { .. })) = &result {
-            self.line.turn_away(why);
+        match &result {
+            Ok(_) => self.line.begin(),
+            Err(why @ Failure::Api(ApiError::Busy { .. })) => self.line.turn_away(why),
+            Err(_) => {}
         }
         desk.land(&self.key, &result);
         self.line.until_passed().await;
         self.line.passed();
     }
 
-    async fn decide(
-        &mut self,
-        desk: &Desk,
-        exchange: &Arc<Exchange>,
-        permit: &mut Permit,
-    ) -> Result<Result<OrderView, Refusal>, Failure> {
+    async fn decide(&mut self, desk: &Desk, exchange: &Arc<Exchange>, permit: &mut Permit) -> Landing {
         let look = |instruction: &Instruction| desk.read(|cell| cell.needed(instruction));
         let there = || desk.read(|cell| cell.market(self.key.market).is_some());
         let mut needed = look(&self.instruction);
@@ -200,10 +111,52 @@ impl Run {
         if !self.delay.is_zero() || self.line.follows_another() {
             needed = look(&self.instruction);
         }
-        if needed == Needed::Funds(Minor::ZERO) && self.line.follows_another() {
-            self.line.until_passed().await;
+        self.find_room(desk, exchange, needed).await
+    }
+
+    /// Sets out when it is its turn; after a bet delay again and again, while something on its way is full.
+    async fn find_room(&mut self, desk: &Desk, exchange: &Arc<Exchange>, mut needed: Needed) -> Landing {
+        let look = |instruction: &Instruction| desk.read(|cell| cell.needed(instruction));
+        let mut first_try = None;
+        loop {
+            if self.line.is_held_up() {
+                self.line.until_funded().await;
+                needed = look(&self.instruction);
+            }
+            if needed == Needed::Funds(Minor::ZERO) && self.line.follows_another() {
+                self.line.until_passed().await;
+                needed = look(&self.instruction);
+            }
+            // Whoever is turned away without a delay loses nothing by asking again.
+            let since = (!self.delay.is_zero()).then(|| *first_try.get_or_insert_with(Instant::now));
+            let landing = self.set_out(desk, exchange, needed).await;
+            let Some(pause) = since.and_then(|since| self.pause_after(desk, &landing, since)) else { return landing };
+            reached!("order.tries_again_after_its_delay");
+            self.line.hold_up();
+            timer::sleep(pause).await;
             needed = look(&self.instruction);
         }
+    }
+
+    /// How long an order that has served its bet delay waits before another try, if it makes one. Asked for again, it
+    /// would serve the delay once more, and its caller may have no time left for that.
+    fn pause_after(&self, desk: &Desk, landing: &Landing, since: Instant) -> Option<Duration> {
+        let &Err(Failure::Api(ApiError::Busy { retry_after_ms })) = landing else { return None };
+        let gives_up = mistake!("order.delay_served_in_vain") || mistake!("admission.funding_turned_away");
+        if gives_up || self.line.why_turned_away().is_some() {
+            return None;
+        }
+        let waited = since.elapsed();
+        // It grows, since a try may cost the wallet's cell a command in its log.
+        let pause = Duration::from_millis(retry_after_ms).max(waited.min(FUNDING_WAITS) / 4);
+        let left = Duration::from_millis(self.admission.good_until.saturating_sub(desk.world.clock.now_ms()));
+        // To give up on what is half done would make no room: the gateway asks for it again at once.
+        let goes_on = waited < FUNDING_WAITS || self.is_short || self.line.is_begun();
+        (goes_on && pause < left).then_some(pause)
+    }
+
+    /// Goes to the market's cell, by way of the wallet's as often as money is `needed`.
+    async fn set_out(&mut self, desk: &Desk, exchange: &Arc<Exchange>, needed: Needed) -> Landing {
         let (mut amount, mut attempt) = match needed {
             Needed::Verdict(outcome) => return Ok(outcome),
             Needed::Funds(amount) => (amount, 1),
@@ -217,9 +170,11 @@ impl Run {
             if attempt == 1 && amount == Minor::ZERO {
                 // What the rules refuse goes through the log too, to be remembered.
                 let command = Command::Execute { instruction: self.instruction.clone(), admission: self.admission };
-                // It is in the queue before whoever waits for this runs.
-                self.line.passed();
-                match desk.propose(command).await? {
+                let command = desk.enqueue(command);
+                if command.is_taken() {
+                    self.line.passed();
+                }
+                match desk.verdict(command).await? {
                     Verdict::Accepted(order) => return Ok(Ok(order)),
                     Verdict::Refused(refusal) => return Ok(Err(refusal)),
                     Verdict::NeedsFunds(more) => amount = more,
@@ -233,6 +188,7 @@ impl Run {
                 return Ok(Err(Refusal::InsufficientFunds));
             }
             if attempt > 1 {
+                self.is_short = true;
                 // What others of the account's orders did not need is on its way back, and may be what this one needs.
                 exchange.has_heard(desk, exchange.wallet_cell(self.key.account)).await;
             }
@@ -240,11 +196,8 @@ impl Run {
             let fund = Fund { instruction: self.instruction.clone(), admission: self.admission, attempt, amount };
             // It is under way before whoever waits for this runs.
             self.line.sent();
-            // What it was given before may decide it yet.
-            exchange
-                .fund(&fund, self.request_id)
-                .await
-                .map_err(|why| why.if_open(attempt > 1 && !mistake!("order.nothing_done_although_short")))?;
+            exchange.fund(&fund, self.request_id).await?;
+            self.line.funded();
             tracing::debug!(request_id = %RequestId(self.request_id), cell = %desk.id, attempt, "funded");
             match self.until_decided(desk, decision).await? {
                 Decision::Decided(outcome) => return Ok(outcome),

@@ -81,8 +81,8 @@ struct Order {
     deadlines: SmallVec<[u64; 2]>,
     /// When a node was first asked for it, in virtual microseconds.
     first_us: u64,
-    /// When it was last not funded because too much waited for its market's cell, in virtual microseconds.
-    congested_us: Option<u64>,
+    /// It was once not funded because too much waited for its market's cell.
+    congested: bool,
 }
 
 #[derive(Debug)]
@@ -431,14 +431,7 @@ impl Asked {
 
     /// Whether the order was once not funded because too much waited for its market's cell.
     pub fn was_congested(&self, order: &OrderKey) -> bool {
-        self.orders.get(order).is_some_and(|order| order.congested_us.is_some())
-    }
-
-    /// Whether that has happened, since then, to one of several orders in this call: others may have their verdicts.
-    pub fn was_congested_in_part(&self, request: &Request, since_us: u64) -> bool {
-        let instructions = instructions_of(request);
-        let mut orders = instructions.iter().filter_map(|instruction| self.orders.get(&instruction.key()));
-        instructions.len() > 1 && orders.any(|order| order.congested_us >= Some(since_us))
+        self.orders.get(order).is_some_and(|order| order.congested)
     }
 
     fn one(
@@ -463,9 +456,7 @@ impl Asked {
             return wrong(UNASKED);
         };
         if let Command::Fund(fund) = command {
-            if *verdict == Verdict::Busy {
-                order.congested_us = Some(now_us);
-            }
+            order.congested |= *verdict == Verdict::Busy;
             if fund.attempt > 1 && !wish.short.contains(&(fund.attempt - 1, fund.amount)) {
                 return wrong(&format!(
                     "it is to bring what was short, and that was (funding, short) {:?}",

@@ -468,10 +468,7 @@ impl Clients {
         let request = call.request.as_ref().expect("it was asked");
         let delay_ms = delay_ms(request, at, watch);
         let tried = self.service.after_delay(Try { request, node, at, patience_ms: call.patience_ms() }, delay_ms);
-        // After such a bet delay the node has no time left to ask again for the order that found no room.
-        let is_last_try = delay_ms > 0 && now + asked::GRAIN_MS * 1_000 >= at + call.patience_ms() * 1_000;
-        let no_room = watch.has_shed(node, at, request)
-            || (is_last_try && watch.asked(|asked| asked.was_congested_in_part(request, at)));
+        let no_room = watch.has_shed(node, at, request);
         let served = self.service.answered(tried, &answer, now, no_room);
         // By whose clock a call has no time left, nobody can say when clocks are wrong.
         let early = match &answer {

@@ -1,6 +1,6 @@
 //! What a [scenario](super::scenarios) says of its days, before the dice make a plan of one.
 
-use super::{faults::Kind, fixed::Promise, programs::Upgrade};
+use super::{faults::Kind, fixed::Promise, programs::Upgrade, rushes::Rush};
 use crate::plan::{Disk, FORMAT, Net, Setup, Tuning};
 
 /// What a plan is made from.
@@ -72,8 +72,8 @@ pub struct Profile {
     pub patience_ms: u64,
     /// Of a hundred markets, those that turn in-play.
     pub in_play: u64,
-    /// Whether one more does, and gets more orders than may be in a bet delay. Only for cells with little room.
-    pub rush: bool,
+    /// Whether one more does, and everybody bets on it.
+    pub rush: Option<Rush>,
     /// Calls with something in them that makes no sense; of a hundred calls, one more.
     pub extremes: usize,
 }

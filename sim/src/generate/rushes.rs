@@ -1,5 +1,5 @@
-//! A rush on a market in play, as after a goal: within one bet delay come more orders than may wait it out. On some
-//! days they come as ladders, many in a call, and are reduced in the same way.
+//! A rush on a market in play, as after a goal: on some days the orders come as ladders, many in a call, and are
+//! reduced in the same way.
 
 use stakehold_actors::{
     api::{CancelOrder, NewOrder, Request, WhichOrder},
@@ -10,18 +10,31 @@ use stakehold_actors::{
 
 use super::profile::Profile;
 use crate::{
+    books::CONGESTED_AT,
     plan::{self, PlannedCall, Step, What},
     rng::Rng,
 };
 
 /// By then everybody has to be served.
 const BEGINS_MS: u64 = 4_000;
-/// Orders in a rush, for each call that a cell has room for: half as many again as may be in a bet delay.
+/// Orders in a flood, for each call that a cell has room for: half as many again as may be in a bet delay.
 const ORDERS_PER_PLACE: u64 = 12;
+/// Orders in a burst: several times what an outbox takes, and no more than one stream carries while clients wait.
+const BURST_ORDERS: u64 = 4 * CONGESTED_AT as u64;
+const BURST_MS: u64 = 100;
 const STAKE: Minor = Minor(100);
 
+/// Where a rush finds too little room.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rush {
+    /// At the door: within one bet delay come more orders than may wait it out. Only for cells with little room.
+    Flood,
+    /// Half way: all are taken in, and set out at the same moment.
+    Burst,
+}
+
 /// A market of its own, which nobody suspends, and the rush on it.
-pub fn steps(profile: &Profile, planned: &[Step], rng: &mut Rng) -> Vec<Step> {
+pub fn steps(rush: Rush, profile: &Profile, planned: &[Step], rng: &mut Rng) -> Vec<Step> {
     let (mut id, mut steps) = (plan::last_call(planned), Vec::new());
     let mut call = |ms: u64, request, rng: &mut Rng| {
         id += 1;
@@ -39,9 +52,13 @@ pub fn steps(profile: &Profile, planned: &[Step], rng: &mut Rng) -> Vec<Step> {
     call(2_000, Request::TurnInPlay { market, bet_delay_s }, rng);
 
     let delay_ms = u64::from(bet_delay_s) * 1_000;
-    let (rungs, within_ms) = (*rng.pick(&[1, 3, 8]), *rng.pick(&[delay_ms / 10, delay_ms]));
+    let rungs = *rng.pick(&[1, 3, 8]);
+    let (orders, within_ms) = match rush {
+        Rush::Flood => (ORDERS_PER_PLACE * profile.tuning.calls_per_cell as u64, *rng.pick(&[delay_ms / 10, delay_ms])),
+        Rush::Burst => (BURST_ORDERS, BURST_MS),
+    };
     let bettors = *rng.pick(&[1, profile.accounts]);
-    for nth in 1..=ORDERS_PER_PLACE * profile.tuning.calls_per_cell as u64 / u64::from(rungs) {
+    for nth in 1..=orders / u64::from(rungs) {
         let (at, account) = (BEGINS_MS + rng.below(within_ms), AccountId(1 + rng.below(bettors)));
         let side = *rng.pick(&[Side::Back, Side::Lay]);
         let orders = (0..rungs).map(|rung| order(side, rung)).collect();

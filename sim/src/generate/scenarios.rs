@@ -5,6 +5,7 @@ use super::{
     fixed::Promise,
     profile::Profile,
     programs::Upgrade,
+    rushes::Rush,
 };
 use crate::{
     plan::{Disk, Net, Pipes, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
@@ -19,7 +20,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 32] = [
+pub const SCENARIOS: [Scenario; 33] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -115,6 +116,11 @@ pub const SCENARIOS: [Scenario; 32] = [
         name: "in-play-rush",
         what: "more orders than may wait out a bet delay, and no fault that would excuse anything",
         make: in_play_rush,
+    },
+    Scenario {
+        name: "in-play-burst",
+        what: "the bet delays of hundreds of orders end at once, and fill the queues and outboxes on their way",
+        make: in_play_burst,
     },
     Scenario {
         name: "little-room",
@@ -221,7 +227,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         repeats: 5,
         patience_ms: 5_000,
         in_play: 40,
-        rush: false,
+        rush: None,
         extremes: 10,
     }
 }
@@ -302,7 +308,7 @@ fn swarm(rng: &mut Rng) -> Profile {
         repeats: *rng.pick(&[0, 5, 30]),
         patience_ms: *rng.pick(&[300, 1_500, 5_000]),
         in_play: *rng.pick(&[0, 40, 100]),
-        rush: false,
+        rush: None,
         extremes: 10,
         tuning: tuning(rng),
     }
@@ -318,15 +324,21 @@ fn overload(rng: &mut Rng) -> Profile {
 }
 
 fn in_play_rush(rng: &mut Rng) -> Profile {
-    let mut profile = Profile { rush: true, rate: 30, surge: 1, until_ms: 15_000, ..overload(rng) };
+    let mut profile = Profile { rush: Some(Rush::Flood), rate: 30, surge: 1, until_ms: 15_000, ..overload(rng) };
     profile.make_room_for(*rng.pick(&[32, 64]));
     profile
+}
+
+fn in_play_burst(rng: &mut Rng) -> Profile {
+    let mut profile = if rng.percent(70) { overload(rng) } else { Profile { short_handed: 0, ..swarm(rng) } };
+    (profile.tuning.calls_per_cell, profile.tuning.max_queue) = (4_096, *rng.pick(&[64, 8_192]));
+    Profile { rush: Some(Rush::Burst), rate: 30, surge: 1, until_ms: 15_000, ..profile }
 }
 
 fn little_room(rng: &mut Rng) -> Profile {
     let mut profile = Profile { rate: 50, surge: 20, until_ms: 12_000, short_handed: 0, ..swarm(rng) };
     profile.make_room_for(*rng.pick(&[32, 64]));
-    if rng.percent(50) { Profile { rush: true, surge: 1, ..profile } } else { profile }
+    if rng.percent(50) { Profile { rush: Some(Rush::Flood), surge: 1, ..profile } } else { profile }
 }
 
 fn short_logs(rng: &mut Rng) -> Profile {

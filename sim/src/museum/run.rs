@@ -4,7 +4,7 @@
 use super::exhibit::{Exhibit, Level, Need};
 use crate::{
     cluster, core, disk,
-    generate::{self, Kind, Profile, Promise, SCENARIOS, Scenario, Upgrade, Wish},
+    generate::{self, Kind, Profile, Promise, Rush, SCENARIOS, Scenario, Upgrade, Wish},
     oracles::Violation,
     plan::{Fault, Plan, Step, WHOLE_SNAPSHOTS, What},
     rng::Rng,
@@ -12,11 +12,12 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 49] = [
+const PLANS: [&str; 51] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
     include_str!("../../corpus/audit-under-an-older-leader-is-a-new-one.plan"),
+    include_str!("../../corpus/bet-delay-is-not-served-in-vain.plan"),
     include_str!("../../corpus/call-that-was-stuck-past-its-deadline-is-not-done.plan"),
     include_str!("../../corpus/cancel-finds-an-order-that-the-last-leader-had.plan"),
     include_str!("../../corpus/cell-is-not-handed-back-to-a-disk-nearly-full.plan"),
@@ -41,6 +42,7 @@ const PLANS: [&str; 49] = [
     include_str!("../../corpus/log-written-to-the-wrong-place-is-missed.plan"),
     include_str!("../../corpus/money-finds-room-in-a-full-queue.plan"),
     include_str!("../../corpus/no-order-passes-one-that-found-no-room.plan"),
+    include_str!("../../corpus/no-order-passes-one-that-tries-again.plan"),
     include_str!("../../corpus/node-serves-under-a-leader-with-slower-timers.plan"),
     include_str!("../../corpus/node-that-cannot-write-knows-its-successor.plan"),
     include_str!("../../corpus/node-that-leaves-hands-over-all-cells-at-once.plan"),
@@ -269,7 +271,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
             }
             Need::SmallQueues => (profile.tuning.calls_per_cell, profile.tuning.max_queue) = (16, 16),
             Need::Rush => {
-                (profile.rush, profile.rate, profile.net.lost) = (true, 20, 0);
+                (profile.rush, profile.rate, profile.net.lost) = (Some(Rush::Flood), 20, 0);
                 profile.nothing_else_is_wrong();
                 profile.make_room_for(32);
             }
