@@ -10,7 +10,8 @@
 //!   joining retries. They own no truth: truth is in the cell's log, so two activations during a
 //!   hand-over are harmless.
 //! - [`activation`]: which actor works for whom, from the first message until it is idle.
-//! - [`order`]: an order's way from its market, through its wallet, and back. [`line`](mod@line): its place in its call.
+//! - [`order`]: an order's way from its market, through its wallet, and back.
+//! - [`line`](mod@line): how the orders of one call keep their sequence.
 //! - [`feed`], [`reads`], [`audit`], [`gauges`]: what can be seen. [`relay`]: feeds of cells that have no replica here.
 //! - [`patience`]: how long anybody waits. [`outages`]: for which cells nobody does.
 //! - [`wire`]: what nodes ask each other.
