@@ -5,7 +5,8 @@
 //! would take no more orders in each delay than there is room for, however fast the cell is.
 //!
 //! Calls are turned away at the door rather than half way: an order whose delay is over queues for room, and so does,
-//! for a while, the funding of one that was taken in. Whoever is refused then has to serve the delay once more.
+//! for a while, the funding of one that was taken in. Whoever is refused then [tries again](super::order) for a while,
+//! since he would have to serve the delay once more.
 
 use std::{
     sync::{

@@ -33,12 +33,12 @@ pub(super) struct Line {
     sent: Option<oneshot::Sender<()>>,
     passed: Option<oneshot::Sender<()>>,
     /// None for an order that is alone.
-    jam: Option<Arc<Jam>>,
+    progress: Option<Arc<Progress>>,
 }
 
-/// What the orders of a call know of each other's want of room.
+/// How far a call has got: shared by all its orders.
 #[derive(Debug, Default)]
-struct Jam {
+struct Progress {
     /// One of them tries again: from now on they are funded one at a time.
     held_up: AtomicBool,
     /// One of them is funded or has its verdict: the call can no longer be refused as a whole.
@@ -50,8 +50,8 @@ struct Jam {
 impl Line {
     /// Places for so many orders.
     pub(super) fn form(count: usize) -> MostlyOne<Line> {
-        let jam = (count > 1).then(Arc::default);
-        let place = || Line { jam: jam.clone(), ..Line::default() };
+        let progress = (count > 1).then(Arc::default);
+        let place = || Line { progress: progress.clone(), ..Line::default() };
         let mut line: MostlyOne<Line> = std::iter::repeat_with(place).take(count).collect();
         for second in 1..count {
             let ((sent, is_sent), (passed, has_passed)) = (oneshot::channel(), oneshot::channel());
@@ -71,34 +71,34 @@ impl Line {
     }
 
     pub(super) fn hold_up(&self) {
-        if let Some(jam) = &self.jam {
-            jam.held_up.store(true, Ordering::Relaxed);
+        if let Some(progress) = &self.progress {
+            progress.held_up.store(true, Ordering::Relaxed);
         }
     }
 
     pub(super) fn is_held_up(&self) -> bool {
-        self.jam.as_ref().is_some_and(|jam| jam.held_up.load(Ordering::Relaxed))
+        self.progress.as_ref().is_some_and(|progress| progress.held_up.load(Ordering::Relaxed))
             && !mistake!("order.passes_one_that_tries_again")
     }
 
     pub(super) fn begin(&self) {
-        if let Some(jam) = &self.jam {
-            jam.begun.store(true, Ordering::Relaxed);
+        if let Some(progress) = &self.progress {
+            progress.begun.store(true, Ordering::Relaxed);
         }
     }
 
     pub(super) fn is_begun(&self) -> bool {
-        self.jam.as_ref().is_some_and(|jam| jam.begun.load(Ordering::Relaxed))
+        self.progress.as_ref().is_some_and(|progress| progress.begun.load(Ordering::Relaxed))
     }
 
     pub(super) fn turn_away(&self, why: &Failure) {
-        if let Some(jam) = self.jam.as_ref().filter(|_| !mistake!("order.passes_one_without_room")) {
-            jam.turned_away.get_or_init(|| why.clone());
+        if let Some(progress) = self.progress.as_ref().filter(|_| !mistake!("order.passes_one_without_room")) {
+            progress.turned_away.get_or_init(|| why.clone());
         }
     }
 
     pub(super) fn why_turned_away(&self) -> Option<Failure> {
-        self.jam.as_ref()?.turned_away.get().cloned()
+        self.progress.as_ref()?.turned_away.get().cloned()
     }
 
     // A signal that is dropped says the same as one that is given: that order is out of the way.

@@ -76,17 +76,21 @@ impl Run {
         self.line.passed();
     }
 
+    /// What the order needs, as its market is now.
+    fn needed(&self, desk: &Desk) -> Needed {
+        desk.read(|cell| cell.needed(&self.instruction))
+    }
+
     async fn decide(&mut self, desk: &Desk, exchange: &Arc<Exchange>, permit: &mut Permit) -> Landing {
-        let look = |instruction: &Instruction| desk.read(|cell| cell.needed(instruction));
         let there = || desk.read(|cell| cell.market(self.key.market).is_some());
-        let mut needed = look(&self.instruction);
+        let mut needed = self.needed(desk);
         if needed == Needed::Funds(Minor::ZERO) && !there() {
             // Not through the log: it would remember the refusal for good.
             desk.fresh().await?;
             if !there() {
                 return Ok(Err(Refusal::UnknownMarket));
             }
-            needed = look(&self.instruction);
+            needed = self.needed(desk);
         }
         // A verdict stands: whoever asks for it again does not serve the bet delay again.
         if let Needed::Verdict(outcome) = needed {
@@ -109,23 +113,22 @@ impl Run {
         self.line.until_sent().await;
         // Where nothing was waited for, nothing has changed.
         if !self.delay.is_zero() || self.line.follows_another() {
-            needed = look(&self.instruction);
+            needed = self.needed(desk);
         }
         self.find_room(desk, exchange, needed).await
     }
 
     /// Sets out when it is its turn; after a bet delay again and again, while something on its way is full.
     async fn find_room(&mut self, desk: &Desk, exchange: &Arc<Exchange>, mut needed: Needed) -> Landing {
-        let look = |instruction: &Instruction| desk.read(|cell| cell.needed(instruction));
         let mut first_try = None;
         loop {
             if self.line.is_held_up() {
                 self.line.until_funded().await;
-                needed = look(&self.instruction);
+                needed = self.needed(desk);
             }
             if needed == Needed::Funds(Minor::ZERO) && self.line.follows_another() {
                 self.line.until_passed().await;
-                needed = look(&self.instruction);
+                needed = self.needed(desk);
             }
             // Whoever is turned away without a delay loses nothing by asking again.
             let since = (!self.delay.is_zero()).then(|| *first_try.get_or_insert_with(Instant::now));
@@ -134,7 +137,7 @@ impl Run {
             reached!("order.tries_again_after_its_delay");
             self.line.hold_up();
             timer::sleep(pause).await;
-            needed = look(&self.instruction);
+            needed = self.needed(desk);
         }
     }
 
@@ -142,6 +145,7 @@ impl Run {
     /// would serve the delay once more, and its caller may have no time left for that.
     fn pause_after(&self, desk: &Desk, landing: &Landing, since: Instant) -> Option<Duration> {
         let &Err(Failure::Api(ApiError::Busy { retry_after_ms })) = landing else { return None };
+        // Another try would make up for the second of these mistakes, and hide it.
         let gives_up = mistake!("order.delay_served_in_vain") || mistake!("admission.funding_turned_away");
         if gives_up || self.line.why_turned_away().is_some() {
             return None;
