@@ -73,6 +73,7 @@ pub const MARKS: &[Mark] = &[
     mark("stream.gap_refused", "A run of messages comes before the one in front of it."),
     mark("stream.duplicate_skipped", "A run of messages comes that was taken in before."),
     mark("stream.overlap_skipped", "Of a run of messages a part was taken in before."),
+    mark("fund.behind_a_gap", "A funding is turned away because one in front of it in its call was."),
     mark("fund.congested", "So much waits for a cell that it is sent no more money for orders."),
     mark("stream.paused", "A stream waits before it is tried again."),
 

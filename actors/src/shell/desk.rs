@@ -26,6 +26,7 @@ use super::{
     activation::{Activations, Busy},
     admission::{Admission, Limits},
     feed::FeedHub,
+    gaps::{Gaps, place_in_line},
     gauges::Latency,
     market::{MarketActor, MarketMessage},
     order::VERDICT_GRACE_MS,
@@ -37,7 +38,7 @@ use crate::{
     api::{ApiError, MarketDelta},
     domain::{
         cell::Cell,
-        command::{Command, Effect, Instruction, OrderKey, Verdict},
+        command::{Command, Effect, Fund, Instruction, OrderKey, Verdict},
         market::Market,
         types::{AccountId, MarketId, Minor, OrderView, Refusal},
     },
@@ -151,6 +152,7 @@ pub(super) struct Desk {
     /// By reference, with the content that the caller sent under it.
     waiting: Mutex<BTreeMap<OrderKey, MostlyOne<Waiting>>>,
     flights: Mutex<BTreeMap<OrderKey, Flight>>,
+    gaps: Mutex<Gaps>,
     led: Mutex<Option<Led>>,
     markets: Mutex<Activations<MarketId, MarketActor>>,
     wallets: Mutex<Activations<AccountId, WalletActor>>,
@@ -182,6 +184,7 @@ impl Desk {
             outbox_since: AtomicU64::new(u64::MAX),
             waiting: Mutex::default(),
             flights: Mutex::default(),
+            gaps: Mutex::default(),
             led: Mutex::default(),
             markets: Mutex::default(),
             wallets: Mutex::default(),
@@ -215,6 +218,23 @@ impl Desk {
     /// Puts a command into the cell's queue, if that takes it.
     pub(super) fn enqueue(&self, command: Command) -> Enqueued {
         Enqueued { at_ns: self.world.clock.monotonic_ns(), proposal: self.group().propose(MetaOr::Cell(command)) }
+    }
+
+    /// As [`Desk::enqueue`], unless the funding would pass one of its call that found no room.
+    pub(super) fn enqueue_funding(&self, fund: Fund) -> Enqueued {
+        let Some(order) = place_in_line(&fund) else { return self.enqueue(Command::Fund(fund)) };
+        let is_admitted = lock(&self.gaps).admit(&order);
+        let busy = || Enqueued { at_ns: 0, proposal: Err(ProposeError::Busy(self.id)) };
+        let enqueued = if is_admitted { self.enqueue(Command::Fund(fund)) } else { busy() };
+        if matches!(enqueued.proposal, Err(ProposeError::Busy(_))) {
+            self.turn_away(order);
+        }
+        enqueued
+    }
+
+    /// There is no room for the first funding of this order.
+    pub(super) fn turn_away(&self, order: OrderKey) {
+        lock(&self.gaps).open(order, self.steady_ms());
     }
 
     /// What comes of a command. `Busy` of the cell is a failure here: nothing happened, and nothing is remembered.
@@ -471,6 +491,7 @@ impl Desk {
         for pauses in 1_u64.. {
             self.passivate();
             self.forget_who_left();
+            lock(&self.gaps).forget_old(self.steady_ms());
             self.watch_outbox();
             raising = self.raise_format(raising);
             if pauses.is_multiple_of(FINALISE_EVERY) {

@@ -19,7 +19,7 @@ type Signal = Shared<oneshot::Receiver<()>>;
 /// Those that need money go to the wallet's cell one behind the other and stay in order by themselves;
 /// one that needs none would overtake them, so it waits until they have landed. Where there is no room for one,
 /// those that have not set out yet stay behind it while it tries again, and are turned away with it. Those that
-/// are on their way to the wallet's cell already may find room there, and pass it.
+/// are on their way to the wallet's cell already are [sent back](super::gaps), unless they are in its log by then.
 #[derive(Debug, Default)]
 pub(super) struct Line {
     /// Of the order before: it is on its way; nothing can come before what follows it any longer.

@@ -7,6 +7,7 @@ use stakehold_raft::{CellId, NodeId, host::RequestError, ids::kind, mistake, rea
 
 use super::{
     exchange::{Exchange, RETRY},
+    gaps::place_in_line,
     order::VERDICT_GRACE_MS,
     patience::{answered_by, in_time},
     wire::{Answer, Ask, Failure, decode, encode},
@@ -255,7 +256,11 @@ impl Exchange {
     async fn fund_here(&self, cell: CellId, fund: &Fund, request_id: u64) -> Result<(), Failure> {
         let desk = self.desk(cell)?;
         self.room_for_orders()?;
-        let permit = desk.admission.enter_funding().await?;
+        let permit = desk.admission.enter_funding().await.inspect_err(|_| {
+            if let Some(order) = place_in_line(fund) {
+                desk.turn_away(order);
+            }
+        })?;
         // The disk may have filled while it queued.
         self.room_for_orders()?;
         let verdict = Self::ask_wallet(desk, fund.instruction.account(), Command::Fund(fund.clone()), permit)?;

@@ -38,7 +38,11 @@ impl Actor for WalletActor {
         let WalletMessage { command, reply, permit, busy } = *message;
         let hasty = matches!(command, Command::Heartbeat { .. }) && mistake!("heartbeat.answered_before_commit");
         // Here and not in the task, which would carry the command around.
-        let (enqueued, desk) = (desk.enqueue(command), desk.clone());
+        let enqueued = match command {
+            Command::Fund(fund) => desk.enqueue_funding(fund),
+            command => desk.enqueue(command),
+        };
+        let desk = desk.clone();
         tokio::spawn(async move {
             // The caller may have gone; the verdict stands all the same.
             let _ = reply.send(if hasty { Ok(Verdict::Done) } else { desk.verdict(enqueued).await });

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 51] = [
+const PLANS: [&str; 52] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -29,6 +29,7 @@ const PLANS: [&str; 51] = [
     include_str!("../../corpus/follower-keeps-to-whoever-told-it.plan"),
     include_str!("../../corpus/format-waits-for-those-who-are-down.plan"),
     include_str!("../../corpus/founder-dies-when-others-have-voted-for-him.plan"),
+    include_str!("../../corpus/funding-does-not-pass-one-without-room.plan"),
     include_str!("../../corpus/gateway-leaves-a-leader-whom-its-peers-have-lost.plan"),
     include_str!("../../corpus/idle-node-learns-that-its-disk-is-quick-again.plan"),
     include_str!("../../corpus/late-answer-to-an-earlier-life-is-nobodys.plan"),

@@ -113,6 +113,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "An order that needs no money goes to its market before those in front of it have come back from the wallet." },
     Exhibit { name: "order.passes_one_without_room", layer: "actors", level: Plan, oracle: "I5", also: &[], needs: &[],
         what: "An order of a call goes on although the one in front of it has found its cell's queue full." },
+    Exhibit { name: "fund.passes_one_without_room", layer: "actors", level: Plan, oracle: "I5", also: &[], needs: &[],
+        what: "A wallet takes the funding of an order although it has just turned away the one in front of it." },
     Exhibit { name: "order.delay_served_in_vain", layer: "actors", level: Plan, oracle: "L1", also: &[], needs: &[],
         what: "An order that has served its bet delay gives up at the first queue that is full, and leaves its call open." },
     Exhibit { name: "order.passes_one_that_tries_again", layer: "actors", level: Plan, oracle: "I5", also: &[], needs: &[],
