@@ -86,7 +86,8 @@ struct Totals {
     marks: BTreeMap<String, u64>,
     kills: BTreeMap<String, u64>,
     interleavings: BTreeSet<u64>,
-    undecided: usize,
+    /// Seeds with a history that the linearizability checker gave up on.
+    undecided: BTreeSet<u64>,
 }
 
 #[expect(clippy::disallowed_methods, reason = "how long it may take, for people: no run depends on it")]
@@ -115,7 +116,7 @@ pub fn swarm(args: &SwarmArgs) -> Result<u8> {
         let (seed, level) = done.key;
         let told = serde_json::from_str::<Told>(&done.out).ok();
         if level == Level::Cluster {
-            totals.add(told.as_ref());
+            totals.add(seed, told.as_ref());
         }
         if done.code != OK {
             totals.failed += 1;
@@ -198,7 +199,7 @@ fn range(args: &SwarmArgs) -> Result<RangeInclusive<u64>> {
 
 impl Totals {
     /// Adds what a run told of itself.
-    fn add(&mut self, told: Option<&Told>) {
+    fn add(&mut self, seed: u64, told: Option<&Told>) {
         self.seeds += 1;
         let Some(told) = told else { return };
         self.virtual_s += told.virtual_s;
@@ -211,7 +212,7 @@ impl Totals {
             }
         }
         self.interleavings.extend(&told.interleavings);
-        self.undecided += told.undecided;
+        self.undecided.extend((told.undecided > 0).then_some(seed));
     }
 
     /// Marks that no run has reached.
@@ -220,9 +221,9 @@ impl Totals {
     }
 
     fn print_coverage(&self) {
-        if self.undecided > 0 {
+        if !self.undecided.is_empty() {
             println!(
-                "of {} wallets and markets it cannot be decided whether an order explains what clients saw",
+                "with the seeds {:?} it cannot be decided whether an order explains what clients saw",
                 self.undecided
             );
         }

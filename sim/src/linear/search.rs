@@ -3,8 +3,8 @@
 //! A call may come next if no call that is still to come returned before it was invoked. The search
 //! takes those in turn, deepest first and those first that take the object least far, and never looks
 //! twice at the same calls done with the same state. Two things keep it short: a call that may come next
-//! and cannot be in anybody's way comes next, and nothing else is tried; and of several calls of unknown
-//! outcome that ask for the same, the first does.
+//! and cannot be in anybody's way comes next, and nothing else is tried; and of several calls that ask for
+//! the same and were told the same, or nothing, only the most urgent is tried.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -144,7 +144,21 @@ fn worth_trying<M: Model>(
     if let Some(free) = (0..steps.len()).find(|nth| is_free(&steps[*nth], *nth == 0)) {
         steps = vec![steps.swap_remove(free)];
     }
-    steps.into_iter().map(|(call, at, state)| config.with(at.as_slice(), at.is_none().then_some(call), state)).collect()
+    let taken = |(call, at, state): Step<_>| config.with(at.as_slice(), at.is_none().then_some(call), state);
+    without_twins(calls, steps).into_iter().map(taken).collect()
+}
+
+/// Keeps the first of steps that differ only in their times, which has to be the one that returned earliest. In any
+/// order that begins with another, the two can change places. Else each subset of a herd would be tried.
+fn without_twins<S: Eq>(calls: &[Call], steps: Vec<Step<S>>) -> Vec<Step<S>> {
+    let said = |call: usize| (&calls[call].op, &calls[call].answer);
+    let mut kept: Vec<Step<S>> = Vec::new();
+    for (call, at, state) in steps {
+        if !kept.iter().any(|(twin, _, after)| said(*twin) == said(call) && *after == state) {
+            kept.push((call, at, state));
+        }
+    }
+    kept
 }
 
 /// The places in `must` of those that may come next, the earliest return first, and that return.

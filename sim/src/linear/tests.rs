@@ -418,3 +418,18 @@ fn a_wallet_that_hundreds_ask_at_once_is_decided() {
         assert_eq!(check(&history), Ok(vec![]), "{seed}");
     }
 }
+
+/// To give up there would pass a wrong answer: it takes the whole search to tell that nothing explains it.
+#[test]
+fn a_wrong_answer_is_found_behind_a_herd_of_operators() {
+    let herd = |op: Op, from: u64| (0..40).map(move |nth| operate((from + nth, from + 200 - nth), op.clone()));
+    let then = |look| herd(OPEN, 0).chain(herd(SUSPEND, 300)).chain([look]).collect::<Vec<_>>();
+    good(&then(look((600, 601), MarketStatus::Suspended, 2)));
+    bad(&then(look((600, 601), MarketStatus::Open, 1)), NO_ORDER);
+}
+
+#[test]
+fn of_two_who_ask_for_the_same_the_one_who_waits_longer_may_come_last() {
+    let (slow, quick) = (operate((0, 50), OPEN), operate((1, 10), OPEN));
+    good(&[slow, quick, operate((20, 30), SUSPEND), look((60, 61), MarketStatus::Open, 3)]);
+}
