@@ -62,7 +62,7 @@ impl Run {
         let node = &self.nodes[&id];
         let harmed = node.disk_harmed || node.log_harmed;
         if node.disk_fails && reason.contains(DISK_ERROR)
-            || self.is_one_node() && harmed
+            || self.names_what_has_rotted(reason)
             || self.has_lost_the_only_replica()
             || self.harms.get(&id).is_some_and(|harms| harms.excuse(reason))
         {
@@ -70,6 +70,7 @@ impl Run {
         }
         let but = match node.capacity {
             _ if node.disk_fails => " that it names",
+            _ if harmed && self.is_one_node() => " that it names",
             _ if harmed => " that its peers cannot make up for",
             Some(_) => " but that it is full",
             None => "",

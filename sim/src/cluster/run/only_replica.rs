@@ -29,6 +29,11 @@ impl Run {
         self.is_one_node() && self.ruin.cells() > 0
     }
 
+    /// Whether the only node tells its operator of a file that has indeed rotted.
+    pub(super) fn names_what_has_rotted(&self, reason: &str) -> bool {
+        self.is_one_node() && self.flips.iter().any(|flip| reason.contains(&flip.file))
+    }
+
     /// A node has started: not as a newcomer, if there is nobody to take it in.
     pub(super) fn look_at_only_replica(&self, id: NodeId) {
         let Some(kernel) = self.nodes[&id].kernel().filter(|_| self.is_one_node()) else { return };
