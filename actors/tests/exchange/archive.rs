@@ -100,12 +100,15 @@ async fn the_operator_learns_of_each_volume_that_was_mended() {
     assert_eq!([1, 2, 3].map(|node| cluster.exchange(node).load().disk_damage), [0, 0, 2]);
 }
 
-/// The two spans are what is tested: the time that the nodes are given, and one in which nothing is to happen.
 #[tokio::test(start_paused = true)]
 async fn new_volumes_are_read_back_within_a_while_and_then_left_alone() {
     let cluster = with_a_history().await;
+    let damage_found = || cluster.exchange(3).load().disk_damage;
+    let newest = format!("archive/0-{}.volume", volumes(&cluster, 3).len() - 1);
+    assert!(cluster.disk(3).flip(&newest, 20, 1));
+    soon("the round has come to the newest", || damage_found() == 1).await;
+    cluster.disk(3).take(|name| name.starts_with("archive/") && name != newest);
+    // A span in which nothing is to happen.
     sleep(A_WHILE).await;
-    cluster.disk(3).take(|name| name.starts_with("archive/"));
-    sleep(A_WHILE).await;
-    assert!(volumes(&cluster, 3).is_empty(), "nobody has looked");
+    assert_eq!(damage_found(), 1, "nobody has looked again");
 }
