@@ -20,7 +20,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 33] = [
+pub const SCENARIOS: [Scenario; 34] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -147,6 +147,7 @@ pub const SCENARIOS: [Scenario; 33] = [
         what: "a node comes back far behind, or with nothing, to peers whose disks read slowly, and all are served",
         make: catching_up,
     },
+    Scenario { name: "held-format", what: "a swarm whose logs stay fit for an older program", make: held_format },
     Scenario { name: "five-replicas", what: "a swarm whose cells have five replicas each", make: five_replicas },
     Scenario { name: "one-node", what: "a swarm of one node: no replica makes up for what it loses", make: one_node },
     Scenario {
@@ -176,6 +177,7 @@ fn tuning(rng: &mut Rng) -> Tuning {
         pipes: None,
         scrub_ms: None,
         replicas: None,
+        format_held: false,
         heartbeat_ms: 100,
         election_ms: (USUAL_ELECTION_MS / 2, USUAL_ELECTION_MS),
         calls_per_cell: *rng.pick(&[256, 1_024, 4_096]),
@@ -339,6 +341,13 @@ fn little_room(rng: &mut Rng) -> Profile {
     let mut profile = Profile { rate: 50, surge: 20, until_ms: 12_000, short_handed: 0, ..swarm(rng) };
     profile.make_room_for(*rng.pick(&[32, 64]));
     if rng.percent(50) { Profile { rush: Some(Rush::Flood), surge: 1, ..profile } } else { profile }
+}
+
+fn held_format(rng: &mut Rng) -> Profile {
+    // It makes a difference where a cell stands still.
+    let mut profile = rng.pick(&[cells_down, ailing_node, lemon, swarm])(rng);
+    profile.tuning.format_held = true;
+    profile
 }
 
 fn short_logs(rng: &mut Rng) -> Profile {

@@ -28,6 +28,9 @@ pub struct Tuning {
     /// Of each cell, as far as there are nodes. None: three.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<usize>,
+    /// The operator keeps the way back to an older program open: logs [carry nothing forward](HostConfig::carry_forward).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub format_held: bool,
 }
 
 /// How much may be under way at once: see [`HostConfig`]. A real node's are full only under more load than a plan has.
@@ -78,6 +81,7 @@ impl Tuning {
             snapshot_chunk: self.snapshot_chunk,
             scrub_every: self.scrub_ms.map_or(config.scrub_every, ms),
             replicas: self.replicas.unwrap_or(config.replicas),
+            carry_forward: !self.format_held,
             ..config
         };
         let Some(pipes) = self.pipes else { return config };
