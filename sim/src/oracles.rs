@@ -130,7 +130,7 @@ impl Oracles {
     pub fn entry(&mut self, books: &Books, entry: &Entry<'_>) -> Result<(), Violation> {
         let traffic = self.streams.entry(books, entry)?;
         let mut facts = Facts::new(entry, traffic);
-        self.answers.entry(&mut facts, &mut self.counts)?;
+        self.answers.entry(books, &mut facts, &mut self.counts)?;
         self.money.entry(books, &facts)?;
         self.times.entry(books, &facts)?;
         self.pitches.entry(books, &facts)?;

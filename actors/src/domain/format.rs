@@ -47,5 +47,9 @@ pub const NO_WAY_AROUND_ROUNDING: u16 = 7;
 /// The next step of a settlement, or of filing, waits for a later entry. Before, one came in front of each item.
 pub const ONE_STEP_AN_ENTRY: u16 = 7;
 
+/// An order is no longer refused because its third funding was short, too: the account's other orders change what it
+/// needs while its money is on the way, however much the wallet has.
+pub const FUNDED_UNTIL_IT_FITS: u16 = 8;
+
 /// The newest that this program knows.
-pub const NEWEST: u16 = 7;
+pub const NEWEST: u16 = 8;

@@ -8,19 +8,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::machine::Stamp;
+use stakehold_raft::{machine::Stamp, mistake};
 
 use super::{
     command::{Admission, Instruction},
     entered::Entered,
+    format::FUNDED_UNTIL_IT_FITS,
     references::Key,
     types::{AccountId, Minor},
 };
 
-/// After this many fundings that were still short the verdict is `INSUFFICIENT_FUNDS`.
-pub const MAX_ATTEMPTS: u8 = 3;
 /// The longest that money is held for an instruction, whatever its deadline.
 pub const MAX_PENDING_MS: u64 = 10_000;
+
+/// After this many fundings that were still short the verdict is `INSUFFICIENT_FUNDS`, in a cell of this format. Each
+/// adds to what is held, and no order needs more than its own worst case.
+pub fn max_attempts(format: u16) -> u8 {
+    if format >= FUNDED_UNTIL_IT_FITS && !mistake!("fund.third_is_the_last") { u8::MAX } else { 3 }
+}
 
 /// An instruction that waits for more money.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

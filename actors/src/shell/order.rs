@@ -23,8 +23,6 @@ use crate::{
     },
 };
 
-/// Fundings of one order before its market's cell gives up on it.
-const ATTEMPTS: u8 = 3;
 /// Time past an order's deadline in which its verdict (EXPIRED, most likely) may still arrive.
 pub(super) const VERDICT_GRACE_MS: u64 = 500;
 
@@ -186,10 +184,6 @@ impl Run {
                     other => unreachable!("an execute was answered with {other:?}"),
                 }
                 continue;
-            }
-            if attempt > ATTEMPTS {
-                // The reservation's end in the market's cell decides it, and the money returns.
-                return Ok(Err(Refusal::InsufficientFunds));
             }
             if attempt > 1 {
                 self.is_short = true;

@@ -9,6 +9,7 @@ use stakehold_actors::{
     domain::{
         cell::views::Needed,
         command::{Command, Effect, Fund, Instruction, OrderKey, Replacement, Verdict},
+        format,
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderRequest, OrderView, Persistence,
             Reference, Refusal, RunnerId, Side, WinFraction,
@@ -297,17 +298,23 @@ fn what_is_held_goes_back_when_its_time_is_over() {
 }
 
 #[test]
-fn a_third_funding_that_is_still_short_is_the_last() {
+fn a_third_funding_that_is_still_short_is_the_last_only_in_older_formats() {
+    is_funded_penny_by_penny(format::FUNDED_UNTIL_IT_FITS - 1, 3);
+    is_funded_penny_by_penny(format::FUNDED_UNTIL_IT_FITS, 255);
+}
+
+fn is_funded_penny_by_penny(format: u16, last: u8) {
     let mut two = Two::new();
+    two.world.command(MARKETS, two.now, Command::Raise { format });
     let instruction = two.order(two.back, Side::Back, 1000, 300);
     let key = instruction.key();
     let admission = two.world.cell(MARKETS).admission(two.back, two.market, two.now + 500).unwrap();
-    for attempt in 1..=3 {
-        let fund = Fund { instruction: instruction.clone(), admission, attempt, amount: Minor(100) };
+    for attempt in 1..=last {
+        let fund = Fund { instruction: instruction.clone(), admission, attempt, amount: Minor(1) };
         two.world.command(WALLETS, two.now, Command::Fund(fund));
         let told = two.world.drain(two.now);
-        if attempt < 3 {
-            let short = Minor(1000 - 100 * i64::from(attempt));
+        if attempt < last {
+            let short = Minor(1000 - i64::from(attempt));
             assert_eq!(two.world.cell(MARKETS).needed(&instruction), Needed::More { short, attempt });
         } else {
             assert_eq!(decided(&told, &key), Err(Refusal::InsufficientFunds));

@@ -26,8 +26,8 @@ use crate::{
 /// After so long without a change everything is led, and leaders are where they stay.
 const SETTLED_US: u64 = 3_000_000;
 /// Where nothing is in the way, no call takes more turns than this: over the network, to the disk, and to the next
-/// window. What takes longer waited for a timer, since nobody woke it. A bet may be funded three times, and of several
-/// in a call each waits for the one before.
+/// window. What takes longer waited for a timer, since nobody woke it. A bet has time for three fundings, and of
+/// several in a call each waits for the one before.
 const TURNS: u64 = 20;
 /// An audit has a longer way. To the first cell's leader and back: 4. A read and three commits in a row (the first
 /// marker, its own for every cell, theirs for each other), each behind a round that has just begun: 16. The markers

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 
 use stakehold_actors::domain::{
     command::{Command, Effect, OrderKey, Verdict},
+    format::FUNDED_UNTIL_IT_FITS,
     types::{AccountId, MarketId, OrderId, OrderView, Reference, Refusal},
 };
 use stakehold_raft::{
@@ -24,7 +25,9 @@ use crate::{
 };
 
 /// Fundings after which a short instruction is not held but refused.
-const MAX_ATTEMPTS: u8 = 3;
+fn max_attempts(format: u16) -> u8 {
+    if format >= FUNDED_UNTIL_IT_FITS { 255 } else { 3 }
+}
 
 #[derive(Debug)]
 pub struct Answers {
@@ -67,7 +70,7 @@ impl Answers {
         }
     }
 
-    pub fn entry(&mut self, facts: &mut Facts<'_>, counts: &mut Tally) -> Result<(), Violation> {
+    pub fn entry(&mut self, books: &Books, facts: &mut Facts<'_>, counts: &mut Tally) -> Result<(), Violation> {
         let entry = facts.entry;
         ensure!(entry.items.len() == entry.outcomes.len(), "I4", "{} did not answer each item once", entry.cell);
         let finalised = entry.items.iter().zip(entry.outcomes).filter_map(|(item, outcome)| match (item, outcome) {
@@ -87,7 +90,7 @@ impl Answers {
                 Effect::OrderPending { key, attempt, .. } => {
                     ensure!(!self.verdicts.contains_key(key), "I4", "{key:?} has its verdict and is held");
                     ensure!(
-                        (1..MAX_ATTEMPTS).contains(attempt),
+                        (1..max_attempts(books.cell(entry.cell).format())).contains(attempt),
                         "I4",
                         "{key:?} is held after its funding number {attempt}"
                     );

@@ -14,7 +14,7 @@ use crate::domain::{
     command::{Admission, CreditKind, CreditLine, Effect, Funded, Instruction, Replacement, Verdict},
     deadlines::Deadline,
     format,
-    funding::{MAX_ATTEMPTS, MAX_PENDING_MS, Pending},
+    funding::{MAX_PENDING_MS, Pending, max_attempts},
     ledger::Account,
     market::{Market, PlaceError, ReplaceRequest},
     references::{Key, Stored},
@@ -120,7 +120,9 @@ impl Cell {
         let outcome = match (self.attempt(turn, &instruction, admission, available), refusal) {
             (Ok(view), _) => Ok(view),
             (Err(PlaceError::Refused(refusal)), _) | (Err(PlaceError::Short(_)), Some(refusal)) => Err(refusal),
-            (Err(PlaceError::Short(_)), None) if attempt >= MAX_ATTEMPTS => Err(Refusal::InsufficientFunds),
+            (Err(PlaceError::Short(_)), None) if attempt >= max_attempts(self.format) => {
+                Err(Refusal::InsufficientFunds)
+            }
             (Err(PlaceError::Short(short)), None) => {
                 let expires = admission.good_until.min(turn.stamp.saturating_add(MAX_PENDING_MS)).saturating_add(1);
                 reached!("fund.pending");

@@ -99,6 +99,8 @@ pub const EXHIBITS: &[Exhibit] = &[
     Exhibit { name: "audit.in_flight_forgotten", layer: "money", level: Core, oracle: "I1", also: &[], needs: &[Audits],
         what: "An audit leaves out the money that crosses its cut." },
 
+    Exhibit { name: "fund.third_is_the_last", layer: "money", level: Plan, oracle: "Reference", also: &[], needs: &[],
+        what: "An order is refused for lack of funds although its wallet has paid all that it was asked for, three times." },
     Exhibit { name: "needed.margin_not_counted", layer: "money", level: Core, oracle: "Reference", also: &[], needs: &[],
         what: "An order asks the wallet for its whole worst case, although margin is there." },
     Exhibit { name: "credits.overtake_a_marker", layer: "money", level: Core, oracle: "I1", also: &[], needs: &[Audits],

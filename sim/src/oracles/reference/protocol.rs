@@ -14,15 +14,13 @@ use stakehold_actors::{
 use stakehold_raft::CellId;
 
 use super::{
-    cell::{ASKS_FOR_LESS, CANCELS_EVERYWHERE, Cell, Due, Outcome, STAYS_POST_ONLY, Sent, Told},
+    cell::{ASKS_FOR_LESS, CANCELS_EVERYWHERE, Cell, Due, FUNDED_UNTIL_IT_FITS, Outcome, STAYS_POST_ONLY, Sent, Told},
     life::Moves,
     market::{Held, Market},
     matching::{No, With},
     wallet::MAX_BALANCE,
 };
 
-/// After so many fundings that were still short there is no money for the order.
-const MAX_ATTEMPTS: u8 = 3;
 /// The longest that money is held, in milliseconds.
 const MAX_PENDING_MS: u64 = 10_000;
 
@@ -192,11 +190,12 @@ impl Cell {
             && self.format >= ASKS_FOR_LESS
             && matches!(refusal, Some(Refusal::InsufficientFunds | Refusal::AccountCap));
         let refusal = if again { &None } else { refusal };
+        let last = if self.format >= FUNDED_UNTIL_IT_FITS { 255 } else { 3 };
         let outcome = match self.attempt(instruction, admission, money) {
             Ok(view) => Ok(view),
             Err(No::Refused(refusal)) => Err(refusal),
             Err(No::Short(_)) if refusal.is_some() => Err(refusal.unwrap_or(Refusal::InsufficientFunds)),
-            Err(No::Short(_)) if *attempt >= MAX_ATTEMPTS => Err(Refusal::InsufficientFunds),
+            Err(No::Short(_)) if *attempt >= last => Err(Refusal::InsufficientFunds),
             Err(No::Short(short)) => {
                 let latest = self.stamp.saturating_add(MAX_PENDING_MS);
                 let expires = admission.good_until.min(latest).saturating_add(1);
