@@ -51,5 +51,8 @@ pub const ONE_STEP_AN_ENTRY: u16 = 7;
 /// needs while its money is on the way, however much the wallet has.
 pub const FUNDED_UNTIL_IT_FITS: u16 = 8;
 
+/// A funding may be of nothing: the order only goes the way of those in front of it in its call.
+pub const FUNDING_OF_NOTHING: u16 = 8;
+
 /// The newest that this program knows.
 pub const NEWEST: u16 = 8;

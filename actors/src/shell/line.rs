@@ -17,9 +17,11 @@ type Signal = Shared<oneshot::Receiver<()>>;
 /// An order's place among those of its call, which are carried out in the order they were given.
 ///
 /// Those that need money go to the wallet's cell one behind the other and stay in order by themselves;
-/// one that needs none would overtake them, so it waits until they have landed. Where there is no room for one,
-/// those that have not set out yet stay behind it while it tries again, and are turned away with it. Those that
-/// are on their way to the wallet's cell already are [sent back](super::gaps), unless they are in its log by then.
+/// one that needs none would overtake them, so it waits until they have landed, or in a long call goes their way.
+///
+/// Where there is no room for one, those that have not set out yet stay behind it while it tries again, and are turned
+/// away with it. Those that are on their way to the wallet's cell already are [sent back](super::gaps), if it was that
+/// cell which did not take it in.
 #[derive(Debug, Default)]
 pub(super) struct Line {
     /// Of the order before: it is on its way; nothing can come before what follows it any longer.
@@ -68,6 +70,11 @@ impl Line {
     /// Whether there is an order before this one.
     pub(super) fn follows_another(&self) -> bool {
         self.before.is_some()
+    }
+
+    /// Whether all orders before this one are out of its way.
+    pub(super) fn is_next(&self) -> bool {
+        self.before.as_ref().is_none_or(|(_, passed)| passed.clone().now_or_never().is_some())
     }
 
     pub(super) fn hold_up(&self) {

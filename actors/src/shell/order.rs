@@ -17,12 +17,15 @@ use super::{
 use crate::{
     api::{ApiError, RequestId},
     domain::{
-        cell::views::Needed,
+        cell::{Cell, views::Needed},
         command::{Admission, Command, Fund, Instruction, OrderKey, Verdict},
+        format,
         types::{Minor, Refusal},
     },
 };
 
+/// So many orders at the head of a call never [go along](Run::goes_along): a hedge needs no wallet to be up.
+const WAIT_THEIR_TURN: u16 = 8;
 /// Time past an order's deadline in which its verdict (EXPIRED, most likely) may still arrive.
 pub(super) const VERDICT_GRACE_MS: u64 = 500;
 
@@ -124,19 +127,31 @@ impl Run {
                 self.line.until_funded().await;
                 needed = self.needed(desk);
             }
-            if needed == Needed::Funds(Minor::ZERO) && self.line.follows_another() {
+            let is_free = needed == Needed::Funds(Minor::ZERO);
+            let goes_along = is_free && self.goes_along(desk);
+            if is_free && !goes_along && self.line.follows_another() {
                 self.line.until_passed().await;
                 needed = self.needed(desk);
             }
             // Whoever is turned away without a delay loses nothing by asking again.
             let since = (!self.delay.is_zero()).then(|| *first_try.get_or_insert_with(Instant::now));
-            let landing = self.set_out(desk, exchange, needed).await;
+            let landing = self.set_out(desk, exchange, needed, goes_along).await;
             let Some(pause) = since.and_then(|since| self.pause_after(desk, &landing, since)) else { return landing };
             reached!("order.tries_again_after_its_delay");
             self.line.hold_up();
             timer::sleep(pause).await;
             needed = self.needed(desk);
         }
+    }
+
+    /// Whether an order that needs no money follows those in front of it through the wallet's cell. While it waited for
+    /// them all behind it would wait too, and a call that quotes both sides would take a commit or two for each order.
+    fn goes_along(&self, desk: &Desk) -> bool {
+        self.key.index >= WAIT_THEIR_TURN
+            && !self.line.is_next()
+            // Then every node's program knows it.
+            && desk.read(Cell::format) >= format::FUNDING_OF_NOTHING
+            && !mistake!("order.free_one_holds_up_a_ladder")
     }
 
     /// How long an order that has served its bet delay waits before another try, if it makes one. Asked for again, it
@@ -157,8 +172,8 @@ impl Run {
         (goes_on && pause < left).then_some(pause)
     }
 
-    /// Goes to the market's cell, by way of the wallet's as often as money is `needed`.
-    async fn set_out(&mut self, desk: &Desk, exchange: &Arc<Exchange>, needed: Needed) -> Landing {
+    /// Goes to the market's cell, by way of the wallet's as often as money is `needed`, or once to go along.
+    async fn set_out(&mut self, desk: &Desk, exchange: &Arc<Exchange>, needed: Needed, goes_along: bool) -> Landing {
         let (mut amount, mut attempt) = match needed {
             Needed::Verdict(outcome) => return Ok(outcome),
             Needed::Funds(amount) => (amount, 1),
@@ -169,7 +184,7 @@ impl Run {
             return Err(why);
         }
         loop {
-            if attempt == 1 && amount == Minor::ZERO {
+            if attempt == 1 && amount == Minor::ZERO && !goes_along {
                 // What the rules refuse goes through the log too, to be remembered.
                 let command = Command::Execute { instruction: self.instruction.clone(), admission: self.admission };
                 let command = desk.enqueue(command);

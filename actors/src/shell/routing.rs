@@ -15,6 +15,7 @@ use super::{
 use crate::{
     api::{ApiError, Call, Request, RequestId, Response},
     domain::{
+        cell::Cell,
         command::{Command, Fund, OrderKey, Verdict},
         types::{AccountId, MarketId, Refusal},
     },
@@ -263,7 +264,10 @@ impl Exchange {
         })?;
         // The disk may have filled while it queued.
         self.room_for_orders()?;
-        let verdict = Self::ask_wallet(desk, fund.instruction.account(), Command::Fund(fund.clone()), permit)?;
+        // The market's cell may have been raised before this one. What it does not need comes back.
+        let amount = if fund.amount.is_positive() { fund.amount } else { desk.read(Cell::least_funding) };
+        let command = Command::Fund(Fund { amount, ..fund.clone() });
+        let verdict = Self::ask_wallet(desk, fund.instruction.account(), command, permit)?;
         match verdict.await? {
             Verdict::Funding => {
                 let OrderKey { account, market, reference, index } = fund.instruction.key();

@@ -324,6 +324,24 @@ fn is_funded_penny_by_penny(format: u16, last: u8) {
 }
 
 #[test]
+fn an_order_passes_through_its_wallet_with_nothing_only_in_newer_formats() {
+    let mut two = Two::new();
+    let (bet, hedge) = (two.order(two.back, Side::Back, 1000, 300), two.order(two.back, Side::Lay, 500, 200));
+    two.fund(bet).unwrap();
+    let admission = two.world.cell(MARKETS).admission(two.back, two.market, two.now + 500).unwrap();
+    let fund = Command::Fund(Fund { instruction: hedge.clone(), admission, attempt: 1, amount: Minor::ZERO });
+    two.world.command(WALLETS, two.now, fund.clone());
+    two.world.drain(two.now);
+    assert_eq!(two.world.cell(MARKETS).needed(&hedge), Needed::Funds(Minor::ZERO), "it has not come");
+
+    two.world.command(WALLETS, two.now, Command::Raise { format: format::FUNDING_OF_NOTHING });
+    let before = two.wallet(two.back);
+    two.world.command(WALLETS, two.now, fund);
+    decided(&two.world.drain(two.now), &hedge.key()).unwrap();
+    assert_eq!(two.wallet(two.back), before);
+}
+
+#[test]
 fn a_wallet_keeps_a_final_market_in_mind_until_the_money_on_its_way_there_is_back() {
     let mut two = Two::new();
     let (first, late) = (two.order(two.back, Side::Back, 500, 300), two.order(two.back, Side::Back, 400, 300));

@@ -267,9 +267,9 @@ impl Run {
             in_other_words(&mut instruction);
         }
         match self.rng.below(3) {
-            // Someone who believes that it must be funded again.
+            // Someone who believes that it must be funded again, now and then with nothing.
             0 => {
-                let (amount, attempt) = (Minor(self.rng.between(1, 400)), 1 + self.rng.below(3) as u8);
+                let (amount, attempt) = (Minor(self.rng.between(-50, 400)).or_zero(), 1 + self.rng.below(3) as u8);
                 self.fund(instruction, good_until, amount, attempt);
             }
             _ => self.intents.push_back(Intent::Try(instruction)),

@@ -5,6 +5,7 @@ use stakehold_raft::{mistake, reached};
 use super::{Cell, turn::Turn};
 use crate::domain::{
     command::{CollectLine, CreditLine, Fund, Funded, Message, Verdict},
+    format,
     ledger::Account,
     statement::LineKind,
     types::{AccountId, MarketId, Minor, Refusal},
@@ -12,6 +13,11 @@ use crate::domain::{
 };
 
 impl Cell {
+    /// The least amount of a [`Fund`] that this cell takes. It never rises.
+    pub fn least_funding(&self) -> Minor {
+        if self.format >= format::FUNDING_OF_NOTHING { Minor::ZERO } else { Minor(1) }
+    }
+
     /// Takes the money and sends it with the instruction. A wallet that cannot pay sends the
     /// instruction without: the market's cell alone decides, and its margin may suffice by then.
     pub(super) fn fund(&mut self, turn: &mut Turn<'_>, fund: Fund) -> Result<Verdict, Refusal> {
@@ -21,7 +27,7 @@ impl Cell {
             return Err(Refusal::UnknownAccount);
         }
         let to = self.market_cell(market).ok_or(Refusal::UnknownMarket)?;
-        if !amount.is_positive() || amount > MAX_BALANCE || attempt == 0 {
+        if amount < self.least_funding() || amount > MAX_BALANCE || attempt == 0 {
             return Err(Refusal::InvalidAmount);
         }
         if turn.congested(to) {
@@ -30,6 +36,8 @@ impl Cell {
         }
         let taken = if turn.stamp > admission.good_until {
             Err(Refusal::Expired)
+        } else if amount == Minor::ZERO {
+            Ok(())
         } else {
             self.take_for_market(turn, account, market, amount)
         };

@@ -111,6 +111,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "An order of a call is sent to be funded before the one in front of it." },
     Exhibit { name: "order.free_one_goes_ahead", layer: "actors", level: Cluster, oracle: "I5", also: &[], needs: &[Calm],
         what: "An order that needs no money goes to its market before those in front of it have come back from the wallet." },
+    Exhibit { name: "order.free_one_holds_up_a_ladder", layer: "actors", level: Plan, oracle: "L1", also: &[], needs: &[],
+        what: "However long its call, an order that needs no money waits for those in front of it, and all others for it." },
     Exhibit { name: "order.passes_one_without_room", layer: "actors", level: Plan, oracle: "I5", also: &[], needs: &[],
         what: "An order of a call goes on although the one in front of it has found its cell's queue full." },
     Exhibit { name: "fund.passes_one_without_room", layer: "actors", level: Plan, oracle: "I5", also: &[], needs: &[],

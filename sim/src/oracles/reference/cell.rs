@@ -43,6 +43,8 @@ pub(super) const NO_WAY_AROUND_ROUNDING: u16 = 7;
 const ONE_STEP_AN_ENTRY: u16 = 7;
 /// From this format on a third funding is not the last.
 pub(super) const FUNDED_UNTIL_IT_FITS: u16 = 8;
+/// From this format on a wallet may be asked for nothing, and is left alone then.
+pub(super) const FUNDING_OF_NOTHING: u16 = 8;
 /// The longest bet delay, in seconds.
 pub(super) const BET_DELAY_MAX_S: u16 = 30;
 const RUNNER_ID_MAX: u64 = (1 << 31) - 1;

@@ -14,7 +14,10 @@ use stakehold_actors::{
 use stakehold_raft::CellId;
 
 use super::{
-    cell::{ASKS_FOR_LESS, CANCELS_EVERYWHERE, Cell, Due, FUNDED_UNTIL_IT_FITS, Outcome, STAYS_POST_ONLY, Sent, Told},
+    cell::{
+        ASKS_FOR_LESS, CANCELS_EVERYWHERE, Cell, Due, FUNDED_UNTIL_IT_FITS, FUNDING_OF_NOTHING, Outcome,
+        STAYS_POST_ONLY, Sent, Told,
+    },
     life::Moves,
     market::{Held, Market},
     matching::{No, With},
@@ -60,7 +63,8 @@ impl Cell {
             return Err(Refusal::UnknownAccount);
         }
         let to = market.cell().filter(|cell| *cell < self.cells.count()).map(CellId).ok_or(Refusal::UnknownMarket)?;
-        if amount.0 <= 0 || amount.0 > MAX_BALANCE || *attempt == 0 {
+        let least = if self.format >= FUNDING_OF_NOTHING { 0 } else { 1 };
+        if !(least..=MAX_BALANCE).contains(&amount.0) || *attempt == 0 {
             return Err(Refusal::InvalidAmount);
         }
         if busy {
@@ -68,6 +72,8 @@ impl Cell {
         }
         let taken = if self.stamp > admission.good_until {
             Err(Refusal::Expired)
+        } else if amount.0 == 0 {
+            Ok(())
         } else {
             let stamp = self.stamp;
             self.wallet(account).and_then(|wallet| {
