@@ -1,14 +1,17 @@
 //! How the orders of one call keep their sequence, while each goes [its own way](super::order).
 //! What never lives here: what an order does, or what it costs.
 
-use std::sync::{
-    Arc, OnceLock,
-    atomic::{AtomicBool, Ordering},
+use std::{
+    collections::BTreeSet,
+    sync::{
+        Arc, Mutex, MutexGuard, OnceLock,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use futures::{FutureExt, future::Shared};
 use stakehold_raft::mistake;
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 
 use super::{admission::Permit, desk::MostlyOne, wire::Failure};
 
@@ -28,12 +31,12 @@ pub(super) struct Line {
     before: Option<(Signal, Signal)>,
     /// Of the order before: it has room, or its place in the queue for it.
     before_queued: Option<oneshot::Receiver<()>>,
-    /// Of the order before: its wallet's cell has taken it, or it has passed.
-    before_funded: Option<oneshot::Receiver<()>>,
     queued: Option<oneshot::Sender<()>>,
-    funded: Option<oneshot::Sender<()>>,
     sent: Option<oneshot::Sender<()>>,
     passed: Option<oneshot::Sender<()>>,
+    held_up: Option<HeldUp>,
+    /// How many are in front of it.
+    place: usize,
     /// None for an order that is alone.
     progress: Option<Arc<Progress>>,
 }
@@ -41,28 +44,55 @@ pub(super) struct Line {
 /// How far a call has got: shared by all its orders.
 #[derive(Debug, Default)]
 struct Progress {
-    /// One of them tries again: from now on they are funded one at a time.
-    held_up: AtomicBool,
+    /// The places of those that have found no room, and are to try again.
+    held_up: Mutex<BTreeSet<usize>>,
+    /// One of those has set out again, or given up.
+    moved: Notify,
     /// One of them is funded or has its verdict: the call can no longer be refused as a whole.
     begun: AtomicBool,
     /// What the first was told that gave up.
     turned_away: OnceLock<Failure>,
 }
 
+impl Progress {
+    fn held_up(&self) -> MutexGuard<'_, BTreeSet<usize>> {
+        self.held_up.lock().expect("nothing panics while it holds this lock")
+    }
+}
+
+/// Keeps those behind an order waiting until it is dropped.
+#[derive(Debug)]
+struct HeldUp {
+    progress: Arc<Progress>,
+    place: usize,
+}
+
+impl HeldUp {
+    fn begin(progress: Arc<Progress>, place: usize) -> Self {
+        progress.held_up().insert(place);
+        Self { progress, place }
+    }
+}
+
+impl Drop for HeldUp {
+    fn drop(&mut self) {
+        self.progress.held_up().remove(&self.place);
+        self.progress.moved.notify_waiters();
+    }
+}
+
 impl Line {
     /// Places for so many orders.
     pub(super) fn form(count: usize) -> MostlyOne<Line> {
         let progress = (count > 1).then(Arc::default);
-        let place = || Line { progress: progress.clone(), ..Line::default() };
-        let mut line: MostlyOne<Line> = std::iter::repeat_with(place).take(count).collect();
+        let at = |place| Line { place, progress: progress.clone(), ..Line::default() };
+        let mut line: MostlyOne<Line> = (0..count).map(at).collect();
         for second in 1..count {
             let ((sent, is_sent), (passed, has_passed)) = (oneshot::channel(), oneshot::channel());
             (line[second - 1].sent, line[second - 1].passed) = (Some(sent), Some(passed));
             line[second].before = Some((is_sent.shared(), has_passed.shared()));
             let (queued, is_queued) = oneshot::channel();
             (line[second - 1].queued, line[second].before_queued) = (Some(queued), Some(is_queued));
-            let (funded, is_funded) = oneshot::channel();
-            (line[second - 1].funded, line[second].before_funded) = (Some(funded), Some(is_funded));
         }
         line
     }
@@ -77,15 +107,17 @@ impl Line {
         self.before.as_ref().is_none_or(|(_, passed)| passed.clone().now_or_never().is_some())
     }
 
-    pub(super) fn hold_up(&self) {
+    /// The order has found no room: until it is [sent](Self::sent) again, none behind it is.
+    pub(super) fn hold_up(&mut self) {
         if let Some(progress) = &self.progress {
-            progress.held_up.store(true, Ordering::Relaxed);
+            self.held_up.get_or_insert_with(|| HeldUp::begin(progress.clone(), self.place));
         }
     }
 
+    /// Whether an order in front of this one is to try again.
     pub(super) fn is_held_up(&self) -> bool {
-        self.progress.as_ref().is_some_and(|progress| progress.held_up.load(Ordering::Relaxed))
-            && !mistake!("order.passes_one_that_tries_again")
+        let first = self.progress.as_ref().and_then(|progress| progress.held_up().first().copied());
+        first.is_some_and(|first| first < self.place) && !mistake!("order.passes_one_that_tries_again")
     }
 
     pub(super) fn begin(&self) {
@@ -127,9 +159,14 @@ impl Line {
         }
     }
 
-    pub(super) async fn until_funded(&mut self) {
-        if let Some(funded) = self.before_funded.take() {
-            let _ = funded.await;
+    pub(super) async fn while_held_up(&self) {
+        let Some(progress) = &self.progress else { return };
+        loop {
+            let moved = progress.moved.notified();
+            if !self.is_held_up() {
+                return;
+            }
+            moved.await;
         }
     }
 
@@ -142,16 +179,11 @@ impl Line {
     pub(super) fn sent(&mut self) {
         self.queued.take();
         self.sent.take();
-    }
-
-    pub(super) fn funded(&mut self) {
-        self.begin();
-        self.funded.take();
+        self.held_up.take();
     }
 
     pub(super) fn passed(&mut self) {
         self.sent();
-        self.funded.take();
         self.passed.take();
     }
 }

@@ -124,7 +124,7 @@ impl Run {
         let mut first_try = None;
         loop {
             if self.line.is_held_up() {
-                self.line.until_funded().await;
+                self.line.while_held_up().await;
                 needed = self.needed(desk);
             }
             let is_free = needed == Needed::Funds(Minor::ZERO);
@@ -144,8 +144,8 @@ impl Run {
         }
     }
 
-    /// Whether an order that needs no money follows those in front of it through the wallet's cell. While it waited for
-    /// them all behind it would wait too, and a call that quotes both sides would take a commit or two for each order.
+    /// Whether an order that needs no money follows those in front of it through the wallet's cell. If it waited for
+    /// them, so would all behind it, and a call that quotes both sides would take a commit or two for each order.
     fn goes_along(&self, desk: &Desk) -> bool {
         self.key.index >= WAIT_THEIR_TURN
             && !self.line.is_next()
@@ -210,7 +210,7 @@ impl Run {
             // It is under way before whoever waits for this runs.
             self.line.sent();
             exchange.fund(&fund, self.request_id).await?;
-            self.line.funded();
+            self.line.begin();
             tracing::debug!(request_id = %RequestId(self.request_id), cell = %desk.id, attempt, "funded");
             match self.until_decided(desk, decision).await? {
                 Decision::Decided(outcome) => return Ok(outcome),
