@@ -215,11 +215,11 @@ impl Verdicts {
                 Err(Violation::new("I4", format!("{what} is forgotten, and its market is not final")))
             }
             (Ok(_), None) => Err(Violation::new("I8", format!("{what} was acknowledged and is not committed"))),
-            // Some refusals are not remembered: nothing happened, and nothing is promised. Whoever has brought money
-            // three times is not told what ends the order in the end.
-            (Err(_), None)
-            | (Err(Refusal::ReferenceReused), Some(_))
-            | (Err(Refusal::InsufficientFunds), Some(Err(_))) => Ok(()),
+            // Some refusals are not remembered: nothing happened, and nothing is promised.
+            (Err(Refusal::UnknownMarket), None) | (Err(Refusal::ReferenceReused), _) => Ok(()),
+            (Err(refusal), None) => {
+                Err(Violation::new("I8", format!("{what} was refused with {refusal:?}, and that is not committed")))
+            }
             (Err(refusal), Some(Err(committed))) if refusal == committed => Ok(()),
             (Err(refusal), Some(Err(committed))) => Err(Violation::new(
                 "I4",

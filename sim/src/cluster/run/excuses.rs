@@ -69,8 +69,7 @@ impl Run {
             return;
         }
         let but = match node.capacity {
-            _ if node.disk_fails => " that it names",
-            _ if harmed && self.is_one_node() => " that it names",
+            _ if node.disk_fails || harmed && self.is_one_node() => " that it names",
             _ if harmed => " that its peers cannot make up for",
             Some(_) => " but that it is full",
             None => "",
