@@ -334,7 +334,22 @@ impl Run {
         self.call(cell, command);
     }
 
+    /// Reduces a market's lowest lay: what is left of that is the likeliest to live on rounding.
+    fn reduce_lowest_lay(&mut self) {
+        let market = self.open_market();
+        let Some(cell) = market.cell().map(CellId) else { return };
+        let orders =
+            self.world.books.cell(cell).market(market).into_iter().flat_map(|market| market.orders_below(None));
+        let lays = orders.filter(|(_, order)| order.side == Side::Lay && order.remaining.is_positive());
+        let Some((account, lay)) = lays.min_by_key(|(_, order)| order.price) else { return };
+        let (which, reduction) = (WhichOrder::Id(lay.order), Some(Minor(self.rng.between(1, lay.remaining.0))));
+        self.propose(cell, Command::Cancel { account, market, which, reduction, in_funding: false });
+    }
+
     pub(super) fn cancel(&mut self) {
+        if self.exacting && self.rng.percent(25) {
+            return self.reduce_lowest_lay();
+        }
         let (account, market) = (self.account(), self.market());
         let by_id = self.own_order(account, market).filter(|_| self.rng.percent(40)).map(WhichOrder::Id);
         let which = by_id.or_else(|| {
