@@ -265,7 +265,8 @@ impl Exchange {
         // The disk may have filled while it queued.
         self.room_for_orders()?;
         // The market's cell may have been raised before this one. What it does not need comes back.
-        let amount = if fund.amount.is_positive() { fund.amount } else { desk.read(Cell::least_funding) };
+        let fits_any_format = fund.amount.is_positive() || mistake!("fund.of_nothing_before_its_format");
+        let amount = if fits_any_format { fund.amount } else { desk.read(Cell::least_funding) };
         let command = Command::Fund(Fund { amount, ..fund.clone() });
         let verdict = Self::ask_wallet(desk, fund.instruction.account(), command, permit)?;
         match verdict.await? {

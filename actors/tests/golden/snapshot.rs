@@ -305,6 +305,7 @@ fn a_snapshot_is_what_it_ever_was_and_comes_back() {
             ("cell of format 5", lived_in_since(format::STAYS_POST_ONLY)),
             ("cell of format 6", lived_in_since(format::NO_GAIN_BY_ROUNDING)),
             ("cell of format 7", lived_in_since(format::NO_WAY_AROUND_ROUNDING)),
+            ("cell of format 8", lived_in_since(format::FUNDED_UNTIL_IT_FITS)),
             ("meta cell", founded()),
         ];
         for (name, replica) in cells {

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 52] = [
+const PLANS: [&str; 55] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -32,6 +32,8 @@ const PLANS: [&str; 52] = [
     include_str!("../../corpus/funding-does-not-pass-one-without-room.plan"),
     include_str!("../../corpus/gateway-leaves-a-leader-whom-its-peers-have-lost.plan"),
     include_str!("../../corpus/idle-node-learns-that-its-disk-is-quick-again.plan"),
+    include_str!("../../corpus/ladder-meets-a-wallet-that-is-not-raised-yet.plan"),
+    include_str!("../../corpus/ladder-on-both-sides-is-placed-in-time.plan"),
     include_str!("../../corpus/late-answer-to-an-earlier-life-is-nobodys.plan"),
     include_str!("../../corpus/late-bet-takes-no-second-try-along.plan"),
     include_str!("../../corpus/leader-again-waits-for-no-old-tick.plan"),
@@ -50,6 +52,7 @@ const PLANS: [&str; 52] = [
     include_str!("../../corpus/node-that-removed-its-last-snapshot-starts-again.plan"),
     include_str!("../../corpus/node-whose-disk-hangs-hands-over-what-it-leads.plan"),
     include_str!("../../corpus/node-with-unreadable-disk-does-not-start.plan"),
+    include_str!("../../corpus/order-is-funded-while-its-wallet-pays.plan"),
     include_str!("../../corpus/purge-that-was-forgotten-gets-a-newer-snapshot.plan"),
     include_str!("../../corpus/read-is-not-confirmed-by-a-late-answer.plan"),
     include_str!("../../corpus/read-waits-for-a-round-of-its-own.plan"),

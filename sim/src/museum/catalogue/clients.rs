@@ -113,6 +113,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "An order that needs no money goes to its market before those in front of it have come back from the wallet." },
     Exhibit { name: "order.free_one_holds_up_a_ladder", layer: "actors", level: Plan, oracle: "L1", also: &[], needs: &[],
         what: "However long its call, an order that needs no money waits for those in front of it, and all others for it." },
+    Exhibit { name: "fund.of_nothing_before_its_format", layer: "actors", level: Plan, oracle: "Crash", also: &[], needs: &[],
+        what: "A wallet's cell is asked for nothing because the market's cell has the format for that, and it has not yet." },
     Exhibit { name: "order.passes_one_without_room", layer: "actors", level: Plan, oracle: "I5", also: &[], needs: &[],
         what: "An order of a call goes on although the one in front of it has found its cell's queue full." },
     Exhibit { name: "fund.passes_one_without_room", layer: "actors", level: Plan, oracle: "I5", also: &[], needs: &[],
