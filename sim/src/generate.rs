@@ -6,7 +6,7 @@
 //!   nothing else is wrong. `onlookers`: who looks where something is wrong, and `echoes`: who says it twice.
 //!   `relapses`: who dies again while he starts. `decay`: what rots under nodes that run. `stalls`: who reads slowly.
 //!   `herds`: many who ask for the same at once, and `pollers`: who asks for it all day. `rushes`: who bets
-//!   after a goal. `lemons`: who loses his data again and again.
+//!   after a goal. `ladders`: who quotes many prices in one call. `lemons`: who loses his data again and again.
 
 mod absences;
 mod decay;
@@ -14,6 +14,7 @@ mod echoes;
 mod faults;
 mod fixed;
 mod herds;
+mod ladders;
 mod lemons;
 mod oddities;
 mod onlookers;
@@ -152,6 +153,7 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     if let Some(rush) = profile.rush {
         steps.extend(rushes::steps(rush, &profile, &steps, &mut Rng::new(rng::of(seed, &[0x60A1]))));
     }
+    steps.extend(ladders::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x1ADD]))));
     if decays {
         profile.tuning.scrub_ms = Some(*rot.pick(&decay::SCRUB_MS));
         steps.extend(decay::steps(&profile, &steps, &mut rot));

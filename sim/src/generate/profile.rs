@@ -74,6 +74,8 @@ pub struct Profile {
     pub in_play: u64,
     /// Whether one more does, and everybody bets on it.
     pub rush: Option<Rush>,
+    /// Calls with dozens of orders, in the whole day.
+    pub ladders: usize,
     /// Calls with something in them that makes no sense; of a hundred calls, one more.
     pub extremes: usize,
 }

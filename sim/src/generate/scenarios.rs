@@ -1,11 +1,12 @@
 //! Days with a name: how large the cluster is, how much is asked of it, what goes wrong.
 
+mod load;
+
 use super::{
     faults::{KINDS, Kind},
     fixed::Promise,
     profile::Profile,
     programs::Upgrade,
-    rushes::Rush,
 };
 use crate::{
     plan::{Disk, Net, Pipes, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
@@ -20,7 +21,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 34] = [
+pub const SCENARIOS: [Scenario; 35] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -110,22 +111,27 @@ pub const SCENARIOS: [Scenario; 34] = [
     Scenario {
         name: "overload",
         what: "far more calls than the cells have room for, and no fault that would excuse anything",
-        make: overload,
+        make: load::overload,
     },
     Scenario {
         name: "in-play-rush",
         what: "more orders than may wait out a bet delay, and no fault that would excuse anything",
-        make: in_play_rush,
+        make: load::in_play_rush,
     },
     Scenario {
         name: "in-play-burst",
         what: "the bet delays of hundreds of orders end at once, and fill the queues and outboxes on their way",
-        make: in_play_burst,
+        make: load::in_play_burst,
     },
     Scenario {
         name: "little-room",
         what: "a swarm with a surge or a rush, and cells that take in few calls",
-        make: little_room,
+        make: load::little_room,
+    },
+    Scenario {
+        name: "ladders",
+        what: "calls of up to 200 orders, which are repeated and cancelled while they are under way",
+        make: load::ladders,
     },
     Scenario {
         name: "short-logs",
@@ -230,6 +236,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         patience_ms: 5_000,
         in_play: 40,
         rush: None,
+        ladders: 0,
         extremes: 10,
     }
 }
@@ -311,36 +318,10 @@ fn swarm(rng: &mut Rng) -> Profile {
         patience_ms: *rng.pick(&[300, 1_500, 5_000]),
         in_play: *rng.pick(&[0, 40, 100]),
         rush: None,
+        ladders: 0,
         extremes: 10,
         tuning: tuning(rng),
     }
-}
-
-fn overload(rng: &mut Rng) -> Profile {
-    let mut profile = Profile { rate: 100, surge: 20, until_ms: 10_000, ..swarm(rng) };
-    profile.no_surprises();
-    profile.nothing_else_is_wrong();
-    profile.upgrade = Some(Upgrade::Over);
-    profile.make_room_for(*rng.pick(&[32, 64, 128, 256]));
-    profile
-}
-
-fn in_play_rush(rng: &mut Rng) -> Profile {
-    let mut profile = Profile { rush: Some(Rush::Flood), rate: 30, surge: 1, until_ms: 15_000, ..overload(rng) };
-    profile.make_room_for(*rng.pick(&[32, 64]));
-    profile
-}
-
-fn in_play_burst(rng: &mut Rng) -> Profile {
-    let mut profile = if rng.percent(70) { overload(rng) } else { Profile { short_handed: 0, ..swarm(rng) } };
-    (profile.tuning.calls_per_cell, profile.tuning.max_queue) = (4_096, *rng.pick(&[64, 8_192]));
-    Profile { rush: Some(Rush::Burst), rate: 30, surge: 1, until_ms: 15_000, ..profile }
-}
-
-fn little_room(rng: &mut Rng) -> Profile {
-    let mut profile = Profile { rate: 50, surge: 20, until_ms: 12_000, short_handed: 0, ..swarm(rng) };
-    profile.make_room_for(*rng.pick(&[32, 64]));
-    if rng.percent(50) { Profile { rush: Some(Rush::Flood), surge: 1, ..profile } } else { profile }
 }
 
 fn held_format(rng: &mut Rng) -> Profile {

@@ -28,7 +28,7 @@ pub struct Tuning {
     /// Of each cell, as far as there are nodes. None: three.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas: Option<usize>,
-    /// The operator keeps the way back to an older program open: logs [carry nothing forward](HostConfig::carry_forward).
+    /// The way back to an older program is kept open: logs [carry nothing forward](HostConfig::carry_forward).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub format_held: bool,
 }
