@@ -220,7 +220,7 @@ pub struct Fund {
     pub admission: Admission,
     /// 1 at first; [`Effect::OrderPending`] names the one that was short.
     pub attempt: u8,
-    /// [At least](super::cell::Cell::least_funding) nothing or a penny, by the format of the wallet's cell.
+    /// What the wallet is to pay. It may be zero [from format 8 on](super::format::FUNDING_OF_NOTHING).
     pub amount: Minor,
 }
 

@@ -1,6 +1,7 @@
 //! An order's way: the bet delay, then either one commit in the market's cell (no more money
 //! needed), or a commit in the wallet's cell that sends money and order together, and the verdict
-//! that comes back from the market's cell (architecture, section 2).
+//! that comes back from the market's cell (architecture, section 2). In a long call one that needs
+//! no money may [take the second way, too](Run::goes_along).
 
 use std::{sync::Arc, time::Duration};
 
