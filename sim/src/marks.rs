@@ -25,6 +25,7 @@ pub const MARKS: &[Mark] = &[
     mark("fund.arrived", "An order with its money has come to its market's cell."),
     mark("fund.pending", "What came is not enough any more: it is held, and more is asked for."),
     mark("fund.second", "More money has come for a pending order."),
+    mark("fund.within_its_means", "A wallet could not pay a later funding, and the account has enough all the same."),
     mark("fund.same_again", "The same funding has come twice."),
     mark("fund.already_decided", "Money has come for an order that has its verdict."),
     mark("fund.returned", "Money that came for an order goes back."),

@@ -9,6 +9,7 @@ mod bets;
 mod facts;
 mod i1_money;
 mod i2_cover;
+mod i2_means;
 mod i3_streams;
 mod i4_references;
 mod i5_book;
@@ -22,8 +23,8 @@ use stakehold_actors::{api::AuditView, domain::command::Effect};
 use stakehold_raft::{CellId, Cells};
 
 use self::{
-    facts::Facts, i1_money::Money, i3_streams::Streams, i4_references::Answers, i5_book::Pitches, i6_suspension::Times,
-    i9_ledger::Ledgers, reference::Exchange,
+    facts::Facts, i1_money::Money, i2_means::Purses, i3_streams::Streams, i4_references::Answers, i5_book::Pitches,
+    i6_suspension::Times, i9_ledger::Ledgers, reference::Exchange,
 };
 use crate::{
     books::{Books, Entry},
@@ -94,6 +95,7 @@ pub struct Oracles {
     answers: Answers,
     money: Money,
     pitches: Pitches,
+    purses: Purses,
     times: Times,
     ledgers: Ledgers,
     exchange: Option<Exchange>,
@@ -109,6 +111,7 @@ impl Oracles {
             answers: Answers::new(cells),
             money: Money::new(cells),
             pitches: Pitches::default(),
+            purses: Purses::default(),
             times: Times::default(),
             ledgers: Ledgers::new(cells),
             exchange: Some(Exchange::new(cells)),
@@ -135,6 +138,7 @@ impl Oracles {
         self.times.entry(books, &facts)?;
         self.pitches.entry(books, &facts)?;
         i2_cover::entry(books, &facts, &self.pitches)?;
+        self.purses.entry(books, &facts, &self.pitches)?;
         self.ledgers.entry(books, &facts)?;
         if let Some(exchange) = &mut self.exchange {
             exchange.entry(books, &facts)?;

@@ -337,6 +337,7 @@ impl Machine for Cell {
             cell.take_in(from, &message);
             match message {
                 Message::Funded(funded) => cell.funded(turn, from, funded),
+                Message::Unpaid { funded, means } => cell.arrive(turn, funded, Some(means)),
                 Message::Credits { market, lines } => cell.credits(turn, from, market, &lines),
                 Message::Collect { market, lines } => cell.collect(turn, from, market, &lines),
                 Message::CancelAll { account, market } => cell.cancel_all_here(turn, account, market),

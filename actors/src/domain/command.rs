@@ -279,6 +279,9 @@ pub enum Message {
     /// Wallet to every other cell: nothing of the account that was taken in there before now is accepted any more,
     /// in whichever market. Markets that it has entered hear [`Message::CancelAll`] besides.
     CancelTakenIn { account: AccountId },
+    /// Wallet to market, [from format 9 on](super::format::WALLET_TELLS_ITS_MEANS): an instruction that it could not
+    /// pay for, and the account's [means](super::wallet::Wallet::means) at that moment.
+    Unpaid { funded: Funded, means: Minor },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

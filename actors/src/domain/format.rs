@@ -54,5 +54,9 @@ pub const FUNDED_UNTIL_IT_FITS: u16 = 8;
 /// A funding may be of nothing: the order only goes the way of those in front of it in its call.
 pub const FUNDING_OF_NOTHING: u16 = 8;
 
+/// A wallet that cannot pay says how much the account has for that market, all told. If that is enough, and only on its
+/// way or held for other orders there, it is asked again, [within bounds](super::funding::Funding::has_patience).
+pub const WALLET_TELLS_ITS_MEANS: u16 = 9;
+
 /// The newest that this program knows.
-pub const NEWEST: u16 = 8;
+pub const NEWEST: u16 = 9;

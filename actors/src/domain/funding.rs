@@ -21,8 +21,14 @@ use super::{
 /// The longest that money is held for an instruction, whatever its deadline.
 pub const MAX_PENDING_MS: u64 = 10_000;
 
+/// From this funding on a wallet's refusal stands, whatever the account's means.
+pub const LAST_UNPAID: u8 = 5;
+/// So it does from the second on while this many others wait for money in the market. Many orders that take
+/// turns with one small wallet would fill the stream for everybody, and miss their deadlines.
+pub const CROWD: usize = 32;
+
 /// After this many fundings that were still short the verdict is `INSUFFICIENT_FUNDS`, in a cell of this format. Each
-/// adds to what is held, and no order needs more than its own worst case.
+/// that is paid adds to what is held, and no order needs more than its own worst case.
 pub fn max_attempts(format: u16) -> u8 {
     if format >= FUNDED_UNTIL_IT_FITS && !mistake!("fund.third_is_the_last") { u8::MAX } else { 3 }
 }
@@ -53,6 +59,11 @@ pub struct Funding {
 impl Funding {
     pub fn pending(&self, key: Key) -> Option<&Pending> {
         self.pending.get(&key)
+    }
+
+    /// Whether an instruction whose wallet could not pay this `attempt` may have another for the sake of its means.
+    pub fn has_patience(&self, attempt: u8) -> bool {
+        attempt < LAST_UNPAID && self.pending.len() < CROWD
     }
 
     pub fn hold(&mut self, key: Key, pending: Pending) {

@@ -87,6 +87,17 @@ impl Wallet {
         self.markets.iter().map(|(_, money)| *money).sum()
     }
 
+    /// The greatest margin in this market at which the account would not meet with this refusal. What it has there
+    /// already counts, and so does what is on the way there or back. `None` for a refusal that is not about money.
+    pub fn means(&self, market: MarketId, refusal: Refusal) -> Option<Minor> {
+        let left = match refusal {
+            Refusal::InsufficientFunds => self.available - self.owed,
+            Refusal::AccountCap => self.cap? - self.in_markets(),
+            _ => return None,
+        };
+        Some(left + self.place_of(market).map_or(Minor::ZERO, |at| self.markets[at].1))
+    }
+
     /// Money comes in: the debt is paid first.
     pub fn credit(&mut self, amount: Minor) -> Split {
         let mut owed = self.owed.min(amount);

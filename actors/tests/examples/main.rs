@@ -1,6 +1,7 @@
 //! The worked examples of the exchange rules in which money moves between cells, end to end: pure cells
 //! with an ideal log each. Whatever may come in between is in the simulator's core level.
 
+mod means;
 mod places;
 mod world;
 

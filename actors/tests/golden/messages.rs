@@ -51,6 +51,17 @@ fn a_message_between_cells_is_what_it_ever_was() {
             "left": Message::Left { .. } => Message::Left { market: MARKET, accounts: vec![ACCOUNT, AccountId(78)] },
             "marker": Message::Marker { .. } => Message::Marker { audit: 300 },
             "cancel taken in": Message::CancelTakenIn { .. } => Message::CancelTakenIn { account: ACCOUNT },
+            "unpaid": Message::Unpaid { .. } => Message::Unpaid {
+                funded: Funded {
+                    instruction: replace(),
+                    admission: admission(),
+                    attempt: 3,
+                    amount: Minor(0),
+                    refusal: Some(Refusal::InsufficientFunds),
+                    discount_bp: 0,
+                },
+                means: Minor(1_000),
+            },
         });
     });
 }

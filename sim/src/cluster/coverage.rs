@@ -150,7 +150,8 @@ impl Coverage {
                 (Item::Deliver(delivery), Outcome::Receipt(receipt)) => {
                     // What is new of a delivery is its end.
                     for body in delivery.messages.iter().rev().take(receipt.taken as usize).rev() {
-                        if let Ok(Message::Funded(funded)) = postcard::from_bytes(body) {
+                        if let Ok(Message::Funded(funded) | Message::Unpaid { funded, .. }) = postcard::from_bytes(body)
+                        {
                             self.step(entry, &funded.instruction.key(), Step::Arrived);
                         }
                     }
@@ -217,7 +218,7 @@ impl Coverage {
 /// What it is to the money protocol; a marker of an audit is nothing to it.
 fn sent(message: &Message) -> Option<Sent> {
     Some(match message {
-        Message::Funded(_) => Sent::Funding,
+        Message::Funded(_) | Message::Unpaid { .. } => Sent::Funding,
         Message::Credits { lines, .. } => match lines.first()?.kind {
             CreditKind::Return => Sent::Return,
             CreditKind::Release => Sent::Release,

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 55] = [
+const PLANS: [&str; 56] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -53,6 +53,7 @@ const PLANS: [&str; 55] = [
     include_str!("../../corpus/node-whose-disk-hangs-hands-over-what-it-leads.plan"),
     include_str!("../../corpus/node-with-unreadable-disk-does-not-start.plan"),
     include_str!("../../corpus/order-is-funded-while-its-wallet-pays.plan"),
+    include_str!("../../corpus/order-within-its-means-is-not-refused.plan"),
     include_str!("../../corpus/purge-that-was-forgotten-gets-a-newer-snapshot.plan"),
     include_str!("../../corpus/read-is-not-confirmed-by-a-late-answer.plan"),
     include_str!("../../corpus/read-waits-for-a-round-of-its-own.plan"),

@@ -252,11 +252,16 @@ impl Pitch {
 
     /// Exchange rules, section 4: what the account must have put up for the worst case.
     pub fn exposure(&self, account: AccountId) -> Minor {
+        self.exposure_of(self.positions.get(&account).unwrap_or(&BTreeMap::new()))
+    }
+
+    /// The same of whoever had these positions.
+    pub fn exposure_of(&self, positions: &BTreeMap<RunnerId, Position>) -> Minor {
         let live = self.runners.values().filter(|field| !field.removed).count();
         let places = self.winners.min(live);
         let mut worst = 0;
         let mut swings: Vec<i64> = Vec::with_capacity(live);
-        for (runner, position) in self.positions.get(&account).into_iter().flatten() {
+        for (runner, position) in positions {
             if self.runners.get(runner).is_none_or(|field| field.removed) {
                 continue;
             }

@@ -94,7 +94,7 @@ impl<'a> Facts<'a> {
             _ => None,
         };
         let came = self.taken_by(item).filter_map(|taken| match &taken.message {
-            Message::Funded(funded) => Some((&funded.instruction, &funded.admission)),
+            Message::Funded(funded) | Message::Unpaid { funded, .. } => Some((&funded.instruction, &funded.admission)),
             _ => None,
         });
         told.into_iter().chain(came)
@@ -140,7 +140,9 @@ impl<'a> Facts<'a> {
 
     fn message(&mut self, message: &Message) {
         match message {
-            Message::Funded(funded) => self.stake(funded.instruction.market(), funded.instruction.account()),
+            Message::Funded(funded) | Message::Unpaid { funded, .. } => {
+                self.stake(funded.instruction.market(), funded.instruction.account())
+            }
             Message::Credits { lines, .. } => self.accounts.extend(lines.iter().map(|line| line.account)),
             Message::Collect { lines, .. } => self.accounts.extend(lines.iter().map(|line| line.account)),
             Message::CancelAll { account, market } => self.stake(*market, *account),

@@ -66,7 +66,7 @@ pub struct Money {
 /// The money in a message, signed.
 fn value(message: &Message) -> i128 {
     match message {
-        Message::Funded(funded) => i128::from(funded.amount.0),
+        Message::Funded(funded) | Message::Unpaid { funded, .. } => i128::from(funded.amount.0),
         Message::Credits { lines, .. } => lines.iter().map(|line| i128::from(line.amount.0)).sum(),
         Message::Collect { lines, .. } => -lines.iter().map(|line| i128::from(line.amount.0)).sum::<i128>(),
         Message::CancelAll { .. } | Message::CancelTakenIn { .. } | Message::Left { .. } | Message::Marker { .. } => 0,

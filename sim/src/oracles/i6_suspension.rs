@@ -124,7 +124,7 @@ impl Times {
                         ended.insert((*market, *account));
                     }
                     Message::CancelTakenIn { account } => self.cancel_taken_in(entry.cell, *account),
-                    Message::Funded(funded) => {
+                    Message::Funded(funded) | Message::Unpaid { funded, .. } => {
                         ended.remove(&(funded.instruction.market(), funded.instruction.account()));
                     }
                     _ => {}

@@ -220,12 +220,15 @@ fn told(must: &mut Vec<Told>, effects: &[Effect]) -> Result<(), Violation> {
 
 /// A line of a message: to whom, of which kind, about what.
 type Line = (CellId, u8, MarketId, AccountId, i64, u8, i64);
+/// An instruction from a wallet: to whom, and the account's means if they are told.
+type Funding<'a> = (CellId, &'a Funded, Option<i64>);
 
 fn sent(must: &[(CellId, Sent)], messages: &[(CellId, Message)]) -> Result<(), Violation> {
-    let (mut fundings, mut lines): (Vec<(CellId, &Funded)>, Vec<Line>) = (vec![], vec![]);
+    let (mut fundings, mut lines): (Vec<Funding<'_>>, Vec<Line>) = (vec![], vec![]);
     for (to, message) in messages {
         match message {
-            Message::Funded(funded) => fundings.push((*to, funded)),
+            Message::Funded(funded) => fundings.push((*to, funded, None)),
+            Message::Unpaid { funded, means } => fundings.push((*to, funded, Some(means.0))),
             Message::Credits { market, lines: credits } => lines.extend(
                 credits.iter().map(|l| (*to, 0, *market, l.account, l.amount.0, l.kind as u8, l.left_market.0)),
             ),
@@ -240,10 +243,10 @@ fn sent(must: &[(CellId, Sent)], messages: &[(CellId, Message)]) -> Result<(), V
             Message::Marker { .. } => {}
         }
     }
-    let (mut right_fundings, mut right): (Vec<(CellId, &Funded)>, Vec<Line>) = (vec![], vec![]);
+    let (mut right_fundings, mut right): (Vec<Funding<'_>>, Vec<Line>) = (vec![], vec![]);
     for (to, line) in must {
         match line {
-            Sent::Funded(funded) => right_fundings.push((*to, funded)),
+            Sent::Funded(funded, means) => right_fundings.push((*to, funded, *means)),
             Sent::Credit(market, account, amount, kind, left) => {
                 right.push((*to, 0, *market, *account, amount.0, *kind as u8, left.0));
             }
@@ -258,8 +261,8 @@ fn sent(must: &[(CellId, Sent)], messages: &[(CellId, Message)]) -> Result<(), V
     lines.sort_unstable();
     right.sort_unstable();
     // Each stream has its order; between them there is none.
-    fundings.sort_by_key(|(to, _)| *to);
-    right_fundings.sort_by_key(|(to, _)| *to);
+    fundings.sort_by_key(|(to, ..)| *to);
+    right_fundings.sort_by_key(|(to, ..)| *to);
     ensure!(lines == right, "Reference", "sent was {lines:?}, and it must be {right:?}");
     ensure!(fundings == right_fundings, "Reference", "sent was {fundings:?}, and it must be {right_fundings:?}");
     Ok(())

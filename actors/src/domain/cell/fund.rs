@@ -45,17 +45,24 @@ impl Cell {
             Ok(()) => (amount, None),
             Err(refusal) => (Minor::ZERO, Some(refusal)),
         };
-        let discount_bp = self.wallets.get(account).map_or(0, |wallet| wallet.discount_bp);
+        let wallet = self.wallets.get(account);
+        let discount_bp = wallet.map_or(0, |wallet| wallet.discount_bp);
+        let tells = self.format >= format::WALLET_TELLS_ITS_MEANS;
+        let means = refusal.filter(|_| tells).and_then(|refusal| wallet?.means(market, refusal));
         let funded = Funded { instruction, admission, attempt, amount, refusal, discount_bp };
         reached!("fund.wallet_could_not_pay", refusal.is_some());
         if to == self.head.id {
             reached!("fund.within_a_cell");
             turn.post(Account::Wallet(account), Account::Held(market, account), amount);
-            self.arrive(turn, funded);
+            self.arrive(turn, funded, means);
         } else {
             reached!("fund.sent");
             turn.post(Account::Wallet(account), self.transit_to(to), amount);
-            self.send(turn, to, Message::Funded(funded));
+            let message = match means {
+                Some(means) => Message::Unpaid { funded, means },
+                None => Message::Funded(funded),
+            };
+            self.send(turn, to, message);
         }
         Ok(Verdict::Funding)
     }

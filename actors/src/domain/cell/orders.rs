@@ -77,11 +77,11 @@ impl Cell {
         let held = Account::Held(funded.instruction.market(), funded.instruction.account());
         reached!("fund.arrived");
         turn.post(self.transit_from(from), held, funded.amount);
-        self.arrive(turn, funded);
+        self.arrive(turn, funded, None);
     }
 
-    /// An instruction with money (already posted to `held`), or with the wallet's refusal.
-    pub(super) fn arrive(&mut self, turn: &mut Turn<'_>, funded: Funded) {
+    /// An instruction with money (already posted to `held`), or with the wallet's refusal and perhaps its `means`.
+    pub(super) fn arrive(&mut self, turn: &mut Turn<'_>, funded: Funded, means: Option<Minor>) {
         let Funded { instruction, admission, attempt, amount, refusal, discount_bp } = funded;
         let (account, market) = (instruction.account(), instruction.market());
         let (key, content) = (Key::order(&instruction), instruction.content());
@@ -116,8 +116,20 @@ impl Cell {
             reached!("fund.second");
             available += self.end_wait(market, key).map_or(Minor::ZERO, |pending| pending.held);
         }
-        let refusal = refusal.filter(|refusal| !self.may_ask_for_less(attempt, *refusal));
-        let outcome = match (self.attempt(turn, &instruction, admission, available), refusal) {
+        let mut refusal = refusal.filter(|refusal| !self.may_ask_for_less(attempt, *refusal));
+        let mut tried = self.attempt(turn, &instruction, admission, available);
+        if let (Err(PlaceError::Short(short)), Some(means)) = (&mut tried, means)
+            && self.may_yet_pay(&instruction, attempt, available + *short, means)
+        {
+            reached!("fund.within_its_means", refusal.is_some());
+            refusal = None;
+            // It begins anew, or two that hold a part each would wait for the other's.
+            if !mistake!("fund.holds_while_it_waits") {
+                self.give_back(turn, market, account, available);
+                *short += std::mem::take(&mut available);
+            }
+        }
+        let outcome = match (tried, refusal) {
             (Ok(view), _) => Ok(view),
             (Err(PlaceError::Refused(refusal)), _) | (Err(PlaceError::Short(_)), Some(refusal)) => Err(refusal),
             (Err(PlaceError::Short(_)), None) if attempt >= max_attempts(self.format) => {
@@ -148,6 +160,15 @@ impl Cell {
     fn may_ask_for_less(&self, attempt: u8, refusal: Refusal) -> bool {
         let for_money = matches!(refusal, Refusal::InsufficientFunds | Refusal::AccountCap);
         for_money && attempt == 1 && self.format >= format::ASKS_FOR_LESS && !mistake!("fund.first_refusal_stands")
+    }
+
+    /// Whether to ask again, because an account with these means can put up so much `more` than its margin. What its
+    /// wallet lacked was on the way for its other orders here then, or held for them, or on the way back.
+    fn may_yet_pay(&self, instruction: &Instruction, attempt: u8, more: Minor, means: Minor) -> bool {
+        let Some(slot) = self.markets.get(&instruction.market()) else { return false };
+        slot.market.margin(instruction.account()) + more <= means
+            && slot.funding.has_patience(attempt)
+            && !mistake!("fund.second_refusal_stands")
     }
 
     fn grant_discount(&mut self, market: MarketId, account: AccountId, discount_bp: u32) {

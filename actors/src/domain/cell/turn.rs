@@ -103,7 +103,8 @@ impl Message {
             Message::Funded(funded) => i128::from(funded.amount.0),
             Message::Credits { lines, .. } => lines.iter().map(|line| i128::from(line.amount.0)).sum(),
             Message::Collect { lines, .. } => -lines.iter().map(|line| i128::from(line.amount.0)).sum::<i128>(),
-            Message::CancelAll { .. }
+            Message::Unpaid { .. }
+            | Message::CancelAll { .. }
             | Message::Left { .. }
             | Message::Marker { .. }
             | Message::CancelTakenIn { .. } => 0,

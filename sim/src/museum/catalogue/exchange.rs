@@ -99,6 +99,10 @@ pub const EXHIBITS: &[Exhibit] = &[
     Exhibit { name: "audit.in_flight_forgotten", layer: "money", level: Core, oracle: "I1", also: &[], needs: &[Audits],
         what: "An audit leaves out the money that crosses its cut." },
 
+    Exhibit { name: "fund.second_refusal_stands", layer: "money", level: Plan, oracle: "I2", also: &[], needs: &[],
+        what: "An order that its account can afford is refused because its wallet was twice asked for too much." },
+    Exhibit { name: "fund.holds_while_it_waits", layer: "money", level: Core, oracle: "Reference", also: &[], needs: &[],
+        what: "An order whose wallet is empty keeps what is held for it, although another may be waiting for just that." },
     Exhibit { name: "fund.third_is_the_last", layer: "money", level: Plan, oracle: "Reference", also: &[], needs: &[],
         what: "An order is refused for lack of funds although its wallet has paid all that it was asked for, three times." },
     Exhibit { name: "needed.margin_not_counted", layer: "money", level: Core, oracle: "Reference", also: &[], needs: &[],

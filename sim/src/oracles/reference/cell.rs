@@ -45,6 +45,8 @@ const ONE_STEP_AN_ENTRY: u16 = 7;
 pub(super) const FUNDED_UNTIL_IT_FITS: u16 = 8;
 /// From this format on a wallet may be asked for nothing, and is left alone then.
 pub(super) const FUNDING_OF_NOTHING: u16 = 8;
+/// From this format on a wallet that cannot pay says how much the account has for the market.
+pub(super) const WALLET_TELLS_ITS_MEANS: u16 = 9;
 /// The longest bet delay, in seconds.
 pub(super) const BET_DELAY_MAX_S: u16 = 30;
 const RUNNER_ID_MAX: u64 = (1 << 31) - 1;
@@ -66,7 +68,7 @@ pub enum Told {
 /// What must be sent to another cell. Lines of one kind may share messages in any way.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Sent {
-    Funded(Funded),
+    Funded(Funded, Option<i64>),
     Credit(MarketId, AccountId, Minor, CreditKind, Minor),
     Collect(MarketId, AccountId, Minor, CollectKind),
     CancelAll(AccountId, MarketId),

@@ -16,7 +16,7 @@ use stakehold_raft::CellId;
 use super::{
     cell::{
         ASKS_FOR_LESS, CANCELS_EVERYWHERE, Cell, Due, FUNDED_UNTIL_IT_FITS, FUNDING_OF_NOTHING, Outcome,
-        STAYS_POST_ONLY, Sent, Told,
+        STAYS_POST_ONLY, Sent, Told, WALLET_TELLS_ITS_MEANS,
     },
     life::Moves,
     market::{Held, Market},
@@ -26,11 +26,15 @@ use super::{
 
 /// The longest that money is held, in milliseconds.
 const MAX_PENDING_MS: u64 = 10_000;
+/// Means no longer help from this funding on, nor while so many other instructions are held in the market.
+const LAST_UNPAID: u8 = 5;
+const CROWD: usize = 32;
 
 impl Cell {
     pub fn message(&mut self, message: &Message) {
         match message {
-            Message::Funded(funded) => self.arrive(funded),
+            Message::Funded(funded) => self.arrive(funded, None),
+            Message::Unpaid { funded, means } => self.arrive(funded, Some(means.0)),
             Message::Credits { market, lines } => {
                 for line in lines {
                     self.credited(*market, line.account, line.amount.0, line.kind, line.left_market.0);
@@ -90,10 +94,14 @@ impl Cell {
             refusal: taken.err(),
             discount_bp: self.wallets.get(&account).map_or(0, |wallet| wallet.discount),
         };
+        let means = match (self.wallets.get(&account), taken) {
+            (Some(wallet), Err(refusal)) if self.format >= WALLET_TELLS_ITS_MEANS => wallet.means(market, refusal),
+            _ => None,
+        };
         if to == self.id {
-            self.arrive(&funded);
+            self.arrive(&funded, means);
         } else {
-            self.sent.push((to, Sent::Funded(funded)));
+            self.sent.push((to, Sent::Funded(funded, means)));
         }
         Ok(Verdict::Funding)
     }
@@ -166,7 +174,7 @@ impl Cell {
         outcome.map(Verdict::Accepted)
     }
 
-    pub(super) fn arrive(&mut self, funded: &Funded) {
+    pub(super) fn arrive(&mut self, funded: &Funded, means: Option<i64>) {
         let Funded { instruction, admission, attempt, amount, refusal, discount_bp } = funded;
         let (account, market, key) = (instruction.account(), instruction.market(), instruction.key());
         if amount.is_positive()
@@ -195,9 +203,19 @@ impl Cell {
         let again = *attempt == 1
             && self.format >= ASKS_FOR_LESS
             && matches!(refusal, Some(Refusal::InsufficientFunds | Refusal::AccountCap));
-        let refusal = if again { &None } else { refusal };
+        let mut refusal = if again { &None } else { refusal };
+        let mut tried = self.attempt(instruction, admission, money);
+        // The account has enough, though not in its wallet: all goes back, and all is asked for again.
+        if let Err(No::Short(short)) = tried
+            && means.is_some_and(|means| self.markets[&market].margin(account) + money + short <= means)
+            && *attempt < LAST_UNPAID
+            && self.markets[&market].held.len() < CROWD
+        {
+            self.give_back(market, account, money);
+            (tried, refusal, money) = (Err(No::Short(short + money)), &None, 0);
+        }
         let last = if self.format >= FUNDED_UNTIL_IT_FITS { 255 } else { 3 };
-        let outcome = match self.attempt(instruction, admission, money) {
+        let outcome = match tried {
             Ok(view) => Ok(view),
             Err(No::Refused(refusal)) => Err(refusal),
             Err(No::Short(_)) if refusal.is_some() => Err(refusal.unwrap_or(Refusal::InsufficientFunds)),

@@ -144,6 +144,16 @@ impl Wallet {
         Ok(())
     }
 
+    /// All that the account owns, or may have at stake, less what is in other markets.
+    pub fn means(&self, market: MarketId, refusal: Refusal) -> Option<i64> {
+        let all = match refusal {
+            Refusal::InsufficientFunds => self.available + self.in_markets() - self.owed,
+            Refusal::AccountCap => self.cap?,
+            _ => return None,
+        };
+        Some(all - self.markets.iter().filter(|(id, _)| **id != market).map(|(_, money)| money).sum::<i64>())
+    }
+
     pub fn left(&mut self, market: MarketId) {
         if self.markets.get(&market) == Some(&0) {
             self.markets.remove(&market);
