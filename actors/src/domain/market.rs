@@ -21,6 +21,7 @@ mod cancel;
 mod changes;
 mod check;
 mod chunks;
+mod forecast;
 mod life;
 mod limits;
 mod lookups;
@@ -50,6 +51,7 @@ use self::{
 };
 pub use self::{
     changes::{Changes, MarketAccount, PlaceError, Posting},
+    forecast::Forecast,
     limits::{BET_DELAY_MAX_S, RUNNERS_MAX, VOLUME_MAX},
     place::ReplaceRequest,
     prefetch::PREFETCH_DEPTH,

@@ -1,5 +1,5 @@
 //! How the orders of one call keep their sequence, while each goes [its own way](super::order).
-//! What never lives here: what an order does, or what it costs.
+//! What never lives here: what an order does, or how its cost is reckoned.
 
 use std::{
     collections::BTreeSet,
@@ -14,6 +14,7 @@ use stakehold_raft::mistake;
 use tokio::sync::{Notify, oneshot};
 
 use super::{admission::Permit, desk::MostlyOne, wire::Failure};
+use crate::domain::market::Forecast;
 
 type Signal = Shared<oneshot::Receiver<()>>;
 
@@ -52,6 +53,7 @@ struct Progress {
     begun: AtomicBool,
     /// What the first was told that gave up.
     turned_away: OnceLock<Failure>,
+    forecast: Mutex<Option<Forecast>>,
 }
 
 impl Progress {
@@ -105,6 +107,11 @@ impl Line {
     /// Whether all orders before this one are out of its way.
     pub(super) fn is_next(&self) -> bool {
         self.before.as_ref().is_none_or(|(_, passed)| passed.clone().now_or_never().is_some())
+    }
+
+    /// What will be when those have arrived that have set out. `None` for an order that is alone.
+    pub(super) fn forecast(&self) -> Option<MutexGuard<'_, Option<Forecast>>> {
+        Some(self.progress.as_ref()?.forecast.lock().expect("nothing panics while it holds this lock"))
     }
 
     /// The order has found no room: until it is [sent](Self::sent) again, none behind it is.

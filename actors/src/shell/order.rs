@@ -1,7 +1,7 @@
 //! An order's way: the bet delay, then either one commit in the market's cell (no more money
 //! needed), or a commit in the wallet's cell that sends money and order together, and the verdict
 //! that comes back from the market's cell (architecture, section 2). In a long call one that needs
-//! no money may [take the second way, too](Run::goes_along).
+//! no money may [take the second way, too](Run::goes_along), and so does one whose [share](Run::share) is nothing.
 
 use std::{sync::Arc, time::Duration};
 
@@ -21,6 +21,7 @@ use crate::{
         cell::{Cell, views::Needed},
         command::{Admission, Command, Fund, Instruction, OrderKey, Verdict},
         format,
+        market::Forecast,
         types::{Minor, Refusal},
     },
 };
@@ -122,17 +123,24 @@ impl Run {
 
     /// Sets out when it is its turn; after a bet delay again and again, while something on its way is full.
     async fn find_room(&mut self, desk: &Desk, exchange: &Arc<Exchange>, mut needed: Needed) -> Landing {
-        let mut first_try = None;
+        let (mut first_try, mut share) = (None, None);
         loop {
             if self.line.is_held_up() {
                 self.line.while_held_up().await;
                 needed = self.needed(desk);
             }
             let is_free = needed == Needed::Funds(Minor::ZERO);
-            let goes_along = is_free && self.goes_along(desk);
+            let mut goes_along = is_free && self.goes_along(desk);
             if is_free && !goes_along && self.line.follows_another() {
                 self.line.until_passed().await;
                 needed = self.needed(desk);
+            }
+            if matches!(needed, Needed::Funds(_)) {
+                let is_next = self.line.is_next();
+                share = share.or_else(|| self.share(desk, is_next));
+                if let Some(share) = share.filter(|_| !is_next) {
+                    (needed, goes_along) = (Needed::Funds(share), true);
+                }
             }
             // Whoever is turned away without a delay loses nothing by asking again.
             let since = (!self.delay.is_zero()).then(|| *first_try.get_or_insert_with(Instant::now));
@@ -143,6 +151,21 @@ impl Run {
             timer::sleep(pause).await;
             needed = self.needed(desk);
         }
+    }
+
+    /// Adds the order to its call's [`Forecast`], which begins anew where none is under way: what it needs beyond those
+    /// in front of it. `None` where each order asks for itself.
+    fn share(&self, desk: &Desk, is_next: bool) -> Option<Minor> {
+        let Instruction::Place(order) = &self.instruction else { return None };
+        let mut forecast = self.line.forecast()?;
+        if is_next {
+            *forecast = None;
+        }
+        desk.read(|cell| {
+            // Before, those that a wrong forecast left short could be refused for what the others held.
+            let market = cell.market(order.market).filter(|_| cell.format() >= format::WALLET_TELLS_ITS_MEANS)?;
+            forecast.get_or_insert_with(|| Forecast::begin(market, order.account)).add(market, order, cell.format())
+        })
     }
 
     /// Whether an order that needs no money follows those in front of it through the wallet's cell. If it waited for

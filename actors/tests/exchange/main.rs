@@ -7,6 +7,7 @@ mod audits;
 mod bet_delay;
 mod final_markets;
 mod leaders;
+mod means;
 mod outages;
 mod room;
 mod statements;
