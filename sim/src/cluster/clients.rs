@@ -388,7 +388,7 @@ impl Clients {
             return;
         }
         let congested = |order: &_| watch.asked(|asked| asked.was_congested(order));
-        if let Err(violation) = self.room.leave(answer.attempt, &answer.outcome, congested) {
+        if let Err(violation) = self.room.leave(answer.at, answer.attempt, &answer.outcome, congested) {
             watch.violated(violation);
         }
         let latency = self.latency(answer.attempt, 1);

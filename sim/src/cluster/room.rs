@@ -1,6 +1,6 @@
 //! What may be under way in a cell, as clients can tell: nobody is told that one is busy that has room.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use stakehold_actors::{
     api::{ApiError, Request, Response},
@@ -13,6 +13,9 @@ use crate::{oracles::Violation, plan::Setup};
 
 /// Fewer calls than this may all be of those whose clients have gone.
 const SMALL: usize = 128;
+/// So long, in microseconds, may a funding keep its room after its order was given up: in the log of a leader who is
+/// cut off.
+const LINGERS_US: u64 = 3_000_000;
 /// After so long whoever wants what is on no disk that can be reached is to ask again.
 pub const MISSING_MS: u64 = 1_000;
 
@@ -52,20 +55,22 @@ impl Share {
 }
 
 /// Attempts that nodes work on, whether or not a client still waits for them.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Room {
     /// Calls that a cell has room for; none, where cells may be busy for other reasons.
     most: usize,
     served: BTreeMap<u64, (NodeId, Share)>,
     /// Calls that are no orders and were carried out. Those that filled a cell may be answered before whom it refused.
     others_done: usize,
+    /// When the outcome of how many orders was left open, lately.
+    left_open: VecDeque<(u64, usize)>,
 }
 
 impl Room {
     pub fn new(setup: &Setup) -> Self {
         let tuning = &setup.tuning;
         let alone = setup.is_smooth() && tuning.max_queue >= tuning.calls_per_cell;
-        Self { most: if alone { tuning.calls_per_cell } else { 0 }, served: BTreeMap::new(), others_done: 0 }
+        Self { most: if alone { tuning.calls_per_cell } else { 0 }, ..Self::default() }
     }
 
     pub fn enter(&mut self, attempt: u64, node: NodeId, request: &Request) {
@@ -92,6 +97,7 @@ impl Room {
     /// When it says that a cell is busy which cannot be.
     pub fn leave(
         &mut self,
+        now: u64,
         attempt: u64,
         answer: &Result<Response, ApiError>,
         congested: impl Fn(&OrderKey) -> bool,
@@ -99,6 +105,10 @@ impl Room {
         let Some((_, own)) = self.served.remove(&attempt) else { return Ok(()) };
         if !own.order && answer.is_ok() {
             self.others_done += own.calls;
+        }
+        while self.left_open.pop_front_if(|(at, _)| *at + LINGERS_US < now).is_some() {}
+        if own.order && matches!(answer, Err(ApiError::Unknown)) {
+            self.left_open.push_back((now, own.calls));
         }
         let Err(ApiError::Busy { retry_after_ms }) = answer else { return Ok(()) };
         let missing = own.looks_back && *retry_after_ms == MISSING_MS;
@@ -110,7 +120,8 @@ impl Room {
         };
         let (orders, others) = (under_way(true), under_way(false) + self.others_done - own.others_done);
         let (kind, possible) = if own.order {
-            ("orders", self.most < SMALL || 4 * (orders + own.calls) + others > self.most / 2)
+            let lingering: usize = self.left_open.iter().map(|(_, orders)| orders).sum();
+            ("orders", self.most < SMALL || 4 * (orders + own.calls) + lingering + others > self.most / 2)
         } else {
             ("calls that are no orders", others + own.calls > self.most / 4)
         };
@@ -129,20 +140,34 @@ impl Room {
 
 #[cfg(test)]
 mod tests {
-    use stakehold_actors::domain::types::AccountId;
+    use stakehold_actors::domain::types::{AccountId, MarketId, OrderId, Reference};
 
     use super::*;
 
     #[test]
     fn who_was_carried_out_may_have_been_in_the_way_only_of_those_who_had_come_by_then() {
         let call = Request::Heartbeat { account: AccountId(1), timeout_ms: 0 };
-        let mut room = Room { most: 4, served: BTreeMap::new(), others_done: 0 };
+        let mut room = Room { most: 4, ..Room::default() };
         let busy = Err(ApiError::Busy { retry_after_ms: 20 });
         room.enter(1, NodeId(1), &call);
         room.enter(2, NodeId(2), &call);
-        room.leave(1, &Ok(Response::Done), |_| false).unwrap();
-        assert!(room.leave(2, &busy, |_| false).is_ok());
+        room.leave(0, 1, &Ok(Response::Done), |_| false).unwrap();
+        assert!(room.leave(0, 2, &busy, |_| false).is_ok());
         room.enter(3, NodeId(2), &call);
-        assert!(room.leave(3, &busy, |_| false).is_err());
+        assert!(room.leave(0, 3, &busy, |_| false).is_err());
+    }
+
+    #[test]
+    fn orders_that_were_left_open_may_fill_a_cell_for_a_while() {
+        let (market, reference) = (MarketId::new(0, 1), Reference::new("r").unwrap());
+        let order = Request::Replace { account: AccountId(1), market, order: OrderId(1), price: 200, reference };
+        let mut room = Room { most: SMALL, ..Room::default() };
+        let mut may_hear = |now, error| {
+            room.enter(1, NodeId(1), &order);
+            room.leave(now, 1, &Err(error), |_| false).is_ok()
+        };
+        assert!((0..SMALL / 2).all(|_| may_hear(0, ApiError::Unknown)));
+        assert!(may_hear(LINGERS_US, ApiError::Busy { retry_after_ms: 20 }));
+        assert!(!may_hear(LINGERS_US + 1, ApiError::Busy { retry_after_ms: 20 }));
     }
 }
