@@ -7,8 +7,10 @@
 //!   `relapses`: who dies again while he starts. `decay`: what rots under nodes that run. `stalls`: who reads slowly.
 //!   `herds`: many who ask for the same at once, and `pollers`: who asks for it all day. `rushes`: who bets
 //!   after a goal. `ladders`: who quotes many prices in one call. `lemons`: who loses his data again and again.
+//!   `bookmakers`: who stakes all he has.
 
 mod absences;
+mod bookmakers;
 mod decay;
 mod echoes;
 mod faults;
@@ -154,6 +156,7 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
         steps.extend(rushes::steps(rush, &profile, &steps, &mut Rng::new(rng::of(seed, &[0x60A1]))));
     }
     steps.extend(ladders::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x1ADD]))));
+    steps.extend(bookmakers::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0xB00C]))));
     if decays {
         profile.tuning.scrub_ms = Some(*rot.pick(&decay::SCRUB_MS));
         steps.extend(decay::steps(&profile, &steps, &mut rot));

@@ -1,7 +1,12 @@
 //! What a [scenario](super::scenarios) says of its days, before the dice make a plan of one.
 
+use stakehold_actors::api::Request;
+
 use super::{faults::Kind, fixed::Promise, programs::Upgrade, rushes::Rush};
-use crate::plan::{Disk, FORMAT, Net, Setup, Tuning};
+use crate::{
+    plan::{Disk, FORMAT, Net, PlannedCall, Setup, Step, Tuning, What},
+    rng::Rng,
+};
 
 /// What a plan is made from.
 #[derive(Clone, Debug)]
@@ -76,11 +81,22 @@ pub struct Profile {
     pub rush: Option<Rush>,
     /// Calls with dozens of orders, in the whole day.
     pub ladders: usize,
+    /// Further accounts, which stake all they have in one market.
+    pub bookmakers: u64,
     /// Calls with something in them that makes no sense; of a hundred calls, one more.
     pub extremes: usize,
 }
 
 impl Profile {
+    /// A call with an operator's rights in this millisecond, by any client through any node.
+    pub fn operators_call(&self, id: u64, ms: u64, request: Request, rng: &mut Rng) -> Step {
+        let client = rng.below(u64::from(self.clients)) as u16;
+        let node = 1 + rng.below(u64::from(self.nodes)) as u16;
+        let patience_ms = self.patience_ms / 2 + rng.below(self.patience_ms);
+        let call = PlannedCall { id, client, node, operator: true, patience_ms, request };
+        Step { at: ms * 1_000 + rng.below(1_000), what: What::Call(call) }
+    }
+
     /// Whoever is asked has the time to answer, and nobody else has an excuse.
     pub fn nothing_else_is_wrong(&mut self) {
         self.faults.clear();

@@ -11,7 +11,7 @@ use stakehold_actors::{
 use super::profile::Profile;
 use crate::{
     books::CONGESTED_AT,
-    plan::{self, PlannedCall, Step, What},
+    plan::{self, Step},
     rng::Rng,
 };
 
@@ -38,11 +38,7 @@ pub fn steps(rush: Rush, profile: &Profile, planned: &[Step], rng: &mut Rng) -> 
     let (mut id, mut steps) = (plan::last_call(planned), Vec::new());
     let mut call = |ms: u64, request, rng: &mut Rng| {
         id += 1;
-        let client = rng.below(u64::from(profile.clients)) as u16;
-        let node = 1 + rng.below(u64::from(profile.nodes)) as u16;
-        let patience_ms = profile.patience_ms / 2 + rng.below(profile.patience_ms);
-        let call = PlannedCall { id, client, node, operator: true, patience_ms, request };
-        steps.push(Step { at: ms * 1_000 + rng.below(1_000), what: What::Call(call) });
+        steps.push(profile.operators_call(id, ms, request, rng));
         id
     };
     let created = Request::CreateMarket { definition: Box::new(definition()), reference: reference(0) };

@@ -21,7 +21,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 35] = [
+pub const SCENARIOS: [Scenario; 36] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -134,6 +134,11 @@ pub const SCENARIOS: [Scenario; 35] = [
         make: load::ladders,
     },
     Scenario {
+        name: "all-in",
+        what: "accounts quote a whole field at once, with just enough money for it or a little less",
+        make: load::all_in,
+    },
+    Scenario {
         name: "short-logs",
         what: "a swarm in which logs keep next to nothing: whoever misses a moment is sent a snapshot",
         make: short_logs,
@@ -237,6 +242,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         in_play: 40,
         rush: None,
         ladders: 0,
+        bookmakers: 0,
         extremes: 10,
     }
 }
@@ -319,6 +325,7 @@ fn swarm(rng: &mut Rng) -> Profile {
         in_play: *rng.pick(&[0, 40, 100]),
         rush: None,
         ladders: 0,
+        bookmakers: 0,
         extremes: 10,
         tuning: tuning(rng),
     }

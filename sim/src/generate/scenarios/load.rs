@@ -43,3 +43,7 @@ pub(super) fn ladders(rng: &mut Rng) -> Profile {
     profile.upgrade = Some(Upgrade::Over);
     Profile { ladders: 8, rate: 20, surge: 1, until_ms: 12_000, ..profile }
 }
+
+pub(super) fn all_in(rng: &mut Rng) -> Profile {
+    Profile { ladders: 0, bookmakers: 12, ..ladders(rng) }
+}
