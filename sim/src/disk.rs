@@ -155,6 +155,12 @@ mod tests {
         episode(427_583).unwrap_or_else(|failure| panic!("{failure}"));
     }
 
+    /// A second harm undoes the first, for which it was cut; a third hits the batch that has taken its number.
+    #[test]
+    fn a_stopped_write_that_reads_back_after_all_stands_in_for_nobody() {
+        episode(71_950_603_130_411).unwrap_or_else(|failure| panic!("{failure}"));
+    }
+
     #[test]
     fn everything_happens_and_nothing_is_lost() {
         let mut counts = Counts::new();

@@ -140,6 +140,9 @@ impl<'a> Fold<'a> {
             self.missing(expected, number - 1, Some(durable.segment));
         } else if number < expected {
             self.lose(format!("{}: batch {number} lies where batch {expected} belongs", self.at(place)));
+        } else if self.last_good.is_some_and(|last| last < durable) {
+            // A stopped write that was cut reads back after all, and the batch that took its number does not.
+            self.lose(format!("{}: batch {number} followed another batch than the one before it", self.at(place)));
         }
         // Whatever else did not read back here was cut by an earlier recovery: no number is missing.
         self.pending.clear();
