@@ -139,6 +139,10 @@ impl<M: Machine> Pump<M> {
                 }
                 let max_run = if seldom!("pump.small_run") { 1 } else { self.max_run };
                 let Some(delivery) = group.read(|replica| replica.outgoing(to, stream.sent, max_run)) else {
+                    if stream.under_way == 0 {
+                        // A late receipt has settled it all. What is sent next, however much later, owes no long pause.
+                        stream.failures = 0;
+                    }
                     return;
                 };
                 stream.sent = delivery.first + delivery.messages.len() as u64 - 1;
