@@ -16,6 +16,14 @@ use crate::{
 fn a_message_between_cells_is_what_it_ever_was() {
     let credit = |kind, amount| CreditLine { account: ACCOUNT, amount: Minor(amount), kind, left_market: Minor(90) };
     let collect = |kind| CollectLine { account: ACCOUNT, amount: Minor(250), kind };
+    let unpaid = || Funded {
+        instruction: replace(),
+        admission: admission(),
+        attempt: 3,
+        amount: Minor(0),
+        refusal: Some(Refusal::InsufficientFunds),
+        discount_bp: 0,
+    };
     check("messages.txt", include_str!("messages.txt"), |lines| {
         variants!(lines, Message {
             "funded": Message::Funded(_) => Message::Funded(Funded {
@@ -26,14 +34,7 @@ fn a_message_between_cells_is_what_it_ever_was() {
                 refusal: None,
                 discount_bp: 2_500,
             }),
-            "not funded": Message::Funded(_) => Message::Funded(Funded {
-                instruction: replace(),
-                admission: admission(),
-                attempt: 3,
-                amount: Minor(0),
-                refusal: Some(Refusal::InsufficientFunds),
-                discount_bp: 0,
-            }),
+            "not funded": Message::Funded(_) => Message::Funded(unpaid()),
             "credits": Message::Credits { .. } => Message::Credits {
                 market: MARKET,
                 lines: vec![
@@ -51,17 +52,7 @@ fn a_message_between_cells_is_what_it_ever_was() {
             "left": Message::Left { .. } => Message::Left { market: MARKET, accounts: vec![ACCOUNT, AccountId(78)] },
             "marker": Message::Marker { .. } => Message::Marker { audit: 300 },
             "cancel taken in": Message::CancelTakenIn { .. } => Message::CancelTakenIn { account: ACCOUNT },
-            "unpaid": Message::Unpaid { .. } => Message::Unpaid {
-                funded: Funded {
-                    instruction: replace(),
-                    admission: admission(),
-                    attempt: 3,
-                    amount: Minor(0),
-                    refusal: Some(Refusal::InsufficientFunds),
-                    discount_bp: 0,
-                },
-                means: Minor(1_000),
-            },
+            "unpaid": Message::Unpaid { .. } => Message::Unpaid { funded: unpaid(), means: Minor(1_000) },
         });
     });
 }

@@ -91,7 +91,7 @@ impl Room {
     /// else the rest for itself. An order may have room twice, for its funding too, and twice more where it was
     /// asked for again at another leader; some that nobody waits for any longer have room as well, so of a small
     /// one nothing is known. And an order is not funded while too much waits for its market's cell: whether that was
-    /// so says `congested`.
+    /// so says `congested`. One whose outcome was left open may keep the room of its funding for `LINGERS_US`.
     ///
     /// # Errors
     /// When it says that a cell is busy which cannot be.
