@@ -245,8 +245,11 @@ impl<'a> Fold<'a> {
         let first = self.expected.unwrap_or(numbers().min().unwrap_or(1));
         let highest = numbers().max().unwrap_or(0);
         let marked = self.marks.iter().flatten().map(|mark| mark.number).max().unwrap_or(0);
+        // The last intact batch is a stopped write that reads back after all: the one that took its number ended later.
+        let stands_in = |mark: &Mark| Some(mark.number + 1) == self.expected && Some(mark.durable) > self.last_good;
+        let end_gone = cut_short || self.marks.iter().flatten().any(stands_in);
         // One number more than anything tells of: it is nobody's, so every later recovery says that it may be anybody's.
-        let proven = if cut_short { marked.max(highest).max(first) + 1 } else { marked.max(highest.saturating_sub(1)) };
+        let proven = if end_gone { marked.max(highest).max(first) + 1 } else { marked.max(highest.saturating_sub(1)) };
         // What was written to the wrong place is not in its own.
         let blind = mistake!("wal.written_elsewhere_and_not_missed");
         let elsewhere = self.strays.iter().map(|stray| stray.number).filter(|number| *number >= first);

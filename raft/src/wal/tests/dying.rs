@@ -48,6 +48,32 @@ fn remains_that_have_rotted_do_not_answer_for_a_batch_that_is_gone() {
     });
 }
 
+/// No number is missing then, and no batch follows that could tell: only the mark knows where batch 2 has ended.
+#[test]
+fn remains_that_read_back_after_all_do_not_stand_in_for_the_last_batch() {
+    run(async {
+        let never_stopped = MemDisk::new(1);
+        let (whole, _) = open(&never_stopped, roomy()).await;
+        put(&whole, 1, entries(0, 0, 1, 10)).await.unwrap();
+        put(&whole, 1, entries(1, 5, 1, 900)).await.unwrap();
+
+        let disk = MemDisk::new(1);
+        let wal = after_a_stopped_write(&disk).await;
+        put(&wal, 3, entries(0, 5, 1, 900)).await.unwrap();
+        marked(&wal, &disk).await;
+        disk.kill();
+        let hand = disk.boot();
+        hand.write(SEGMENT, 0, never_stopped.contents(SEGMENT).unwrap().into(), true).await.unwrap();
+        hand.write(SECOND, 1024, vec![0; 512].into(), true).await.unwrap();
+        for start in 1..=2 {
+            let (wal, found) = open(&disk, roomy()).await;
+            assert!(is_missed(&found, 1) && is_missed(&found, 3), "start {start}: {:?}", found.damaged);
+            put(&wal, 8, Record::Forget).await.unwrap();
+            wal.close().await;
+        }
+    });
+}
+
 /// The real batch 2 is gone with its segment. Then the write is stopped that was to say so.
 #[test]
 fn what_was_missed_is_still_missed_after_another_stopped_write() {
