@@ -34,7 +34,7 @@ const TURNS: u64 = 20;
 /// between them: 2. Asking for a part that was just not ready: 3.
 const AUDIT_TURNS: u64 = 25;
 /// So long an order has its room: to its wallet and back (2), and a commit in either cell, each behind a round that has
-/// just begun (8).
+/// just begun (8). A message has its place in a stream for as long: the second commit is that of its receipt.
 const ROOMFUL_TURNS: u64 = 10;
 const WINDOW_US: u64 = 10_000;
 /// Whoever waits less may have too little patience for several cells and a slow network.
@@ -84,9 +84,10 @@ impl Service {
     pub fn new(plan: &Plan) -> Self {
         let setup = &plan.setup;
         let turn_us = setup.net.most_us + setup.disk.sync_us.1 + setup.disk.write_us.1 + WINDOW_US;
+        let cells = Cells::new(setup.cells).expect("the plan was checked");
         Self {
             turn_us: (setup.net.lost == 0).then_some(turn_us),
-            cells: Cells::new(setup.cells).expect("the plan was checked"),
+            cells,
             election_us: plan.quickest_election_ms() * 4 * 1_000,
             tuning: setup.tuning,
             drift: setup.drift.into(),
@@ -98,7 +99,7 @@ impl Service {
             led: BTreeMap::new(),
             audits: Vec::new(),
             outages: Outages::new(setup),
-            backlog: Backlog::new(setup),
+            backlog: Backlog::new(cells, setup),
         }
     }
 
@@ -267,7 +268,11 @@ impl Service {
             Request::Audit => AUDIT_TURNS,
             _ => TURNS,
         };
-        let most = self.turn_us? * turns + self.queued_us(asked, delay_ms);
+        // A full stream excuses a slow answer, but never that there is none.
+        let over = (delay_ms > 0).then_some(asked.at + delay_ms * 1_000);
+        let streamfuls = over.map_or(0, |over| self.backlog.streamfuls_ahead(asked.request, over));
+        let turn_us = self.turn_us?;
+        let most = turn_us * turns + self.queued_us(asked, delay_ms).max(turn_us * streamfuls * ROOMFUL_TURNS);
         (took > most && self.promptly).then(|| format!("after {took} us, and {most} are enough"))
     }
 
