@@ -13,7 +13,7 @@ use crate::{oracles::Violation, plan::Setup};
 
 /// Fewer calls than this may all be of those whose clients have gone.
 const SMALL: usize = 128;
-/// So long, in microseconds, may a funding keep its room after its order was given up: in the log of a leader who is
+/// So long, in microseconds, may a command keep its room after its call was given up: in the log of a leader who is
 /// cut off.
 const LINGERS_US: u64 = 3_000_000;
 /// After so long whoever wants what is on no disk that can be reached is to ask again.
@@ -62,8 +62,8 @@ pub struct Room {
     served: BTreeMap<u64, (NodeId, Share)>,
     /// Calls that are no orders and were carried out. Those that filled a cell may be answered before whom it refused.
     others_done: usize,
-    /// When the outcome of how many orders was left open, lately.
-    left_open: VecDeque<(u64, usize)>,
+    /// Attempts whose outcome was left open lately, and when.
+    left_open: VecDeque<(u64, Share)>,
 }
 
 impl Room {
@@ -91,7 +91,7 @@ impl Room {
     /// else the rest for itself. An order may have room twice, for its funding too, and twice more where it was
     /// asked for again at another leader; some that nobody waits for any longer have room as well, so of a small
     /// one nothing is known. And an order is not funded while too much waits for its market's cell: whether that was
-    /// so says `congested`. One whose outcome was left open may keep the room of its funding for `LINGERS_US`.
+    /// so says `congested`. Any call whose outcome was left open may keep the room of a command for `LINGERS_US`.
     ///
     /// # Errors
     /// When it says that a cell is busy which cannot be.
@@ -107,8 +107,9 @@ impl Room {
             self.others_done += own.calls;
         }
         while self.left_open.pop_front_if(|(at, _)| *at + LINGERS_US < now).is_some() {}
-        if own.order && matches!(answer, Err(ApiError::Unknown)) {
-            self.left_open.push_back((now, own.calls));
+        if matches!(answer, Err(ApiError::Unknown)) {
+            self.left_open.push_back((now, own));
+            return Ok(());
         }
         let Err(ApiError::Busy { retry_after_ms }) = answer else { return Ok(()) };
         let missing = own.looks_back && *retry_after_ms == MISSING_MS;
@@ -118,12 +119,14 @@ impl Room {
         let under_way = |order: bool| -> usize {
             self.served.values().filter(|(_, share)| share.order == order).map(|(_, share)| share.calls).sum()
         };
+        let lingering = |order: bool| -> usize {
+            self.left_open.iter().filter(|(_, share)| share.order == order).map(|(_, share)| share.calls).sum()
+        };
         let (orders, others) = (under_way(true), under_way(false) + self.others_done - own.others_done);
         let (kind, possible) = if own.order {
-            let lingering: usize = self.left_open.iter().map(|(_, orders)| orders).sum();
-            ("orders", self.most < SMALL || 4 * (orders + own.calls) + lingering + others > self.most / 2)
+            ("orders", self.most < SMALL || 4 * (orders + own.calls) + lingering(true) + others > self.most / 2)
         } else {
-            ("calls that are no orders", others + own.calls > self.most / 4)
+            ("calls that are no orders", others + own.calls + lingering(false) > self.most / 4)
         };
         if possible {
             return Ok(());
@@ -158,16 +161,19 @@ mod tests {
     }
 
     #[test]
-    fn orders_that_were_left_open_may_fill_a_cell_for_a_while() {
+    fn calls_that_were_left_open_may_fill_a_cell_for_a_while() {
         let (market, reference) = (MarketId::new(0, 1), Reference::new("r").unwrap());
         let order = Request::Replace { account: AccountId(1), market, order: OrderId(1), price: 200, reference };
-        let mut room = Room { most: SMALL, ..Room::default() };
-        let mut may_hear = |now, error| {
-            room.enter(1, NodeId(1), &order);
-            room.leave(now, 1, &Err(error), |_| false).is_ok()
-        };
-        assert!((0..SMALL / 2).all(|_| may_hear(0, ApiError::Unknown)));
-        assert!(may_hear(LINGERS_US, ApiError::Busy { retry_after_ms: 20 }));
-        assert!(!may_hear(LINGERS_US + 1, ApiError::Busy { retry_after_ms: 20 }));
+        let other = Request::Heartbeat { account: AccountId(1), timeout_ms: 0 };
+        for (call, fill) in [(order, SMALL / 2), (other, SMALL / 4)] {
+            let mut room = Room { most: SMALL, ..Room::default() };
+            let mut may_hear = |now, error| {
+                room.enter(1, NodeId(1), &call);
+                room.leave(now, 1, &Err(error), |_| false).is_ok()
+            };
+            assert!((0..fill).all(|_| may_hear(0, ApiError::Unknown)));
+            assert!(may_hear(LINGERS_US, ApiError::Busy { retry_after_ms: 20 }));
+            assert!(!may_hear(LINGERS_US + 1, ApiError::Busy { retry_after_ms: 20 }));
+        }
     }
 }
