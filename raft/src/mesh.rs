@@ -28,13 +28,15 @@ use frame::{HEADER, Header, Messages};
 
 use crate::{
     ids::NodeId,
-    mistake, reached,
+    limit, mistake, reached,
     seam::{Class, Transport},
     seldom,
 };
 
-/// A buffer is sent without waiting for the end of the turn when it has grown to this.
-const FULL_FRAME: usize = 1 << 20;
+/// A buffer is sent without waiting for the end of the turn when it has grown to so many bytes.
+fn full_frame() -> usize {
+    limit!(1 << 20, miniature = 256)
+}
 
 /// What has gone through a node's mesh so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -324,7 +326,7 @@ fn append(buffer: &mut Buffer, header: Header, write: impl FnOnce(&mut Vec<u8>))
     }
     header.write(&mut buffer.bytes, write);
     buffer.messages += 1;
-    buffer.bytes.len() >= FULL_FRAME
+    buffer.bytes.len() >= full_frame()
 }
 
 /// Sends a buffer; the requests that were lost with it.
@@ -373,7 +375,7 @@ fn replies_of(frame: Bytes, largest: usize) -> Vec<Bytes> {
         let mut reply = Vec::with_capacity(HEADER + body.len());
         header.write(&mut reply, |to| to.extend_from_slice(&body));
         match frames.last_mut() {
-            Some(last) if last.len() + reply.len() <= FULL_FRAME.min(largest) => last.append(&mut reply),
+            Some(last) if last.len() + reply.len() <= full_frame().min(largest) => last.append(&mut reply),
             _ => frames.push(reply),
         }
     }

@@ -1,13 +1,14 @@
 //! Points in the code where a simulation looks in, or lends a hand: known mistakes that it switches
 //! on one at a time ([`mistake!`](crate::mistake)), things that happen seldom and that it makes
-//! happen often ([`seldom!`](crate::seldom)), marks that say a place was reached
+//! happen often ([`seldom!`](crate::seldom)), limits that it would never come up to and so makes small
+//! ([`limit!`](crate::limit)), marks that say a place was reached
 //! ([`reached!`](crate::reached)), every timer that goes off ([`crate::timer`]), and every entry as it is
 //! applied ([`Witness`]). Some mistakes need what pure code must not have:
 //! [`wall_clock!`](crate::wall_clock) and [`node_random!`](crate::node_random).
 //!
 //! All of it is there only with the feature `simulation`, which only the simulator's crate asks for:
-//! without it the macros are `false` or nothing, and no name of a point is in the binary. A test
-//! builds the node alone and looks.
+//! without it the macros are `false`, the real limit or nothing, and no name of a point is in the binary.
+//! A test builds the node alone and looks.
 
 use crate::ids::RaftId;
 
@@ -26,6 +27,16 @@ macro_rules! mistake {
 macro_rules! seldom {
     ($name:literal) => {
         false
+    };
+}
+
+/// How much is taken at once, or kept: the real limit, or the small one in a simulation in miniature. Which it is, is
+/// the same on all nodes and from beginning to end, so pure code may ask, too.
+#[cfg(not(feature = "simulation"))]
+#[macro_export]
+macro_rules! limit {
+    ($real:expr, miniature = $small:expr) => {
+        $real
     };
 }
 
@@ -73,6 +84,14 @@ macro_rules! mistake {
 macro_rules! seldom {
     ($name:literal) => {
         $crate::points::seldom($name)
+    };
+}
+
+#[cfg(feature = "simulation")]
+#[macro_export]
+macro_rules! limit {
+    ($real:expr, miniature = $small:expr) => {
+        if $crate::points::is_miniature() { $small } else { $real }
     };
 }
 
@@ -159,8 +178,8 @@ pub enum Kept {
 
 #[cfg(feature = "simulation")]
 pub use simulated::{
-    Hooks, Witness, applied, applying, attach, detach, halts, kept, mistake, node_random, now_ms, reached, seldom,
-    timer, waits,
+    Hooks, Witness, applied, applying, attach, detach, halts, is_miniature, kept, mistake, node_random, now_ms,
+    reached, seldom, timer, waits,
 };
 
 #[cfg(feature = "simulation")]
@@ -200,6 +219,8 @@ mod simulated {
     pub trait Hooks {
         /// The known mistake that is to be made, for as long as they are attached.
         fn mistake(&self) -> Option<&str>;
+        /// Whether [limits](crate::limit) are small, likewise.
+        fn is_miniature(&self) -> bool;
         fn seldom(&self, name: &'static str) -> bool;
         fn reached(&self, name: &'static str);
         /// Whether an assertion is to fail in the entry that this replica applies now, as when its memory is bad.
@@ -226,15 +247,18 @@ mod simulated {
         static HOOKS: RefCell<Option<Rc<dyn Hooks>>> = const { RefCell::new(None) };
         /// Whether any mistake is to be made. The code asks at every step, and most runs have none.
         static MISTAKEN: Cell<bool> = const { Cell::new(false) };
+        static MINIATURE: Cell<bool> = const { Cell::new(false) };
     }
 
     pub fn attach(hooks: Rc<dyn Hooks>) {
         MISTAKEN.set(hooks.mistake().is_some());
+        MINIATURE.set(hooks.is_miniature());
         HOOKS.set(Some(hooks));
     }
 
     pub fn detach() {
         MISTAKEN.set(false);
+        MINIATURE.set(false);
         HOOKS.set(None);
     }
 
@@ -251,6 +275,11 @@ mod simulated {
     #[cold]
     fn is_the_mistake(name: &str) -> bool {
         hooks().is_some_and(|hooks| hooks.mistake() == Some(name))
+    }
+
+    #[inline]
+    pub fn is_miniature() -> bool {
+        MINIATURE.get()
     }
 
     pub fn seldom(name: &'static str) -> bool {

@@ -32,7 +32,7 @@ use tokio::sync::{OwnedRwLockReadGuard, RwLock};
 
 use crate::{
     disk::{self, PIECE},
-    mistake, reached,
+    limit, mistake, reached,
     seam::Disk,
     wal::Group,
 };
@@ -284,7 +284,8 @@ impl SnapshotStore {
         let mut hasher = Box::new(blake3::Hasher::new());
         let mut read = 0;
         while read < header.body_len {
-            let (offset, len) = (header.body_at + read, PIECE.min(header.body_len - read));
+            let (offset, len) =
+                (header.body_at + read, limit!(PIECE, miniature = 2 * BLOCK).min(header.body_len - read));
             let piece = match purpose {
                 Purpose::Use | Purpose::Verify => self.disk.read(&file, offset, len).await,
                 Purpose::Scrub => disk::read_slowly(&*self.disk, &file, offset, len).await,
@@ -418,7 +419,7 @@ impl Writer {
         self.hasher.update(&chunk);
         let offset = self.body_at + self.written;
         self.written += chunk.len() as u64;
-        let sync = self.written - self.synced >= BETWEEN_SYNCS;
+        let sync = self.written - self.synced >= limit!(BETWEEN_SYNCS, miniature = 2 * BLOCK);
         self.store.disk.write(&self.file, offset, chunk, sync).await.map_err(failed(&self.file))?;
         if sync {
             self.synced = self.written;

@@ -89,7 +89,7 @@ pub struct Failure {
 /// # Errors
 /// The first violation: there should be one, in some episode.
 pub fn mistaken(seed: u64, steps: u64, watch: Watch, mistake: &'static str) -> Result<Episode, Failure> {
-    hooks::with(Some(mistake), 0, Rng::new(seed), || watched(seed, steps, watch))
+    hooks::with(seed, Some(mistake), 0, Rng::new(seed), || watched(seed, steps, watch))
 }
 
 /// Who looks at the entries of an episode.
@@ -107,7 +107,7 @@ pub enum Watch {
 /// # Errors
 /// The first violation.
 pub fn episode(seed: u64, steps: u64) -> Result<Episode, Failure> {
-    watched(seed, steps, Watch::All)
+    hooks::with(seed, None, 0, Rng::new(seed), || watched(seed, steps, Watch::All))
 }
 
 fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {

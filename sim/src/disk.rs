@@ -84,7 +84,7 @@ fn told(seed: u64, mistake: Option<&'static str>) -> Result<Episode, Failure> {
         snapshots::live(rng::of(seed, &[SNAPSHOTS]), &mut counts)?;
         log::forks::live(rng::of(seed, &[FORKS]), &mut counts, &mut told)
     };
-    let result = hooks::with(mistake, SELDOM_PERCENT, dice, || catch_unwind(AssertUnwindSafe(story)));
+    let result = hooks::with(seed, mistake, SELDOM_PERCENT, dice, || catch_unwind(AssertUnwindSafe(story)));
     let violation = match result {
         Ok(Ok(())) => return Ok(Episode { counts }),
         Ok(Err(violation)) => violation,

@@ -169,6 +169,7 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     if Rng::new(rng::of(seed, &[0xD21F])).percent(profile.drifting) {
         setup.drift = DRIFT;
     }
+    setup.tuning.miniature |= setup.seldom > 0 && Rng::new(rng::of(seed, &[0x3141])).percent(profile.miniatures);
     let mut reads = Rng::new(rng::of(seed, &[0x2EAD]));
     if reads.percent(profile.reads_take_time) {
         setup.disk.read_us = (0, *reads.pick(&[1_000, 4_000, 10_000]));

@@ -15,18 +15,24 @@ use tokio::time::Instant;
 
 use crate::rng::Rng;
 
+/// Of so many episodes one is in [miniature](stakehold_raft::limit).
+const MINIATURE_EVERY: u64 = 4;
+
 struct Alone {
     mistake: Option<&'static str>,
     /// What happens seldom happens so often in a hundred.
     seldom: u64,
+    miniature: bool,
     dice: RefCell<Rng>,
     /// What a wall clock says next: whatever is done again is done later.
     clock: Cell<u64>,
 }
 
-/// Does it with a known mistake in the code, if one is named, and so much of what happens seldom, in percent.
-pub fn with<R>(mistake: Option<&'static str>, seldom: u64, dice: Rng, it: impl FnOnce() -> R) -> R {
-    points::attach(Rc::new(Alone { mistake, seldom, dice: RefCell::new(dice), clock: Cell::new(0) }));
+/// Does the episode of a seed with a known mistake in the code, if one is named, and so much of what happens seldom, in
+/// percent.
+pub fn with<R>(seed: u64, mistake: Option<&'static str>, seldom: u64, dice: Rng, it: impl FnOnce() -> R) -> R {
+    let miniature = seed.is_multiple_of(MINIATURE_EVERY);
+    points::attach(Rc::new(Alone { mistake, seldom, miniature, dice: RefCell::new(dice), clock: Cell::new(0) }));
     let done = it();
     points::detach();
     done
@@ -35,6 +41,10 @@ pub fn with<R>(mistake: Option<&'static str>, seldom: u64, dice: Rng, it: impl F
 impl Hooks for Alone {
     fn mistake(&self) -> Option<&str> {
         self.mistake
+    }
+
+    fn is_miniature(&self) -> bool {
+        self.miniature
     }
 
     fn seldom(&self, _: &'static str) -> bool {

@@ -139,6 +139,7 @@ pub const MARKS: &[Mark] = &[
     mark("format.not_known_to_all", "A node knows a newer format than another one."),
     mark("busy.refused", "There are too many calls under way in a cell."),
     mark("busy.cell_refused", "There is too much waiting for a round of a cell."),
+    mark("round.halved", "What waits is too large for one entry, and half of it is left for the next."),
     mark("busy.disk_full", "An order is refused because the disk is full."),
     mark("actor.passivated", "An idle actor is put to sleep."),
     mark("actor.let_go_with_its_cell", "An actor ends because its node leads the cell no longer."),
@@ -153,6 +154,7 @@ pub const MARKS: &[Mark] = &[
     mark("feed.lagged", "Whoever follows a market has missed something and gets the whole book."),
     mark("feed.relayed", "A node without a replica of a market told what it heard from another one."),
     mark("feed.relay_lost_touch", "The node that was asked did not know what came before, and whoever follows gets the whole book."),
+    mark("feed.recent_overflowed", "A replica has more changes than it keeps for other nodes, and forgets the oldest."),
     mark("feed.cell_jumped", "A snapshot took the place of changes that a cell's followers were to see."),
 ];
 

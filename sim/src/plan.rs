@@ -86,9 +86,9 @@ const MS_MAX: u64 = 100 * 86_400_000;
 const US_MAX: u64 = 60_000_000;
 
 impl Setup {
-    /// Whether nothing but faults gets in the way: nothing seldom happens, and no pipe is narrow.
+    /// Whether nothing but faults gets in the way: nothing seldom happens, and nothing is narrow.
     pub fn is_smooth(&self) -> bool {
-        self.seldom == 0 && self.tuning.pipes.is_none()
+        self.seldom == 0 && !self.tuning.is_narrow()
     }
 
     /// # Errors

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, mem, sync::Arc};
 
 use serde::{Serialize, Serializer, de::DeserializeOwned, ser::SerializeMap};
 use smallvec::SmallVec;
-use stakehold_raft::plain;
+use stakehold_raft::{limit, plain};
 
 use super::prefetch;
 
@@ -74,8 +74,9 @@ impl<K: Ord + Clone, V: Clone> Bucket<K, V> {
         };
         keys.insert(at, key);
         values.insert(at, value);
-        if keys.len() == RUN_MAX {
-            let upper = Run { keys: keys.split_off(RUN_MAX / 2), values: values.split_off(RUN_MAX / 2) };
+        if keys.len() == limit!(RUN_MAX, miniature = 2) {
+            let half = keys.len() / 2;
+            let upper = Run { keys: keys.split_off(half), values: values.split_off(half) };
             // Where keys rise, the lower half gets no more.
             values.shrink_to_fit();
             self.0.insert(place + 1, Arc::new(upper));

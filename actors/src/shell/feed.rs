@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use stakehold_raft::{mistake, reached, seldom, timer};
+use stakehold_raft::{limit, mistake, reached, seldom, timer};
 use tokio::{sync::broadcast, time::Instant};
 
 use super::{
@@ -192,7 +192,7 @@ impl FeedHub {
     pub(super) fn channel(&self, market: MarketId) -> broadcast::Receiver<Arc<MarketDelta>> {
         let mut markets = self.markets.lock().expect("no panic while held");
         markets.retain(|_, sender| sender.receiver_count() > 0);
-        markets.entry(market).or_insert_with(|| broadcast::channel(KEPT).0).subscribe()
+        markets.entry(market).or_insert_with(|| broadcast::channel(limit!(KEPT, miniature = 4)).0).subscribe()
     }
 
     pub(super) fn publish(&self, delta: &MarketDelta) {

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use stakehold_raft::{
     CellId, NodeId,
     history::{self, Gather},
-    mistake, reached, seldom, timer,
+    limit, mistake, reached, seldom, timer,
 };
 
 use super::{
@@ -198,7 +198,7 @@ impl Exchange {
             return Err(ApiError::Unavailable);
         };
         let mut orders = Vec::new();
-        for markets in view.markets.chunks(MARKETS_AT_ONCE) {
+        for markets in view.markets.chunks(limit!(MARKETS_AT_ONCE, miniature = view.markets.len() / 2 + 1)) {
             let asked =
                 markets.iter().skip(usize::from(mistake!("orders.of_a_market_left_out"))).filter_map(|market| {
                     let (cell, request) = (CellId(market.cell()?), of(*market)?);

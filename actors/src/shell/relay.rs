@@ -13,7 +13,7 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::{CellId, NodeId, mistake, reached, seldom, timer};
+use stakehold_raft::{CellId, NodeId, limit, mistake, reached, seldom, timer};
 use tokio::{
     sync::{Notify, broadcast, watch},
     time::Instant,
@@ -94,9 +94,10 @@ impl Recent {
         }
         kept.deltas += deltas.len();
         kept.entries.push_back((index, deltas));
-        while kept.deltas > KEPT
+        while kept.deltas > limit!(KEPT, miniature = 8)
             && let Some((oldest, deltas)) = kept.entries.pop_front()
         {
+            reached!("feed.recent_overflowed");
             kept.after = oldest;
             kept.deltas -= deltas.len();
         }
@@ -146,7 +147,7 @@ impl Recent {
         }
         let mut told = Told { through: after, gap: false, deltas: Vec::new() };
         for (index, deltas) in kept.entries.iter().filter(|(index, _)| *index > after) {
-            if told.deltas.len() >= TOLD_AT_ONCE {
+            if told.deltas.len() >= limit!(TOLD_AT_ONCE, miniature = 2) {
                 break;
             }
             told.deltas.extend_from_slice(deltas);

@@ -29,6 +29,7 @@ use crate::{
     archive::Archive,
     history::History,
     ids::{CellId, RaftId},
+    limit,
     machine::Chunks,
     mistake, reached, seldom,
     snapshots::{SnapshotError, SnapshotMeta as StoredMeta, SnapshotStore},
@@ -128,8 +129,8 @@ fn stored(meta: &SnapshotMeta) -> StoredMeta {
 }
 
 fn chunks_of(data: &Bytes) -> impl Iterator<Item = Bytes> + '_ {
-    const CHUNK: usize = 256 << 10;
-    (0..data.len()).step_by(CHUNK).map(|at| data.slice(at..(at + CHUNK).min(data.len())))
+    let chunk = limit!(256 << 10, miniature = 4 << 10);
+    (0..data.len()).step_by(chunk).map(move |at| data.slice(at..(at + chunk).min(data.len())))
 }
 
 impl RaftStateMachine<Types> for Applier {
@@ -233,7 +234,7 @@ const FULL_RETRY: Duration = Duration::from_secs(1);
 
 fn next_piece(chunks: &mut Chunks<'_>) -> Option<Vec<u8>> {
     let mut piece = Vec::with_capacity(PIECE);
-    while piece.len() < PIECE
+    while piece.len() < limit!(PIECE, miniature = 4 << 10)
         && let Some(chunk) = chunks.next()
     {
         piece.extend_from_slice(&chunk);

@@ -29,7 +29,7 @@ use super::{
 };
 use crate::{
     ids::{CellId, RaftId},
-    kept, mistake,
+    kept, limit, mistake,
     points::{EntryId, Kept, Vote},
     reached, seldom,
     wal::{GroupState, LogEntry, Record, Wal},
@@ -348,7 +348,7 @@ impl RaftLogStorage<Types> for GroupLog {
 fn sent_together(entries: &[RaftEntry]) -> usize {
     let mut bytes = 0;
     let has_room = |entry: &&RaftEntry| {
-        let room = bytes < SENT_TOGETHER;
+        let room = bytes < limit!(SENT_TOGETHER, miniature = 1 << 10);
         bytes += ENTRY + codec::entry_body(entry).len();
         room
     };

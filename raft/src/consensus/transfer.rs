@@ -22,7 +22,7 @@ use super::{
     network::Links,
     types::{RaftVote, Snapshot, SnapshotMeta, Types},
 };
-use crate::{ids::RaftId, mesh::Kind, mistake, reached, seldom, timer};
+use crate::{ids::RaftId, limit, mesh::Kind, mistake, reached, seldom, timer};
 
 /// "Go on from this offset."
 const MORE: u8 = 0;
@@ -45,7 +45,7 @@ struct Whole {
 async fn hash(data: &[u8]) -> u64 {
     const STEP: usize = 8 << 20;
     let mut hasher = Xxh3::new();
-    for (number, step) in data.chunks(STEP).enumerate() {
+    for (number, step) in data.chunks(limit!(STEP, miniature = 4 << 10)).enumerate() {
         if number > 0 {
             tokio::task::yield_now().await;
         }

@@ -33,6 +33,7 @@ use super::{
 use crate::{
     consensus::{At, BATCH, Driven, Engine, Rejected, Shared, Watched, Watcher},
     ids::{CellId, NodeId, RaftId},
+    limit,
     machine::{Machine, Stamp},
     mistake, plain, reached,
     replica::{Ack, Applied, Batch, Delivery, Item, Origin, Outcome, Receipt, Replica},
@@ -389,9 +390,10 @@ impl<M: Machine> Group<M> {
             body.push(BATCH);
             let body = plain::write(&batch, body);
             let half = batch.items.len() / 2;
-            if body.len() <= MOST || half == 0 {
+            if body.len() <= limit!(MOST, miniature = 512) || half == 0 {
                 break body;
             }
+            reached!("round.halved");
             // The rear half is for the next round, and comes before whatever has arrived since.
             let rest = batch.items.split_off(half).into_iter().zip(waiters.split_off(half));
             rest.rev().for_each(|waiting| q.waiting.push_front(waiting));

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     disk::{self, PIECE},
-    mistake, reached,
+    limit, mistake, reached,
     seam::Disk,
 };
 
@@ -69,7 +69,7 @@ impl Scrubber {
         let mut data = Vec::new();
         while next < end {
             let from = next.offset + data.len() as u64;
-            let piece = disk::read_slowly(&*self.disk, file, from, PIECE.min(end.offset - from)).await?;
+            let piece = disk::read_slowly(&*self.disk, file, from, piece_bytes().min(end.offset - from)).await?;
             data.extend_from_slice(&piece);
             let whole = batch::whole(&data, next, self.seed).map_err(damaged_at)?;
             if piece.is_empty() {
@@ -83,7 +83,7 @@ impl Scrubber {
 
     async fn read_blank(&self, file: &str, mut next: Position) -> io::Result<()> {
         loop {
-            let piece = disk::read_slowly(&*self.disk, file, next.offset, PIECE).await?;
+            let piece = disk::read_slowly(&*self.disk, file, next.offset, piece_bytes()).await?;
             if piece.is_empty() {
                 return Ok(());
             }
@@ -96,6 +96,10 @@ impl Scrubber {
             next.offset += piece.len() as u64;
         }
     }
+}
+
+fn piece_bytes() -> u64 {
+    limit!(PIECE, miniature = 8 * batch::BLOCK)
 }
 
 fn damaged_at(offset: u64) -> io::Error {

@@ -200,7 +200,7 @@ impl Run {
     pub fn new(plan: &Plan, trace: Trace) -> Self {
         let setup = plan.setup.clone();
         let cells = Cells::new(setup.cells).expect("the plan was checked");
-        let watch = Watch::attach(cells, setup.choices, setup.seldom, setup.mistake.clone(), trace);
+        let watch = Watch::attach(cells, &setup, trace);
         let drift = u64::from(setup.drift);
         watch.asked(|asked| (asked.delays.drift, asked.delays.applied_late) = (drift, setup.seldom > 0));
         let ids: Vec<NodeId> = (1..=setup.nodes).map(NodeId).collect();
@@ -442,8 +442,8 @@ impl Run {
     }
 
     fn run_node(&mut self, id: NodeId, to: u64) {
-        // Where few effects are kept, a node misses some of its own.
-        let calm = self.work_until().is_some() && self.setup.tuning.pipes.is_none();
+        // Where few effects or changes are kept, a node misses some of its own.
+        let calm = self.work_until().is_some() && !self.setup.tuning.is_narrow();
         let node = self.nodes.get_mut(&id).expect("a node of the plan");
         let Some(life) = node.life.as_mut().filter(|life| !life.paused) else { return };
         if life.skip(to) {

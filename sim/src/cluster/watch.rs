@@ -44,6 +44,7 @@ use super::{
 use crate::{
     books::{Books, Entry},
     oracles::{Oracles, Violation},
+    plan::Setup,
     table::Table,
     trace::Trace,
 };
@@ -118,6 +119,7 @@ pub struct Watch {
     clock_ms: StdCell<u64>,
     clocks: RefCell<Clocks>,
     mistake: Option<String>,
+    miniature: bool,
     /// Chance, in thousandths, that what happens seldom happens.
     seldom: StdCell<u32>,
     choices: u64,
@@ -194,16 +196,17 @@ impl std::fmt::Debug for Watch {
 
 impl Watch {
     /// Attaches a watch to this thread.
-    pub fn attach(cells: Cells, choices: u64, seldom: u32, mistake: Option<String>, trace: Trace) -> Rc<Self> {
+    pub fn attach(cells: Cells, setup: &Setup, trace: Trace) -> Rc<Self> {
         hear_panics();
         let watch = Rc::new(Self {
             now_us: StdCell::new(0),
             node: StdCell::new(None),
             clock_ms: StdCell::new(0),
             clocks: RefCell::default(),
-            mistake,
-            seldom: StdCell::new(seldom),
-            choices,
+            mistake: setup.mistake.clone(),
+            miniature: setup.tuning.miniature,
+            seldom: StdCell::new(setup.seldom),
+            choices: setup.choices,
             asked: RefCell::default(),
             marks: RefCell::default(),
             trace: RefCell::new(trace),

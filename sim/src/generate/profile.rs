@@ -65,6 +65,9 @@ pub struct Profile {
     pub far_apart: u64,
     /// Of a hundred others, those in which they are [quick to elect](Self::hurry_elections).
     pub hasty: u64,
+    /// Of a hundred plans in which seldom things happen, those in [miniature](Tuning::miniature). Neither lets the time
+    /// of an answer be judged, so they share their days.
+    pub miniatures: u64,
     /// None: the dice say.
     pub upgrade: Option<Upgrade>,
     /// How long a market lives, in milliseconds.
@@ -107,7 +110,7 @@ impl Profile {
     pub fn no_surprises(&mut self) {
         (self.short_handed, self.broken_links, self.drifting, self.hanging_up, self.reads_stall) = (0, 0, 0, 0, 0);
         (self.relapsing, self.decaying, self.reads_take_time, self.far_apart, self.hasty) = (0, 0, 0, 0, 0);
-        (self.ailing, self.outages) = (0, 0);
+        (self.ailing, self.outages, self.miniatures) = (0, 0, 0);
         // Where they come every day they are the load, and go with any faults.
         for days in [&mut self.herding, &mut self.polling].into_iter().filter(|days| **days < 100) {
             *days = 0;

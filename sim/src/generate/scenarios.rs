@@ -21,7 +21,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 36] = [
+pub const SCENARIOS: [Scenario; 37] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -108,6 +108,7 @@ pub const SCENARIOS: [Scenario; 36] = [
         what: "a swarm in which so little may be under way that rounds, streams and links are often full",
         make: narrow_pipes,
     },
+    Scenario { name: "miniature", what: "a swarm in which all that can come in pieces does", make: miniature },
     Scenario {
         name: "overload",
         what: "far more calls than the cells have room for, and no fault that would excuse anything",
@@ -189,6 +190,7 @@ fn tuning(rng: &mut Rng) -> Tuning {
         scrub_ms: None,
         replicas: None,
         format_held: false,
+        miniature: false,
         heartbeat_ms: 100,
         election_ms: (USUAL_ELECTION_MS / 2, USUAL_ELECTION_MS),
         calls_per_cell: *rng.pick(&[256, 1_024, 4_096]),
@@ -233,6 +235,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         polling: 0,
         far_apart: 0,
         hasty: 0,
+        miniatures: 0,
         upgrade: Some(Upgrade::Over),
         market_ms: 10_000,
         hot_market: 20,
@@ -316,6 +319,7 @@ fn swarm(rng: &mut Rng) -> Profile {
         polling: 15,
         far_apart: 8,
         hasty: 8,
+        miniatures: 40,
         upgrade: None,
         market_ms: *rng.pick(&[4_000, 8_000, 15_000]),
         hot_market: *rng.pick(&[0, 30, 80]),
@@ -542,6 +546,12 @@ fn narrow_pipes(rng: &mut Rng) -> Profile {
     // Two round trips long, as a real node's. A queue that takes longer than clients wait is kept full by their retries.
     profile.tuning.max_queue = 2 * pipes.max_in_flight * pipes.max_round;
     profile.tuning.pipes = Some(pipes);
+    profile
+}
+
+fn miniature(rng: &mut Rng) -> Profile {
+    let mut profile = Profile { short_handed: 0, ..swarm(rng) };
+    profile.tuning.miniature = true;
     profile
 }
 

@@ -31,6 +31,10 @@ pub struct Tuning {
     /// The way back to an older program is kept open: logs [carry nothing forward](HostConfig::carry_forward).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub format_held: bool,
+    /// [Limits](stakehold_raft::limit) that no setting changes are small: entries, frames, files and lists come in
+    /// pieces.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub miniature: bool,
 }
 
 /// How much may be under way at once: see [`HostConfig`]. A real node's are full only under more load than a plan has.
@@ -62,6 +66,11 @@ impl Pipes {
 pub const USUAL_ELECTION_MS: u64 = 500;
 
 impl Tuning {
+    /// Whether far less goes through at once than in a real node.
+    pub fn is_narrow(&self) -> bool {
+        self.pipes.is_some() || self.miniature
+    }
+
     /// A time that is enough with the usual elections, for these. It is never less: other timers stay as they are.
     pub fn stretched(&self, time: u64) -> u64 {
         time * self.election_ms.1.div_ceil(USUAL_ELECTION_MS)

@@ -17,9 +17,10 @@ const DELAY_MS: u64 = 10;
 /// degrees is called again.
 pub type Change = fn(&mut Plan) -> bool;
 
-pub const OF_ALL: [Change; 12] = [
+pub const OF_ALL: [Change; 13] = [
     no_seldom,
     wide_pipes,
+    full_size,
     no_drift,
     no_hang_ups,
     no_tokens,
@@ -44,6 +45,10 @@ fn no_seldom(plan: &mut Plan) -> bool {
 
 fn wide_pipes(plan: &mut Plan) -> bool {
     set(&mut plan.setup.tuning.pipes, None)
+}
+
+fn full_size(plan: &mut Plan) -> bool {
+    set(&mut plan.setup.tuning.miniature, false)
 }
 
 fn no_drift(plan: &mut Plan) -> bool {

@@ -10,7 +10,7 @@
 use std::{iter, sync::Arc};
 
 use serde::{Serialize, de::DeserializeOwned};
-use stakehold_raft::{history::History, machine::Chunks, mistake, plain};
+use stakehold_raft::{history::History, limit, machine::Chunks, mistake, plain};
 
 use super::{Cell, Head, Slot, answers::Answers, markets::Markets, past::Past};
 use crate::domain::{
@@ -37,7 +37,8 @@ fn bytes<T: Serialize>(value: &T) -> Vec<u8> {
 }
 
 fn bounded(bytes: Vec<u8>) -> Vec<Vec<u8>> {
-    if bytes.len() <= MAX_CHUNK { vec![bytes] } else { bytes.chunks(MAX_CHUNK).map(<[u8]>::to_vec).collect() }
+    let most = limit!(MAX_CHUNK, miniature = 1 << 10);
+    if bytes.len() <= most { vec![bytes] } else { bytes.chunks(most).map(<[u8]>::to_vec).collect() }
 }
 
 impl Cell {

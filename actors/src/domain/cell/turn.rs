@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use stakehold_raft::{CellId, Out, machine::Stamp, mistake, reached};
+use stakehold_raft::{CellId, Out, limit, machine::Stamp, mistake, reached};
 
 use super::Cell;
 use crate::{
@@ -19,7 +19,10 @@ use crate::{
 };
 
 /// Lines in one message, so that none grows without bound.
-const MAX_LINES: usize = 1_024;
+fn max_lines() -> usize {
+    limit!(1_024, miniature = 2)
+}
+
 /// How many messages back a credit looks for one to join.
 const MERGE_WITHIN: usize = 32;
 
@@ -127,7 +130,7 @@ impl Cell {
                 })
                 .flatten()
                 .take(MERGE_WITHIN)
-                .find(|(of, gathered)| of == market && gathered.len() + lines.len() <= MAX_LINES);
+                .find(|(of, gathered)| of == market && gathered.len() + lines.len() <= max_lines());
             if let Some((_, gathered)) = gathered {
                 return gathered.extend_from_slice(lines);
             }
@@ -323,12 +326,12 @@ impl Cell {
     pub(super) fn finish(&mut self, mut turn: Turn<'_>) {
         for ((to, market), lines) in turn.credits.take() {
             reached!("money.sent_back");
-            for chunk in lines.chunks(MAX_LINES) {
+            for chunk in lines.chunks(max_lines()) {
                 self.send(&mut turn, to, Message::Credits { market, lines: chunk.to_vec() });
             }
         }
         for ((to, market), lines) in turn.collects.take() {
-            for chunk in lines.chunks(MAX_LINES) {
+            for chunk in lines.chunks(max_lines()) {
                 self.send(&mut turn, to, Message::Collect { market, lines: chunk.to_vec() });
             }
         }
@@ -336,7 +339,7 @@ impl Cell {
             if to == self.head.id {
                 self.left(market, &accounts);
             } else {
-                for chunk in accounts.chunks(MAX_LINES) {
+                for chunk in accounts.chunks(max_lines()) {
                     self.send(&mut turn, to, Message::Left { market, accounts: chunk.to_vec() });
                 }
             }

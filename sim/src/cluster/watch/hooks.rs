@@ -17,6 +17,10 @@ impl Hooks for Watch {
         self.mistake.as_deref()
     }
 
+    fn is_miniature(&self) -> bool {
+        self.miniature
+    }
+
     fn seldom(&self, name: &'static str) -> bool {
         let Some(node) = self.node.get().filter(|_| self.seldom.get() > 0) else { return false };
         let mut asked = self.asked.borrow_mut();
