@@ -1,5 +1,5 @@
 //! Followers of markets, on every node: whoever applies a feed's changes in order has exactly the book
-//! that the cluster committed.
+//! that the cluster committed, and has it soon.
 
 use std::collections::BTreeMap;
 
@@ -8,6 +8,10 @@ use stakehold_raft::{CellId, NodeId};
 use tokio::task::AbortHandle;
 
 use crate::{books::Books, oracles::Violation};
+
+/// A node is out of touch for five seconds before it ends a feed: surely for so many virtual microseconds, where it
+/// looks once a second by timers that may run fast.
+const OUT_OF_TOUCH_US: u64 = 2_500_000;
 
 /// Followers, by node and market.
 #[derive(Debug, Default)]
@@ -25,6 +29,12 @@ struct Follower {
     follows: AbortHandle,
     /// A sequence that was committed, and when that was seen, in virtual microseconds.
     noted: Option<(u64, u64)>,
+    /// Likewise, until he has been told of it.
+    lacks: Option<(u64, u64)>,
+    /// Changes come through another node.
+    relayed: bool,
+    /// When he came, or his node last had no excuse for sending him away.
+    in_touch: u64,
 }
 
 impl Feeds {
@@ -32,8 +42,63 @@ impl Feeds {
         self.followers.contains_key(&(node, market))
     }
 
-    pub fn begin(&mut self, node: NodeId, market: MarketId, follows: AbortHandle) {
-        self.followers.insert((node, market), Follower { book: None, follows, noted: None });
+    pub fn begin(&mut self, place: (NodeId, MarketId), follows: AbortHandle, now: u64, relayed: bool) {
+        self.followers
+            .insert(place, Follower { book: None, follows, noted: None, lacks: None, relayed, in_touch: now });
+    }
+
+    pub fn places(&self) -> Vec<(NodeId, MarketId)> {
+        self.followers.keys().copied().collect()
+    }
+
+    /// Nothing keeps the node from knowing what the market does.
+    pub fn is_in_touch(&mut self, place: (NodeId, MarketId), now: u64) {
+        self.followers.entry(place).and_modify(|follower| follower.in_touch = now);
+    }
+
+    /// What the follower lacks so far is no fault of his node's.
+    pub fn excuse(&mut self, place: (NodeId, MarketId)) {
+        self.followers.entry(place).and_modify(|follower| follower.lacks = None);
+    }
+
+    /// A look at how old a follower's book is. `patience_us` says how old it may be, by whether it is relayed.
+    ///
+    /// # Errors
+    /// When it is older.
+    pub fn keeps_up(
+        &mut self,
+        (node, market): (NodeId, MarketId),
+        now: u64,
+        patience_us: impl Fn(bool) -> u64,
+        books: &Books,
+    ) -> Result<(), Violation> {
+        let committed = market.cell().and_then(|cell| books.cell(CellId(cell)).market(market));
+        let (Some(Follower { book: Some(book), lacks, relayed, .. }), Some(committed)) =
+            (self.followers.get_mut(&(node, market)), committed)
+        else {
+            return Ok(());
+        };
+        lacks.take_if(|(sequence, _)| *sequence <= book.sequence);
+        let (sequence, since) = *lacks.get_or_insert((committed.sequence(), now));
+        if now - since <= patience_us(*relayed) {
+            return Ok(());
+        }
+        let (has, ms) = (book.sequence, (now - since) / 1_000);
+        let message = format!("{node} leaves a follower of {market} at change {has}; {sequence} was {ms} ms ago");
+        Err(Violation::new("Feed", message))
+    }
+
+    /// The node has ended a feed.
+    ///
+    /// # Errors
+    /// When it cannot have been out of touch for long.
+    pub fn is_sent_away(&mut self, (node, market): (NodeId, MarketId), now: u64) -> Result<(), Violation> {
+        match self.followers.remove(&(node, market)) {
+            Some(follower) if now < follower.in_touch + OUT_OF_TOUCH_US => {
+                Err(Violation::new("Feed", format!("{node} sends a follower of {market} away, and has no reason")))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Some go away, in the middle of whatever their node does for them.
@@ -134,5 +199,22 @@ impl Feeds {
             return Err(Violation::new("Feed", message));
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_feed_may_end_only_when_its_node_can_have_been_out_of_touch_for_long() {
+        let may_end = |in_touch, now| {
+            let (mut feeds, place) = (Feeds::default(), (NodeId(1), MarketId::new(0, 1)));
+            feeds.begin(place, tokio::spawn(async {}).abort_handle(), 0, false);
+            feeds.is_in_touch(place, in_touch);
+            feeds.is_sent_away(place, now).is_ok()
+        };
+        assert!(may_end(0, OUT_OF_TOUCH_US));
+        assert!(!may_end(1, OUT_OF_TOUCH_US));
     }
 }

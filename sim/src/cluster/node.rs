@@ -70,7 +70,7 @@ type Started = (Kernel, Arc<dyn Inbound>);
 struct Left {
     started: Mutex<Option<Result<Started, String>>>,
     answers: Mutex<Vec<Answer>>,
-    fed: Mutex<Vec<(MarketId, FeedEvent)>>,
+    fed: Mutex<Vec<(MarketId, Option<FeedEvent>)>>,
     tokens: Mutex<Vec<usize>>,
     settled: AtomicBool,
     /// The cells that a node still led when it had drained.
@@ -382,8 +382,8 @@ impl Life {
         let (left, clock) = (self.left.clone(), self.clock.clone());
         let follows = runtime.spawn(async move {
             let mut read = 0;
-            while let Some(event) = feed.next().await {
-                lock(&left.fed).push((market, event));
+            while let Some(event) = feed.next_in_touch().await {
+                lock(&left.fed).push((market, Some(event)));
                 read += 1;
                 if let Reads::Slowly { seed, until_us } = reads {
                     let left_us = until_us.saturating_sub(clock.now_us());
@@ -391,12 +391,13 @@ impl Life {
                     timer::sleep(pause).await;
                 }
             }
+            lock(&left.fed).push((market, None));
         });
         Some(follows.abort_handle())
     }
 
-    /// What those who follow were told.
-    pub fn take_fed(&self) -> Vec<(MarketId, FeedEvent)> {
+    /// What those who follow were told. None: that the feed has ended.
+    pub fn take_fed(&self) -> Vec<(MarketId, Option<FeedEvent>)> {
         std::mem::take(&mut lock(&self.left.fed))
     }
 

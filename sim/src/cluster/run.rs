@@ -11,7 +11,7 @@
 //!   `followers`: that they catch up. `only_replica`: what becomes of a damaged disk where there is no other.
 //!   `decay`: and of one that rots under a node that runs. `backups`: and of an old copy that comes back.
 //!   `histories`: that every replica keeps all of them. `thief`: what a stolen token is good for.
-//!   `excuses`: when a node may refuse to start.
+//!   `excuses`: when a node may refuse to start. `subscribers`: who follows markets, and that he is kept up to date.
 //! - `state`: where it all stands, for people; `entity`: one market or wallet.
 
 mod alone;
@@ -39,6 +39,7 @@ mod service;
 mod state;
 mod statuses;
 mod stragglers;
+mod subscribers;
 mod thief;
 mod throttled;
 mod tokens;
@@ -321,6 +322,7 @@ impl Run {
             self.look_at_followers();
         }
         if look(FOLLOW_US) {
+            self.look_at_subscribers();
             self.follow();
         }
         if look(MONEY_US) {
@@ -463,7 +465,13 @@ impl Run {
                 self.clients.answered(answer, &self.watch);
             }
             for (market, event) in life.take_fed() {
-                let heard = self.watch.books(|books| self.feeds.hear((id, market), &event, calm, books));
+                let heard = match event {
+                    Some(event) => self.watch.books(|books| self.feeds.hear((id, market), &event, calm, books)),
+                    None => {
+                        self.watch.note_here("feed-ended", &[market.0], || market.to_string());
+                        self.feeds.is_sent_away((id, market), to)
+                    }
+                };
                 if let Err(violation) = heard {
                     self.watch.violated(violation);
                 }

@@ -1,70 +1,24 @@
-//! What the driver looks at between windows: who leads, what followers were told. What is only for
+//! What the driver looks at between windows: above all, who leads. What is only for
 //! whoever reads the trace is here too.
 
 use std::collections::BTreeMap;
 
 use stakehold::kernel::Kernel;
-use stakehold_actors::domain::types::{MarketId, Minor};
+use stakehold_actors::domain::types::Minor;
 use stakehold_raft::{CellId, Machine, NodeId};
 
 use super::Run;
 use crate::{
-    cluster::{
-        EPOCH_MS,
-        node::{Reads, SimNode},
-    },
+    cluster::{EPOCH_MS, node::SimNode},
     oracles::Violation,
-    rng,
 };
 
-/// Of the newest markets, so many are followed.
-const FOLLOWED: usize = 3;
 /// For so long a node may be seen whose log has just failed.
 const GOES_ON_US: u64 = 100_000;
 /// So late a deadline may fire when nothing gets in its way: its leader proposes it, and a quorum takes it in.
 const OVERDUE_MS: u64 = 300;
 
 impl Run {
-    /// On every node somebody follows the newest markets.
-    pub(super) fn follow(&mut self) {
-        let markets: Vec<_> = self.clients.markets().rev().take(FOLLOWED).collect();
-        for (id, node) in &self.nodes {
-            let Some(life) = node.life.as_ref().filter(|life| !life.paused) else { continue };
-            self.watch.enter(Some(*id), life.clock_ms());
-            for market in &markets {
-                if !self.feeds.follows(*id, *market)
-                    && let Some(follows) = life.follow(*market, self.reads(*id, *market))
-                {
-                    self.feeds.begin(*id, *market, follows);
-                }
-            }
-        }
-        self.watch.enter(None, 0);
-        // Others follow in the place of those who go away.
-        if !self.resting {
-            let (choices, now, hang_ups) = (self.setup.choices, self.now, u64::from(self.setup.hang_ups));
-            let goes = |id: NodeId, market: MarketId| rng::of(choices, &[0x1EA7, u64::from(id.0), market.0, now]);
-            self.feeds.leave(|id, market| goes(id, market) % 1_000 < hang_ups);
-        }
-    }
-
-    /// Where nobody can follow one of the newest markets, in a sentence.
-    pub(super) fn unfollowed(&self) -> Option<String> {
-        let markets = self.clients.markets().rev().take(FOLLOWED);
-        let mut places = markets.flat_map(|market| self.nodes.keys().map(move |id| (*id, market)));
-        let (id, market) = places.find(|(id, market)| !self.feeds.follows(*id, *market))?;
-        Some(format!("nobody can follow {market} on {id}"))
-    }
-
-    /// How a follower reads.
-    fn reads(&self, id: NodeId, market: MarketId) -> Reads {
-        let seed = rng::of(self.setup.choices, &[0x510E, u64::from(id.0), market.0]);
-        match seed % 100 < u64::from(self.setup.slow_followers) {
-            true => Reads::Slowly { seed, until_us: self.setup.until_ms * 1_000 },
-            false => Reads::AtOnce,
-        }
-    }
-
     /// While nothing gets in the way, what falls due is done.
     fn look_at_deadlines(&self) {
         if self.now >= self.calm_until || self.setup.net.lost > 0 {

@@ -105,6 +105,13 @@ impl Run {
         self.look_at_stragglers(&lagging);
     }
 
+    /// Whether nothing keeps a node from knowing what happens in a cell.
+    pub(super) fn has_to_tell(&self, id: NodeId, cell: CellId) -> bool {
+        let Standing { together, down, stragglers, .. } = &self.standing;
+        let is_well = together.contains(&id) && !down.cells.contains(&cell) && !stragglers.contains(&(id, cell));
+        is_well && self.clients.service.has_to_serve(id, self.now)
+    }
+
     /// The nodes that would be among those that are together but for their disks.
     fn ailing(&self, together: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
         let is_near = |id: NodeId| {
