@@ -26,6 +26,8 @@ pub enum Promise {
     Straggler,
     /// A node is a [lemon](lemons).
     Lemon,
+    /// Many links break for the rest of the day: all between two sides, or any.
+    TornNetwork,
 }
 
 struct Maker<'a> {
@@ -49,6 +51,7 @@ pub fn steps(profile: &Profile, surge: &Range<u64>, random: &[Step], rng: &mut R
         Some(Promise::DeathInTheSurge) => maker.death_in(surge, random),
         Some(Promise::OldCopies) => maker.old_copies(),
         Some(Promise::Straggler) => maker.straggler(),
+        Some(Promise::TornNetwork) => maker.torn_network(),
         Some(Promise::Lemon) => return lemons::steps(profile, maker.rng),
     }
     maker.steps
@@ -58,6 +61,21 @@ impl Maker<'_> {
     fn at(&mut self, ms: u64, fault: Fault) {
         let at = ms * 1_000 + self.rng.below(1_000);
         self.steps.push(Step { at, what: What::Fault(fault) });
+    }
+
+    fn torn_network(&mut self) {
+        let nodes = self.profile.nodes;
+        let side: Vec<u16> = (1..=nodes).filter(|_| self.rng.percent(50)).collect();
+        let in_two = !side.is_empty() && side.len() < usize::from(nodes) && self.rng.percent(50);
+        let within_ms = *self.rng.pick(&[1, self.span() / 4]);
+        for (a, b) in (1..=nodes).flat_map(|a| (1..a).map(move |b| (a, b))) {
+            let breaks = if in_two { side.contains(&a) != side.contains(&b) } else { self.rng.percent(40) };
+            if breaks {
+                let at = QUIET_MS + self.rng.below(within_ms);
+                self.at(at, Fault::Cut { from: a, to: b });
+                self.at(at, Fault::Cut { from: b, to: a });
+            }
+        }
     }
 
     fn every_node_in_turn(&mut self) {

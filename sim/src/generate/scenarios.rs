@@ -1,6 +1,7 @@
 //! Days with a name: how large the cluster is, how much is asked of it, what goes wrong.
 
 mod load;
+mod narrow;
 
 use super::{
     faults::{KINDS, Kind},
@@ -9,7 +10,7 @@ use super::{
     programs::Upgrade,
 };
 use crate::{
-    plan::{Disk, Net, Pipes, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
+    plan::{Disk, Net, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
     rng::{self, Rng},
 };
 
@@ -21,7 +22,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 37] = [
+pub const SCENARIOS: [Scenario; 38] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -106,9 +107,10 @@ pub const SCENARIOS: [Scenario; 37] = [
     Scenario {
         name: "narrow-pipes",
         what: "a swarm in which so little may be under way that rounds, streams and links are often full",
-        make: narrow_pipes,
+        make: narrow::narrow_pipes,
     },
-    Scenario { name: "miniature", what: "a swarm in which all that can come in pieces does", make: miniature },
+    Scenario { name: "miniature", what: "a swarm in which all that can come in pieces does", make: narrow::miniature },
+    Scenario { name: "torn-network", what: "many links are broken for most of the day", make: torn_network },
     Scenario {
         name: "overload",
         what: "far more calls than the cells have room for, and no fault that would excuse anything",
@@ -476,6 +478,14 @@ fn broken_link(rng: &mut Rng) -> Profile {
     Profile { broken_links: 100, until_ms: 30_000, ..short_handed(rng) }
 }
 
+fn torn_network(rng: &mut Rng) -> Profile {
+    let mut profile = Profile { nodes: *rng.pick(&[4, 5, 5, 7]), until_ms: 30_000, rate: 20, surge: 1, ..swarm(rng) };
+    profile.no_surprises();
+    profile.nothing_else_is_wrong();
+    profile.tuning.replicas = (profile.nodes >= 5 && rng.percent(50)).then_some(5);
+    Profile { promise: Some(Promise::TornNetwork), cells: profile.cells.min(4), ..profile }
+}
+
 fn ailing_node(rng: &mut Rng) -> Profile {
     let profile = Profile { short_handed: 100, broken_links: 0, ailing: 100, until_ms: 36_000, ..swarm(rng) };
     Profile { rate: profile.rate.min(100), ..profile }
@@ -530,29 +540,6 @@ fn new_timers(rng: &mut Rng) -> Profile {
         profile.nothing_else_is_wrong();
     }
     Profile { promise: Some(Promise::NewTimersInTurn(quicker)), ..profile }
-}
-
-fn narrow_pipes(rng: &mut Rng) -> Profile {
-    let mut profile = Profile { short_handed: 0, ..swarm(rng) };
-    let pipes = Pipes {
-        max_in_flight: *rng.pick(&[4, 16]),
-        gather: *rng.pick(&[1, 2]),
-        max_round: *rng.pick(&[4, 16]),
-        max_run: *rng.pick(&[2, 8]),
-        max_runs: *rng.pick(&[1, 4]),
-        max_pending: *rng.pick(&[32, 128]),
-        effects_kept: *rng.pick(&[1, 4, 64]),
-    };
-    // Two round trips long, as a real node's. A queue that takes longer than clients wait is kept full by their retries.
-    profile.tuning.max_queue = 2 * pipes.max_in_flight * pipes.max_round;
-    profile.tuning.pipes = Some(pipes);
-    profile
-}
-
-fn miniature(rng: &mut Rng) -> Profile {
-    let mut profile = Profile { short_handed: 0, ..swarm(rng) };
-    profile.tuning.miniature = true;
-    profile
 }
 
 fn old_copies(rng: &mut Rng) -> Profile {
