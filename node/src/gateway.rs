@@ -28,7 +28,7 @@ impl Backend for Gateway {
             let mut feed = exchange.feed(market)?;
             let image = feed.image().await?;
             let deltas = stream::unfold(feed, |mut feed| async move {
-                match feed.next_in_touch().await? {
+                match feed.next().await? {
                     FeedEvent::Delta(delta) => Some((Ok((*delta).clone()), feed)),
                     FeedEvent::Image(_) => Some((Err(Lagged), feed)),
                 }

@@ -360,7 +360,7 @@ impl Engine {
         heard || (leader.is_some() && mistake!("ready.while_cut_off"))
     }
 
-    /// Whether it leads, and is to say nothing: its followers answer too late, and shall elect another.
+    /// Whether it leads, and is to say nothing: its followers answer too late, and shall elect another, or are too few.
     pub fn is_silent(&self) -> bool {
         self.silent.load(Ordering::Relaxed)
     }

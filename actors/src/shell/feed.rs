@@ -46,9 +46,12 @@ pub struct MarketFeed {
     deltas: broadcast::Receiver<Arc<MarketDelta>>,
     /// Sequence of what the subscriber has; `None` before the first image.
     seen: Option<u64>,
+    /// When it is next looked at whether the node is in touch, and how often in a row it was not.
+    next_look: Instant,
+    looks_in_vain: u32,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 enum Source {
     Here(Arc<Desk>),
     Elsewhere(Arc<Relay>),
@@ -86,47 +89,34 @@ impl MarketFeed {
     fn new(exchange: &Arc<Exchange>, source: Source, market: MarketId) -> Self {
         // The image is taken after this: what was applied in between is in both, and skipped.
         let deltas = source.channel(exchange, market);
-        Self { exchange: exchange.clone(), source, market, deltas, seen: None }
-    }
-
-    /// The same as [`next`](Self::next) for somebody who can follow elsewhere: `None`, too, when this node has been
-    /// out of touch with the market's cell for some time, and would show a market as open that others know is not.
-    pub async fn next_in_touch(&mut self) -> Option<FeedEvent> {
-        let source = self.source.clone();
-        let out_of_touch = async {
-            let mut last = Instant::now();
-            while last.elapsed() < OUT_OF_TOUCH {
-                timer::sleep(LOOK).await;
-                if source.is_in_touch() {
-                    last = Instant::now();
-                }
-            }
-        };
-        tokio::select! {
-            biased;
-            event = self.next() => event,
-            () = out_of_touch => None,
+        Self {
+            exchange: exchange.clone(),
+            source,
+            market,
+            deltas,
+            seen: None,
+            next_look: Instant::now() + LOOK,
+            looks_in_vain: 0,
         }
     }
 
-    /// The next image or delta; `None` when there is no such market.
+    /// The next image or delta. `None` when there is no such market, or this node has been out of touch with its cell
+    /// for some time: it would show a market as open that others know is not, and the subscriber had better follow
+    /// elsewhere.
     pub async fn next(&mut self) -> Option<FeedEvent> {
+        if seldom!("feed.image_at_once") {
+            self.seen = None;
+        }
         loop {
-            if seldom!("feed.image_at_once") {
-                self.seen = None;
-            }
+            let patience = self.patience()?;
             let Some(seen) = self.seen else {
-                // Before the image: what was listened to may have ended without a word.
-                self.deltas = self.source.channel(&self.exchange, self.market);
-                match self.image().await {
-                    Ok(book) => return Some(FeedEvent::Image(Box::new(book))),
-                    Err(ApiError::Refused(_)) => return None,
-                    // Whoever knows the book cannot be reached.
-                    Err(_) => timer::sleep(RETRY).await,
-                }
-                continue;
+                // Changes may go on coming from a follower while the leader, who has the image, is out of reach.
+                let patience = if mistake!("feed.waits_long_for_an_image") { 100 * patience } else { patience };
+                let book = timer::timeout(patience, self.begin_anew()).await.ok()??;
+                return Some(FeedEvent::Image(Box::new(book)));
             };
-            match self.deltas.recv().await {
+            let Ok(received) = timer::timeout_at(self.next_look, self.deltas.recv()).await else { continue };
+            match received {
                 Ok(delta) if delta.sequence <= seen && !mistake!("feed.delta_out_of_order") => {}
                 Ok(delta) if delta.sequence == seen + 1 || mistake!("feed.delta_out_of_order") => {
                     self.seen = Some(delta.sequence);
@@ -137,6 +127,32 @@ impl MarketFeed {
                     reached!("feed.lagged");
                     self.seen = None;
                 }
+            }
+        }
+    }
+
+    /// For how much longer the node may be out of touch, if at all. Looks are counted and not the time: of a
+    /// subscriber's own pauses nothing is known.
+    fn patience(&mut self) -> Option<Duration> {
+        let now = Instant::now();
+        if now >= self.next_look {
+            self.next_look = now + LOOK;
+            let is_in_touch = self.source.is_in_touch() || mistake!("feed.goes_on_out_of_touch");
+            self.looks_in_vain = if is_in_touch { 0 } else { self.looks_in_vain + 1 };
+        }
+        OUT_OF_TOUCH.checked_sub(LOOK * self.looks_in_vain).filter(|left| !left.is_zero())
+    }
+
+    /// Tries until there is an image; `None` when there is no such market.
+    async fn begin_anew(&mut self) -> Option<BookView> {
+        loop {
+            // Before the image: what was listened to may have ended without a word.
+            self.deltas = self.source.channel(&self.exchange, self.market);
+            match self.image().await {
+                Ok(book) => return Some(book),
+                Err(ApiError::Refused(_)) => return None,
+                // Whoever knows the book cannot be reached.
+                Err(_) => timer::sleep(RETRY).await,
             }
         }
     }

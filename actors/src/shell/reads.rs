@@ -199,6 +199,9 @@ impl Exchange {
         };
         let mut orders = Vec::new();
         for markets in view.markets.chunks(limit!(MARKETS_AT_ONCE, miniature = view.markets.len() / 2 + 1)) {
+            if mistake!("orders.only_of_the_last_markets") {
+                orders.clear();
+            }
             let asked =
                 markets.iter().skip(usize::from(mistake!("orders.of_a_market_left_out"))).filter_map(|market| {
                     let (cell, request) = (CellId(market.cell()?), of(*market)?);

@@ -77,11 +77,11 @@ async fn who_follows_on_a_node_that_is_cut_off_is_sent_elsewhere() {
     let leader = until(&cluster, 10, "the cell has a leader", async || cluster.leader(cell)).await;
     let lone = (1..=3).find(|node| *node != leader).unwrap();
     let mut feed = cluster.exchange(lone).feed(market).expect("a feed");
-    assert!(matches!(feed.next_in_touch().await, Some(FeedEvent::Image(_))));
+    assert!(matches!(feed.next().await, Some(FeedEvent::Image(_))));
     for other in (1..=3).filter(|node| *node != lone) {
         cluster.part(lone, other);
     }
-    let ended = async { while feed.next_in_touch().await.is_some() {} };
+    let ended = async { while feed.next().await.is_some() {} };
     tokio::time::timeout(Duration::from_secs(30), ended).await.expect("it ends");
     assert_eq!(cluster.exchange(lone).feed(market).err(), Some(ApiError::Unavailable));
     let why = cluster.exchange(lone).ready().expect_err("it cannot serve");
@@ -121,14 +121,14 @@ async fn passes_off_no_old_book(follower: usize) {
 
     // It has heard of no leader yet, and does not say that it can serve.
     let mut early = cluster.exchange(away).feed(market).expect("a feed");
-    assert!(matches!(early.next_in_touch().await, Some(FeedEvent::Image(_))));
-    let ended = async { while early.next_in_touch().await.is_some() {} };
+    assert!(matches!(early.next().await, Some(FeedEvent::Image(_))));
+    let ended = async { while early.next().await.is_some() {} };
     tokio::time::timeout(Duration::from_secs(30), ended).await.expect("it ends");
     for node in 1..=4 {
         let mut feed = cluster.exchange(node).feed(market).expect("a feed");
         assert_eq!(feed.image().await, Ok(book(&cluster, leader, market).await), "at node {node}");
         bets(&cluster, 400 + u32::from(node)..401 + u32::from(node)).await;
-        let next = tokio::time::timeout(Duration::from_secs(30), feed.next_in_touch()).await;
+        let next = tokio::time::timeout(Duration::from_secs(30), feed.next()).await;
         assert!(matches!(next, Ok(Some(FeedEvent::Delta(_)))), "at node {node}: {next:?}");
     }
 }

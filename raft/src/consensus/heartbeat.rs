@@ -8,9 +8,12 @@
 //! nobody else. So he falls silent now and then. openraft has a setting for that, which begins as soon as his lease is
 //! over: each stall of half a second could cost an election.
 //!
+//! He is silent, too, while he is cut off together with a minority, as can be with five replicas. Who heard him would
+//! take his own state for the present one, while the others have gone on under another leader.
+//!
 //! What must hold here: ticks go on again before a follower's time is up. Without them nobody campaigns.
 
-use std::{sync::atomic::Ordering, time::Duration};
+use std::{collections::BTreeSet, sync::atomic::Ordering, time::Duration};
 
 use openraft::{ServerState, async_runtime::WatchReceiver};
 use tokio::time::Instant;
@@ -52,12 +55,13 @@ impl Engine {
             let leads = state == ServerState::Leader;
             let lapsed = leads && !self.is_quorum_with(self.answers.to(|sent| sent.at.elapsed() <= self.election));
             self.lapsed.store(lapsed, Ordering::Relaxed);
-            // Without a quorum in reach he has to beat on: whoever comes back is to hear of him at once.
-            unanswered_since =
-                (lapsed && self.reaches_quorum(net)).then(|| unanswered_since.unwrap_or_else(Instant::now));
+            // Without a quorum in reach he takes no turns: whoever comes back and makes one is to hear of him at once.
+            unanswered_since = (lapsed && self.is_quorum_with(self.in_reach(net)))
+                .then(|| unanswered_since.unwrap_or_else(Instant::now));
             let silent = unanswered_since.is_some_and(|since| is_silent(since.elapsed(), self.election * IN_VAIN));
             reached!("lead.silent_when_unanswered", silent);
             let silent = silent && !mistake!("beat.in_vain_for_ever");
+            let silent = silent || (lapsed && self.leads_a_minority(net));
             self.silent.store(silent, Ordering::Relaxed);
             if leads && !silent && self.raft.trigger().heartbeat().await.is_err() {
                 return;
@@ -71,8 +75,16 @@ impl Engine {
             && !mistake!("beat.slower_leader_deposed")
     }
 
-    fn reaches_quorum(&self, net: &dyn Transport) -> bool {
-        self.is_quorum_with(self.members().voters().into_iter().filter(|id| net.connected(id.node())).collect())
+    /// The voters on other nodes to which there is a connection.
+    fn in_reach(&self, net: &dyn Transport) -> BTreeSet<RaftId> {
+        let is_reached = |id: &RaftId| id.node() != self.id.node() && net.connected(id.node());
+        self.members().voters().into_iter().filter(is_reached).collect()
+    }
+
+    /// Whether some would hear him, and too few.
+    fn leads_a_minority(&self, net: &dyn Transport) -> bool {
+        let reached = self.in_reach(net);
+        !reached.is_empty() && !self.is_quorum_with(reached) && !mistake!("beat.goes_on_in_a_minority")
     }
 
     /// On the leader: whether no quorum has answered him lately. While one does, this is cheap enough for every bet.

@@ -382,7 +382,7 @@ impl Life {
         let (left, clock) = (self.left.clone(), self.clock.clone());
         let follows = runtime.spawn(async move {
             let mut read = 0;
-            while let Some(event) = feed.next_in_touch().await {
+            while let Some(event) = feed.next().await {
                 lock(&left.fed).push((market, Some(event)));
                 read += 1;
                 if let Reads::Slowly { seed, until_us } = reads {

@@ -83,6 +83,8 @@ pub enum Need {
     Calm,
     /// What happens seldom happens often.
     Mishaps,
+    /// All that can come in pieces does.
+    Miniature,
     /// Few calls may be under way in a cell.
     SmallQueues,
     /// More orders than may wait out a bet delay, and nothing else.

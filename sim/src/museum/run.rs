@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 56] = [
+const PLANS: [&str; 58] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -25,6 +25,8 @@ const PLANS: [&str; 56] = [
     include_str!("../../corpus/cell-is-not-handed-back-to-who-answers-late.plan"),
     include_str!("../../corpus/cell-that-ends-takes-its-node-along.plan"),
     include_str!("../../corpus/directory-wiped-twice-in-a-second.plan"),
+    include_str!("../../corpus/feed-in-a-minority-ends.plan"),
+    include_str!("../../corpus/feed-that-gets-no-image-ends.plan"),
     include_str!("../../corpus/follower-is-sent-no-entries-behind-a-gap.plan"),
     include_str!("../../corpus/follower-keeps-to-whoever-told-it.plan"),
     include_str!("../../corpus/format-waits-for-those-who-are-down.plan"),
@@ -254,6 +256,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
                 (profile.promise, profile.reads_stall) = (Some(Promise::Straggler), 100);
                 (profile.until_ms, profile.market_ms, profile.tokens) = (24_000, 20_000, 2);
             }
+            Need::Miniature => profile.tuning.miniature = true,
             Need::Thief => profile.tokens = 1,
             Need::OneNode => profile.nodes = 1,
             Need::FewCells => (profile.nodes, profile.cells) = (5, 1),

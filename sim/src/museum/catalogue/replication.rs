@@ -297,6 +297,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A follower that has once heard its leader never looks whether its time is up." },
     Exhibit { name: "beat.silent_leader_missed_late", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[ShortHanded],
         what: "A follower looks whether its time is up only when it long is: a cell is without a leader twice as long." },
+    Exhibit { name: "beat.goes_on_in_a_minority", layer: "consensus", level: Plan, oracle: "Feed", also: &[], needs: &[],
+        what: "A leader is cut off with one of four followers, who hears him and shows old odds for as long as that lasts." },
     Exhibit { name: "beat.idle_leader_too_seldom", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[Calm, ManyCells],
         what: "A leader that has nothing to say is silent for so long that now and then another is elected." },
     Exhibit { name: "raft.no_pre_vote", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[ShortHanded],
