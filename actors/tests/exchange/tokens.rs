@@ -29,7 +29,7 @@ async fn with_two_tokens(nodes: u16) -> (Cluster, u16) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_hears_a_leader_in_a_minority_has_no_lease() {
+async fn who_is_cut_off_with_his_leader_is_not_led_and_has_no_lease() {
     let (cluster, leader) = with_two_tokens(5).await;
     let others: Vec<u16> = (1..=5).filter(|node| *node != leader).collect();
     let (&follower, majority) = others.split_first().unwrap();
@@ -40,7 +40,7 @@ async fn who_hears_a_leader_in_a_minority_has_no_lease() {
     cluster.exchange(majority[0]).revoke_tokens(Operator, Some(OWN)).await.unwrap();
     sleep(LEASE).await;
     let meta = cluster.host(follower).cell(CellId::META).unwrap();
-    assert!(meta.is_led(), "{:?}", meta.status());
+    assert!(!meta.is_led(), "{:?}", meta.status());
     for node in [leader, follower] {
         assert_eq!(cluster.exchange(node).principal(&STOLEN), Some(Operator));
         assert_eq!(cluster.exchange(node).wait_for_token_lease().await, Err(ApiError::Unavailable));
