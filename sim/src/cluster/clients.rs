@@ -101,6 +101,8 @@ struct Attempt {
     at: u64,
     /// The node's task for it, which ends when the client goes away.
     served: Option<AbortHandle>,
+    /// When its cell was last led, as far as the node knew when it answered.
+    led: Option<u64>,
 }
 
 #[derive(Debug)]
@@ -344,7 +346,7 @@ impl Clients {
         watch.note("ask", Some(node), &[id, call.attempts], || format!("client {}: {request:?}", call.planned.client));
         let asked = self.history.asked(call.planned.client, now, request);
         self.service.asked(request, now);
-        self.attempts.insert(attempt, Attempt { call: id, node, asked, at: now, served: None });
+        self.attempts.insert(attempt, Attempt { call: id, node, asked, at: now, served: None, led: None });
         let latency = self.latency(attempt, 0);
         if intrudes {
             self.later(now + latency, Todo::Intrude(id));
@@ -390,6 +392,11 @@ impl Clients {
         let congested = |order: &_| watch.asked(|asked| asked.was_congested(order));
         if let Err(violation) = self.room.leave(answer.at, answer.attempt, &answer.outcome, congested) {
             watch.violated(violation);
+        }
+        if let Some(attempt) = self.attempts.get_mut(&answer.attempt)
+            && let Some(request) = &self.calls[&attempt.call].request
+        {
+            attempt.led = self.service.answers(attempt.node, request, attempt.at, answer.outcome.is_ok());
         }
         let latency = self.latency(answer.attempt, 1);
         self.later(answer.at + latency, Todo::Answer(answer.attempt, Box::new(answer.outcome)));
@@ -451,7 +458,7 @@ impl Clients {
     }
 
     fn hear(&mut self, now: u64, attempt: u64, answer: Result<Response, ApiError>, watch: &Watch) {
-        let Some(Attempt { call: id, asked, at, node, .. }) = self.attempts.remove(&attempt) else { return };
+        let Some(Attempt { call: id, asked, at, node, led, .. }) = self.attempts.remove(&attempt) else { return };
         let call = self.calls.get_mut(&id).expect("it was planned");
         let hash = xxh3_64(&postcard::to_stdvec(&answer).expect("nodes send it so"));
         watch.note("answer", None, &[id, attempt, hash], || format!("client {}: {answer:?}", call.planned.client));
@@ -473,7 +480,7 @@ impl Clients {
         // By whose clock a call has no time left, nobody can say when clocks are wrong.
         let early = match &answer {
             Err(ApiError::Unknown) if !self.clocks_wrong => served::is_open(tried, now, no_room),
-            Err(ApiError::Unavailable) if !self.clocks_wrong => self.service.refused(tried, now),
+            Err(ApiError::Unavailable) if !self.clocks_wrong => self.service.refused(tried, led, now),
             _ => Ok(()),
         };
         let prompt = match &answer {

@@ -223,9 +223,6 @@ impl Service {
             }
             Ok(_) => {
                 self.backlog.served(asked.request, asked.at, now);
-                if let Some(cell) = decided_in(self.cells, asked.request) {
-                    self.led.insert((asked.node, cell), asked.at);
-                }
                 Ok(())
             }
             Err(_) => Ok(()),
@@ -276,15 +273,25 @@ impl Service {
         (took > most && self.promptly).then(|| format!("after {took} us, and {most} are enough"))
     }
 
-    /// The client is told that nobody leads.
+    /// A node answers what was asked `at`, with success or not: when it last knew the call's cell to be led. That is
+    /// noted as answers leave the node, since one may pass another on its way to the clients.
+    pub fn answers(&mut self, node: NodeId, request: &Request, at: u64, is_ok: bool) -> Option<u64> {
+        let place = (node, decided_in(self.cells, request)?);
+        if is_ok {
+            self.led.insert(place, at);
+        }
+        self.led.get(&place).copied()
+    }
+
+    /// The client is told that nobody leads, by a node that knew when somebody last [`led`](Self::answers).
     ///
     /// # Errors
     /// When it has not waited as long as an election may take, and somebody has led not longer ago.
-    pub fn refused(&self, asked: Try<'_>, now: u64) -> Result<(), Violation> {
+    pub fn refused(&self, asked: Try<'_>, led: Option<u64>, now: u64) -> Result<(), Violation> {
         let Some(cell) = decided_in(self.cells, asked.request) else { return Ok(()) };
         let time = asked.patience_ms.saturating_sub(GRAIN_MS) * 1_000;
         let waited = now >= asked.at + time.min(self.election_us);
-        match self.led.get(&(asked.node, cell)) {
+        match led {
             Some(led) if !waited && now < led + self.election_us => {
                 let Try { request, node, at, .. } = asked;
                 let message = format!(
@@ -424,12 +431,14 @@ mod tests {
         let plan = plan();
         let election = plan.setup.tuning.election_ms.1 * 4 * 1_000;
         let mut service = Service::new(&plan);
-        assert!(service.refused(asked(&READ, 0), 1_000).is_ok(), "nobody has led yet");
-        service.answered(asked(&READ, 5_000), &Ok(Response::Done), 6_000, false).unwrap();
-        assert!(service.refused(asked(&READ, 9_000), 10_000).is_err());
-        assert!(service.refused(Try { node: NodeId(2), ..asked(&READ, 9_000) }, 10_000).is_ok(), "another node");
-        assert!(service.refused(asked(&READ, 9_000), 9_000 + election).is_ok(), "it has waited");
-        assert!(service.refused(asked(&READ, 5_000 + election), 5_001 + election).is_ok(), "others have");
+        let before = service.answers(NodeId(1), &READ, 0, false);
+        service.answers(NodeId(1), &READ, 5_000, true);
+        assert!(service.refused(asked(&READ, 0), before, 10_000).is_ok(), "nobody had led when it was refused");
+        let led = service.answers(NodeId(1), &READ, 9_000, false);
+        assert!(service.refused(asked(&READ, 9_000), led, 10_000).is_err());
+        assert_eq!(service.answers(NodeId(2), &READ, 9_000, false), None, "another node");
+        assert!(service.refused(asked(&READ, 9_000), led, 9_000 + election).is_ok(), "it has waited");
+        assert!(service.refused(asked(&READ, 5_000 + election), led, 5_001 + election).is_ok(), "others have");
     }
 
     #[test]
