@@ -396,7 +396,7 @@ impl Clients {
         if let Some(attempt) = self.attempts.get_mut(&answer.attempt)
             && let Some(request) = &self.calls[&attempt.call].request
         {
-            attempt.led = self.service.answers(attempt.node, request, attempt.at, answer.outcome.is_ok());
+            attempt.led = self.service.note_answer(attempt.node, request, attempt.at, answer.outcome.is_ok());
         }
         let latency = self.latency(answer.attempt, 1);
         self.later(answer.at + latency, Todo::Answer(answer.attempt, Box::new(answer.outcome)));

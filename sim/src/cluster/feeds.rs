@@ -52,7 +52,7 @@ impl Feeds {
     }
 
     /// Nothing keeps the node from knowing what the market does.
-    pub fn is_in_touch(&mut self, place: (NodeId, MarketId), now: u64) {
+    pub fn note_in_touch(&mut self, place: (NodeId, MarketId), now: u64) {
         self.followers.entry(place).and_modify(|follower| follower.in_touch = now);
     }
 
@@ -92,7 +92,7 @@ impl Feeds {
     ///
     /// # Errors
     /// When it cannot have been out of touch for long.
-    pub fn is_sent_away(&mut self, (node, market): (NodeId, MarketId), now: u64) -> Result<(), Violation> {
+    pub fn note_sent_away(&mut self, (node, market): (NodeId, MarketId), now: u64) -> Result<(), Violation> {
         match self.followers.remove(&(node, market)) {
             Some(follower) if now < follower.in_touch + OUT_OF_TOUCH_US => {
                 Err(Violation::new("Feed", format!("{node} sends a follower of {market} away, and has no reason")))
@@ -211,8 +211,8 @@ mod tests {
         let may_end = |in_touch, now| {
             let (mut feeds, place) = (Feeds::default(), (NodeId(1), MarketId::new(0, 1)));
             feeds.begin(place, tokio::spawn(async {}).abort_handle(), 0, false);
-            feeds.is_in_touch(place, in_touch);
-            feeds.is_sent_away(place, now).is_ok()
+            feeds.note_in_touch(place, in_touch);
+            feeds.note_sent_away(place, now).is_ok()
         };
         assert!(may_end(0, OUT_OF_TOUCH_US));
         assert!(!may_end(1, OUT_OF_TOUCH_US));

@@ -469,7 +469,7 @@ impl Run {
                     Some(event) => self.watch.books(|books| self.feeds.hear((id, market), &event, calm, books)),
                     None => {
                         self.watch.note_here("feed-ended", &[market.0], || market.to_string());
-                        self.feeds.is_sent_away((id, market), to)
+                        self.feeds.note_sent_away((id, market), to)
                     }
                 };
                 if let Err(violation) = heard {

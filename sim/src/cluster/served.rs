@@ -275,7 +275,7 @@ impl Service {
 
     /// A node answers what was asked `at`, with success or not: when it last knew the call's cell to be led. That is
     /// noted as answers leave the node, since one may pass another on its way to the clients.
-    pub fn answers(&mut self, node: NodeId, request: &Request, at: u64, is_ok: bool) -> Option<u64> {
+    pub fn note_answer(&mut self, node: NodeId, request: &Request, at: u64, is_ok: bool) -> Option<u64> {
         let place = (node, decided_in(self.cells, request)?);
         if is_ok {
             self.led.insert(place, at);
@@ -283,7 +283,7 @@ impl Service {
         self.led.get(&place).copied()
     }
 
-    /// The client is told that nobody leads, by a node that knew when somebody last [`led`](Self::answers).
+    /// The client is told that nobody leads, by a node that knew when somebody last [`led`](Self::note_answer).
     ///
     /// # Errors
     /// When it has not waited as long as an election may take, and somebody has led not longer ago.
@@ -431,12 +431,12 @@ mod tests {
         let plan = plan();
         let election = plan.setup.tuning.election_ms.1 * 4 * 1_000;
         let mut service = Service::new(&plan);
-        let before = service.answers(NodeId(1), &READ, 0, false);
-        service.answers(NodeId(1), &READ, 5_000, true);
+        let before = service.note_answer(NodeId(1), &READ, 0, false);
+        service.note_answer(NodeId(1), &READ, 5_000, true);
         assert!(service.refused(asked(&READ, 0), before, 10_000).is_ok(), "nobody had led when it was refused");
-        let led = service.answers(NodeId(1), &READ, 9_000, false);
+        let led = service.note_answer(NodeId(1), &READ, 9_000, false);
         assert!(service.refused(asked(&READ, 9_000), led, 10_000).is_err());
-        assert_eq!(service.answers(NodeId(2), &READ, 9_000, false), None, "another node");
+        assert_eq!(service.note_answer(NodeId(2), &READ, 9_000, false), None, "another node");
         assert!(service.refused(asked(&READ, 9_000), led, 9_000 + election).is_ok(), "it has waited");
         assert!(service.refused(asked(&READ, 5_000 + election), led, 5_001 + election).is_ok(), "others have");
     }

@@ -64,8 +64,7 @@ impl Run {
     fn behind(&self) -> Vec<Behind> {
         let well = |id: NodeId| {
             let node = &self.nodes[&id];
-            let runs = node.life.as_ref().is_some_and(|life| !life.paused) && !self.throttled.is(id);
-            node.kernel().filter(|_| runs && node.disk_keeps_up(self.now))
+            node.kernel().filter(|_| self.runs_at_full_speed(id) && node.disk_keeps_up(self.now))
         };
         let mut behind = Vec::new();
         for (leader, kernel) in self.nodes.keys().filter_map(|id| Some((*id, well(*id)?))) {

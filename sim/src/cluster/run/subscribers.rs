@@ -83,10 +83,10 @@ impl Run {
         for (id, market) in self.feeds.places() {
             let cell = CellId(market.cell().expect("it is followed"));
             if self.has_to_tell(id, cell) {
-                self.feeds.is_in_touch((id, market), self.now);
+                self.feeds.note_in_touch((id, market), self.now);
             }
-            let runs = self.nodes[&id].life.as_ref().is_some_and(|life| !life.paused) && !self.throttled.is(id);
-            if !runs || !(self.resting || matches!(self.reads(id, market), Reads::AtOnce)) {
+            let reads_at_once = self.resting || matches!(self.reads(id, market), Reads::AtOnce);
+            if !self.runs_at_full_speed(id) || !reads_at_once {
                 self.feeds.excuse((id, market));
             } else if let Err(violation) =
                 self.watch.books(|books| self.feeds.keeps_up((id, market), self.now, patience_us, books))

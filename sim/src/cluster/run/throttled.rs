@@ -39,6 +39,11 @@ impl Throttled {
 }
 
 impl Run {
+    /// Whether a node has a process that is neither paused nor throttled.
+    pub(super) fn runs_at_full_speed(&self, id: NodeId) -> bool {
+        self.nodes[&id].life.as_ref().is_some_and(|life| !life.paused) && !self.throttled.is(id)
+    }
+
     pub(super) fn throttle(&mut self, id: NodeId, percent: u8) {
         if percent < 100 {
             self.throttled.nodes.insert(id, (percent, self.now));
