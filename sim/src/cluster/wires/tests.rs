@@ -1,0 +1,133 @@
+
+use super::*;
+
+const A: NodeId = NodeId(1);
+const B: NodeId = NodeId(2);
+
+fn wires() -> Wires {
+    let net = Net { least_us: 1_000, most_us: 3_000, lost: 100 };
+    let mut wires = Wires::new(net, 7, [A, B]);
+    wires.joined(0, A);
+    wires.joined(0, B);
+    assert_eq!(wires.tend(0), [Change::Connected(A, B)]);
+    wires
+}
+
+fn all(wires: &mut Wires, now: u64) -> Vec<u8> {
+    std::iter::from_fn(|| wires.arrived(now)).map(|flight| flight.frame[0]).collect()
+}
+
+fn send(wires: &mut Wires, now: u64, frames: std::ops::Range<u8>) {
+    for n in frames {
+        wires.send(now, A, B, Class::Raft, Bytes::copy_from_slice(&[n]));
+    }
+}
+
+#[test]
+fn frames_of_a_class_arrive_in_order_however_late() {
+    let mut wires = wires();
+    send(&mut wires, 0, 0..50);
+    assert!(all(&mut wires, 999).is_empty());
+    assert_eq!(all(&mut wires, 1_000_000), (0..50).collect::<Vec<_>>());
+}
+
+#[test]
+fn a_short_cut_delays_and_a_long_one_loses() {
+    let mut wires = wires();
+    send(&mut wires, 0, 0..3);
+    wires.cut(0, A, B);
+    assert!(all(&mut wires, 500_000).is_empty());
+    assert!(wires.tend(500_000).is_empty());
+    wires.heal(500_000, A, B);
+    assert_eq!(all(&mut wires, 1_000_000), [0, 1, 2]);
+
+    send(&mut wires, 1_000_000, 3..5);
+    wires.cut(1_000_000, B, A);
+    wires.cut(1_000_000, A, B);
+    assert!(wires.lost().is_none());
+    assert_eq!(wires.tend(2_600_000), [Change::Disconnected(A, B)]);
+    wires.heal(2_700_000, B, A);
+    wires.heal(2_700_000, A, B);
+    assert!(all(&mut wires, 3_000_000).is_empty());
+    let lost = std::iter::from_fn(|| wires.lost()).map(|flight| flight.frame[0]);
+    assert_eq!(lost.collect::<Vec<_>>(), [3, 4]);
+    assert_eq!(wires.tend(3_000_000), [Change::Connected(A, B)]);
+}
+
+#[test]
+fn the_connection_for_bulk_breaks_alone() {
+    let mut wires = wires();
+    send(&mut wires, 0, 0..3);
+    wires.send(0, A, B, Class::Bulk, Bytes::copy_from_slice(&[9]));
+    let Some(Change::BulkLost(first, second)) = wires.reset_bulk(500, A, B) else { panic!("it was up") };
+    wires.send(600, A, B, Class::Bulk, Bytes::copy_from_slice(&[10]));
+    let mut heard = all(&mut wires, 1_000_000);
+    heard.sort_unstable();
+    assert_eq!(heard, [0, 1, 2, 10], "what was under way on it is lost, and nothing else");
+    assert_eq!(wires.tend(2_000_000), [Change::BulkLost(second, first)]);
+    assert!(wires.tend(2_100_000).is_empty());
+}
+
+#[test]
+fn who_hears_nothing_gives_up_first() {
+    for healed in [false, true] {
+        let mut wires = wires();
+        wires.cut(0, A, B);
+        send(&mut wires, 0, 0..3);
+        wires.send(1_400_000, B, A, Class::Raft, Bytes::copy_from_slice(&[7]));
+        assert_eq!(wires.tend(1_500_000), [Change::GivenUp(B, A)]);
+        assert_eq!(all(&mut wires, 1_600_000), [7], "what was under way the other way arrives");
+        assert!(wires.tend(2_200_000).is_empty());
+        send(&mut wires, 2_200_000, 3..5);
+        if healed {
+            wires.heal(2_250_000, A, B);
+        }
+        let until = if healed { 2_250_000 } else { 3_100_000 };
+        assert_eq!(wires.tend(until), [Change::GivenUp(A, B)]);
+        wires.heal(3_200_000, A, B);
+        assert!(all(&mut wires, 3_300_000).is_empty(), "nothing of the old connection arrives");
+        assert_eq!(wires.tend(3_300_000), [Change::Connected(A, B)]);
+        send(&mut wires, 3_300_000, 5..7);
+        assert_eq!(all(&mut wires, 3_400_000), [5, 6]);
+    }
+}
+
+#[test]
+fn who_goes_on_finds_some_of_what_was_sent_meanwhile_and_the_rest_follows() {
+    let mut wires = wires();
+    wires.pause(0, B);
+    send(&mut wires, 0, 0..50);
+    assert!(all(&mut wires, 500_000).is_empty());
+    let mut heard: Vec<u8> = wires.resume(500_000, B).iter().map(|flight| flight.frame[0]).collect();
+    let found = heard.len();
+    heard.extend(all(&mut wires, 1_000_000));
+    assert_eq!(heard, (0..50).collect::<Vec<_>>());
+    assert!((1..50).contains(&found), "{found} of 50 frames were there at once");
+}
+
+#[test]
+fn of_what_a_node_had_sent_when_it_died_only_the_first_arrives() {
+    let arrived = (0..40).map(|at| {
+        let mut wires = wires();
+        send(&mut wires, at, 0..10);
+        wires.left(at, A);
+        let heard = all(&mut wires, 1_000_000);
+        assert_eq!(heard, (0..heard.len() as u8).collect::<Vec<_>>());
+        assert_eq!(heard.len() + std::iter::from_fn(|| wires.lost()).count(), 10);
+        heard.len()
+    });
+    let arrived: BTreeSet<usize> = arrived.collect();
+    assert!(arrived.len() > 5, "of ten frames there arrive {arrived:?}");
+}
+
+#[test]
+fn what_was_sent_to_a_node_that_died_never_reaches_its_next_life() {
+    let mut wires = wires();
+    send(&mut wires, 0, 0..3);
+    wires.left(500, B);
+    assert!(all(&mut wires, 100_000).is_empty());
+    send(&mut wires, 100_000, 3..5);
+    assert_eq!(wires.joined(101_000, B), [Change::Disconnected(B, A)]);
+    assert_eq!(wires.tend(300_000), [Change::Connected(A, B)]);
+    assert!(all(&mut wires, 1_000_000).is_empty());
+}
