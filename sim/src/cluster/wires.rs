@@ -60,6 +60,8 @@ struct Pair {
     /// Who has given it up alone, and when the other will at the latest.
     half_open: Option<(NodeId, u64)>,
     more_us: u64,
+    /// Until then frames that were sent while it was slow hold up those behind them.
+    late_until: u64,
     /// When the last frame of each direction and class arrives: the next comes no earlier.
     last: [[u64; Class::ALL.len()]; 2],
     /// Frames so far, in each direction.
@@ -131,6 +133,9 @@ impl Wires {
         pair.sent[way] += 1;
         let choice = rng::of(self.choices, &[u64::from(from.0), u64::from(to.0), pair.sent[way]]);
         let due = now + latency_us(self.net, choice) + pair.more_us;
+        if pair.more_us > 0 {
+            pair.late_until = pair.late_until.max(due);
+        }
         let last = &mut pair.last[way][flight.class as usize];
         *last = due.max(*last);
         let due = *last;
@@ -187,8 +192,9 @@ impl Wires {
     }
 
     /// The number of the connection between the two, if they have one and nothing is wrong with it.
-    pub fn open(&self, a: NodeId, b: NodeId) -> Option<u64> {
-        self.pairs.get(&pair(a, b)).filter(|pair| pair.half_open.is_none() && !self.is_bad(a, b))?.up
+    pub fn open(&self, now: u64, a: NodeId, b: NodeId) -> Option<u64> {
+        let is_clear = |pair: &&Pair| pair.half_open.is_none() && pair.late_until <= now;
+        self.pairs.get(&pair(a, b)).filter(is_clear)?.up.filter(|_| !self.is_bad(a, b))
     }
 
     // -- faults --
@@ -255,7 +261,7 @@ impl Wires {
         let pair = self.pairs.get_mut(&pair(a, b))?;
         pair.up.take()?;
         pair.retry_at = retry;
-        pair.last = Default::default();
+        (pair.last, pair.late_until) = Default::default();
         let half_open = pair.half_open.take();
         pair.bulk_lost = None;
         for key in [(a, b), (b, a)] {

@@ -71,7 +71,7 @@ impl Run {
             for group in kernel.host.cells().filter(|group| group.leadership().leading) {
                 let (cell, led) = (group.id(), group.status());
                 let lacks = |follower: &RaftId| {
-                    let connection = self.wires.open(leader, follower.node())?;
+                    let connection = self.wires.open(self.now, leader, follower.node())?;
                     let status = well(follower.node())?.host.cell(cell)?.status();
                     let lacks =
                         status.id == *follower && status.role != Role::Stopped && status.applied < led.committed;

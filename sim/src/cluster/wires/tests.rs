@@ -1,4 +1,3 @@
-
 use super::*;
 
 const A: NodeId = NodeId(1);
@@ -130,4 +129,16 @@ fn what_was_sent_to_a_node_that_died_never_reaches_its_next_life() {
     assert_eq!(wires.joined(101_000, B), [Change::Disconnected(B, A)]);
     assert_eq!(wires.tend(300_000), [Change::Connected(A, B)]);
     assert!(all(&mut wires, 1_000_000).is_empty());
+}
+
+#[test]
+fn a_link_that_was_slow_is_in_the_way_until_its_late_frames_have_come() {
+    let mut wires = wires();
+    wires.slow(A, B, 2_000_000);
+    send(&mut wires, 0, 0..1);
+    wires.heal_all(0);
+    send(&mut wires, 0, 1..2);
+    assert!(all(&mut wires, 2_000_000).is_empty() && wires.open(2_000_000, A, B).is_none());
+    assert_eq!(all(&mut wires, 2_100_000), [0, 1]);
+    assert!(wires.open(2_100_000, A, B).is_some());
 }
