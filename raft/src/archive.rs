@@ -78,7 +78,9 @@ impl Archive {
             return Ok(None);
         }
         let file = file(group, volume);
-        self.disk.uncache(&file);
+        if !mistake!("history.read_back_from_the_cache") {
+            self.disk.uncache(&file);
+        }
         let what = match self.disk.read(&file, 0, u64::MAX).await {
             Ok(body) if hash(&body) == *must || mistake!("history.rot_is_believed") => return Ok(Some(body.into())),
             Ok(_) => "its hash does not match".to_owned(),

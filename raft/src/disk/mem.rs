@@ -81,6 +81,8 @@ struct MemFile {
     uncertain: BTreeMap<usize, Earlier>,
     /// Sectors that cannot be read until they are written again.
     spoilt: BTreeSet<usize>,
+    /// What reads find in the place of `data`: see [`MemDisk::cache`].
+    cached: Option<Contents>,
 }
 
 impl MemDisk {
@@ -136,11 +138,20 @@ impl MemDisk {
         self.inner().faults.read_delay = delay;
     }
 
-    /// A disk of its own with the same contents.
+    /// A disk of its own with the same contents, of which nothing is [cached](Self::cache).
     pub fn copy(&self) -> Self {
-        let inner = self.inner().clone();
+        let mut inner = self.inner().clone();
+        inner.drop_caches();
         let life = inner.life;
         Self { inner: Arc::new(Mutex::new(inner)), life }
+    }
+
+    /// The file is in the page cache as it is now. Reads show nothing of what [rots](Self::flip) or is
+    /// [spoilt](Self::spoil) under it, until it is [let go](Disk::uncache) or the node ends.
+    pub fn cache(&self, name: &str) {
+        if let Some(file) = self.inner().files.get_mut(name).filter(|file| file.spoilt.is_empty()) {
+            file.cached.get_or_insert_with(|| file.data.clone());
+        }
     }
 
     /// Bit rot: changes a byte by `mask`. False if there is no such byte.
@@ -200,7 +211,7 @@ impl MemDisk {
         self.inner().files.append(&mut files);
     }
 
-    /// What a running program would read.
+    /// What a running program would read, unless the file is [cached](Self::cache).
     pub fn contents(&self, name: &str) -> Option<Vec<u8>> {
         self.inner().files.get(name).map(|file| file.data.read(0..usize::MAX))
     }
@@ -294,6 +305,11 @@ impl Inner {
         self.life += 1;
         self.faults = Faults::default();
         self.failed.clear();
+        self.drop_caches();
+    }
+
+    fn drop_caches(&mut self) {
+        self.files.values_mut().for_each(|file| file.cached = None);
     }
 
     fn room_for(&self, more: usize) -> io::Result<()> {
@@ -356,7 +372,11 @@ impl MemFile {
                 self.unsynced.insert(sector, platter.unwrap_or_else(|| self.data.keep(sector)));
             }
         }
-        self.data.write(offset, data);
+        self.copies().for_each(|copy| copy.write(offset, data));
+    }
+
+    fn copies(&mut self) -> impl Iterator<Item = &mut Contents> {
+        self.cached.iter_mut().chain([&mut self.data])
     }
 }
 
@@ -366,7 +386,7 @@ impl Disk for MemDisk {
         self.durable_change(name, None, move |inner| {
             let there = inner.files.get(&file).map_or(0, |file| file.data.len());
             inner.room_for((len as usize).saturating_sub(there))?;
-            inner.files.entry(file).or_default().data.grow(len as usize);
+            inner.files.entry(file).or_default().copies().for_each(|copy| copy.grow(len as usize));
             Ok(())
         })
     }
@@ -405,6 +425,9 @@ impl Disk for MemDisk {
         let read = self.look(name, |file| {
             let from = (offset as usize).min(file.data.len());
             let to = from.saturating_add(len as usize).min(file.data.len());
+            if let Some(cached) = &file.cached {
+                return Ok(cached.read(from..to));
+            }
             if file.spoilt.range(from / SECTOR..to.div_ceil(SECTOR)).next().is_some() {
                 return Err(io::Error::new(io::ErrorKind::InvalidData, "injected: the disk has lost a sector"));
             }
@@ -416,7 +439,13 @@ impl Disk for MemDisk {
         })
     }
 
-    fn uncache(&self, _name: &str) {}
+    fn uncache(&self, name: &str) {
+        if let Ok(mut inner) = self.living()
+            && let Some(file) = inner.files.get_mut(name)
+        {
+            file.cached = None;
+        }
+    }
 
     fn len(&self, name: &str) -> BoxFuture<'static, io::Result<u64>> {
         self.look(name, |file| file.data.len() as u64)

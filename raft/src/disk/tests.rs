@@ -145,3 +145,21 @@ fn a_crash_takes_some_of_what_was_not_synced_and_nothing_else() {
         assert!(kept[..6].iter().all(|n| (10..54).contains(n)) && kept[6..] == [0, 0], "{kept:?}");
     });
 }
+
+#[test]
+fn a_cache_hides_rot_and_no_write_until_it_is_let_go() {
+    run(async {
+        for let_go in [MemDisk::kill, |disk: &MemDisk| disk.uncache("a")] {
+            let disk = MemDisk::new(0);
+            disk.create("a", 2).await.unwrap();
+            disk.cache("a");
+            disk.flip("a", 0, 1);
+            disk.create("a", 3).await.unwrap();
+            disk.write("a", 1, Bytes::from_static(&[7]), true).await.unwrap();
+            assert_eq!(disk.read("a", 0, 9).await.unwrap(), [0, 7, 0]);
+            assert_eq!(disk.copy().read("a", 0, 9).await.unwrap(), [1, 7, 0]);
+            let_go(&disk);
+            assert_eq!(disk.boot().read("a", 0, 9).await.unwrap(), [1, 7, 0]);
+        }
+    });
+}

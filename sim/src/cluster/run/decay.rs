@@ -59,7 +59,7 @@ impl Spot {
 
 impl Run {
     /// Some bytes change in each of a node's snapshots, or in one segment of its log. Every other time their sector
-    /// cannot be read at all.
+    /// cannot be read at all. One time in four the page cache still has what was there.
     pub(super) fn decay(&mut self, id: NodeId, snapshots: bool, place: u64) {
         let Some(node) = self.nodes.get(&id).filter(|node| node.kernel().is_some()) else { return };
         let mut files = node.disk.names();
@@ -69,6 +69,9 @@ impl Run {
         }
         for (nth, file) in (0..).zip(files) {
             let Some(spot) = Spot::of(&node.disk, file, rng::of(place, &[nth])) else { continue };
+            if (place >> 33).is_multiple_of(4) {
+                node.disk.cache(&spot.file);
+            }
             spot.flip(&node.disk);
             if (place >> 32).is_multiple_of(2) {
                 node.disk.spoil(&spot.file, spot.at);

@@ -63,6 +63,9 @@ impl Run {
             let (disk, file) = (&self.nodes[&id].disk, volume.file());
             let bytes = disk.contents(&file).map_or(0, |body| body.len());
             let at = dice.below(bytes as u64) as usize;
+            if at.is_multiple_of(2) {
+                disk.cache(&file);
+            }
             disk.flip(&file, at, 1);
             let what = match dice.below(3) {
                 0 => harm::lose_file(disk, &mut dice, &file),

@@ -237,6 +237,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A volume of the history is read without comparing its hash." },
     Exhibit { name: "history.read_back_only_once", layer: "histories", level: Cluster, oracle: "L1", also: &[], needs: &[LongStatements, Decay],
         what: "A volume that was good when its node started is not looked at again." },
+    Exhibit { name: "history.read_back_from_the_cache", layer: "histories", level: Cluster, oracle: "L1", also: &[], needs: &[LongStatements, Decay],
+        what: "A volume is taken for good because the page cache has it as it was." },
     Exhibit { name: "history.reader_is_sent_away", layer: "histories", level: Cluster, oracle: "L1", also: &[], needs: &[LongStatements, Decay, Calm],
         what: "Whoever finds a volume damaged is told to come again, though the other replicas have it." },
     Exhibit { name: "statement.sheets_out_of_order", layer: "histories", level: Core, oracle: "Reference", also: &[], needs: &[],
