@@ -68,6 +68,8 @@ struct Wires {
     cuts: u64,
     /// No larger frame passes, if there is a limit.
     largest: Option<usize>,
+    /// Every node believes that it is connected to all.
+    oblivious: bool,
 }
 
 impl Wires {
@@ -115,7 +117,8 @@ impl Transport for Port {
     }
 
     fn connected(&self, to: NodeId) -> bool {
-        self.1.wires().up(self.0, to)
+        let wires = self.1.wires();
+        wires.oblivious || wires.up(self.0, to)
     }
 
     fn largest(&self) -> usize {
@@ -252,6 +255,11 @@ impl Cluster {
         for (end, other) in ends {
             end.disconnected(other, &Class::ALL);
         }
+    }
+
+    /// From now on connections seem to stay, though nothing passes on them.
+    pub fn hide_partings(&self) {
+        self.board.wires().oblivious = true;
     }
 
     /// From now on no larger frame passes between nodes.

@@ -28,9 +28,8 @@ async fn with_two_tokens(nodes: u16) -> (Cluster, u16) {
     (cluster, leader)
 }
 
-#[tokio::test(start_paused = true)]
-async fn who_is_cut_off_with_his_leader_is_not_led_and_has_no_lease() {
-    let (cluster, leader) = with_two_tokens(5).await;
+/// Of five nodes the leader is cut off with a follower, the others revoke a token, and a lease goes by. That follower.
+async fn revoke_without(cluster: &Cluster, leader: u16) -> u16 {
     let others: Vec<u16> = (1..=5).filter(|node| *node != leader).collect();
     let (&follower, majority) = others.split_first().unwrap();
     for &other in majority {
@@ -39,13 +38,35 @@ async fn who_is_cut_off_with_his_leader_is_not_led_and_has_no_lease() {
     }
     cluster.exchange(majority[0]).revoke_tokens(Operator, Some(OWN)).await.unwrap();
     sleep(LEASE).await;
+    assert!(majority.iter().all(|node| cluster.exchange(*node).has_token_lease()));
+    follower
+}
+
+#[tokio::test(start_paused = true)]
+async fn who_hears_a_leader_in_a_minority_has_no_lease() {
+    let (cluster, leader) = with_two_tokens(5).await;
+    // So he beats again now and then.
+    cluster.hide_partings();
+    let follower = revoke_without(&cluster, leader).await;
+    let mut heard = false;
+    for _ in 0..200 {
+        sleep(LEASE / 100).await;
+        heard |= cluster.host(follower).cell(CellId::META).unwrap().is_led();
+        assert!(!cluster.exchange(follower).has_token_lease());
+    }
+    assert!(heard);
+}
+
+#[tokio::test(start_paused = true)]
+async fn who_is_cut_off_with_his_leader_is_not_led_and_has_no_lease() {
+    let (cluster, leader) = with_two_tokens(5).await;
+    let follower = revoke_without(&cluster, leader).await;
     let meta = cluster.host(follower).cell(CellId::META).unwrap();
     assert!(!meta.is_led(), "{:?}", meta.status());
     for node in [leader, follower] {
         assert_eq!(cluster.exchange(node).principal(&STOLEN), Some(Operator));
         assert_eq!(cluster.exchange(node).wait_for_token_lease().await, Err(ApiError::Unavailable));
     }
-    assert!(majority.iter().all(|node| cluster.exchange(*node).has_token_lease()));
 }
 
 #[tokio::test(start_paused = true)]
