@@ -79,7 +79,7 @@ impl<M: Machine> Host<M> {
             let answer = timer::timeout(ANSWER_WITHIN, call).await;
             self.lenders.took().insert(node, asked.elapsed());
             let Ok(Ok(body)) = answer else { continue };
-            if hash(&body) != *must {
+            if hash(&body) != *must && !mistake!("history.any_answer_is_the_volume") {
                 continue;
             }
             reached!("history.volume_fetched");

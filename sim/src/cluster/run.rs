@@ -169,6 +169,8 @@ pub struct Run {
     /// Some disk has lost something that was synced.
     damaged: bool,
     rotten: histories::Rotten,
+    /// Some volume has decayed on all of its replicas but one.
+    last_copies: bool,
     /// What has rotted on the only node's disk and was not put back, the oldest first.
     flips: Vec<only_replica::Flip>,
     decayed: decay::Decayed,
@@ -248,6 +250,7 @@ impl Run {
             voting: Voting::default(),
             damaged: false,
             rotten: BTreeMap::new(),
+            last_copies: false,
             flips: Vec::new(),
             decayed: BTreeMap::new(),
             unmounted: BTreeMap::new(),

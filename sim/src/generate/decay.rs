@@ -25,10 +25,19 @@ pub fn steps(profile: &Profile, steps: &[Step], rng: &mut Rng) -> Vec<Step> {
         // Earlier damage may go by itself, with a file that is replaced anyway.
         hits.push((until.saturating_sub(20_000), node, rng.percent(30)));
     }
-    let step =
-        |(at, node, snapshots)| Step { at, what: What::Fault(Fault::Decay { node, snapshots, place: rng.draw() }) };
+    let destroys_nothing = !steps.iter().any(|step| matches!(&step.what, What::Fault(fault) if fault.destroys()));
+    let step = |(at, node, snapshots)| {
+        let place = rng.draw();
+        let cached = (place >> 33).is_multiple_of(4);
+        Step { at, what: What::Fault(Fault::Decay { node, snapshots, place, cached }) }
+    };
     let mut steps: Vec<Step> = hits.iter().copied().map(step).collect();
     let histories = |(at, node, _)| Step { at, what: What::Fault(Fault::DecayHistories { node, place: rng.draw() }) };
     steps.extend(hits.into_iter().map(histories));
+    if destroys_nothing && rng.percent(50) {
+        // Late, when there are many.
+        let (at, node) = (until - rng.below(until / 4 + 1), 1 + rng.below(u64::from(profile.nodes)) as u16);
+        steps.push(Step { at, what: What::Fault(Fault::DecayOtherHistories { node, place: rng.draw() }) });
+    }
     steps
 }

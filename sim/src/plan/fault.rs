@@ -143,10 +143,18 @@ pub enum Fault {
         node: u16,
         snapshots: bool,
         place: u64,
+        /// The page cache still has what was there.
+        #[serde(default)]
+        cached: bool,
     },
     /// Volumes of histories change, cannot be read or are removed, on the disk of a node that runs: only such as all
     /// other replicas have.
     DecayHistories {
+        node: u16,
+        place: u64,
+    },
+    /// The same on all other replicas of this node's volumes at once. A plan that has it must destroy nothing else.
+    DecayOtherHistories {
         node: u16,
         place: u64,
     },
@@ -183,7 +191,20 @@ impl Fault {
     pub fn is_an_excuse(&self) -> bool {
         !matches!(
             self,
-            Fault::Decay { .. } | Fault::DecayHistories { .. } | Fault::BackUp { .. } | Fault::SlowReads { .. }
+            Fault::Decay { .. }
+                | Fault::DecayHistories { .. }
+                | Fault::DecayOtherHistories { .. }
+                | Fault::BackUp { .. }
+                | Fault::SlowReads { .. }
+        )
+    }
+
+    /// Whether something that was synced may be gone for good by it, though other replicas lack it as well.
+    pub fn destroys(&self) -> bool {
+        use Fault::*;
+        matches!(
+            self,
+            Misdirect { .. } | Rot { .. } | LoseFiles { .. } | RollBack { .. } | Wipe { .. } | NewDisk { .. }
         )
     }
 
@@ -228,6 +249,7 @@ impl Fault {
             | Fault::LoseFiles { node, .. }
             | Fault::Decay { node, .. }
             | Fault::DecayHistories { node, .. }
+            | Fault::DecayOtherHistories { node, .. }
             | Fault::BackUp { node }
             | Fault::RollBack { node }
             | Fault::Wipe { node }

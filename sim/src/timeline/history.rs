@@ -152,6 +152,7 @@ impl History {
             | Fault::Decay { .. }
             | Fault::SlowReads { .. }
             | Fault::DecayHistories { .. }
+            | Fault::DecayOtherHistories { .. }
             | Fault::Wipe { .. }
             | Fault::NewDisk { .. } => self.faults.push(Span(at, at, "moment", said)),
         }

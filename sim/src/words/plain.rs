@@ -55,6 +55,7 @@ pub fn fault(fault: &Fault) -> String {
         Fault::Decay { node, snapshots: true, .. } => format!("the snapshots of n{node} rot while it runs"),
         Fault::Decay { node, .. } => format!("the log of n{node} rots while it runs"),
         Fault::DecayHistories { node, .. } => format!("the histories of n{node} rot while it runs"),
+        Fault::DecayOtherHistories { node, .. } => format!("histories rot on all replicas but those of n{node}"),
         Fault::Unmount { node, snapshots: true } => format!("the snapshots of n{node} are not mounted"),
         Fault::Unmount { node, .. } => format!("the log of n{node} is not mounted"),
         Fault::LoseFiles { node, .. } => format!("n{node} loses files"),

@@ -59,8 +59,8 @@ impl Spot {
 
 impl Run {
     /// Some bytes change in each of a node's snapshots, or in one segment of its log. Every other time their sector
-    /// cannot be read at all. One time in four the page cache still has what was there.
-    pub(super) fn decay(&mut self, id: NodeId, snapshots: bool, place: u64) {
+    /// cannot be read at all. If the file is `cached`, that shows only to whoever looks at the disk itself.
+    pub(super) fn decay(&mut self, id: NodeId, snapshots: bool, place: u64, cached: bool) {
         let Some(node) = self.nodes.get(&id).filter(|node| node.kernel().is_some()) else { return };
         let mut files = node.disk.names();
         files.retain(|name| name.ends_with(if snapshots { ".snap" } else { ".wal" }));
@@ -69,7 +69,7 @@ impl Run {
         }
         for (nth, file) in (0..).zip(files) {
             let Some(spot) = Spot::of(&node.disk, file, rng::of(place, &[nth])) else { continue };
-            if (place >> 33).is_multiple_of(4) {
+            if cached {
                 node.disk.cache(&spot.file);
             }
             spot.flip(&node.disk);

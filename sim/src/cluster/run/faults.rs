@@ -115,8 +115,9 @@ impl Run {
             }
             Fault::HealDisk { node } => self.disk(node, |_| ()),
             Fault::Rot { node, snapshot, place } => self.rot(NodeId(node), snapshot, place),
-            Fault::Decay { node, snapshots, place } => self.decay(NodeId(node), snapshots, place),
-            Fault::DecayHistories { node, place } => self.decay_histories(NodeId(node), place),
+            Fault::Decay { node, snapshots, place, cached } => self.decay(NodeId(node), snapshots, place, cached),
+            Fault::DecayHistories { node, place } => self.decay_histories(NodeId(node), place, |id| id.0 == node),
+            Fault::DecayOtherHistories { node, place } => self.decay_histories(NodeId(node), place, |id| id.0 != node),
             Fault::Unmount { node, snapshots } => self.unmount(NodeId(node), snapshots),
             Fault::LoseFiles { node, place } => self.lose_files(NodeId(node), place),
             Fault::BackUp { node } => self.back_up(NodeId(node)),

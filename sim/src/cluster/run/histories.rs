@@ -1,7 +1,8 @@
 //! L1, of histories: every replica keeps all of its cell's, though they rot under all nodes that run.
 //!
 //! A volume decays on one replica at a time, so every quorum has it, and that is an excuse for nothing. Unlike
-//! [other decay](super::decay) it stays when its node ends.
+//! [other decay](super::decay) it stays when its node ends. Where nothing else destroys data, it decays on all
+//! replicas but one as well: then whoever fetches it is told by some that they do not have it either.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -49,8 +50,8 @@ impl Run {
         self.nodes[&id].disk.contents(&volume.file()).is_some_and(|body| hash(&body) == volume.hash)
     }
 
-    /// Some of a node's volumes, or all, are harmed. Which, and how, `place` decides.
-    pub(super) fn decay_histories(&mut self, id: NodeId, place: u64) {
+    /// Some of a node's volumes, or all, are harmed on each replica that `is_hit`. Which, and how, `place` decides.
+    pub(super) fn decay_histories(&mut self, id: NodeId, place: u64, is_hit: impl Fn(&NodeId) -> bool) {
         let mut dice = Rng::new(place);
         let percent = *dice.pick(&[10, 30, 100]);
         for volume in self.volumes(id) {
@@ -60,24 +61,30 @@ impl Run {
             if !dice.percent(percent) || replicas.len() < 3 || !replicas.iter().all(has_it) {
                 continue;
             }
-            let (disk, file) = (&self.nodes[&id].disk, volume.file());
-            let bytes = disk.contents(&file).map_or(0, |body| body.len());
-            let at = dice.below(bytes as u64) as usize;
-            if at.is_multiple_of(2) {
-                disk.cache(&file);
-            }
-            disk.flip(&file, at, 1);
-            let what = match dice.below(3) {
-                0 => harm::lose_file(disk, &mut dice, &file),
-                1 => {
-                    disk.spoil(&file, at);
-                    format!("a sector of {file}")
-                }
-                _ => file,
-            };
-            self.watch.note("rot", Some(id), &[at as u64], || what);
-            self.rotten.entry(id).or_default().insert((volume.cell, volume.number));
+            let hit: Vec<NodeId> = replicas.iter().copied().filter(&is_hit).collect();
+            self.last_copies |= hit.len() > 1;
+            hit.into_iter().for_each(|id| self.decay_volume(id, &volume, &mut dice));
         }
+    }
+
+    fn decay_volume(&mut self, id: NodeId, volume: &Volume, dice: &mut Rng) {
+        let (disk, file) = (&self.nodes[&id].disk, volume.file());
+        let bytes = disk.contents(&file).map_or(0, |body| body.len());
+        let at = dice.below(bytes as u64) as usize;
+        if at.is_multiple_of(2) {
+            disk.cache(&file);
+        }
+        disk.flip(&file, at, 1);
+        let what = match dice.below(3) {
+            0 => harm::lose_file(disk, dice, &file),
+            1 => {
+                disk.spoil(&file, at);
+                format!("a sector of {file}")
+            }
+            _ => file,
+        };
+        self.watch.note("rot", Some(id), &[at as u64], || what);
+        self.rotten.entry(id).or_default().insert((volume.cell, volume.number));
     }
 
     /// A volume of a history that a replica has closed itself is in its memory until it is on its disk. One can only

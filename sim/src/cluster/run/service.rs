@@ -77,7 +77,12 @@ impl Run {
             self.clients.service.is_not_ready(id, self.now);
         }
         // A volume that one has lost may be only where he cannot ask.
-        if self.anybody_reads_slowly() || (self.damaged && together.len() < self.nodes.len()) {
+        let is_anybody_away = together.len() < self.nodes.len();
+        let is_any_link_cut = || !together.iter().all(|id| self.sees_all(*id, &together));
+        if self.anybody_reads_slowly()
+            || (self.damaged && is_anybody_away)
+            || (self.last_copies && (is_anybody_away || is_any_link_cut()))
+        {
             self.clients.service.history_is_out_of_reach(self.now);
         }
         let leads = self.leading.iter().filter(|((_, cell), (_, still))| *still && !down.cells.contains(cell));

@@ -239,6 +239,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A volume that was good when its node started is not looked at again." },
     Exhibit { name: "history.read_back_from_the_cache", layer: "histories", level: Cluster, oracle: "L1", also: &[], needs: &[LongStatements, Decay],
         what: "A volume is taken for good because the page cache has it as it was." },
+    Exhibit { name: "history.any_answer_is_the_volume", layer: "histories", level: Cluster, oracle: "L1", also: &["I8"], needs: &[LongStatements, Decay, Calm],
+        what: "What a peer answers is kept as the volume, though he has lost his own as well." },
     Exhibit { name: "history.reader_is_sent_away", layer: "histories", level: Cluster, oracle: "L1", also: &[], needs: &[LongStatements, Decay, Calm],
         what: "Whoever finds a volume damaged is told to come again, though the other replicas have it." },
     Exhibit { name: "statement.sheets_out_of_order", layer: "histories", level: Core, oracle: "Reference", also: &[], needs: &[],
