@@ -58,8 +58,8 @@ const LATE: u32 = 100;
 /// A day that is wished longer than this, and longer than its scenario's own, is [thinned](Setup::thinned).
 const LONG_DAY_MS: u64 = 120_000;
 
-/// The most that is asked of a statement at once on a thinned day.
-pub const LINES_OF_A_LONG_DAY: u32 = 64;
+/// The most lines that are asked of a statement at once on a thinned day, and at the end of one with thin links.
+pub const SHORT_STATEMENT: u32 = 64;
 
 /// What a person asked for; None leaves it to the scenario and the seed.
 #[derive(Clone, Debug, Default)]
@@ -192,7 +192,7 @@ fn thin_out(setup: &mut Setup, steps: &mut [Step], times: u32) {
     setup.tuning.snapshot_every *= u64::from(times);
     for step in steps {
         if let What::Call(PlannedCall { request: Request::Statement { limit, .. }, .. }) = &mut step.what {
-            *limit = LINES_OF_A_LONG_DAY.min(*limit);
+            *limit = SHORT_STATEMENT.min(*limit);
         }
     }
 }

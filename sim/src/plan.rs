@@ -10,6 +10,8 @@
 mod fault;
 mod tuning;
 
+use std::num::NonZeroU32;
+
 use serde::{Deserialize, Serialize};
 use stakehold_actors::{api::Request, domain::format};
 
@@ -66,7 +68,7 @@ pub struct Setup {
     /// A day that was made very long: whole replicas are compared only every so many times, and the statements that
     /// are read at its end are short.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub thinned: Option<std::num::NonZeroU32>,
+    pub thinned: Option<NonZeroU32>,
     /// The newest format that the program knows which all nodes run at first: see
     /// [`format`](mod@stakehold_actors::domain::format). Another is installed by [`Fault::Install`].
     #[serde(default = "first_format", skip_serializing_if = "is_first_format")]
@@ -92,7 +94,12 @@ const US_MAX: u64 = 60_000_000;
 impl Setup {
     /// Whether nothing but faults gets in the way: nothing seldom happens, and nothing is narrow.
     pub fn is_smooth(&self) -> bool {
-        self.seldom == 0 && !self.tuning.is_narrow()
+        self.seldom == 0 && !self.is_narrow()
+    }
+
+    /// Whether far less goes through at once than in a real cluster.
+    pub fn is_narrow(&self) -> bool {
+        self.tuning.pipes.is_some() || self.tuning.miniature || self.net.kb_per_s.is_some()
     }
 
     /// # Errors
@@ -157,6 +164,10 @@ pub struct Net {
     pub most_us: u64,
     /// Frames in a thousand that come late because a packet was lost and sent again, until faults stop.
     pub lost: u32,
+    /// So many kilobytes a second go from each node to each other, also when faults have stopped. Any amount, where a
+    /// plan does not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kb_per_s: Option<NonZeroU32>,
 }
 
 /// How long a disk takes, in microseconds.

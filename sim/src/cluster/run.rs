@@ -448,7 +448,7 @@ impl Run {
 
     fn run_node(&mut self, id: NodeId, to: u64) {
         // Where few effects or changes are kept, a node misses some of its own.
-        let calm = self.work_until().is_some() && !self.setup.tuning.is_narrow();
+        let calm = self.work_until().is_some() && !self.setup.is_narrow();
         let node = self.nodes.get_mut(&id).expect("a node of the plan");
         let Some(life) = node.life.as_mut().filter(|life| !life.paused) else { return };
         if life.skip(to) {

@@ -6,11 +6,14 @@
 //!
 //! `tests/quic.rs` holds the real mesh to the same.
 
+mod bottleneck;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use stakehold_raft::{NodeId, seam::Class};
 
+use self::bottleneck::Bottleneck;
 use crate::{plan::Net, rng};
 
 /// After so much silence a connection is given up (as the mesh's idle time-out says).
@@ -80,6 +83,8 @@ pub struct Wires {
     flights: BTreeMap<(u64, u64), Flight>,
     /// Frames that are stuck behind a cut or before a paused node.
     stuck: BTreeMap<(NodeId, NodeId), Vec<Flight>>,
+    /// From whom to whom; none, where links carry any amount.
+    bottlenecks: BTreeMap<(NodeId, NodeId), Bottleneck>,
     paused: BTreeSet<NodeId>,
     /// Frames that never arrive, until somebody asks.
     lost: VecDeque<Flight>,
@@ -111,6 +116,7 @@ impl Wires {
             alive: BTreeSet::new(),
             flights: BTreeMap::new(),
             stuck: BTreeMap::new(),
+            bottlenecks: BTreeMap::new(),
             paused: BTreeSet::new(),
             lost: VecDeque::new(),
             count: 0,
@@ -120,10 +126,34 @@ impl Wires {
 
     pub fn send(&mut self, now: u64, from: NodeId, to: NodeId, class: Class, frame: Bytes) {
         let Some(pair) = self.pairs.get(&pair(from, to)) else { return };
-        match pair.connection(class) {
-            Some(connection) => self.schedule(now, Flight { from, to, class, frame, connection }),
-            None => self.lost.push_back(Flight { from, to, class, frame, connection: 0 }),
+        let connection = pair.connection(class);
+        let flight = Flight { from, to, class, frame, connection: connection.unwrap_or(0) };
+        match (connection, self.net.kb_per_s) {
+            (None, _) => self.lost.push_back(flight),
+            (Some(_), None) => self.schedule(now, flight),
+            (Some(_), Some(rate)) => {
+                self.bottlenecks.entry((from, to)).or_insert_with(|| Bottleneck::new(rate)).push(now, flight)
+            }
         }
+    }
+
+    /// What has got through its bottleneck goes on its way.
+    fn let_through(&mut self, now: u64) {
+        while let Some((at, flight)) = self.bottlenecks.values_mut().find_map(|bottleneck| bottleneck.pop(now)) {
+            self.schedule(at, flight);
+        }
+    }
+
+    /// Frames of these classes that have not left one node for the other never will.
+    fn lose_the_unsent(&mut self, way: (NodeId, NodeId), classes: &[Class]) {
+        if let Some(bottleneck) = self.bottlenecks.get_mut(&way) {
+            classes.iter().for_each(|class| self.lost.extend(bottleneck.drain(*class)));
+        }
+    }
+
+    /// Whether frames wait for their turn between the two.
+    fn is_jammed(&self, a: NodeId, b: NodeId) -> bool {
+        [(a, b), (b, a)].iter().filter_map(|way| self.bottlenecks.get(way)).any(|bottleneck| !bottleneck.is_empty())
     }
 
     fn schedule(&mut self, now: u64, flight: Flight) {
@@ -178,7 +208,7 @@ impl Wires {
 
     /// Whether anything between the two is not as it should be.
     pub fn is_bad(&self, a: NodeId, b: NodeId) -> bool {
-        self.more_us(a, b) > 0 || self.is_cut(a, b)
+        self.more_us(a, b) > 0 || self.is_cut(a, b) || self.is_jammed(a, b)
     }
 
     /// By how much the link between the two was made slower, in virtual microseconds.
@@ -266,6 +296,7 @@ impl Wires {
         pair.bulk_lost = None;
         for key in [(a, b), (b, a)] {
             self.lost.extend(self.stuck.remove(&key).unwrap_or_default());
+            self.lose_the_unsent(key, &Class::ALL);
         }
         Some(match half_open {
             None => Change::Disconnected(a, b),
@@ -282,6 +313,9 @@ impl Wires {
         self.connections += 1;
         pair.bulk = self.connections;
         pair.bulk_lost = Some((second, now + (choice >> 8) % IDLE_US));
+        for way in [(a, b), (b, a)] {
+            self.lose_the_unsent(way, &[Class::Bulk]);
+        }
         Some(Change::BulkLost(first, second))
     }
 
@@ -321,6 +355,7 @@ impl Wires {
         for other in self.nodes.clone() {
             if other != node {
                 self.silence(now, node, other);
+                self.lose_the_unsent((node, other), &Class::ALL);
             }
         }
         self.lose_the_last(now, node);
@@ -365,8 +400,10 @@ impl Wires {
         arrived
     }
 
-    /// Connections that were silent for too long are given up; those that can be made are made.
+    /// Connections that were silent for too long are given up; those that can be made are made. Frames leave
+    /// whose turn has come.
     pub fn tend(&mut self, now: u64) -> Vec<Change> {
+        self.let_through(now);
         let mut changes = Vec::new();
         let keys: Vec<_> = self.pairs.iter().filter(|(_, pair)| !pair.is_well()).map(|(key, _)| *key).collect();
         for (a, b) in keys {

@@ -24,6 +24,8 @@ pub enum Promise {
     OldCopies,
     /// A node is away for long, and comes back with what it had, or with a new disk.
     Straggler,
+    /// The same, for most of the day.
+    Latecomer,
     /// A node is a [lemon](lemons).
     Lemon,
     /// Many links break for the rest of the day: all between two sides, or any.
@@ -50,7 +52,8 @@ pub fn steps(profile: &Profile, surge: &Range<u64>, random: &[Step], rng: &mut R
         Some(Promise::TwoPowerLosses) => maker.two_power_losses(),
         Some(Promise::DeathInTheSurge) => maker.death_in(surge, random),
         Some(Promise::OldCopies) => maker.old_copies(),
-        Some(Promise::Straggler) => maker.straggler(),
+        Some(Promise::Straggler) => maker.straggler(maker.span() / 8),
+        Some(Promise::Latecomer) => maker.straggler(maker.span() * 3 / 4),
         Some(Promise::TornNetwork) => maker.torn_network(),
         Some(Promise::Lemon) => return lemons::steps(profile, maker.rng),
     }
@@ -149,10 +152,10 @@ impl Maker<'_> {
         }
     }
 
-    fn straggler(&mut self) {
+    fn straggler(&mut self, least_away_ms: u64) {
         let node = 1 + self.rng.below(u64::from(self.profile.nodes)) as u16;
         self.at(QUIET_MS, Fault::Kill { node });
-        let back = QUIET_MS + self.span() / 8 + self.rng.below(self.span() / 8);
+        let back = QUIET_MS + least_away_ms + self.rng.below(self.span() / 8);
         let empty = self.profile.nodes > 1 && self.rng.percent(50);
         self.at(back, if empty { Fault::NewDisk { node } } else { Fault::Start { node } });
     }

@@ -22,7 +22,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 38] = [
+pub const SCENARIOS: [Scenario; 39] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -110,6 +110,11 @@ pub const SCENARIOS: [Scenario; 38] = [
         make: narrow::narrow_pipes,
     },
     Scenario { name: "miniature", what: "a swarm in which all that can come in pieces does", make: narrow::miniature },
+    Scenario {
+        name: "thin-links",
+        what: "a node has more to catch up on than its links carry in seconds",
+        make: narrow::thin_links,
+    },
     Scenario { name: "torn-network", what: "many links are broken for most of the day", make: torn_network },
     Scenario {
         name: "overload",
@@ -214,7 +219,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         rate: 50,
         surge: 1,
         until_ms: 20_000,
-        net: Net { least_us: 1_000, most_us: 3_000, lost: 0 },
+        net: Net { least_us: 1_000, most_us: 3_000, lost: 0, kb_per_s: None },
         disk: Disk { read_us: (0, 0), write_us: (0, 0), sync_us: (500, 3_000) },
         tuning: tuning(rng),
         seldom: 0,
@@ -295,6 +300,7 @@ fn swarm(rng: &mut Rng) -> Profile {
             least_us: *rng.pick(&[1_000, 1_000, 2_000, 5_000]),
             most_us: *rng.pick(&[6_000, 20_000]),
             lost: *rng.pick(&[0, 0, 10, 100]),
+            kb_per_s: None,
         },
         disk: Disk {
             read_us: (0, 0),
@@ -377,7 +383,7 @@ fn bad_network(rng: &mut Rng) -> Profile {
         nodes: *rng.pick(&[3, 5]),
         rate: 40,
         until_ms: 62_000,
-        net: Net { least_us: 2_000, most_us: 20_000, lost: 50 },
+        net: Net { least_us: 2_000, most_us: 20_000, lost: 50, kb_per_s: None },
         faults: vec![Kind::Slow, Kind::Cut, Kind::CutOneWay, Kind::Clog, Kind::Flap, Kind::Reset, Kind::Clients],
         fault_rate: 60,
         seldom: 2,

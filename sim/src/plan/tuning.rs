@@ -66,11 +66,6 @@ impl Pipes {
 pub const USUAL_ELECTION_MS: u64 = 500;
 
 impl Tuning {
-    /// Whether far less goes through at once than in a real node.
-    pub fn is_narrow(&self) -> bool {
-        self.pipes.is_some() || self.miniature
-    }
-
     /// A time that is enough with the usual elections, for these. It is never less: other timers stay as they are.
     pub fn stretched(&self, time: u64) -> u64 {
         time * self.election_ms.1.div_ceil(USUAL_ELECTION_MS)

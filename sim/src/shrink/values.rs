@@ -17,10 +17,11 @@ const DELAY_MS: u64 = 10;
 /// degrees is called again.
 pub type Change = fn(&mut Plan) -> bool;
 
-pub const OF_ALL: [Change; 13] = [
+pub const OF_ALL: [Change; 14] = [
     no_seldom,
     wide_pipes,
     full_size,
+    no_bottlenecks,
     no_drift,
     no_hang_ups,
     no_tokens,
@@ -49,6 +50,10 @@ fn wide_pipes(plan: &mut Plan) -> bool {
 
 fn full_size(plan: &mut Plan) -> bool {
     set(&mut plan.setup.tuning.miniature, false)
+}
+
+fn no_bottlenecks(plan: &mut Plan) -> bool {
+    set(&mut plan.setup.net.kb_per_s, None)
 }
 
 fn no_drift(plan: &mut Plan) -> bool {

@@ -93,7 +93,7 @@ impl Run {
             self.clients.is_served(ask.attempt, serves);
             self.watch.asked(|asked| asked.hear(&ask.request, good_until, self.now));
             // Where a queue holds many rounds, the log does not tell when something was taken in.
-            if !self.setup.tuning.is_narrow() {
+            if !self.setup.is_narrow() {
                 let until_us = self.now + ask.patience_ms * 1_000;
                 self.watch.overdue(|overdue| overdue.hear(&ask.request, until_us));
             }

@@ -23,7 +23,7 @@ use stakehold_raft::{
 use super::{Run, TOKEN_HASH, l1_work::STAGE_US, ruin};
 use crate::{
     cluster::{EPOCH_MS, asked::FINAL_AFTER_MS, node::SimNode},
-    generate::LINES_OF_A_LONG_DAY,
+    generate::SHORT_STATEMENT,
     oracles::Violation,
     plan::{Fault, PlannedCall},
 };
@@ -397,7 +397,9 @@ impl Run {
         let accounts: Vec<AccountId> =
             self.watch.books(|books| books.cells.all().flat_map(|cell| books.cell(cell).accounts()).collect());
         let account = accounts.get(id.0 as usize * 7 % accounts.len().max(1)).copied();
-        let limit = if self.setup.thinned.is_some() { LINES_OF_A_LONG_DAY } else { 1_000 };
+        // On a thin link a long one would hold up the status that is asked for beside it.
+        let is_short = self.setup.thinned.is_some() || self.setup.net.kb_per_s.is_some();
+        let limit = if is_short { SHORT_STATEMENT } else { 1_000 };
         let statement = account.map(|account| Request::Statement { account, before: None, limit });
         let past: Vec<(AccountId, MarketId, OrderId)> = self.watch.books(|books| {
             let finals = books.cells.all().map(|cell| books.cell(cell)).flat_map(|cell| {

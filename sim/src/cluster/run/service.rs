@@ -202,7 +202,8 @@ impl Run {
     /// The nodes that see each other, or at least one who can lead for them; None where anything else is wrong than
     /// that the others are away.
     fn together(&self) -> Option<BTreeSet<NodeId>> {
-        let hindered = (!self.setup.is_smooth() && !self.resting) || self.setup.tuning.pipes.is_some();
+        let stays_narrow = self.setup.tuning.pipes.is_some() || self.setup.net.kb_per_s.is_some();
+        let hindered = (!self.setup.is_smooth() && !self.resting) || stays_narrow;
         // How long that may last is judged in `throttled`.
         let starved_leader = self.nodes.iter().any(|(id, node)| self.throttled.is(*id) && !node.leads().is_empty());
         if hindered || starved_leader {

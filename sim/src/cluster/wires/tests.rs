@@ -1,10 +1,12 @@
+use std::num::NonZeroU32;
+
 use super::*;
 
 const A: NodeId = NodeId(1);
 const B: NodeId = NodeId(2);
 
 fn wires() -> Wires {
-    let net = Net { least_us: 1_000, most_us: 3_000, lost: 100 };
+    let net = Net { least_us: 1_000, most_us: 3_000, lost: 100, kb_per_s: None };
     let mut wires = Wires::new(net, 7, [A, B]);
     wires.joined(0, A);
     wires.joined(0, B);
@@ -141,4 +143,39 @@ fn a_link_that_was_slow_is_in_the_way_until_its_late_frames_have_come() {
     assert!(all(&mut wires, 2_000_000).is_empty() && wires.open(2_000_000, A, B).is_none());
     assert_eq!(all(&mut wires, 2_100_000), [0, 1]);
     assert!(wires.open(2_100_000, A, B).is_some());
+}
+
+/// With frames of these classes under way, each of which takes the link a second, and holds the number of its class.
+fn thin_wires(classes: &[Class]) -> Wires {
+    let mut wires = wires();
+    wires.net.kb_per_s = NonZeroU32::new(120);
+    classes.iter().for_each(|class| wires.send(0, A, B, *class, vec![*class as u8; 120_000].into()));
+    wires
+}
+
+/// What arrives a little after each of the first five full seconds.
+fn second_by_second(wires: &mut Wires) -> [Vec<u8>; 5] {
+    std::array::from_fn(|second| {
+        let now = second as u64 * 1_000_000 + 100_000;
+        wires.tend(now);
+        all(wires, now)
+    })
+}
+
+#[test]
+fn on_a_thin_link_raft_goes_before_requests_and_bulk_gets_half() {
+    let mut wires = thin_wires(&[Class::Request, Class::Bulk, Class::Raft, Class::Raft]);
+    assert!(wires.open(0, A, B).is_none());
+    let mut arrived = second_by_second(&mut wires);
+    arrived[2].sort_unstable();
+    assert_eq!(arrived, [vec![], vec![], vec![0, 2], vec![0], vec![1]]);
+    assert!(wires.open(5_000_000, A, B).is_some());
+}
+
+#[test]
+fn what_waits_for_a_connection_that_breaks_holds_up_nothing() {
+    let mut wires = thin_wires(&[Class::Bulk, Class::Raft]);
+    wires.reset_bulk(0, A, B);
+    assert_eq!(second_by_second(&mut wires)[1], [0]);
+    assert_eq!(wires.lost().map(|flight| flight.class), Some(Class::Bulk));
 }
