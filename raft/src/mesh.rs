@@ -81,8 +81,17 @@ type Done = Box<dyn FnOnce(Result<Bytes, Lost>) + Send>;
 pub(crate) struct Call {
     mesh: Arc<Mesh>,
     to: NodeId,
+    class: Class,
     id: u64,
     answer: oneshot::Receiver<Result<Bytes, Lost>>,
+}
+
+impl Call {
+    /// Whether the peer has answered something that was sent behind it. Until then the request may still be waiting
+    /// for a link that is full, where another like it would only make the queue longer.
+    pub fn is_overtaken(&self) -> bool {
+        self.mesh.lock().peers.get(&self.to).is_some_and(|peer| peer.answered[self.class as usize] > self.id)
+    }
 }
 
 impl Future for Call {
@@ -140,11 +149,13 @@ impl Buffer {
     }
 }
 
-/// Both by class: clients' calls may wait for a bet delay, and replication must not wait for them.
+/// All by class: clients' calls may wait for a bet delay, and replication must not wait for them.
 #[derive(Default)]
 struct Peer {
     buffers: [Buffer; Class::ALL.len()],
     pending: [BTreeMap<u64, Done>; Class::ALL.len()],
+    /// The number of the latest request that it has answered, whether or not anybody still waited.
+    answered: [u64; Class::ALL.len()],
 }
 
 #[derive(Default)]
@@ -152,6 +163,18 @@ struct Inner {
     peers: BTreeMap<NodeId, Peer>,
     next: u64,
     stats: MeshStatus,
+}
+
+impl Inner {
+    /// A reply has come. Who waits for it, if anybody does.
+    fn take_reply(&mut self, from: NodeId, header: Header) -> Option<Done> {
+        let (peer, class) = (self.peers.get_mut(&from)?, header.kind.class() as usize);
+        // Any higher number is of an earlier life.
+        if header.id <= self.next {
+            peer.answered[class] = peer.answered[class].max(header.id);
+        }
+        peer.pending[class].remove(&header.id)
+    }
 }
 
 /// One node's messages to its peers.
@@ -236,7 +259,7 @@ impl Mesh {
             // The caller may have given up.
             let _ = tx.send(result);
         });
-        Call { mesh: self.clone(), to, id, answer }
+        Call { mesh: self.clone(), to, class: kind.class(), id, answer }
     }
 
     /// Answers a request. An answer that is larger than any frame may be goes without its body: otherwise whoever has
@@ -287,8 +310,7 @@ impl Mesh {
         for (header, body) in Messages::of(frame) {
             count += 1;
             if header.reply {
-                let class = header.kind.class() as usize;
-                let done = self.lock().peers.get_mut(&from).and_then(|peer| peer.pending[class].remove(&header.id));
+                let done = self.lock().take_reply(from, header);
                 if let Some(done) = done {
                     done(Ok(body));
                 }

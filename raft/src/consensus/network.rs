@@ -44,13 +44,18 @@ const COMPANY: Duration = Duration::from_millis(2);
 /// A group that has sent an entry within this time is busy.
 const BUSY: Duration = Duration::from_millis(10);
 
+/// So often a stream waits once more for an append that may still be queued. One that is given up stays in the link's
+/// queue and is sent again behind itself, until nothing is answered in time any more. But not without end: openraft
+/// purges nothing that a stream has yet to send, and a link may be too thin for good.
+const REPRIEVES: u32 = 30;
+
 /// How to reach the peers of one group.
 #[derive(Clone)]
 pub(crate) struct Links {
     pub mesh: Arc<Mesh>,
     pub group: u16,
     pub answers: Arc<Answers>,
-    /// An append without an answer for this long ends the stream.
+    /// An append without an answer for this long ends the stream, but see [`REPRIEVES`].
     pub patience: Duration,
     pub snapshot_stall: Duration,
     pub snapshot_chunk: usize,
@@ -136,6 +141,7 @@ impl RaftNetworkV2<Types> for Link {
             input: Some(input),
             under_way: VecDeque::new(),
             alarm: Box::pin(timer::sleep(patience)),
+            reprieves: if mistake!("link.sends_again_what_is_queued") { 0 } else { REPRIEVES },
             held: None,
             entries_sent: None,
             pace: None,
@@ -216,6 +222,8 @@ struct Pipeline<'s, S> {
     /// Goes off no earlier than the oldest answer is overdue; looked at once per period, not set
     /// again for every request.
     alarm: Pin<Box<timer::Sleep>>,
+    /// What is left of [`REPRIEVES`].
+    reprieves: u32,
     /// A request without entries, which tells of a new commit index and can wait for the next one
     /// with entries: that tells of the same or a newer one.
     held: Option<(AppendEntriesRequest<Types>, Pin<Box<timer::Sleep>>)>,
@@ -276,8 +284,12 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Pipeline<'_, S> {
         let patience = self.link.links.patience;
         while self.alarm.as_mut().poll(cx).is_ready() {
             let due = match self.under_way.front() {
-                Some(oldest) if oldest.sent.at.elapsed() >= patience => return true,
-                Some(oldest) => oldest.sent.at + patience,
+                Some(oldest) if oldest.sent.at.elapsed() < patience => oldest.sent.at + patience,
+                Some(oldest) if self.reprieves == 0 || oldest.answer.is_overtaken() => return true,
+                Some(_) => {
+                    self.reprieves -= 1;
+                    Instant::now() + patience
+                }
                 None => Instant::now() + patience,
             };
             self.alarm.as_mut().reset(due);
@@ -386,6 +398,16 @@ mod tests {
         assert_eq!(mesh.status().pending, 1);
         drop(answers);
         assert_eq!(mesh.status().pending, 0);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_append_that_may_be_queued_is_waited_for_longer_and_not_for_ever() {
+        let (mut link, option) = (link(), RPCOption::new(Duration::from_secs(1)));
+        let (patience, began) = (link.links.patience, Instant::now());
+        let input = stream::iter([without_entries((0, 0))]);
+        let mut answers = link.stream_append(input, option).await.expect("it is connected");
+        assert!(matches!(timer::timeout(patience * 2 * REPRIEVES, answers.next()).await, Ok(Some(Err(_)))));
+        assert!(began.elapsed() > patience * REPRIEVES, "in virtual time");
     }
 
     #[tokio::test(start_paused = true)]

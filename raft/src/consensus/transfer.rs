@@ -22,14 +22,19 @@ use super::{
     network::Links,
     types::{RaftVote, Snapshot, SnapshotMeta, Types},
 };
-use crate::{ids::RaftId, limit, mesh::Kind, mistake, reached, seldom, timer};
+use crate::{
+    ids::RaftId,
+    limit,
+    mesh::{Call, Kind, Lost},
+    mistake, reached, seldom, timer,
+};
 
 /// "Go on from this offset."
 const MORE: u8 = 0;
 /// "Installed, or refused for a newer leader: here is my vote."
 const DONE: u8 = 1;
 
-/// A follower that has everything may take this many stall limits to install it.
+/// A follower that has everything may take this many stall limits to install it, and so may a chunk on a full link.
 const INSTALL_PATIENCE: u32 = 12;
 const RETRY: Duration = Duration::from_millis(100);
 
@@ -86,6 +91,20 @@ async fn read_for(links: &Links, target: RaftId, body: Body) -> Result<Bytes, St
     Err(again("the follower has only now come back"))
 }
 
+/// None, if a chunk has no answer in time. The `last` is installed first. Any other may be queued behind those of
+/// other groups: if all of them began anew for that, the queue would only grow.
+async fn answer_to(mut chunk: Call, last: bool, stall: Duration) -> Option<Result<Bytes, Lost>> {
+    for _ in 0..INSTALL_PATIENCE {
+        if let Ok(answer) = timer::timeout(stall, &mut chunk).await {
+            return Some(answer);
+        }
+        if !last && (chunk.is_overtaken() || mistake!("transfer.sends_again_what_is_queued")) {
+            break;
+        }
+    }
+    None
+}
+
 /// Sends a snapshot and waits until it is installed.
 pub(super) async fn send(
     links: &Links,
@@ -115,9 +134,8 @@ pub(super) async fn send(
             to.extend_from_slice(&chunk);
         });
         let last = end == whole.total;
-        let limit = links.snapshot_stall * if last { INSTALL_PATIENCE } else { 1 };
-        match timer::timeout(limit, call).await {
-            Ok(Ok(mut answer)) => match answer.try_get_u8() {
+        match answer_to(call, last, links.snapshot_stall).await {
+            Some(Ok(mut answer)) => match answer.try_get_u8() {
                 Ok(MORE) => {
                     let wanted = answer.try_get_u64_le().unwrap_or(u64::MAX);
                     if wanted > whole.total {
@@ -137,8 +155,8 @@ pub(super) async fn send(
                 }
                 _ => return Err(StreamingError::Unreachable(Unreachable::from_string("the snapshot was refused"))),
             },
-            Ok(Err(_)) => timer::sleep(RETRY).await,
-            Err(_) => {}
+            Some(Err(_)) => timer::sleep(RETRY).await,
+            None => {}
         }
         if moved.elapsed() > links.snapshot_stall && !last {
             return Err(StreamingError::Unreachable(Unreachable::from_string("the snapshot transfer does not move")));

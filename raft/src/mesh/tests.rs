@@ -216,3 +216,19 @@ fn a_frame_that_is_not_understood_does_no_harm() {
         mesh.receive(NodeId(2), frame.into(), |incoming| panic!("{incoming:?}"));
     }
 }
+
+#[test]
+fn a_call_is_overtaken_only_by_a_later_one_of_its_class_and_of_this_life() {
+    let (_, mesh) = mesh();
+    let ask = |kind| mesh.call(NodeId(2), kind, 0, |_| {});
+    let (earlier, call) = (ask(Kind::Append).id, ask(Kind::Append));
+    let (bulk, later) = (ask(Kind::Volume).id, ask(Kind::Time).id);
+    let is_overtaken_after = |(kind, id)| {
+        let mut frame = Vec::new();
+        Header { kind, reply: true, group: 0, id }.write(&mut frame, |_| {});
+        mesh.receive(NodeId(2), frame.into(), |_| {});
+        call.is_overtaken()
+    };
+    let replies = [(Kind::Volume, bulk), (Kind::Time, later + 1), (Kind::Time, later), (Kind::Append, earlier)];
+    assert_eq!(replies.map(is_overtaken_after), [false, false, true, true]);
+}

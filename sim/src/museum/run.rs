@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 58] = [
+const PLANS: [&str; 60] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -27,6 +27,7 @@ const PLANS: [&str; 58] = [
     include_str!("../../corpus/directory-wiped-twice-in-a-second.plan"),
     include_str!("../../corpus/feed-in-a-minority-ends.plan"),
     include_str!("../../corpus/feed-that-gets-no-image-ends.plan"),
+    include_str!("../../corpus/follower-catches-up-over-a-thin-link.plan"),
     include_str!("../../corpus/follower-is-sent-no-entries-behind-a-gap.plan"),
     include_str!("../../corpus/follower-keeps-to-whoever-told-it.plan"),
     include_str!("../../corpus/format-waits-for-those-who-are-down.plan"),
@@ -63,6 +64,7 @@ const PLANS: [&str; 58] = [
     include_str!("../../corpus/reduction-that-makes-no-sense-is-refused.plan"),
     include_str!("../../corpus/replica-lost-twice-in-a-second-and-then-wiped.plan"),
     include_str!("../../corpus/replica-that-cannot-write-knows-that-it-is-behind.plan"),
+    include_str!("../../corpus/snapshot-gets-through-a-thin-link.plan"),
     include_str!("../../corpus/snapshot-of-a-peer-is-missed-when-it-is-lost.plan"),
     include_str!("../../corpus/starved-node-moves-no-cells-between-others.plan"),
     include_str!("../../corpus/stream-leaves-a-leader-whom-its-peers-have-lost.plan"),
