@@ -68,7 +68,7 @@ impl Source {
     /// Whether what changes now would be seen here.
     fn is_in_touch(&self) -> bool {
         match self {
-            Self::Here(desk) => !desk.group().is_halted() && desk.group().is_led() && !desk.group().is_behind(),
+            Self::Here(desk) => !desk.group().is_halted() && desk.group().is_up_to_date(),
             Self::Elsewhere(relay) => relay.is_told(),
         }
     }

@@ -265,15 +265,15 @@ impl Exchange {
     /// What this replica tells another node of its cell's changes.
     ///
     /// # Errors
-    /// When it is behind, or has nothing to tell and hears of no leader either: others may know more.
+    /// When it is behind, or has nothing to tell and cannot be sure that nothing has happened: others may know more.
     pub(super) async fn tell(&self, cell: CellId, after: Option<u64>) -> Result<Told, Failure> {
         let desk = self.desk(cell)?;
         if desk.group().is_behind() {
             return Err(Failure::NotLeader(None));
         }
-        let led = desk.group().is_led();
+        let was_up_to_date = desk.group().is_up_to_date();
         let told = desk.recent.since(after).await;
-        if after == Some(told.through) && !led && !desk.group().is_led() {
+        if after == Some(told.through) && !was_up_to_date && !desk.group().is_up_to_date() {
             return Err(Failure::NotLeader(None));
         }
         Ok(told)

@@ -16,6 +16,14 @@ impl Engine {
         self.arrears().is_behind(self.applied())
     }
 
+    /// Whether it has applied an entry of the present term. Before he has committed one, a leader who was started anew
+    /// does not know himself how much is committed, and nobody seems to be behind.
+    pub fn has_reached_its_term(&self) -> bool {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        metrics.last_applied.is_some_and(|id| id.leader_id.term == metrics.current_term)
+    }
+
     pub(super) fn hear_of_commit(&self, index: u64) {
         self.arrears().told(index, self.applied(), self.election * 2);
     }

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 60] = [
+const PLANS: [&str; 61] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -27,6 +27,7 @@ const PLANS: [&str; 60] = [
     include_str!("../../corpus/directory-wiped-twice-in-a-second.plan"),
     include_str!("../../corpus/feed-in-a-minority-ends.plan"),
     include_str!("../../corpus/feed-that-gets-no-image-ends.plan"),
+    include_str!("../../corpus/feed-under-a-leader-who-commits-nothing-ends.plan"),
     include_str!("../../corpus/follower-catches-up-over-a-thin-link.plan"),
     include_str!("../../corpus/follower-is-sent-no-entries-behind-a-gap.plan"),
     include_str!("../../corpus/follower-keeps-to-whoever-told-it.plan"),

@@ -102,6 +102,14 @@ impl<M: Machine> Group<M> {
         self.engine().is_some_and(Engine::is_behind)
     }
 
+    /// Whether what this replica has is the cell's present state, but for a moment: it hears a leader who has committed
+    /// something, and keeps up with him.
+    pub fn is_up_to_date(&self) -> bool {
+        let can_tell =
+            |engine: &Engine| engine.has_reached_its_term() || mistake!("feed.trusts_a_leader_who_commits_nothing");
+        self.is_led() && self.engine().is_some_and(can_tell) && !self.is_behind()
+    }
+
     pub fn status(&self) -> CellStatus {
         let outbox = self.read(|replica| replica.outbox_depths().map(|(to, depth, _)| (to, depth)).collect());
         let applied = self.shared.applied();

@@ -263,6 +263,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "The first change after an image is taken for one that the image has." },
     Exhibit { name: "feed.gap_not_told", layer: "feeds", level: Cluster, oracle: "Feed", also: &[], needs: &[Feeds, Snapshots, Partitions],
         what: "Nobody who follows a market hears that its replica jumped." },
+    Exhibit { name: "feed.trusts_a_leader_who_commits_nothing", layer: "feeds", level: Plan, oracle: "Feed", also: &[], needs: &[],
+        what: "A node that was started anew shows old odds for as long as it hears a leader who knows no better." },
     Exhibit { name: "feed.goes_on_out_of_touch", layer: "feeds", level: Cluster, oracle: "Feed", also: &[], needs: &[Feeds, ShortHanded],
         what: "A node that is cut off keeps its followers, who go on seeing the odds of when that began." },
     Exhibit { name: "feed.waits_long_for_an_image", layer: "feeds", level: Plan, oracle: "Feed", also: &[], needs: &[],
