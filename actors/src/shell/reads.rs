@@ -361,13 +361,14 @@ impl Exchange {
     }
 
     /// Whether this node has applied what it knows the meta cell to have committed. Before that, a
-    /// token that is unknown here may be a good one. A leader that is only remembered has told it nothing yet.
+    /// token that is unknown here may be a good one. A leader that is only remembered has told it nothing yet, and
+    /// neither has one who has committed nothing.
     pub fn knows_tokens(&self) -> bool {
         let Some(meta) = self.host.cell(CellId::META) else { return false };
         let status = meta.status();
         let founded = meta.read(|replica| replica.machine().meta().founding().is_some());
-        let behind = meta.is_behind() && !mistake!("tokens.known_while_behind");
-        let up_to_date = meta.is_led() && !behind && status.applied >= status.committed;
+        let keeps_up = meta.is_up_to_date() || (mistake!("tokens.known_while_behind") && meta.is_led());
+        let up_to_date = keeps_up && status.applied >= status.committed;
         founded && (up_to_date || mistake!("tokens.known_too_soon"))
     }
 

@@ -1,10 +1,11 @@
-//! What a token is good for once it is revoked. Time is virtual here: a sleep is the lease that is tested.
+//! What a token is good for once it is revoked. Time is virtual here: a sleep is the lease that is tested,
+//! or the step between two looks at what must hold all the time.
 
 use std::time::Duration;
 
 use futures::future::join_all;
 use stakehold_actors::api::{ApiError, Principal::Operator};
-use stakehold_raft::CellId;
+use stakehold_raft::{CellId, disk::Faults};
 use tokio::time::{sleep, timeout};
 
 use crate::{support::Cluster, until};
@@ -67,6 +68,31 @@ async fn who_is_cut_off_with_his_leader_is_not_led_and_has_no_lease() {
         assert_eq!(cluster.exchange(node).principal(&STOLEN), Some(Operator));
         assert_eq!(cluster.exchange(node).wait_for_token_lease().await, Err(ApiError::Unavailable));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn after_a_power_loss_nobody_takes_a_good_token_for_unknown() {
+    // So many that a log no longer notes of each that it is committed.
+    const LAST: u8 = 80;
+    let (mut cluster, _) = with_two_tokens(3).await;
+    cluster.found().await;
+    for token in 1..=LAST {
+        cluster.exchange(1).create_token(Operator, [token; 32]).await.unwrap();
+    }
+    for node in 1..=3 {
+        cluster.crash(node).await;
+    }
+    let sync = Duration::from_millis(20);
+    for node in 1..=3 {
+        cluster.boot(node).await;
+        cluster.disk(node).set_faults(Faults { sync_delay: (sync, sync), ..Faults::default() });
+    }
+    let knowing = || (1..=3).map(|node| cluster.exchange(node)).filter(|exchange| exchange.knows_tokens());
+    for _ in 0..2_000 {
+        sleep(sync / 4).await;
+        assert!(knowing().all(|exchange| exchange.principal(&[LAST; 32]).is_some()));
+    }
+    assert_eq!(knowing().count(), 3);
 }
 
 #[tokio::test(start_paused = true)]
