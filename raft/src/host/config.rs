@@ -71,7 +71,8 @@ pub struct HostConfig {
     pub max_pending: usize,
     /// How long an acknowledgement may wait for an entry to ride on before it gets its own.
     pub idle_ack: Duration,
-    /// A snapshot transfer without progress for this long is given up.
+    /// A snapshot transfer without progress for this long is given up. A chunk that may still be queued on its link,
+    /// or is being installed, has twelve times as long.
     pub snapshot_stall: Duration,
     /// Bytes in one chunk of a snapshot transfer.
     pub snapshot_chunk: usize,

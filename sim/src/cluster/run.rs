@@ -96,7 +96,7 @@ const READY_US: u64 = 1_000_000;
 /// After it ended itself, or failed to start, a node is started again by whoever watches over it.
 const RESTART_US: u64 = 500_000;
 
-/// A snapshot's transfer that makes no progress for so long is given up.
+/// Every node's [`HostConfig::snapshot_stall`].
 const SNAPSHOT_STALL: Duration = Duration::from_secs(2);
 
 /// What became of a run.

@@ -1,8 +1,8 @@
 //! L1, of histories: every replica keeps all of its cell's, though they rot under all nodes that run.
 //!
-//! A volume decays on one replica at a time, so every quorum has it, and that is an excuse for nothing. Unlike
-//! [other decay](super::decay) it stays when its node ends. Where nothing else destroys data, it decays on all
-//! replicas but one as well: then whoever fetches it is told by some that they do not have it either.
+//! Mostly a volume decays on one replica at a time, so every quorum has it, and that is an excuse for nothing. Where
+//! nothing else destroys data it may decay on all but one: from then on a history may be out of reach while a node or a
+//! link is away. Unlike [other decay](super::decay) it stays when its node ends.
 
 use std::collections::{BTreeMap, BTreeSet};
 
