@@ -4,12 +4,14 @@
 //! when they are committed, and answers peers. How openraft must be set, and why, is in
 //! [`Engine::start`]; what it stores is in [`log`] and [`applier`], how it speaks in [`network`], and when in
 //! [`heartbeat`]; who has answered it in [`answers`]; how long its peers may be silent in [`leases`]; how it begins in
-//! [`founding`]; whether it keeps up in [`arrears`]; who leads in [`leadership`]. What must never live here: when to
-//! propose, who waits for what, and anything of betting.
+//! [`founding`]; whether it keeps up in [`arrears`]; what a follower lacks in [`sounding`], and how that is sent in
+//! [`backlog`]; who leads in [`leadership`]. What must never live here: when to propose, who waits for what, and
+//! anything of betting.
 
 mod answers;
 mod applier;
 mod arrears;
+mod backlog;
 mod body;
 mod codec;
 mod founding;
@@ -20,6 +22,7 @@ mod log;
 mod members;
 mod network;
 mod runtime;
+mod sounding;
 mod state;
 mod transfer;
 mod types;
@@ -71,7 +74,7 @@ use crate::{
 
 /// Appends that may wait for this replica's disk. A leader has far fewer under way, but begins again when they take
 /// too long: on a disk without any room they would be more and more.
-const APPENDS_WAITING: usize = 4 * network::WINDOW;
+const APPENDS_WAITING: usize = 4 * backlog::WINDOW;
 
 /// What a group is started with.
 pub(crate) struct Start {
@@ -191,7 +194,8 @@ impl Engine {
                 config.enable_elect = false;
             }
             let applier = applier::Applier::new(cell, replica, (snapshots, archive));
-            let raft = with_entropy(entropy, Raft::new(id, Arc::new(config), links, log, applier));
+            let network = network::Network { links, log: log.clone() };
+            let raft = with_entropy(entropy, Raft::new(id, Arc::new(config), network, log, applier));
             let raft = raft.await.map_err(|e| e.to_string())?;
             Ok(Self {
                 id,

@@ -177,6 +177,7 @@ impl<M: Machine> Host<M> {
                     mesh: mesh.clone(),
                     group: cell.0,
                     answers: Arc::default(),
+                    heartbeat: config.heartbeat,
                     patience: config.election.1 * 2,
                     snapshot_stall: config.snapshot_stall,
                     snapshot_chunk: config.snapshot_chunk,
@@ -437,8 +438,8 @@ struct Inlet<M: Machine> {
 }
 
 impl<M: Machine> Inbound for Inlet<M> {
-    fn frame(&self, from: NodeId, _class: Class, frame: Bytes) {
-        self.host.mesh.receive(from, frame, |incoming| self.host.take(incoming));
+    fn frame(&self, from: NodeId, class: Class, frame: Bytes) {
+        self.host.mesh.receive(from, class, frame, |incoming| self.host.take(incoming));
     }
 
     fn disconnected(&self, from: NodeId, classes: &[Class]) {

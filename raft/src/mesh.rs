@@ -121,10 +121,11 @@ pub(crate) struct Incoming {
     pub reply: ReplyTo,
 }
 
-/// Where an answer goes.
+/// Where an answer goes: back the way its request came, so that one broken connection tells of the loss of either.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReplyTo {
     to: NodeId,
+    class: Class,
     kind: Kind,
     group: u16,
     id: u64,
@@ -167,13 +168,14 @@ struct Inner {
 
 impl Inner {
     /// A reply has come. Who waits for it, if anybody does.
-    fn take_reply(&mut self, from: NodeId, header: Header) -> Option<Done> {
-        let (peer, class) = (self.peers.get_mut(&from)?, header.kind.class() as usize);
+    fn take_reply(&mut self, from: NodeId, class: Class, header: Header) -> Option<Done> {
+        let (peer, class) = (self.peers.get_mut(&from)?, class as usize);
         // Any higher number is of an earlier life.
         if header.id <= self.next {
             peer.answered[class] = peer.answered[class].max(header.id);
         }
-        peer.pending[class].remove(&header.id)
+        // An older program answers every kind in its usual class.
+        peer.pending[class].remove(&header.id).or_else(|| peer.pending[Class::Bulk as usize].remove(&header.id))
     }
 }
 
@@ -219,6 +221,18 @@ impl Mesh {
         write: impl FnOnce(&mut Vec<u8>),
         done: impl FnOnce(Result<Bytes, Lost>) + Send + 'static,
     ) -> u64 {
+        self.request_as(kind.class(), to, kind, group, write, done)
+    }
+
+    fn request_as(
+        &self,
+        class: Class,
+        to: NodeId,
+        kind: Kind,
+        group: u16,
+        write: impl FnOnce(&mut Vec<u8>),
+        done: impl FnOnce(Result<Bytes, Lost>) + Send + 'static,
+    ) -> u64 {
         if !self.net.connected(to) {
             done(Err(Lost::NotConnected));
             return 0;
@@ -226,7 +240,6 @@ impl Mesh {
         let mut guard = self.lock();
         let inner = &mut *guard;
         let peer = inner.peers.entry(to).or_default();
-        let class = kind.class();
         if peer.pending[class as usize].len() >= self.max_pending {
             drop(guard);
             done(Err(Lost::Busy));
@@ -254,12 +267,24 @@ impl Mesh {
 
     /// Asks `to` and waits. Dropping what is returned gives up.
     pub fn call(self: &Arc<Self>, to: NodeId, kind: Kind, group: u16, write: impl FnOnce(&mut Vec<u8>)) -> Call {
+        self.call_as(kind.class(), to, kind, group, write)
+    }
+
+    /// The same, in the usual class of its kind or as bulk.
+    pub fn call_as(
+        self: &Arc<Self>,
+        class: Class,
+        to: NodeId,
+        kind: Kind,
+        group: u16,
+        write: impl FnOnce(&mut Vec<u8>),
+    ) -> Call {
         let (tx, answer) = oneshot::channel();
-        let id = self.request(to, kind, group, write, move |result| {
+        let id = self.request_as(class, to, kind, group, write, move |result| {
             // The caller may have given up.
             let _ = tx.send(result);
         });
-        Call { mesh: self.clone(), to, class: kind.class(), id, answer }
+        Call { mesh: self.clone(), to, class, id, answer }
     }
 
     /// Answers a request. An answer that is larger than any frame may be goes without its body: otherwise whoever has
@@ -268,7 +293,7 @@ impl Mesh {
         let mut guard = self.lock();
         let inner = &mut *guard;
         let peer = inner.peers.entry(to.to).or_default();
-        let class = to.kind.class();
+        let class = to.class;
         let header = Header { kind: to.kind, reply: true, group: to.group, id: to.id };
         let buffer = &mut peer.buffers[class as usize];
         let before = buffer.bytes.len();
@@ -304,19 +329,19 @@ impl Mesh {
     }
 
     /// Takes a frame apart: answers go to whoever waits, the rest to `sink`, in order.
-    pub fn receive(&self, from: NodeId, frame: Bytes, mut sink: impl FnMut(Incoming)) {
+    pub fn receive(&self, from: NodeId, class: Class, frame: Bytes, mut sink: impl FnMut(Incoming)) {
         self.lock().stats.frames_received += 1;
         let mut count = 0;
         for (header, body) in Messages::of(frame) {
             count += 1;
             if header.reply {
-                let done = self.lock().take_reply(from, header);
+                let done = self.lock().take_reply(from, class, header);
                 if let Some(done) = done {
                     done(Ok(body));
                 }
             } else {
                 let Header { kind, group, id, .. } = header;
-                sink(Incoming { from, kind, group, body, reply: ReplyTo { to: from, kind, group, id } });
+                sink(Incoming { from, kind, group, body, reply: ReplyTo { to: from, class, kind, group, id } });
             }
         }
         self.lock().stats.messages_received += count;

@@ -66,7 +66,7 @@ pub enum Class {
     Raft = 0,
     /// Requests of clients and their answers.
     Request = 1,
-    /// Snapshots and other bulk.
+    /// Snapshots, volumes, and entries that a follower has missed.
     Bulk = 2,
 }
 

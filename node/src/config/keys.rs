@@ -73,7 +73,7 @@ pub const KEYS: &[Key] = &[
     bytes("mesh.frame_bytes", "16777216", "Largest message between nodes; the same on all of them"),
     bytes("mesh.raft_queue_bytes", "67108864", "Replication traffic queued per peer"),
     bytes("mesh.request_queue_bytes", "16777216", "Forwarded requests queued per peer"),
-    bytes("mesh.bulk_queue_bytes", "33554432", "Snapshots queued per peer"),
+    bytes("mesh.bulk_queue_bytes", "33554432", "Snapshots and missed entries queued per peer"),
     key(
         "raft.heartbeat_ms",
         Kind::Integer { min: 10, max: 10_000 },

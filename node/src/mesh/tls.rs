@@ -21,7 +21,7 @@ use crate::pki::{self, Credentials};
 
 /// Raft, messages between cells, forwarded requests.
 pub const ALPN_MESH: &[u8] = b"stakehold-mesh/1";
-/// Snapshots: streams of one connection share congestion control, so bulk has its own.
+/// What a node catches up with: streams of one connection share congestion control, so bulk has its own.
 pub const ALPN_BULK: &[u8] = b"stakehold-bulk/1";
 /// Clients of the exchange.
 pub const ALPN_CLIENT: &[u8] = b"stakehold-client/1";

@@ -1,4 +1,4 @@
-//! What a leader's followers have answered, and when that was sent.
+//! What a leader's followers have answered, and when that was sent; and how far their backlogs go.
 //!
 //! openraft keeps such a record, too, and takes an answer for one to all appends that end at the same entry. An append
 //! without entries, which tells of a new commit index, so counts as answered when the one before it is, and that may
@@ -37,6 +37,8 @@ pub(crate) struct Answers {
     last: watch::Sender<BTreeMap<RaftId, Sent>>,
     /// The last append that each replica's node has turned away.
     refusals: Mutex<BTreeMap<RaftId, Sent>>,
+    /// What was committed when each replica was last sent a [backlog](super::backlog).
+    backlogs: Mutex<BTreeMap<RaftId, u64>>,
 }
 
 impl Answers {
@@ -69,6 +71,19 @@ impl Answers {
 
     fn refusals(&self) -> MutexGuard<'_, BTreeMap<RaftId, Sent>> {
         self.refusals.lock().expect("no code that holds this lock panics")
+    }
+
+    pub(super) fn sending_backlog(&self, to: RaftId, committed: u64) {
+        self.backlogs().insert(to, committed);
+    }
+
+    /// The index with which a replica has all of its last backlog.
+    pub(super) fn end_of_backlog(&self, id: RaftId) -> u64 {
+        self.backlogs().get(&id).copied().unwrap_or(0)
+    }
+
+    fn backlogs(&self) -> MutexGuard<'_, BTreeMap<RaftId, u64>> {
+        self.backlogs.lock().expect("no code that holds this lock panics")
     }
 
     /// A read begins. Its number, for [`confirmed`](Self::confirmed).

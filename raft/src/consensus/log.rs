@@ -154,6 +154,11 @@ impl GroupLog {
         self.mem().entries.push_back(first);
     }
 
+    /// One look at the entries, during which none changes.
+    pub(super) fn with_entries<T>(&self, look: impl FnOnce(&VecDeque<RaftEntry>) -> T) -> T {
+        look(&self.mem().entries)
+    }
+
     /// Bytes that all its entries take in the write-ahead log, or a few more.
     pub fn bytes(&self) -> u64 {
         self.mem().entries.iter().map(|entry| bytes_of(&codec::entry_body(entry))).sum()

@@ -82,6 +82,12 @@ impl Engine {
         self.answers.refuses(id, self.election * 2)
     }
 
+    /// On the leader: whether that replica, with all entries up to `matched`, still waits for some that go as bulk.
+    /// However few they are, a hand-over would be there before them.
+    pub fn is_catching_up(&self, id: RaftId, matched: u64) -> bool {
+        matched < self.answers.end_of_backlog(id) && !mistake!("lead.handed_over_before_the_backlog")
+    }
+
     /// Whether this replica knows a later incarnation of the same node's replica: then what the
     /// earlier one says was said before it lost what it knew, and counts for nothing.
     pub(super) fn is_superseded(&self, speaker: RaftId) -> bool {

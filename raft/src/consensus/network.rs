@@ -11,7 +11,11 @@ use std::{
 };
 
 use bytes::Bytes;
-use futures::{FutureExt, Stream, future::BoxFuture, stream::BoxStream};
+use futures::{
+    FutureExt, Stream, StreamExt,
+    future::BoxFuture,
+    stream::{self, BoxStream},
+};
 use openraft::{
     EmptyNode, RaftNetworkFactory, RaftNetworkV2,
     errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable},
@@ -25,18 +29,19 @@ use tokio::time::Instant;
 
 use super::{
     answers::{Answers, Sent},
+    backlog::{Way, is_backlog},
     body::Body,
-    codec, transfer,
+    codec,
+    log::GroupLog,
+    sounding::Sounding,
+    transfer,
     types::{RaftVote, Snapshot, Types},
 };
 use crate::{
     ids::RaftId,
     mesh::{Call, Kind, Lost, Mesh},
-    mistake, timer,
+    mistake, reached, timer,
 };
-
-/// Appends under way to one follower.
-pub(super) const WINDOW: usize = 64;
 
 /// After an entry, the commit index waits this long for the next one to travel with, and as long as entries were
 /// apart lately, if they come quickly. It halves the messages of a busy group; its followers apply that much later.
@@ -55,23 +60,34 @@ pub(crate) struct Links {
     pub mesh: Arc<Mesh>,
     pub group: u16,
     pub answers: Arc<Answers>,
+    /// A stream that has sent no entries for this long has paused.
+    pub heartbeat: Duration,
     /// An append without an answer for this long ends the stream, but see [`REPRIEVES`].
     pub patience: Duration,
     pub snapshot_stall: Duration,
     pub snapshot_chunk: usize,
 }
 
-impl RaftNetworkFactory<Types> for Links {
+/// What openraft makes a group's links with.
+pub(super) struct Network {
+    pub links: Links,
+    pub log: GroupLog,
+}
+
+impl RaftNetworkFactory<Types> for Network {
     type Network = Link;
 
     async fn new_client(&mut self, target: RaftId, _node: &EmptyNode) -> Link {
-        Link { links: self.clone(), target }
+        let sounding =
+            if mistake!("link.sends_what_he_has") { Sounding::Over } else { Sounding::New(self.log.clone()) };
+        Link { links: self.links.clone(), target, sounding }
     }
 }
 
 pub(crate) struct Link {
     links: Links,
     target: RaftId,
+    sounding: Sounding,
 }
 
 fn lost(why: Lost) -> RPCError<Types> {
@@ -85,7 +101,53 @@ fn unanswered(what: &str) -> RPCError<Types> {
     RPCError::Unreachable(Unreachable::from_string(format!("no usable answer to {what}")))
 }
 
+/// What has become of one append.
+type Appended = Result<StreamAppendResult<Types>, RPCError<Types>>;
+
 impl Link {
+    fn pipeline<S>(&self, input: S) -> Pipeline<'_, S> {
+        Pipeline {
+            link: self,
+            input: Some(input),
+            under_way: VecDeque::new(),
+            way: Way::Live,
+            alarm: Box::pin(timer::sleep(self.links.patience)),
+            reprieves: if mistake!("link.sends_again_what_is_queued") { 0 } else { REPRIEVES },
+            held: None,
+            entries_sent: None,
+            pace: None,
+            stood_still: false,
+            failed: false,
+        }
+    }
+
+    /// The answers to a stream, while the [sounding](super::sounding) may spare some of its first request.
+    async fn sound<S>(&mut self, mut input: S) -> BoxStream<'_, Appended>
+    where
+        S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
+    {
+        let Some(mut first) = input.next().await else { return stream::empty().boxed() };
+        let questions = self.sounding.questions(&first);
+        let answers: Vec<Appended> = self.pipeline(stream::iter(questions)).collect().await;
+        let mut found = None;
+        for answer in answers {
+            match answer {
+                Ok(Ok(matching)) => found = matching,
+                Ok(Err(StreamAppendError::Conflict(_))) => {}
+                failure => return stream::iter([failure]).boxed(),
+            }
+        }
+        if let Some(found) = found {
+            self.sounding = Sounding::Found(found);
+        }
+        if self.sounding.spares(&mut first) {
+            reached!("link.spared_what_he_has");
+            // openraft begins another stream for what is left.
+            return stream::iter([Ok(Ok(first.prev_log_id))]).boxed();
+        }
+        self.pipeline(stream::iter([first]).chain(input)).boxed()
+    }
+
     async fn call(
         &self,
         kind: Kind,
@@ -131,24 +193,15 @@ impl RaftNetworkV2<Types> for Link {
         &'s mut self,
         input: S,
         _option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<Types>, RPCError<Types>>>, RPCError<Types>>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Appended>, RPCError<Types>>>
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
     {
-        let patience = self.links.patience;
-        let pipeline = Pipeline {
-            link: self,
-            input: Some(input),
-            under_way: VecDeque::new(),
-            alarm: Box::pin(timer::sleep(patience)),
-            reprieves: if mistake!("link.sends_again_what_is_queued") { 0 } else { REPRIEVES },
-            held: None,
-            entries_sent: None,
-            pace: None,
-            stood_still: false,
-            failed: false,
+        let answers = match self.sounding {
+            Sounding::Over => self.pipeline(input).boxed(),
+            _ => self.sound(input).flatten_stream().boxed(),
         };
-        async move { Ok(Box::pin(pipeline) as BoxStream<'s, _>) }.boxed()
+        async move { Ok(answers) }.boxed()
     }
 
     async fn vote(
@@ -219,6 +272,7 @@ struct Pipeline<'s, S> {
     link: &'s Link,
     input: Option<S>,
     under_way: VecDeque<UnderWay>,
+    way: Way,
     /// Goes off no earlier than the oldest answer is overdue; looked at once per period, not set
     /// again for every request.
     alarm: Pin<Box<timer::Sleep>>,
@@ -237,8 +291,14 @@ struct Pipeline<'s, S> {
 
 impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Pipeline<'_, S> {
     fn send(&mut self, request: &AppendEntriesRequest<Types>) {
-        let Link { links, target } = self.link;
-        let answer = links.mesh.call(target.node(), Kind::Append, links.group, |to| {
+        let Link { links, target, .. } = self.link;
+        let paused = self.pace.is_none_or(|pace| pace >= links.heartbeat);
+        self.way = self.way.next(is_backlog(request), self.under_way.len(), paused);
+        if let (Way::CatchingUp, Some(committed)) = (self.way, request.leader_commit) {
+            reached!("link.backlog_as_bulk");
+            links.answers.sending_backlog(*target, committed.index);
+        }
+        let answer = links.mesh.call_as(self.way.class(), target.node(), Kind::Append, links.group, |to| {
             codec::put_target(to, *target);
             codec::put_append(to, request);
         });
@@ -299,14 +359,14 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Pipeline<'_, S> {
 }
 
 impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Stream for Pipeline<'_, S> {
-    type Item = Result<StreamAppendResult<Types>, RPCError<Types>>;
+    type Item = Appended;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         let this = &mut *self;
         if this.failed {
             return Poll::Ready(None);
         }
-        while this.under_way.len() < WINDOW {
+        while this.under_way.len() < this.way.window() {
             let Some(input) = &mut this.input else { break };
             match Pin::new(input).poll_next(cx) {
                 Poll::Ready(Some(request)) if this.is_stuck(&request) => {
@@ -347,8 +407,6 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Stream for Pipeline<
 
 #[cfg(test)]
 mod tests {
-    use futures::{StreamExt, stream};
-
     use super::*;
     use crate::{
         ids::NodeId,
@@ -373,11 +431,12 @@ mod tests {
             mesh: Arc::new(Mesh::new(Arc::new(Silent), Arc::default(), 4, 0)),
             group: 0,
             answers: Arc::default(),
+            heartbeat: Duration::from_millis(100),
             patience: Duration::from_secs(1),
             snapshot_stall: Duration::from_secs(5),
             snapshot_chunk: 1_024,
         };
-        Link { links, target: RaftId::new(NodeId(2), 0) }
+        Link { links, target: RaftId::new(NodeId(2), 0), sounding: Sounding::Over }
     }
 
     fn without_entries((prev, committed): (u64, u64)) -> AppendEntriesRequest<Types> {

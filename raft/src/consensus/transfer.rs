@@ -299,6 +299,7 @@ mod tests {
             mesh: Arc::new(Mesh::new(wire.clone(), Arc::default(), 4, 0)),
             group: 0,
             answers: Arc::default(),
+            heartbeat: Duration::from_millis(100),
             patience: Duration::from_secs(1),
             snapshot_stall: Duration::from_secs(5),
             snapshot_chunk: 1_024,

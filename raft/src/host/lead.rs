@@ -211,7 +211,7 @@ fn heir<'a, M: Machine>(
         // While an incarnation is being replaced, its successor.
         let id = facts.members.target().into_iter().rfind(|id| id.node() == *node)?;
         let matched = facts.matched.get(&id)?;
-        let near = facts.last_log.saturating_sub(*matched) <= NEAR;
+        let near = facts.last_log.saturating_sub(*matched) <= NEAR && !engine.is_catching_up(id, *matched);
         // In a quiet cell, who needs a snapshot, has halted or has lost his disk stays near. Each hand-over to him costs
         // an election, which also ends whatever he is being sent.
         let needs_snapshot = *matched < facts.purged && !mistake!("lead.handed_to_who_needs_a_snapshot");

@@ -50,6 +50,7 @@ impl Kind {
         })
     }
 
+    /// In which it usually travels.
     pub fn class(self) -> Class {
         match self {
             Kind::Append | Kind::Vote | Kind::PreVote | Kind::Transfer | Kind::Deliver | Kind::Join | Kind::Time => {

@@ -1,5 +1,7 @@
 use std::sync::Mutex;
 
+use futures::FutureExt;
+
 use super::*;
 
 #[derive(Default)]
@@ -66,8 +68,8 @@ fn what_gathers_in_a_turn_is_one_frame_per_class() {
     // The other side answers in its own order, and both answers travel together.
     let (other_wire, other) = self::mesh();
     let mut got = Vec::new();
-    for (_, _, frame) in &sent {
-        other.receive(NodeId(1), frame.clone(), |incoming| got.push(incoming));
+    for (_, class, frame) in &sent {
+        other.receive(NodeId(1), *class, frame.clone(), |incoming| got.push(incoming));
     }
     assert_eq!(
         got.iter().map(|i| (i.kind, i.group)).collect::<Vec<_>>(),
@@ -78,8 +80,8 @@ fn what_gathers_in_a_turn_is_one_frame_per_class() {
         other.reply(incoming.reply, |body| body.push(incoming.group as u8));
     }
     other.flush();
-    for (_, _, frame) in other_wire.sent.lock().unwrap().iter() {
-        mesh.receive(NodeId(2), frame.clone(), |_| panic!("only answers"));
+    for (_, class, frame) in other_wire.sent.lock().unwrap().iter() {
+        mesh.receive(NodeId(2), *class, frame.clone(), |_| panic!("only answers"));
     }
     let order: Vec<u16> = answers.lock().unwrap().iter().map(|a| a.0).collect();
     assert_eq!(order, [8, 7, 9]);
@@ -131,8 +133,8 @@ fn replies_are_kept_until_there_is_room_for_them() {
         mesh.flush();
     }
     let mut got = Vec::new();
-    for (_, _, frame) in mem::take(&mut *wire.sent.lock().unwrap()) {
-        other.receive(NodeId(1), frame, |incoming| got.push(incoming));
+    for (_, class, frame) in mem::take(&mut *wire.sent.lock().unwrap()) {
+        other.receive(NodeId(1), class, frame, |incoming| got.push(incoming));
     }
     full(&other_wire, true);
     // Replies and requests are in one frame, and only these are lost with it.
@@ -146,8 +148,8 @@ fn replies_are_kept_until_there_is_room_for_them() {
     full(&other_wire, false);
     other.reply(got[2].reply, |body| body.push(2));
     other.flush();
-    for (_, _, frame) in mem::take(&mut *other_wire.sent.lock().unwrap()) {
-        mesh.receive(NodeId(2), frame, |_| panic!("only answers"));
+    for (_, class, frame) in mem::take(&mut *other_wire.sent.lock().unwrap()) {
+        mesh.receive(NodeId(2), class, frame, |_| panic!("only answers"));
     }
     let answered = [0, 1, 2].map(|group| (group, Ok(Bytes::from(vec![group as u8]))));
     assert_eq!(answers.lock().unwrap()[..], answered);
@@ -171,8 +173,8 @@ fn a_reply_that_no_frame_has_room_for_goes_without_its_body_and_is_in_nobodys_wa
     (0..4).for_each(|group| ask(&mesh, &answers, group, Kind::Append));
     mesh.flush();
     let mut got = Vec::new();
-    for (_, _, frame) in mem::take(&mut *wire.sent.lock().unwrap()) {
-        other.receive(NodeId(1), frame, |incoming| got.push(incoming));
+    for (_, class, frame) in mem::take(&mut *wire.sent.lock().unwrap()) {
+        other.receive(NodeId(1), class, frame, |incoming| got.push(incoming));
     }
     *other_wire.small.lock().unwrap() = true;
     for (incoming, len) in got.iter().zip([20, SMALL, 20, 20]) {
@@ -181,9 +183,9 @@ fn a_reply_that_no_frame_has_room_for_goes_without_its_body_and_is_in_nobodys_wa
     other.flush();
     assert!(other_wire.sent.lock().unwrap().is_empty(), "all of them are too much for a frame");
     other.flush();
-    for (_, _, frame) in mem::take(&mut *other_wire.sent.lock().unwrap()) {
+    for (_, class, frame) in mem::take(&mut *other_wire.sent.lock().unwrap()) {
         assert!(frame.len() <= SMALL);
-        mesh.receive(NodeId(2), frame, |_| panic!("only answers"));
+        mesh.receive(NodeId(2), class, frame, |_| panic!("only answers"));
     }
     let length = |answer: &Result<Bytes, Lost>| answer.as_ref().unwrap().len();
     let answered: Vec<_> = answers.lock().unwrap().iter().map(|(group, answer)| (*group, length(answer))).collect();
@@ -213,7 +215,7 @@ fn requests_under_way_are_bounded_and_can_be_given_up() {
 fn a_frame_that_is_not_understood_does_no_harm() {
     let (_wire, mesh) = mesh();
     for frame in [vec![], vec![1; 14], vec![99; 40], [vec![1; 11], vec![255; 4], vec![0; 3]].concat()] {
-        mesh.receive(NodeId(2), frame.into(), |incoming| panic!("{incoming:?}"));
+        mesh.receive(NodeId(2), Class::Raft, frame.into(), |incoming| panic!("{incoming:?}"));
     }
 }
 
@@ -226,9 +228,30 @@ fn a_call_is_overtaken_only_by_a_later_one_of_its_class_and_of_this_life() {
     let is_overtaken_after = |(kind, id)| {
         let mut frame = Vec::new();
         Header { kind, reply: true, group: 0, id }.write(&mut frame, |_| {});
-        mesh.receive(NodeId(2), frame.into(), |_| {});
+        mesh.receive(NodeId(2), kind.class(), frame.into(), |_| {});
         call.is_overtaken()
     };
     let replies = [(Kind::Volume, bulk), (Kind::Time, later + 1), (Kind::Time, later), (Kind::Append, earlier)];
     assert_eq!(replies.map(is_overtaken_after), [false, false, true, true]);
+}
+
+#[test]
+fn what_is_asked_as_bulk_is_answered_and_lost_as_bulk() {
+    let ((wire, mesh), (other_wire, other)) = (mesh(), mesh());
+    let ask = || mesh.call_as(Class::Bulk, NodeId(2), Kind::Append, 0, |_| {});
+    // The second is how an older program answers.
+    for answered_as in [Class::Bulk, Class::Raft] {
+        let call = ask();
+        mesh.flush();
+        let (_, class, frame) = wire.sent.lock().unwrap().remove(0);
+        other.receive(NodeId(1), class, frame, |incoming| other.reply(incoming.reply, |_| {}));
+        other.flush();
+        let (_, class, frame) = other_wire.sent.lock().unwrap().remove(0);
+        assert_eq!(class, Class::Bulk);
+        mesh.receive(NodeId(2), answered_as, frame, |_| panic!("only answers"));
+        assert_eq!(call.now_or_never(), Some(Ok(Bytes::new())));
+    }
+    let call = ask();
+    mesh.disconnected(NodeId(2), &[Class::Bulk]);
+    assert_eq!(call.now_or_never(), Some(Err(Lost::Broken)));
 }

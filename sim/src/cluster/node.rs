@@ -132,7 +132,7 @@ pub struct SimNode {
     /// Whether another node has said anything to this life, and since when none has, in virtual microseconds.
     pub heard: bool,
     pub silent_since: u64,
-    /// When it last got something large, such as a piece of a snapshot, in virtual microseconds.
+    /// When it last got bulk, such as a piece of a snapshot or of a backlog, in virtual microseconds.
     pub bulk_at: u64,
     /// What it once wrote is not what is on its disk.
     pub disk_harmed: bool,

@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 61] = [
+const PLANS: [&str; 64] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -35,6 +35,8 @@ const PLANS: [&str; 61] = [
     include_str!("../../corpus/founder-dies-when-others-have-voted-for-him.plan"),
     include_str!("../../corpus/funding-does-not-pass-one-without-room.plan"),
     include_str!("../../corpus/gateway-leaves-a-leader-whom-its-peers-have-lost.plan"),
+    include_str!("../../corpus/hand-over-waits-for-the-backlog.plan"),
+    include_str!("../../corpus/heartbeats-do-not-wait-behind-a-backlog.plan"),
     include_str!("../../corpus/idle-node-learns-that-its-disk-is-quick-again.plan"),
     include_str!("../../corpus/ladder-meets-a-wallet-that-is-not-raised-yet.plan"),
     include_str!("../../corpus/ladder-on-both-sides-is-placed-in-time.plan"),
@@ -48,6 +50,7 @@ const PLANS: [&str; 61] = [
     include_str!("../../corpus/log-that-fails-ends-the-node.plan"),
     include_str!("../../corpus/log-written-to-the-wrong-place-is-missed.plan"),
     include_str!("../../corpus/money-finds-room-in-a-full-queue.plan"),
+    include_str!("../../corpus/new-leader-sends-nothing-that-followers-have.plan"),
     include_str!("../../corpus/no-order-passes-one-that-found-no-room.plan"),
     include_str!("../../corpus/no-order-passes-one-that-tries-again.plan"),
     include_str!("../../corpus/node-serves-under-a-leader-with-slower-timers.plan"),
