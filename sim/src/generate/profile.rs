@@ -155,8 +155,7 @@ impl Profile {
             cells: self.cells,
             clients: self.clients,
             until_ms: self.until_ms,
-            // Over thin links what a node has missed takes long, and is sent again whenever its cell moves meanwhile.
-            rest_ms: self.tuning.stretched(if self.net.kb_per_s.is_some() { 120_000 } else { 60_000 }),
+            rest_ms: self.tuning.stretched(60_000),
             net: self.net,
             disk: self.disk,
             tuning: self.tuning,
