@@ -11,6 +11,7 @@ use smallvec::SmallVec;
 use stakehold_raft::CellId;
 
 use crate::domain::{
+    command::OrderKey,
     ledger::Checkpoint,
     types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, OrderView,
@@ -209,6 +210,16 @@ impl OrdersPage {
 }
 
 impl Request {
+    /// What names the first of the orders that it places, or the new price that it gives to one.
+    pub fn first_order(&self) -> Option<OrderKey> {
+        match self {
+            Self::Place { account, market, reference, .. } | Self::Replace { account, market, reference, .. } => {
+                Some(OrderKey { account: *account, market: *market, reference: reference.clone(), index: 0 })
+            }
+            _ => None,
+        }
+    }
+
     /// Whether nothing is asked for but to be told something: there is no outcome that could be open.
     pub fn is_read(&self) -> bool {
         matches!(

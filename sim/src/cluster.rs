@@ -3,9 +3,9 @@
 //! - [`run`]: the driver, window by window. Start here.
 //! - [`node`]: a node's disk and its lives. `seam`: the world it sees. [`wires`]: what is between nodes.
 //! - `alarms`: when a node has something to do by itself. `told`: what an entry is, as the trace says it.
-//! - [`clients`]: who asks. [`watch`]: who looks. `asked`, `delays`, `overdue`: what commands are held against;
-//!   `answers`, `missed`, `room`, `backlog`, `served`, `outages`, `i8_verdicts`, `i8_reads`, `history`, `feeds`: what
-//!   answers, feeds and leaders are; `memory`: what logs find again.
+//! - [`clients`]: who asks. [`watch`]: who looks. `asked`, `delays`, `overdue`, `overlooked`: what commands are held
+//!   against; `answers`, `missed`, `room`, `backlog`, `served`, `outages`, `i8_verdicts`, `i8_reads`, `history`,
+//!   `feeds`: what answers, feeds and leaders are; `memory`: what logs find again.
 //! - [`coverage`]: what was tried.
 
 mod alarms;
@@ -24,6 +24,7 @@ mod missed;
 pub mod node;
 mod outages;
 mod overdue;
+mod overlooked;
 mod room;
 pub mod run;
 mod seam;

@@ -11,7 +11,7 @@ use std::{
 };
 
 use futures::FutureExt;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 use stakehold_raft::{
     CellId, Machine, NodeId,
     host::{EffectsError, Group, Host, Leadership, Proposal, ProposeError, ReadError},
@@ -26,10 +26,12 @@ use super::{
     activation::{Activations, Busy},
     admission::{Admission, Limits},
     feed::FeedHub,
+    flights::Flights,
     gaps::{Gaps, place_in_line},
     gauges::Latency,
     market::{MarketActor, MarketMessage},
     order::VERDICT_GRACE_MS,
+    patience::LONGEST_DELAY_MS,
     relay::Recent,
     wallet::{WalletActor, WalletMessage},
     wire::Failure,
@@ -78,26 +80,8 @@ pub(super) enum Decision {
 /// A list that asks for no memory until it has a second item.
 pub(super) type MostlyOne<T> = SmallVec<[T; 1]>;
 
-/// An instruction's verdict, or why there is none.
-pub(super) type Landing = Result<Result<OrderView, Refusal>, Failure>;
-pub(super) type OrderReply = oneshot::Sender<Landing>;
 /// Someone who waits for the verdict on what it sent: a content, and where to tell.
 type Waiting = (u64, oneshot::Sender<Decision>);
-
-/// An instruction between its arrival and its verdict.
-struct Flight {
-    instruction: Instruction,
-    /// The first caller and everyone who repeated the reference meanwhile.
-    replies: MostlyOne<OrderReply>,
-}
-
-impl Flight {
-    /// Forgets callers who have left. Without that, who asks and leaves again and again would fill the memory where a
-    /// cell without a quorum keeps the instruction.
-    fn forget_who_left(&mut self) {
-        self.replies.retain(|reply| !reply.is_closed());
-    }
-}
 
 /// The hash of a state, kept for whoever asks again.
 #[derive(Debug, Default)]
@@ -151,7 +135,7 @@ pub(super) struct Desk {
     outbox_since: AtomicU64,
     /// By reference, with the content that the caller sent under it.
     waiting: Mutex<BTreeMap<OrderKey, MostlyOne<Waiting>>>,
-    flights: Mutex<BTreeMap<OrderKey, Flight>>,
+    pub(super) flights: Flights,
     gaps: Mutex<Gaps>,
     led: Mutex<Option<Led>>,
     markets: Mutex<Activations<MarketId, MarketActor>>,
@@ -183,7 +167,7 @@ impl Desk {
             outbox_at: AtomicU64::new(0),
             outbox_since: AtomicU64::new(u64::MAX),
             waiting: Mutex::default(),
-            flights: Mutex::default(),
+            flights: Flights::default(),
             gaps: Mutex::default(),
             led: Mutex::default(),
             markets: Mutex::default(),
@@ -281,42 +265,15 @@ impl Desk {
             queue.retain(|(_, sender)| !sender.is_closed());
             !queue.is_empty()
         });
-        lock(&self.flights).values_mut().for_each(Flight::forget_who_left);
     }
 
     // -- instructions in flight --
-
-    /// Takes in an instruction. True if it is new; else the reply is kept for the one in flight,
-    /// or answered at once when the same reference carries another content.
-    pub(super) fn take_off(&self, instruction: &Instruction, reply: OrderReply) -> bool {
-        let mut flights = lock(&self.flights);
-        match flights.get_mut(&instruction.key()) {
-            Some(flight)
-                if (flight.instruction == *instruction && !mistake!("retry.refused_while_under_way"))
-                    || mistake!("retry.joins_another_content") =>
-            {
-                reached!("retry.joined");
-                flight.replies.push(reply);
-                false
-            }
-            Some(_) => {
-                reached!("retry.with_another_content");
-                let _ = reply.send(Ok(Err(Refusal::ReferenceReused)));
-                false
-            }
-            None => {
-                let flight = Flight { instruction: instruction.clone(), replies: smallvec![reply] };
-                flights.insert(instruction.key(), flight);
-                true
-            }
-        }
-    }
 
     pub(super) fn in_flight(&self, key: &OrderKey) -> bool {
         if mistake!("cancel.in_the_bet_delay_not_found") {
             return lock(&self.waiting).contains_key(key);
         }
-        lock(&self.flights).contains_key(key)
+        self.flights.may_arrive(key)
     }
 
     /// Whether orders may be on their way to the market of which this node knows nothing: whoever led before had taken
@@ -324,7 +281,12 @@ impl Desk {
     pub(super) fn has_lately_taken_over(&self, market: MarketId) -> bool {
         let term = self.group().leadership().term;
         let Some(led) = lock(&self.led).filter(|led| led.term == term) else { return true };
-        let delay_ms = self.bet_delay_ms(market);
+        // They serve the bet delay that the market had then, and the cell does not remember which that was.
+        let in_play = self.read(|cell| cell.market(market).is_some_and(Market::in_play));
+        let delay_ms = match in_play && !mistake!("cancel.new_leader_goes_by_the_new_delay") {
+            true => LONGEST_DELAY_MS,
+            false => self.bet_delay_ms(market),
+        };
         let longest = self.limits.deadline_ms + delay_ms + VERDICT_GRACE_MS;
         self.steady_ms() < led.since_ms + longest && market.number().is_some_and(|number| number <= led.markets)
     }
@@ -332,17 +294,6 @@ impl Desk {
     /// Milliseconds by the clock that only goes on.
     pub(super) fn steady_ms(&self) -> u64 {
         self.world.clock.monotonic_ns() / 1_000_000
-    }
-
-    pub(super) fn land(&self, key: &OrderKey, result: &Landing) {
-        let nobody_waits = |flight: &Flight| flight.replies.iter().all(oneshot::Sender::is_closed);
-        if mistake!("retry.joins_what_has_landed") && lock(&self.flights).get(key).is_some_and(nobody_waits) {
-            return;
-        }
-        let flight = lock(&self.flights).remove(key);
-        for reply in flight.into_iter().flat_map(|flight| flight.replies) {
-            let _ = reply.send(result.clone());
-        }
     }
 
     // -- actors --
@@ -491,6 +442,7 @@ impl Desk {
         for pauses in 1_u64.. {
             self.passivate();
             self.forget_who_left();
+            self.flights.forget_old(self.steady_ms());
             lock(&self.gaps).forget_old(self.steady_ms());
             self.watch_outbox();
             raising = self.raise_format(raising);
@@ -551,24 +503,6 @@ pub(super) fn unreadable(error: ReadError) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::{
-        command::Replacement,
-        types::{OrderId, Reference},
-    };
-
-    #[test]
-    fn who_asks_again_and_leaves_is_forgotten_while_the_order_is_under_way() {
-        let (account, market, reference) = (AccountId(1), MarketId(1), Reference::new("r-1").unwrap());
-        let replacement = Replacement { account, market, order: OrderId(1), price: 200, reference };
-        let (reply, stays) = oneshot::channel();
-        let mut flight = Flight { instruction: Instruction::Replace(replacement), replies: smallvec![reply] };
-        flight.replies.extend((0..3).map(|_| oneshot::channel().0));
-        flight.forget_who_left();
-        assert_eq!(flight.replies.len(), 1);
-        drop(stays);
-        flight.forget_who_left();
-        assert!(flight.replies.is_empty());
-    }
 
     #[test]
     fn a_state_that_changes_is_hashed_now_and_then_and_one_that_does_not_once() {

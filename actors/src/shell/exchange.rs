@@ -10,8 +10,9 @@ use tokio::sync::{Mutex, Semaphore, oneshot};
 use super::{
     admission::{self, Limits, Permit, Urgency},
     audit::Auditor,
-    desk::{Desk, ExchangeMachine, Landing, MostlyOne},
+    desk::{Desk, ExchangeMachine, MostlyOne},
     feed::{MarketFeed, OUT_OF_TOUCH},
+    flights::Landing,
     line::Line,
     market::MarketMessage,
     outages::Outages,
@@ -99,7 +100,7 @@ impl Exchange {
         exchange
     }
 
-    /// Answers a client's call. Returns by the call's `good_until`, shortly after at the latest.
+    /// Answers a client's call. Returns by the call's `good_until` and its bet delay, shortly after at the latest.
     ///
     /// # Errors
     /// A refusal of the rules, or why there is no answer: see [`ApiError`].

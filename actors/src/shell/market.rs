@@ -8,12 +8,7 @@ use stakehold_raft::mistake;
 use tokio::sync::oneshot;
 
 use super::{
-    activation::Busy,
-    admission::Permit,
-    desk::{Desk, OrderReply},
-    exchange::Exchange,
-    line::Line,
-    order::Run,
+    activation::Busy, admission::Permit, desk::Desk, exchange::Exchange, flights::OrderReply, line::Line, order::Run,
     wire::Failure,
 };
 use crate::domain::command::{Command, Instruction, OrderKey, Verdict};
@@ -54,9 +49,9 @@ impl Actor for MarketActor {
     ) -> Result<(), ActorProcessingErr> {
         match *message {
             MarketMessage::Execute { exchange, request_id, instruction, good_until, line, reply, mut permit, busy } => {
-                if desk.take_off(&instruction, reply) {
+                let mut run = Run::begin(desk, request_id, instruction, good_until, line);
+                if run.take_off(desk, reply) {
                     let desk = desk.clone();
-                    let mut run = Run::begin(&desk, request_id, instruction, good_until, line);
                     // In a box: what is spawned is moved several times, and this is large.
                     tokio::spawn(Box::pin(async move {
                         run.fly(&desk, &exchange, &mut permit).await;

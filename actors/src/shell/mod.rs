@@ -10,7 +10,7 @@
 //!   joining retries. They own no truth: truth is in the cell's log, so two activations during a
 //!   hand-over are harmless.
 //! - [`activation`]: which actor works for whom, from the first message until it is idle.
-//! - [`order`]: an order's way from its market, through its wallet, and back.
+//! - [`order`]: an order's way from its market, through its wallet, and back. [`flights`]: those that are on it.
 //! - [`line`](mod@line): how the orders of one call keep their sequence. [`gaps`]: also where a wallet has no room.
 //! - [`feed`], [`reads`], [`audit`], [`gauges`]: what can be seen. [`relay`]: feeds of cells that have no replica here.
 //! - [`patience`]: how long anybody waits. [`outages`]: for which cells nobody does.
@@ -26,6 +26,7 @@ mod audit;
 mod desk;
 mod exchange;
 mod feed;
+mod flights;
 mod gaps;
 mod gauges;
 mod line;

@@ -10,8 +10,9 @@ use tokio::{sync::oneshot, time::Instant};
 
 use super::{
     admission::{FUNDING_WAITS, Permit},
-    desk::{Decision, Desk, Landing},
+    desk::{Decision, Desk},
     exchange::Exchange,
+    flights::{Landing, OrderReply},
     line::Line,
     wire::Failure,
 };
@@ -59,6 +60,11 @@ impl Run {
         Self { request_id, instruction, key, admission, delay: Duration::from_millis(delay_ms), line, is_short: false }
     }
 
+    /// Whether it is to [fly](Self::fly): not if another is in flight under its reference.
+    pub(super) fn take_off(&self, desk: &Desk, reply: OrderReply) -> bool {
+        desk.flights.take_off(&self.instruction, self.delay.as_millis() as u64, reply)
+    }
+
     pub(super) async fn fly(&mut self, desk: &Desk, exchange: &Arc<Exchange>, permit: &mut Permit) {
         let result = self.decide(desk, exchange, permit).await;
         // What it was given before may decide it yet.
@@ -72,9 +78,12 @@ impl Run {
         match &result {
             Ok(_) => self.line.begin(),
             Err(why @ Failure::Api(ApiError::Busy { .. })) => self.line.turn_away(why),
+            Err(Failure::Api(ApiError::Unknown)) if !mistake!("cancel.given_up_order_not_found") => {
+                desk.flights.lose_sight_of(self.key.clone(), desk.steady_ms() + self.verdict_within_ms(desk));
+            }
             Err(_) => {}
         }
-        desk.land(&self.key, &result);
+        desk.flights.land(&self.key, &result);
         self.line.until_passed().await;
         self.line.passed();
     }
@@ -233,9 +242,17 @@ impl Run {
             let fund = Fund { instruction: self.instruction.clone(), admission: self.admission, attempt, amount };
             // It is under way before whoever waits for this runs.
             self.line.sent();
-            exchange.fund(&fund, self.request_id).await?;
-            self.line.begin();
-            tracing::debug!(request_id = %RequestId(self.request_id), cell = %desk.id, attempt, "funded");
+            match exchange.fund(&fund, self.request_id).await {
+                Ok(()) => {
+                    self.line.begin();
+                    tracing::debug!(request_id = %RequestId(self.request_id), cell = %desk.id, attempt, "funded");
+                }
+                // Time ran out while the wallet had it. Nobody can ask again now, and the verdict is most likely near.
+                Err(Failure::Api(ApiError::Unknown))
+                    if desk.world.clock.now_ms() >= self.admission.good_until
+                        && !mistake!("order.given_up_just_before_its_verdict") => {}
+                Err(why) => return Err(why),
+            }
             match self.until_decided(desk, decision).await? {
                 Decision::Decided(outcome) => return Ok(outcome),
                 Decision::Pending { attempt: last, .. } if mistake!("fund.second_asks_for_all") => attempt = last + 1,
@@ -244,10 +261,13 @@ impl Run {
         }
     }
 
+    /// For so long its verdict may still come.
+    fn verdict_within_ms(&self, desk: &Desk) -> u64 {
+        (self.admission.good_until + VERDICT_GRACE_MS).saturating_sub(desk.world.clock.now_ms())
+    }
+
     async fn until_decided(&self, desk: &Desk, decision: oneshot::Receiver<Decision>) -> Result<Decision, Failure> {
-        let now = desk.world.clock.now_ms();
-        let left = Duration::from_millis((self.admission.good_until + VERDICT_GRACE_MS).saturating_sub(now));
-        match timer::timeout(left, decision).await {
+        match timer::timeout(Duration::from_millis(self.verdict_within_ms(desk)), decision).await {
             Ok(Ok(decision)) => Ok(decision),
             // This node no longer leads, or missed the effect: the reference finds the verdict.
             Ok(Err(_)) if mistake!("market.deposed_activation_answers") => Ok(Decision::Decided(Err(Refusal::Expired))),

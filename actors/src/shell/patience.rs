@@ -22,6 +22,8 @@ use crate::{
     domain::{market::BET_DELAY_MAX_S, types::MarketId},
 };
 
+/// No market has a longer bet delay.
+pub(super) const LONGEST_DELAY_MS: u64 = BET_DELAY_MAX_S as u64 * 1_000;
 /// Past its deadline a call may still get the answer that the deadline itself has brought about.
 const GRACE_MS: u64 = 600;
 /// For so many of the longest election timeouts a call looks for a leader before it is told that there is none:
@@ -42,7 +44,7 @@ const FULL_RETRY_MS: u64 = 1_000;
 pub(super) fn answered_by(call: &Call) -> u64 {
     match delayed_in(&call.request) {
         Some(_) if !mistake!("bet_delay.not_waited_for_elsewhere") => {
-            call.good_until.saturating_add(u64::from(BET_DELAY_MAX_S) * 1_000 + GRACE_MS)
+            call.good_until.saturating_add(LONGEST_DELAY_MS + GRACE_MS)
         }
         _ => call.good_until,
     }
@@ -150,8 +152,23 @@ impl Exchange {
             // By this node's clock, which decides here: nothing of it may take effect any more.
             return Err(Failure::Api(ApiError::Unavailable));
         }
-        let answer = timer::timeout(Duration::from_millis(left), pin!(self.serve(cell, call))).await;
-        answer.unwrap_or(Err(Failure::Api(ApiError::Unknown)))
+        let mut served = pin!(self.serve(cell, call));
+        if let Ok(answer) = timer::timeout(Duration::from_millis(left), served.as_mut()).await {
+            return answer;
+        }
+        // A repeat may have joined a try from when the bet delay was longer.
+        let longer = self.delay_in_flight_ms(cell, &call.request).saturating_sub(delay_ms);
+        if longer == 0 || mistake!("bet_delay.repeat_goes_by_the_new_one") || mistake!("bet_delay.not_waited_for_here")
+        {
+            return Err(Failure::Api(ApiError::Unknown));
+        }
+        timer::timeout(Duration::from_millis(longer), served).await.unwrap_or(Err(Failure::Api(ApiError::Unknown)))
+    }
+
+    /// The longest bet delay of the call's orders that have no verdict yet.
+    fn delay_in_flight_ms(&self, cell: CellId, request: &Request) -> u64 {
+        let (Ok(desk), Some(first)) = (self.desk(cell), request.first_order()) else { return 0 };
+        desk.flights.longest_delay_ms(first)
     }
 
     /// Waits for an answer until the cell gets another leader than `node`: that one died is known

@@ -15,6 +15,7 @@ use stakehold_actors::{
         format,
         types::{AccountId, MarketId, Minor, OrderRequest, Refusal},
     },
+    shell::Limits,
 };
 use stakehold_raft::{
     CellId, Cells, NodeId,
@@ -23,7 +24,12 @@ use stakehold_raft::{
     replica::{Item, Outcome},
 };
 
-use super::{delays::Delays, room::is_order, seam::EPOCH_MS};
+use super::{
+    delays::Delays,
+    overlooked::{Funding, Overlooked},
+    room::is_order,
+    seam::EPOCH_MS,
+};
 use crate::{
     books::{Books, Entry},
     oracles::Violation,
@@ -61,6 +67,7 @@ pub struct Asked {
     /// When a market last became final, in virtual microseconds.
     pub last_final_us: u64,
     pub delays: Delays,
+    overlooked: Overlooked,
 }
 
 #[derive(Debug, Default)]
@@ -83,6 +90,8 @@ struct Order {
     first_us: u64,
     /// It was once not funded because too much waited for its market's cell.
     congested: bool,
+    /// A try had more time than a real gateway with a right clock gives: no new leader expects it for so long.
+    outlasts_leaders: bool,
 }
 
 #[derive(Debug)]
@@ -291,6 +300,7 @@ impl Asked {
             let first = || Order { first_us: now_us, ..Order::default() };
             let order = self.orders.entry(instruction.key()).or_insert_with(first);
             order.deadlines.push(good_until);
+            order.outlasts_leaders |= good_until > EPOCH_MS + now_us / 1_000 + Limits::default().deadline_ms;
             match order.wishes.iter_mut().find(|wish| wish.instruction == instruction) {
                 Some(wish) => wish.said.asked += 1,
                 None => {
@@ -301,7 +311,15 @@ impl Asked {
         }
         for command in commands_of(request) {
             self.said.entry(words(&command)).or_default().asked += 1;
+            self.overlooked.hear(&command, now_us);
         }
+    }
+
+    /// The longest bet delay that a call may have to wait for, if it is made at `at_us`.
+    pub fn delay_ms(&self, request: &Request, at_us: u64) -> u64 {
+        let Some(key) = request.first_order() else { return 0 };
+        let first_us = self.orders.get(&key).map_or(at_us, |order| order.first_us.min(at_us));
+        self.delays.longest_delay(key.market, first_us, at_us)
     }
 
     /// The client was told that nothing of its call was done, and will be: it may go away, or say it anew
@@ -384,7 +402,7 @@ impl Asked {
             if themselves {
                 continue;
             }
-            self.one(command, verdict, entry.cell, books.cells, now_us)?;
+            self.one(command, verdict, entry, books.cells, now_us)?;
             self.no_room(command, full)?;
         }
         let noting = |item: &Item<Command>| match item {
@@ -396,7 +414,12 @@ impl Asked {
         }
         for effect in entry.effects {
             match effect {
-                Effect::OrderDecided { key, content, outcome: Ok(_) } => self.accepted(key, *content)?,
+                Effect::OrderDecided { key, content, outcome } => {
+                    self.overlooked.decided(key);
+                    if outcome.is_ok() {
+                        self.accepted(key, *content)?;
+                    }
+                }
                 Effect::OrderPending { key, content, short, attempt } => {
                     // That nobody asked for it was found when it was committed.
                     let Some(wish) = self.wish(key, |wish| wish.content == *content) else { continue };
@@ -438,7 +461,7 @@ impl Asked {
         &mut self,
         command: &Command,
         verdict: &Verdict,
-        cell: CellId,
+        &Entry { cell, stamp, .. }: &Entry<'_>,
         cells: Cells,
         now_us: u64,
     ) -> Result<(), Violation> {
@@ -449,6 +472,7 @@ impl Asked {
         let (Command::Execute { instruction, admission } | Command::Fund(Fund { instruction, admission, .. })) =
             command
         else {
+            self.overlooked.committed(command, verdict, stamp)?;
             return self.command(command, verdict).or_else(wrong);
         };
         let Some(order) = self.orders.get_mut(&instruction.key()) else { return wrong(UNASKED) };
@@ -464,7 +488,13 @@ impl Asked {
                 ));
             }
         }
-        self.delays.admitted(instruction, admission, &order.deadlines, now_us).or_else(|why| wrong(&why))
+        match self.delays.admitted(instruction, admission, &order.deadlines, now_us) {
+            Ok(taken_in_us) if *verdict == Verdict::Funding && !order.outlasts_leaders => {
+                self.overlooked.funded(&instruction.key(), Funding { taken_in_us, good_until: admission.good_until })
+            }
+            Ok(_) => Ok(()),
+            Err(why) => wrong(&why),
+        }
     }
 
     /// Something was committed that is no order.

@@ -175,16 +175,6 @@ pub struct Clients {
     pub counts: Counts,
 }
 
-/// The longest bet delay that a bet made at this moment may have to serve.
-fn delay_ms(request: &Request, at: u64, watch: &Watch) -> u64 {
-    match request {
-        Request::Place { market, .. } | Request::Replace { market, .. } => {
-            watch.asked(|asked| asked.delays.longest_delay(*market, at))
-        }
-        _ => 0,
-    }
-}
-
 impl Clients {
     pub fn new(plan: &Plan) -> Self {
         let mut clients = Self {
@@ -430,7 +420,7 @@ impl Clients {
         };
         let call = &self.calls[call];
         let Some(request) = &call.request else { return };
-        let delay_ms = delay_ms(request, *at, watch);
+        let delay_ms = watch.asked(|asked| asked.delay_ms(request, *at));
         let until = at + (call.patience_ms() + delay_ms) * 1_000;
         if now < until {
             return self.later(until, Todo::Tire(attempt));
@@ -473,7 +463,7 @@ impl Clients {
             _ => None,
         };
         let request = call.request.as_ref().expect("it was asked");
-        let delay_ms = delay_ms(request, at, watch);
+        let delay_ms = watch.asked(|asked| asked.delay_ms(request, at));
         let tried = self.service.after_delay(Try { request, node, at, patience_ms: call.patience_ms() }, delay_ms);
         let no_room = watch.has_shed(node, at, request);
         let served = self.service.answered(tried, &answer, now, no_room);

@@ -71,7 +71,7 @@ impl Delays {
     }
 
     /// The order was admitted with what its client gave it and with what its market was, a bet delay ago.
-    /// `asked` are the deadlines of its tries.
+    /// `asked` are the deadlines of its tries. Returns when that was at the latest, in virtual microseconds.
     ///
     /// # Errors
     /// Why it cannot have been, in a sentence.
@@ -81,7 +81,7 @@ impl Delays {
         admission: &Admission,
         asked: &[u64],
         now_us: u64,
-    ) -> Result<(), String> {
+    ) -> Result<u64, String> {
         let market = instruction.market();
         let first = (admission.epoch == 0).then_some((0, 0));
         let delays = self.epochs.get(&(market, admission.epoch)).into_iter().flatten().copied();
@@ -97,8 +97,8 @@ impl Delays {
             now_us.saturating_sub(cancelled_us.max(*since_us)).div_ceil(1_000) + GRAIN_MS >= self.at_least(*delay_ms)
                 && admission.good_until.checked_sub(*delay_ms).is_some_and(|given| asked.contains(&given))
         };
-        if delays.iter().any(served) {
-            return Ok(());
+        if let Some(delay_ms) = delays.iter().copied().filter(served).map(|(_, delay_ms)| delay_ms).min() {
+            return Ok(now_us.saturating_sub(self.at_least(delay_ms) * 1_000));
         }
         Err(format!(
             "at {now_us} us, with bet delays (since us, ms) {delays:?}, the last cancel-all at {cancelled_us} us, deadlines \
@@ -124,9 +124,15 @@ impl Delays {
             .unwrap_or(since_us)
     }
 
-    /// The longest bet delay that its market has had at some moment since then, in milliseconds.
-    pub fn longest_delay(&self, market: MarketId, since_us: u64) -> u64 {
-        self.delays_since(market, since_us).into_iter().map(|(_, delay_ms)| delay_ms).max().unwrap_or(0)
+    /// The longest bet delay that a try of `at_us` may have to wait for, in milliseconds: any that its market has had
+    /// since, or the rest of one that a try from `first_us` on has begun, which it joins.
+    pub fn longest_delay(&self, market: MarketId, first_us: u64, at_us: u64) -> u64 {
+        let delays = self.delays_since(market, first_us);
+        let until = delays.iter().skip(1).map(|(from, _)| *from).chain([u64::MAX]);
+        let rest = |(&(_, delay_ms), until_us): (&(u64, u64), u64)| {
+            delay_ms.saturating_sub(self.at_least(at_us.saturating_sub(until_us) / 1_000))
+        };
+        delays.iter().zip(until).map(rest).max().unwrap_or(0)
     }
 
     /// The bet delays that a market has had since then, in milliseconds, and since when.
@@ -190,6 +196,16 @@ impl Cancels {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_repeat_waits_for_the_rest_of_a_delay_that_was_shortened() {
+        let market = MarketId(1);
+        let epochs = [((market, 1), vec![(0, 30_000), (5_000_000, 1_000)])].into();
+        let delays = Delays { epochs, ..Delays::default() };
+        for (first_s, at_s, waits_ms) in [(4, 4, 30_000), (4, 15, 20_000), (4, 40, 1_000), (6, 15, 1_000)] {
+            assert_eq!(delays.longest_delay(market, first_s * 1_000_000, at_s * 1_000_000), waits_ms);
+        }
+    }
 
     #[test]
     fn a_longer_delay_holds_at_once_unless_the_leader_may_not_have_applied_it_yet() {

@@ -12,14 +12,16 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 64] = [
+const PLANS: [&str; 68] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
     include_str!("../../corpus/audit-under-an-older-leader-is-a-new-one.plan"),
     include_str!("../../corpus/bet-delay-is-not-served-in-vain.plan"),
     include_str!("../../corpus/call-that-was-stuck-past-its-deadline-is-not-done.plan"),
+    include_str!("../../corpus/cancel-finds-an-order-from-a-longer-bet-delay.plan"),
     include_str!("../../corpus/cancel-finds-an-order-that-the-last-leader-had.plan"),
+    include_str!("../../corpus/cancel-finds-an-order-that-was-given-up.plan"),
     include_str!("../../corpus/cell-is-not-handed-back-to-a-disk-nearly-full.plan"),
     include_str!("../../corpus/cell-is-not-handed-back-to-a-slow-disk.plan"),
     include_str!("../../corpus/cell-is-not-handed-back-to-who-answers-late.plan"),
@@ -60,12 +62,14 @@ const PLANS: [&str; 64] = [
     include_str!("../../corpus/node-whose-disk-hangs-hands-over-what-it-leads.plan"),
     include_str!("../../corpus/node-with-unreadable-disk-does-not-start.plan"),
     include_str!("../../corpus/order-is-funded-while-its-wallet-pays.plan"),
+    include_str!("../../corpus/order-that-expires-at-its-wallet-has-a-verdict.plan"),
     include_str!("../../corpus/order-within-its-means-is-not-refused.plan"),
     include_str!("../../corpus/purge-that-was-forgotten-gets-a-newer-snapshot.plan"),
     include_str!("../../corpus/read-is-not-confirmed-by-a-late-answer.plan"),
     include_str!("../../corpus/read-waits-for-a-round-of-its-own.plan"),
     include_str!("../../corpus/rebuilt-node-sends-money-to-cells-that-wait.plan"),
     include_str!("../../corpus/reduction-that-makes-no-sense-is-refused.plan"),
+    include_str!("../../corpus/repeat-joins-a-bet-delay-that-was-shortened-since.plan"),
     include_str!("../../corpus/replica-lost-twice-in-a-second-and-then-wiped.plan"),
     include_str!("../../corpus/replica-that-cannot-write-knows-that-it-is-behind.plan"),
     include_str!("../../corpus/snapshot-gets-through-a-thin-link.plan"),
