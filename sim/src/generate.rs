@@ -7,7 +7,7 @@
 //!   `relapses`: who dies again while he starts. `decay`: what rots under nodes that run. `stalls`: who reads slowly.
 //!   `herds`: many who ask for the same at once, and `pollers`: who asks for it all day. `rushes`: who bets
 //!   after a goal. `ladders`: who quotes many prices in one call. `lemons`: who loses his data again and again.
-//!   `bookmakers`: who stakes all he has.
+//!   `bookmakers`: who stakes all he has. `waverers`: who changes his mind.
 
 mod absences;
 mod bookmakers;
@@ -27,6 +27,7 @@ mod relapses;
 mod rushes;
 pub mod scenarios;
 mod stalls;
+mod waverers;
 mod workload;
 
 use std::num::NonZeroU32;
@@ -157,6 +158,7 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     }
     steps.extend(ladders::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x1ADD]))));
     steps.extend(bookmakers::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0xB00C]))));
+    steps.extend(waverers::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x3A7E]))));
     if decays {
         profile.tuning.scrub_ms = Some(*rot.pick(&decay::SCRUB_MS));
         steps.extend(decay::steps(&profile, &steps, &mut rot));

@@ -86,6 +86,8 @@ pub struct Profile {
     pub ladders: usize,
     /// Further accounts, which stake all they have in one market.
     pub bookmakers: u64,
+    /// Bets with second thoughts, in one more market whose bet delay keeps changing.
+    pub waverers: u64,
     /// Calls with something in them that makes no sense; of a hundred calls, one more.
     pub extremes: usize,
 }

@@ -74,7 +74,7 @@ fn reference(nth: u64) -> Reference {
     Reference::new(&format!("rush-{nth}")).expect("short and visible")
 }
 
-fn definition() -> MarketDefinition {
+pub(super) fn definition() -> MarketDefinition {
     MarketDefinition {
         event: EventId(99),
         event_name: "final".into(),
@@ -93,7 +93,7 @@ fn definition() -> MarketDefinition {
     }
 }
 
-fn order(side: Side, rung: u16) -> NewOrder {
+pub(super) fn order(side: Side, rung: u16) -> NewOrder {
     NewOrder {
         runner: RunnerId(1),
         side,

@@ -22,7 +22,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 39] = [
+pub const SCENARIOS: [Scenario; 40] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -147,6 +147,11 @@ pub const SCENARIOS: [Scenario; 39] = [
         make: load::all_in,
     },
     Scenario {
+        name: "second-thoughts",
+        what: "bets are repeated, repriced and cancelled on their way, while the bet delay keeps changing",
+        make: load::second_thoughts,
+    },
+    Scenario {
         name: "short-logs",
         what: "a swarm in which logs keep next to nothing: whoever misses a moment is sent a snapshot",
         make: short_logs,
@@ -253,6 +258,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         rush: None,
         ladders: 0,
         bookmakers: 0,
+        waverers: 0,
         extremes: 10,
     }
 }
@@ -338,6 +344,7 @@ fn swarm(rng: &mut Rng) -> Profile {
         rush: None,
         ladders: 0,
         bookmakers: 0,
+        waverers: 0,
         extremes: 10,
         tuning: tuning(rng),
     }

@@ -47,3 +47,10 @@ pub(super) fn ladders(rng: &mut Rng) -> Profile {
 pub(super) fn all_in(rng: &mut Rng) -> Profile {
     Profile { ladders: 0, bookmakers: 12, ..ladders(rng) }
 }
+
+pub(super) fn second_thoughts(rng: &mut Rng) -> Profile {
+    let profile = if rng.percent(25) { overload(rng) } else { swarm(rng) };
+    // Some things are forgotten only where a cell has had the same leader for long.
+    let fault_rate = profile.fault_rate / *rng.pick(&[1, 5]);
+    Profile { waverers: 400, hanging_up: 60, fault_rate, rate: 10, surge: 1, until_ms: 40_000, ..profile }
+}

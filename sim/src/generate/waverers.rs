@@ -1,0 +1,88 @@
+//! Second thoughts: an operator who changes a market's bet delay again and again, up to the longest there is, and
+//! bettors who repeat, reprice or take back what they have ordered, at any moment of its way.
+
+use stakehold_actors::{
+    api::{CancelOrder, Request, WhichOrder},
+    domain::{
+        market::BET_DELAY_MAX_S,
+        types::{AccountId, MarketId, OrderId, Reference, Side},
+    },
+};
+
+use super::{
+    profile::Profile,
+    rushes::{definition, order},
+};
+use crate::{
+    plan::{self, Step, What},
+    rng::Rng,
+};
+
+const BEGINS_MS: u64 = 2_000;
+const CROWD_MS: u64 = 100;
+const DELAYS_S: [u16; 7] = [0, 0, 1, 1, 3, 15, BET_DELAY_MAX_S];
+/// A bet delay stays for up to so many milliseconds.
+const STAYS_MS: u64 = 10_000;
+/// A second thought comes within so many milliseconds.
+const WITHIN_MS: [u64; 4] = [100, 1_000, 5_000, 30_000];
+
+/// A market of its own, which nobody suspends, and all that is asked of it.
+pub fn steps(profile: &Profile, planned: &[Step], rng: &mut Rng) -> Vec<Step> {
+    if profile.waverers == 0 || profile.until_ms <= BEGINS_MS {
+        return Vec::new();
+    }
+    let (mut id, mut steps) = (plan::last_call(planned), Vec::new());
+    let mut call = |ms: u64, operator: bool, request, rng: &mut Rng| {
+        id += 1;
+        let mut step = profile.operators_call(id, ms, request, rng);
+        if let What::Call(call) = &mut step.what {
+            // Only bettors go away for good.
+            call.operator = operator;
+        }
+        steps.push(step);
+        id
+    };
+    let created = Request::CreateMarket { definition: Box::new(definition()), reference: reference("market", 0) };
+    let market = MarketId(call(700, true, created, rng));
+    call(900, true, Request::OpenMarket { market }, rng);
+    // Not every day: in play a new leader leaves a tombstone for any cancel, for as long as such a day lasts.
+    let mut at = if rng.percent(70) { BEGINS_MS } else { profile.until_ms };
+    while at < profile.until_ms {
+        call(at, true, Request::TurnInPlay { market, bet_delay_s: *rng.pick(&DELAYS_S) }, rng);
+        at += 1 + rng.below(STAYS_MS);
+    }
+    let soon = |rng: &mut Rng| {
+        let within = *rng.pick(&WITHIN_MS);
+        rng.below(within)
+    };
+    let day_ms = profile.until_ms - BEGINS_MS;
+    // All day, or from one wallet and all at once: then what is funded waits in a full outbox.
+    let crowd = (BEGINS_MS + rng.below(day_ms), CROWD_MS, 1);
+    let (from_ms, within_ms, bettors) = if rng.percent(35) { crowd } else { (BEGINS_MS, day_ms, profile.accounts) };
+    for nth in 0..profile.waverers {
+        let (mut at, account) = (from_ms + rng.below(within_ms), AccountId(1 + rng.below(bettors)));
+        let (side, rungs) = (*rng.pick(&[Side::Back, Side::Lay]), *rng.pick(&[1, 1, 3]));
+        let (mut name, orders) = (reference("bet", nth), (0..rungs).map(|rung| order(side, rung)).collect());
+        let mut wish = Request::Place { account, market, reference: name.clone(), orders };
+        let placed = OrderId(call(at, false, wish.clone(), rng));
+        if rng.percent(20) {
+            (at, name) = (at + soon(rng), reference("price", nth));
+            wish = Request::Replace { account, market, order: placed, price: 300, reference: name.clone() };
+            call(at, false, wish.clone(), rng);
+        }
+        if rng.percent(40) {
+            call(at + soon(rng), false, wish, rng);
+        }
+        if rng.percent(70) {
+            let cancel = |rung| CancelOrder { which: WhichOrder::Reference(name.clone(), rung), reduction: None };
+            let orders = (0..rungs).map(cancel).collect();
+            call(at + soon(rng), false, Request::Cancel { account, market, orders }, rng);
+        }
+    }
+    steps.retain(|step| step.at < profile.until_ms * 1_000);
+    steps
+}
+
+fn reference(what: &str, nth: u64) -> Reference {
+    Reference::new(&format!("wavering-{what}-{nth}")).expect("short and visible")
+}
