@@ -3,8 +3,8 @@
 //! - [`run`]: the driver, window by window. Start here.
 //! - [`node`]: a node's disk and its lives. `seam`: the world it sees. [`wires`]: what is between nodes.
 //! - `alarms`: when a node has something to do by itself. `told`: what an entry is, as the trace says it.
-//! - [`clients`]: who asks. [`watch`]: who looks. `asked`, `delays`, `overdue`, `overlooked`: what commands are held
-//!   against; `answers`, `missed`, `room`, `backlog`, `served`, `outages`, `i8_verdicts`, `i8_reads`, `history`,
+//! - [`clients`]: who asks. [`watch`]: who looks. `asked`, `delays`, `overdue`, `cancels`: what commands are held
+//!   against; `answers`, `room`, `backlog`, `served`, `outages`, `i8_verdicts`, `i8_reads`, `history`,
 //!   `feeds`: what answers, feeds and leaders are; `memory`: what logs find again.
 //! - [`coverage`]: what was tried.
 
@@ -12,6 +12,7 @@ mod alarms;
 mod answers;
 mod asked;
 mod backlog;
+mod cancels;
 pub mod clients;
 pub mod coverage;
 mod delays;
@@ -20,11 +21,9 @@ pub mod history;
 mod i8_reads;
 mod i8_verdicts;
 mod memory;
-mod missed;
 pub mod node;
 mod outages;
 mod overdue;
-mod overlooked;
 mod room;
 pub mod run;
 mod seam;

@@ -25,8 +25,8 @@ use stakehold_raft::{
 };
 
 use super::{
+    cancels::{self, Funding},
     delays::Delays,
-    overlooked::{Funding, Overlooked},
     room::is_order,
     seam::EPOCH_MS,
 };
@@ -67,7 +67,7 @@ pub struct Asked {
     /// When a market last became final, in virtual microseconds.
     pub last_final_us: u64,
     pub delays: Delays,
-    overlooked: Overlooked,
+    cancels: cancels::ByLogs,
 }
 
 #[derive(Debug, Default)]
@@ -311,7 +311,7 @@ impl Asked {
         }
         for command in commands_of(request) {
             self.said.entry(words(&command)).or_default().asked += 1;
-            self.overlooked.hear(&command, now_us);
+            self.cancels.hear(&command, now_us);
         }
     }
 
@@ -415,7 +415,7 @@ impl Asked {
         for effect in entry.effects {
             match effect {
                 Effect::OrderDecided { key, content, outcome } => {
-                    self.overlooked.decided(key);
+                    self.cancels.decided(key);
                     if outcome.is_ok() {
                         self.accepted(key, *content)?;
                     }
@@ -472,7 +472,7 @@ impl Asked {
         let (Command::Execute { instruction, admission } | Command::Fund(Fund { instruction, admission, .. })) =
             command
         else {
-            self.overlooked.committed(command, verdict, stamp)?;
+            self.cancels.committed(command, verdict, stamp)?;
             return self.command(command, verdict).or_else(wrong);
         };
         let Some(order) = self.orders.get_mut(&instruction.key()) else { return wrong(UNASKED) };
@@ -490,7 +490,7 @@ impl Asked {
         }
         match self.delays.admitted(instruction, admission, &order.deadlines, now_us) {
             Ok(taken_in_us) if *verdict == Verdict::Funding && !order.outlasts_leaders => {
-                self.overlooked.funded(&instruction.key(), Funding { taken_in_us, good_until: admission.good_until })
+                self.cancels.funded(&instruction.key(), Funding { taken_in_us, good_until: admission.good_until })
             }
             Ok(_) => Ok(()),
             Err(why) => wrong(&why),

@@ -21,9 +21,8 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use self::names::resolve;
 use super::{
-    answers, asked,
+    answers, asked, cancels,
     history::{Asked, History},
-    missed::Missed,
     node::Answer,
     room::{Room, is_order},
     served::{self, Service, Try},
@@ -169,7 +168,7 @@ pub struct Clients {
     clocks_wrong: bool,
     room: Room,
     pub(super) service: Service,
-    missed: Missed,
+    cancels: cancels::ByAnswers,
     /// Calls that are not the plan's, and what they were answered.
     beyond: BTreeMap<u64, Option<Result<Response, ApiError>>>,
     pub counts: Counts,
@@ -197,7 +196,7 @@ impl Clients {
             beyond: BTreeMap::new(),
             room: Room::new(&plan.setup),
             service: Service::new(plan),
-            missed: Missed::new(plan),
+            cancels: cancels::ByAnswers::new(plan),
             clocks_wrong: plan.setup.drift > 0 || plan.faults().any(|(_, fault)| matches!(fault, Fault::Clock { .. })),
             counts: Counts::default(),
         };
@@ -527,7 +526,7 @@ impl Clients {
         }
         if call.attempts == 1
             && at >= self.tuning.stretched(SETTLED_US)
-            && let Err(violation) = self.missed.hear(request, &answer, at, now < self.calm_until)
+            && let Err(violation) = self.cancels.hear(request, &answer, at, now < self.calm_until)
         {
             watch.violated(violation);
         }

@@ -1,6 +1,5 @@
-//! Orders that a cancel did not find. Who cancels by reference, and is told that there is no such order, believes
-//! that he has nothing at stake: an order that was on its way, in its bet delay above all, must not be
-//! accepted after that, not even if another node has begun to lead its market meanwhile.
+//! Once a client has heard that there is no such order, one that was on its way must not be accepted, not even if
+//! another node has begun to lead its market meanwhile.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +21,7 @@ const FOUND_US: u64 = 1_000_000;
 const BACK_US: u64 = 5_000_000;
 
 #[derive(Debug)]
-pub struct Missed {
+pub struct ByAnswers {
     /// With when somebody asked for the cancel.
     cancelled: BTreeMap<OrderKey, u64>,
     /// In the whole run nothing happens but that nodes leave and come back, one by one.
@@ -43,7 +42,7 @@ fn one_by_one(plan: &Plan) -> bool {
     quiet && !others && left.windows(2).all(|pair| pair[1] >= pair[0] + setup.tuning.stretched(BACK_US))
 }
 
-impl Missed {
+impl ByAnswers {
     pub fn new(plan: &Plan) -> Self {
         Self { cancelled: BTreeMap::new(), one_by_one: one_by_one(plan), tuning: plan.setup.tuning }
     }

@@ -1,9 +1,5 @@
-//! "A cancel by reference of an order still in funding leaves a tombstone verdict" (architecture, section 2, 4), and
-//! in its bet delay an order "can be cancelled" (exchange rules). So no cell may say that there is no such order, if
-//! that was taken in before anybody asked for the cancel, and has time left to be accepted.
-//!
-//! Judged by the logs, so under faults too and whether or not a client hears of it. [`missed`](super::missed) goes by
-//! answers, and so also sees orders that had not reached their market's leader.
+//! No cell may say that there is no such order, if that was taken in before anybody asked for the cancel, and has time
+//! left to be accepted.
 
 use smallvec::SmallVec;
 use stakehold_actors::{
@@ -15,11 +11,10 @@ use stakehold_actors::{
 };
 use stakehold_raft::machine::Stamp;
 
-use super::asked::GRAIN_MS;
-use crate::{oracles::Violation, table::Table};
+use crate::{cluster::asked::GRAIN_MS, oracles::Violation, table::Table};
 
 #[derive(Debug, Default)]
-pub struct Overlooked {
+pub struct ByLogs {
     /// By order, until it is decided.
     races: Table<OrderKey, Race>,
 }
@@ -56,7 +51,7 @@ fn cancelled(command: &Command) -> Option<OrderKey> {
     }
 }
 
-impl Overlooked {
+impl ByLogs {
     /// A node is asked for something that is no order.
     pub fn hear(&mut self, command: &Command, now_us: u64) {
         if let Some(key) = cancelled(command) {
@@ -122,7 +117,7 @@ mod tests {
         for (taken_in_us, good_until, may) in [(900_000, 1_101, false), (900_000, 1_100, true), (990_000, 9_000, true)]
         {
             let funding = Funding { taken_in_us, good_until };
-            let [mut funded_first, mut cancelled_first] = [(); 2].map(|()| Overlooked::default());
+            let [mut funded_first, mut cancelled_first] = [(); 2].map(|()| ByLogs::default());
             funded_first.hear(&cancel, 1_000_000);
             assert!(funded_first.funded(&key, funding).is_ok());
             assert_eq!(funded_first.committed(&cancel, &not_found, 1_100).is_ok(), may);
