@@ -128,6 +128,21 @@ macro_rules! kept {
     };
 }
 
+/// Says that a leader has taken in the request with this number, of which no log knows yet.
+#[cfg(not(feature = "simulation"))]
+#[macro_export]
+macro_rules! taken_in {
+    ($request:expr) => {};
+}
+
+#[cfg(feature = "simulation")]
+#[macro_export]
+macro_rules! taken_in {
+    ($request:expr) => {
+        $crate::points::taken_in($request)
+    };
+}
+
 #[cfg(feature = "simulation")]
 #[macro_export]
 macro_rules! wall_clock {
@@ -179,7 +194,7 @@ pub enum Kept {
 #[cfg(feature = "simulation")]
 pub use simulated::{
     Hooks, Witness, applied, applying, attach, detach, halts, is_miniature, kept, mistake, node_random, now_ms,
-    reached, seldom, timer, waits,
+    reached, seldom, taken_in, timer, waits,
 };
 
 #[cfg(feature = "simulation")]
@@ -230,6 +245,7 @@ mod simulated {
         fn applying(&self, witness: Witness<'_>);
         fn applied(&self, witness: Witness<'_>);
         fn kept(&self, replica: (CellId, RaftId), kept: Kept);
+        fn taken_in(&self, _request: u64) {}
         /// Somebody waits for a timer that is due then.
         fn waits(&self, until: Instant);
         /// A timer went off; where in the code it was set.
@@ -311,6 +327,12 @@ mod simulated {
     pub fn kept(replica: (CellId, RaftId), kept: Kept) {
         if let Some(hooks) = hooks() {
             hooks.kept(replica, kept);
+        }
+    }
+
+    pub fn taken_in(request: u64) {
+        if let Some(hooks) = hooks() {
+            hooks.taken_in(request);
         }
     }
 

@@ -3,8 +3,8 @@
 //! - [`run`]: the driver, window by window. Start here.
 //! - [`node`]: a node's disk and its lives. `seam`: the world it sees. [`wires`]: what is between nodes.
 //! - `alarms`: when a node has something to do by itself. `told`: what an entry is, as the trace says it.
-//! - [`clients`]: who asks. [`watch`]: who looks. `asked`, `delays`, `overdue`, `cancels`: what commands are held
-//!   against; `answers`, `room`, `backlog`, `served`, `outages`, `i8_verdicts`, `i8_reads`, `history`,
+//! - [`clients`]: who asks. [`watch`]: who looks. `asked`, `delays`, `overdue`, `cancels`, `i6_calls`: what commands
+//!   are held against; `answers`, `room`, `backlog`, `served`, `outages`, `i8_verdicts`, `i8_reads`, `history`,
 //!   `feeds`: what answers, feeds and leaders are; `memory`: what logs find again.
 //! - [`coverage`]: what was tried.
 
@@ -18,6 +18,7 @@ pub mod coverage;
 mod delays;
 mod feeds;
 pub mod history;
+mod i6_calls;
 mod i8_reads;
 mod i8_verdicts;
 mod memory;

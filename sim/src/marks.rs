@@ -145,6 +145,7 @@ pub const MARKS: &[Mark] = &[
     mark("actor.let_go_with_its_cell", "An actor ends because its node leads the cell no longer."),
     mark("gateway.asks_again", "The outcome of a call is not known, and the gateway asks again."),
     mark("gateway.busy_when_asked_again", "A call whose outcome is not known is asked again, and there is no room for it."),
+    mark("retry.interrupted", "A gateway asks again for an order whose market has changed since, or whose account has had all cancelled."),
     mark("gateway.nobody_leads", "A call finds no leader for so long that it is told so."),
     mark("gateway.nobody_can_lead", "A call is told at once that nobody leads: nobody has for long, or can."),
     mark("gateway.outage_known", "A call does not wait for a leader whom others have long been waiting for."),

@@ -50,6 +50,7 @@ use super::{
     deadlines::{Deadline, Deadlines},
     format,
     funding::Funding,
+    interruptions::{Interruption, Interruptions},
     ledger::{Checkpoint, Journal, Posting, Totals},
     market::{Changes, Market},
     references::References,
@@ -73,6 +74,7 @@ pub struct Cell {
     ///
     /// [`CANCELS_EVERYWHERE`]: format::CANCELS_EVERYWHERE
     cancels: Buckets<AccountId, u64>,
+    interruptions: Arc<Interruptions>,
     /// What will never change again: the older lines of statements, and the orders of markets that are final.
     history: History,
     /// Where an account's lines in the history are, the oldest first.
@@ -147,6 +149,7 @@ impl Cell {
             },
             wallets: Wallets::default(),
             cancels: Buckets::default(),
+            interruptions: Arc::default(),
             history: History::default(),
             filed: Buckets::default(),
             filing: Filing::default(),
@@ -274,6 +277,13 @@ impl Cell {
         assert!(self.format <= self.knows, "{}", snapshot::too_new(self.format, self.knows));
     }
 
+    /// To be told whenever an epoch rises.
+    fn note_interruption(&mut self, turn: &Turn<'_>, interruption: Interruption) {
+        if self.format >= format::DATES_INTERRUPTIONS {
+            Arc::make_mut(&mut self.interruptions).note(interruption, turn.stamp);
+        }
+    }
+
     /// One turn of the machine: whatever `act` does, its money has gone out and the books agree
     /// when this returns.
     fn turn<R>(&mut self, stamp: Stamp, out: &mut Out<Self>, act: impl FnOnce(&mut Self, &mut Turn<'_>) -> R) -> R {
@@ -343,7 +353,7 @@ impl Machine for Cell {
                 Message::CancelAll { account, market } => cell.cancel_all_here(turn, account, market),
                 Message::Left { market, accounts } => cell.left(market, &accounts),
                 Message::Marker { audit } => cell.marker(turn, from, audit),
-                Message::CancelTakenIn { account } => cell.cancel_taken_in(account),
+                Message::CancelTakenIn { account } => cell.cancel_taken_in(turn, account),
             }
         });
     }

@@ -58,5 +58,8 @@ pub const FUNDING_OF_NOTHING: u16 = 8;
 /// way or held for other orders there, it is asked again, [within bounds](super::funding::Funding::has_patience).
 pub const WALLET_TELLS_ITS_MEANS: u16 = 9;
 
+/// A cell remembers when its markets last changed and accounts had all cancelled, for orders that outlast a leader.
+pub const DATES_INTERRUPTIONS: u16 = 10;
+
 /// The newest that this program knows.
-pub const NEWEST: u16 = 9;
+pub const NEWEST: u16 = 10;

@@ -4,7 +4,8 @@
 //! - [`command`]: what a cell is told, answers, sends and tells.
 //! - [`cell`]: carries it out. [`wallet`] and [`market`] are the entities, [`statement`] what a wallet has seen,
 //!   [`filed_orders`] what stays of a market, [`funding`] a market's side of the money protocol, [`references`] what
-//!   was answered, [`content`] whether a call is the same as before, [`deadlines`] what comes due, [`ledger`] the books.
+//!   was answered, [`content`] whether a call is the same as before, [`deadlines`] what comes due, `interruptions`
+//!   what has lately ended orders on their way, [`ledger`] the books.
 //! - [`format`](mod@format): how what is written and done may change while a cluster is upgraded.
 //! - [`buckets`]: the copy-on-write map under wallets; `index`: how answers and a market's accounts are found;
 //!   [`packed`]: what is seldom read, as bytes; `entered`: a set that is often added to, and read once; `prefetch`:
@@ -24,6 +25,7 @@ pub mod filed_orders;
 pub mod format;
 pub mod funding;
 mod index;
+mod interruptions;
 pub mod ladder;
 pub mod ledger;
 pub mod market;

@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
-use stakehold_raft::{CellId, Cells, NodeId, host::Host, mistake, seam::World, timer};
+use stakehold_raft::{CellId, Cells, NodeId, host::Host, machine::Stamp, mistake, seam::World, timer};
 use tokio::sync::{Mutex, Semaphore, oneshot};
 
 use super::{
@@ -15,6 +15,7 @@ use super::{
     flights::Landing,
     line::Line,
     market::MarketMessage,
+    order::Ticket,
     outages::Outages,
     relay::Relay,
     rights::permitted,
@@ -165,9 +166,14 @@ impl Exchange {
         self.desks.get(&cell).filter(|desk| !desk.group().is_halted()).ok_or(Failure::NotLeader(None))
     }
 
-    pub(super) async fn serve(self: &Arc<Self>, cell: CellId, call: &Call) -> Result<Response, Failure> {
+    pub(super) async fn serve(
+        self: &Arc<Self>,
+        cell: CellId,
+        call: &Call,
+        came: Option<Stamp>,
+    ) -> Result<Response, Failure> {
         let desk = self.desk(cell)?;
-        let stamps = (call.request_id, call.good_until);
+        let ticket = Ticket { request_id: call.request_id, came, good_until: call.good_until };
         match call.request {
             Request::Place { account, market, ref reference, ref orders } => {
                 let instructions = orders.iter().zip(0..).map(|(order, index)| {
@@ -186,7 +192,7 @@ impl Exchange {
                         index,
                     })
                 });
-                let replies = self.execute(desk, market, instructions.collect(), stamps)?;
+                let replies = self.execute(desk, market, instructions.collect(), ticket)?;
                 let mut landings = Vec::with_capacity(replies.len());
                 for (reply, index) in replies.into_iter().zip(0..) {
                     // A reply that nobody gives: no actor ever took the order out of its mailbox.
@@ -203,7 +209,7 @@ impl Exchange {
             Request::Replace { account, market, order, price, ref reference } => {
                 let reference = reference.clone();
                 let instruction = Instruction::Replace(Replacement { account, market, order, price, reference });
-                let replies = self.execute(desk, market, [instruction].into(), stamps)?;
+                let replies = self.execute(desk, market, [instruction].into(), ticket)?;
                 let mut outcome = Err(Failure::NotLeader(None));
                 for reply in replies {
                     outcome = reply.await.map_err(|_| Failure::NotLeader(None))?;
@@ -322,7 +328,7 @@ impl Exchange {
         desk: &Arc<Desk>,
         market: MarketId,
         instructions: MostlyOne<Instruction>,
-        (request_id, good_until): (u64, u64),
+        ticket: Ticket,
     ) -> Result<MostlyOne<oneshot::Receiver<Landing>>, Failure> {
         // An order's first commit may be in its wallet's cell. Without a quorum here that money would be gone until
         // there is one, and as much again with every retry.
@@ -341,9 +347,8 @@ impl Exchange {
             // What cannot be sent drops its reply, and is seen to have done nothing where it is awaited.
             let _ = desk.to_market(market, |busy| MarketMessage::Execute {
                 exchange: self.clone(),
-                request_id,
+                ticket,
                 instruction,
-                good_until,
                 line,
                 reply,
                 permit,

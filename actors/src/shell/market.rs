@@ -8,7 +8,13 @@ use stakehold_raft::mistake;
 use tokio::sync::oneshot;
 
 use super::{
-    activation::Busy, admission::Permit, desk::Desk, exchange::Exchange, flights::OrderReply, line::Line, order::Run,
+    activation::Busy,
+    admission::Permit,
+    desk::Desk,
+    exchange::Exchange,
+    flights::OrderReply,
+    line::Line,
+    order::{Run, Ticket},
     wire::Failure,
 };
 use crate::domain::command::{Command, Instruction, OrderKey, Verdict};
@@ -17,9 +23,8 @@ pub(super) enum MarketMessage {
     /// An order, or a new price for one.
     Execute {
         exchange: Arc<Exchange>,
-        request_id: u64,
+        ticket: Ticket,
         instruction: Instruction,
-        good_until: u64,
         line: Line,
         reply: OrderReply,
         permit: Permit,
@@ -48,8 +53,8 @@ impl Actor for MarketActor {
         desk: &mut Arc<Desk>,
     ) -> Result<(), ActorProcessingErr> {
         match *message {
-            MarketMessage::Execute { exchange, request_id, instruction, good_until, line, reply, mut permit, busy } => {
-                let mut run = Run::begin(desk, request_id, instruction, good_until, line);
+            MarketMessage::Execute { exchange, ticket, instruction, line, reply, mut permit, busy } => {
+                let mut run = Run::begin(desk, ticket, instruction, line);
                 if run.take_off(desk, reply) {
                     let desk = desk.clone();
                     // In a box: what is spawned is moved several times, and this is large.

@@ -5,7 +5,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use stakehold_raft::{mistake, reached, timer};
+use stakehold_raft::{machine::Stamp, mistake, reached, taken_in, timer};
 use tokio::{sync::oneshot, time::Instant};
 
 use super::{
@@ -32,6 +32,15 @@ const WAIT_THEIR_TURN: u16 = 8;
 /// Time past an order's deadline in which its verdict (EXPIRED, most likely) may still arrive.
 pub(super) const VERDICT_GRACE_MS: u64 = 500;
 
+/// What an order has from its call.
+#[derive(Clone, Copy)]
+pub(super) struct Ticket {
+    pub(super) request_id: u64,
+    /// When the call came to its gateway, if that has tried before: another leader may have taken it in.
+    pub(super) came: Option<Stamp>,
+    pub(super) good_until: Stamp,
+}
+
 /// An order between its arrival and its verdict.
 pub(super) struct Run {
     /// Follows the bet through the logs of both cells.
@@ -47,15 +56,21 @@ pub(super) struct Run {
 }
 
 impl Run {
-    /// Stamps the order with the market as it is now. The bet delay prolongs its deadline.
-    pub(super) fn begin(desk: &Desk, request_id: u64, instruction: Instruction, good_until: u64, line: Line) -> Self {
+    /// Stamps the order with the market as it is now, or was when its call came. The bet delay prolongs its deadline.
+    pub(super) fn begin(desk: &Desk, ticket: Ticket, instruction: Instruction, line: Line) -> Self {
+        let Ticket { request_id, came, good_until } = ticket;
+        taken_in!(request_id);
         let key = instruction.key();
         let (admission, delay_ms) = desk.read(|cell| {
             let delay_ms = cell.market(key.market).map_or(0, |market| market.bet_delay_ms());
             // An unknown market refuses the order whatever it carries.
             let unseen = Admission { epoch: 0, cancel_epoch: 0, good_until };
             let until = if mistake!("order.deadline_not_prolonged") { good_until } else { good_until + delay_ms };
-            (cell.admission(key.account, key.market, until).unwrap_or(unseen), delay_ms)
+            let admission = match came {
+                Some(came) => cell.admission_as_of(came, key.account, key.market, until),
+                None => cell.admission(key.account, key.market, until),
+            };
+            (admission.unwrap_or(unseen), delay_ms)
         });
         Self { request_id, instruction, key, admission, delay: Duration::from_millis(delay_ms), line, is_short: false }
     }

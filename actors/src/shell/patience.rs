@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use stakehold_raft::{CellId, NodeId, mistake, reached, timer};
+use stakehold_raft::{CellId, NodeId, machine::Stamp, mistake, reached, timer};
 use tokio::time::Instant;
 
 use super::{
@@ -62,7 +62,7 @@ pub(super) async fn in_time<T>(
 }
 
 /// The market whose bet delay the call has to wait for.
-fn delayed_in(request: &Request) -> Option<MarketId> {
+pub(super) fn delayed_in(request: &Request) -> Option<MarketId> {
     match request {
         Request::Place { market, .. } | Request::Replace { market, .. } => Some(*market),
         _ => None,
@@ -138,8 +138,13 @@ impl Exchange {
     }
 
     /// Serves a call as the leader, and gives up when nothing can be promised any more: without a
-    /// quorum a proposal waits until there is one.
-    pub(super) async fn serve_in_time(self: &Arc<Self>, cell: CellId, call: &Call) -> Result<Response, Failure> {
+    /// quorum a proposal waits until there is one. For `came`, see [`Ticket`](super::order::Ticket).
+    pub(super) async fn serve_in_time(
+        self: &Arc<Self>,
+        cell: CellId,
+        call: &Call,
+        came: Option<Stamp>,
+    ) -> Result<Response, Failure> {
         let delay_ms = match delayed_in(&call.request) {
             Some(market) if !mistake!("bet_delay.not_waited_for_here") => self.desk(cell)?.bet_delay_ms(market),
             _ => 0,
@@ -152,7 +157,7 @@ impl Exchange {
             // By this node's clock, which decides here: nothing of it may take effect any more.
             return Err(Failure::Api(ApiError::Unavailable));
         }
-        let mut served = pin!(self.serve(cell, call));
+        let mut served = pin!(self.serve(cell, call, came));
         if let Ok(answer) = timer::timeout(Duration::from_millis(left), served.as_mut()).await {
             return answer;
         }

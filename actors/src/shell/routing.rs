@@ -3,13 +3,13 @@
 
 use std::{pin::pin, sync::Arc, time::Duration};
 
-use stakehold_raft::{CellId, NodeId, host::RequestError, ids::kind, mistake, reached, seldom, timer};
+use stakehold_raft::{CellId, NodeId, host::RequestError, ids::kind, machine::Stamp, mistake, reached, seldom, timer};
 
 use super::{
     exchange::{Exchange, RETRY},
     gaps::place_in_line,
     order::VERDICT_GRACE_MS,
-    patience::{answered_by, in_time},
+    patience::{answered_by, delayed_in, in_time},
     wire::{Answer, Ask, Failure, decode, encode},
 };
 use crate::{
@@ -79,17 +79,19 @@ impl Exchange {
         let mut open = false;
         let mut hint = None;
         let mut patience = self.patience(cell);
+        let began = delayed_in(&call.request).map(|_| self.world.clock.now_ms());
+        // Not said in the first try, so that no order depends on how clocks differ while its leader stays.
+        let mut came = None;
         let answer = loop {
             let (mut clueless, mut pause) = (None, RETRY);
             let leader = hint.take().or_else(|| self.host.leader_of(cell));
             let failure = match leader {
-                Some(node) if node == self.world.node => match self.serve_in_time(cell, &call).await {
+                Some(node) if node == self.world.node => match self.serve_in_time(cell, &call, came).await {
                     Ok(response) => break Ok(response),
                     Err(failure) => failure,
                 },
                 Some(node) => {
-                    let ask = Ask::Call { cell, call: call.clone() };
-                    let asked = pin!(self.ask(node, &ask, answered_by(&call)));
+                    let asked = pin!(self.pass_on(node, cell, &call, came));
                     let answer = if repeatable { self.while_leading(cell, node, asked).await } else { asked.await };
                     match answer {
                         Ok(Answer::Response(_)) if repeatable && seldom!("gateway.answer_lost") => {
@@ -128,6 +130,10 @@ impl Exchange {
                 Failure::Api(error @ ApiError::Refused(_)) => break Err(error),
                 Failure::Api(error) => return Err(error),
             }
+            came = began.filter(|_| !mistake!("retry.taken_for_a_new_order"));
+            if mistake!("retry.older_than_its_call") {
+                came = came.map(|came| came - self.limits.deadline_ms);
+            }
             // With the outcome open there may yet be an answer, as long as anybody waits for it.
             let in_vain = !open && (patience.is_over() || mistake!("gateway.gives_up_at_once"));
             reached!("gateway.nobody_leads", in_vain);
@@ -147,6 +153,26 @@ impl Exchange {
         };
         patience.was_answered();
         answer
+    }
+
+    /// Asks another node to serve a call, and tells it when that `came` here unless its program is too old for that.
+    async fn pass_on(
+        &self,
+        node: NodeId,
+        cell: CellId,
+        call: &Call,
+        mut came: Option<Stamp>,
+    ) -> Result<Answer, Failure> {
+        loop {
+            let ask = match came {
+                Some(came) => Ask::CallAgain { cell, call: call.clone(), came },
+                None => Ask::Call { cell, call: call.clone() },
+            };
+            match self.ask(node, &ask, answered_by(call)).await? {
+                Answer::Failed(failure) if came.is_some() && failure == Failure::question_not_known() => came = None,
+                answer => return Ok(answer),
+            }
+        }
     }
 
     /// Somebody says who leads the cell: where there is no live replica here, nobody else does.
@@ -182,7 +208,10 @@ impl Exchange {
             return Answer::Failed(Failure::question_not_known());
         };
         let answer = match *ask {
-            Ask::Call { cell, ref call } => self.serve_in_time(cell, call).await.map(Answer::Response),
+            Ask::Call { cell, ref call } => self.serve_in_time(cell, call, None).await.map(Answer::Response),
+            Ask::CallAgain { cell, ref call, came } => {
+                self.serve_in_time(cell, call, Some(came)).await.map(Answer::Response)
+            }
             Ask::Fund { cell, ref fund, request_id } => {
                 self.fund_here(cell, fund, request_id).await.map(|()| Answer::Funding)
             }

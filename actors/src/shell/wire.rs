@@ -1,7 +1,7 @@
 //! What nodes ask each other on behalf of clients: postcard, one question and one answer.
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::{CellId, meta::MetaCommand, plain};
+use stakehold_raft::{CellId, machine::Stamp, meta::MetaCommand, plain};
 
 use super::relay::Told;
 use crate::{
@@ -29,6 +29,8 @@ pub(super) enum Ask {
     WholeAudit { within_ms: u64 },
     /// Up to which entry the meta cell has committed, as a quorum confirms it.
     MetaIndex,
+    /// Another try at a call with orders, which came to its gateway at `came` by the clock there.
+    CallAgain { cell: CellId, call: Call, came: Stamp },
 }
 
 #[derive(Debug, Serialize, Deserialize)]

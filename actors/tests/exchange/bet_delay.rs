@@ -1,13 +1,17 @@
 //! Orders that wait out a bet delay: what they take from others, and what ends them.
 
-use std::time::Duration;
+use std::{
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
 
 use stakehold_actors::{
     api::{ApiError, Call, Principal, Request, Response},
     domain::types::{Refusal, Side},
     shell::Limits,
 };
-use tokio::time::Instant;
+use stakehold_raft::CellId;
+use tokio::time::{Instant, timeout};
 
 use crate::{account, assert_audit_is_zero, market, order, place, reference, support::Cluster};
 
@@ -107,6 +111,32 @@ async fn what_waits_out_its_bet_delay_is_cancelled_with_all_else() {
         place(&cluster, 1, ada, market, "second", order(1, Side::Back, 300, 1_000)).await.outcome.expect("rests");
     }
     assert_audit_is_zero(&cluster).await;
+}
+
+/// No simulation shows this: there, older programs differ only in their formats.
+#[tokio::test(start_paused = true)]
+async fn a_leader_whose_program_cannot_be_told_when_a_bet_came_is_asked_again_without() {
+    let mut cluster = Cluster::start(1).await;
+    let (account, market) = (account(&cluster, 90, 10_000).await, market(&cluster, 1).await);
+    cluster.found().await;
+    let leader = cluster.leader(CellId(0)).expect("it has made a market");
+    cluster.crash(leader).await;
+    let (_, older) = cluster.boot_host(leader).await;
+    let was_asked = AtomicBool::new(false);
+    older.serve(move |_, question, replier| {
+        // Byte for byte: a call is question 0, and the answer is that it has failed (5), with an error (0).
+        let error = match question[0] {
+            0 if was_asked.swap(true, Ordering::Relaxed) => ApiError::Refused(Refusal::MarketClosed),
+            0 => ApiError::Unknown,
+            _ => ApiError::Invalid("this node does not know that question".into()),
+        };
+        replier.reply(&postcard::to_stdvec(&(5u8, 0u8, error)).unwrap());
+    });
+    let mut leadership = older.cell(CellId(0)).unwrap().on_leadership();
+    timeout(Duration::from_secs(60), leadership.wait_for(|lead| lead.leading)).await.expect("handed back").unwrap();
+    let bet =
+        Request::Place { account, market, reference: reference("r"), orders: vec![order(1, Side::Back, 300, 200)] };
+    assert_eq!(cluster.call(leader % 3 + 1, bet).await, Err(ApiError::Refused(Refusal::MarketClosed)));
 }
 
 /// The word that everything is cancelled and the next bet go to a market's cell on different ways.

@@ -127,7 +127,7 @@ pub const KEYS: &[Key] = &[
     key(
         "format",
         Kind::Integer { min: format::FIRST as i64, max: format::NEWEST as i64 },
-        "9",
+        "10",
         "Newest format of what cells write and do that this node says it knows. Cells are raised to it when all \
          nodes do, and no older program can read them then: hold it at the old one until you are sure of an upgrade, \
          and then take the setting out",

@@ -27,6 +27,7 @@ use stakehold_raft::{
 use super::{
     cancels::{self, Funding},
     delays::Delays,
+    i6_calls::Calls,
     room::is_order,
     seam::EPOCH_MS,
 };
@@ -67,6 +68,7 @@ pub struct Asked {
     /// When a market last became final, in virtual microseconds.
     pub last_final_us: u64,
     pub delays: Delays,
+    pub calls: Calls,
     cancels: cancels::ByLogs,
 }
 
@@ -294,7 +296,8 @@ pub fn owner(request: &Request) -> Option<AccountId> {
 
 impl Asked {
     /// A call has reached a node at `now_us`, which may carry it out until `good_until`.
-    pub fn hear(&mut self, request: &Request, good_until: u64, now_us: u64) {
+    pub fn hear(&mut self, call: u64, request: &Request, good_until: u64, now_us: u64) {
+        self.calls.hear(call, request, now_us);
         for instruction in instructions_of(request) {
             self.delays.hear(&instruction);
             let first = || Order { first_us: now_us, ..Order::default() };

@@ -20,7 +20,7 @@ use crate::{
 
 /// So long after a follower a leader may apply a new bet delay, where it is made to be late twice in a row. Until then it
 /// admits orders with the old one, and has told nobody of the new.
-const APPLIED_LATE_US: u64 = 60_000;
+pub(super) const APPLIED_LATE_US: u64 = 60_000;
 
 #[derive(Debug, Default)]
 pub struct Delays {
@@ -84,7 +84,9 @@ impl Delays {
     ) -> Result<u64, String> {
         let market = instruction.market();
         let first = (admission.epoch == 0).then_some((0, 0));
-        let delays = self.epochs.get(&(market, admission.epoch)).into_iter().flatten().copied();
+        // One that its market's change has ended under the last leader serves the new delay under the next.
+        let epochs = self.epochs.range((market, admission.epoch)..=(market, admission.epoch + 1));
+        let delays = epochs.flat_map(|(_, delays)| delays).copied();
         let delays: Vec<(u64, u64)> = delays.chain(first).collect();
         if delays.is_empty() {
             return Err("its market has not been so yet".into());

@@ -503,10 +503,11 @@ impl Watch {
         let full = leader.and_then(|leader| Some((*leader, *self.full.borrow().get(leader)?)));
         let asked = committed.asked.committed(&entry, books, self.now_us.get(), full);
         let overdue = committed.overdue.committed(&entry, self.now_us.get());
+        let interrupted = committed.asked.calls.committed(&entry, books, self.now_us.get());
         let verdict = committed.oracles.entry(books, &entry);
         log.did.push_back(did);
         trim(log);
-        verdict.and(asked).and(if self.clocks.borrow().doubtful { Ok(()) } else { overdue })
+        verdict.and(asked).and(if self.clocks.borrow().doubtful { Ok(()) } else { overdue.and(interrupted) })
     }
 }
 

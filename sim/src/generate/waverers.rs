@@ -1,5 +1,6 @@
 //! Second thoughts: an operator who changes a market's bet delay again and again, up to the longest there is, and
-//! bettors who repeat, reprice or take back what they have ordered, at any moment of its way.
+//! bettors who repeat, reprice or take back what they have ordered, at any moment of its way. On some days there are
+//! short suspensions, too.
 
 use stakehold_actors::{
     api::{CancelOrder, Request, WhichOrder},
@@ -23,10 +24,13 @@ const CROWD_MS: u64 = 100;
 const DELAYS_S: [u16; 7] = [0, 0, 1, 1, 3, 15, BET_DELAY_MAX_S];
 /// A bet delay stays for up to so many milliseconds.
 const STAYS_MS: u64 = 10_000;
+/// So often in a day the market is suspended, or somebody has all cancelled.
+const INTERRUPTIONS: u32 = 30;
+const SUSPENDED_MS: u64 = 300;
 /// A second thought comes within so many milliseconds.
 const WITHIN_MS: [u64; 4] = [100, 1_000, 5_000, 30_000];
 
-/// A market of its own, which nobody suspends, and all that is asked of it.
+/// A market of its own, and all that is asked of it.
 pub fn steps(profile: &Profile, planned: &[Step], rng: &mut Rng) -> Vec<Step> {
     if profile.waverers == 0 || profile.until_ms <= BEGINS_MS {
         return Vec::new();
@@ -77,6 +81,16 @@ pub fn steps(profile: &Profile, planned: &[Step], rng: &mut Rng) -> Vec<Step> {
             let cancel = |rung| CancelOrder { which: WhichOrder::Reference(name.clone(), rung), reduction: None };
             let orders = (0..rungs).map(cancel).collect();
             call(at + soon(rng), false, Request::Cancel { account, market, orders }, rng);
+        }
+    }
+    // Not every day either: hardly an order gets to the end of a long delay then.
+    for _ in 0..*rng.pick(&[0, INTERRUPTIONS]) {
+        let (at, account) = (BEGINS_MS + rng.below(day_ms), AccountId(1 + rng.below(bettors)));
+        if rng.percent(20) {
+            call(at, true, Request::SuspendMarket { market }, rng);
+            call(at + SUSPENDED_MS, true, Request::OpenMarket { market }, rng);
+        } else {
+            call(at, false, Request::CancelAll { account, market: rng.percent(50).then_some(market) }, rng);
         }
     }
     steps.retain(|step| step.at < profile.until_ms * 1_000);

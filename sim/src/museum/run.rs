@@ -12,13 +12,15 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 68] = [
+const PLANS: [&str; 71] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
     include_str!("../../corpus/audit-under-an-older-leader-is-a-new-one.plan"),
     include_str!("../../corpus/bet-delay-is-not-served-in-vain.plan"),
     include_str!("../../corpus/call-that-was-stuck-past-its-deadline-is-not-done.plan"),
+    include_str!("../../corpus/cancel-all-ends-an-order-that-the-last-leader-had.plan"),
+    include_str!("../../corpus/cancel-everywhere-ends-an-order-that-the-last-leader-had.plan"),
     include_str!("../../corpus/cancel-finds-an-order-from-a-longer-bet-delay.plan"),
     include_str!("../../corpus/cancel-finds-an-order-that-the-last-leader-had.plan"),
     include_str!("../../corpus/cancel-finds-an-order-that-was-given-up.plan"),
@@ -77,6 +79,7 @@ const PLANS: [&str; 68] = [
     include_str!("../../corpus/starved-node-moves-no-cells-between-others.plan"),
     include_str!("../../corpus/stream-leaves-a-leader-whom-its-peers-have-lost.plan"),
     include_str!("../../corpus/stream-whose-entries-are-purged-ends.plan"),
+    include_str!("../../corpus/suspension-ends-an-order-that-the-last-leader-had.plan"),
     include_str!("../../corpus/tick-does-not-spin-before-its-line.plan"),
     include_str!("../../corpus/token-that-was-recorded-twice-is-not-given-out.plan"),
     include_str!("../../corpus/truncation-is-on-the-disk-before-a-snapshot.plan"),

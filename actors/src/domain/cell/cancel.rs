@@ -12,6 +12,7 @@ use crate::{
     domain::{
         command::{Effect, Instruction, OrderKey, Verdict},
         content::ANY_CONTENT,
+        interruptions::Interruption,
         market::Changes,
         references::{Key, Stored},
         types::{AccountId, MarketId, Minor, OrderId, Refusal},
@@ -116,6 +117,7 @@ impl Cell {
             }
             funding.select(|pending| pending.instruction.account() == account)
         })?;
+        self.note_interruption(turn, Interruption::CancelledAll(account, id));
         for key in waiting {
             released += self.end_pending(turn, id, key, Refusal::Cancelled).map_or(Minor::ZERO, |pending| pending.held);
         }

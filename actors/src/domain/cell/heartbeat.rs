@@ -9,6 +9,7 @@ use crate::domain::{
     command::{Effect, Message, Verdict},
     deadlines::Deadline,
     format,
+    interruptions::Interruption,
     types::{AccountId, MarketId, Refusal},
     wallet::Heartbeat,
 };
@@ -69,11 +70,12 @@ impl Cell {
     }
 
     /// Nothing of the account is accepted here any more that was taken in before now.
-    pub(super) fn cancel_taken_in(&mut self, account: AccountId) {
+    pub(super) fn cancel_taken_in(&mut self, turn: &Turn<'_>, account: AccountId) {
         // A cell of an older format has no place for it.
         if self.format < format::CANCELS_EVERYWHERE {
             return;
         }
+        self.note_interruption(turn, Interruption::CancelledEverywhere(account));
         match self.cancels.get_mut(&account) {
             Some(times) => *times += 1,
             None => {
@@ -84,7 +86,7 @@ impl Cell {
 
     fn cancel_in_all(&mut self, turn: &mut Turn<'_>, account: AccountId) {
         if self.format >= format::CANCELS_EVERYWHERE && !mistake!("cancel.only_where_money_is") {
-            self.cancel_taken_in(account);
+            self.cancel_taken_in(turn, account);
             let (own, cells) = (self.head.id, self.head.cells);
             for to in cells.all().filter(|to| *to != own) {
                 self.send(turn, to, Message::CancelTakenIn { account });

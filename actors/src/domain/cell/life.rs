@@ -14,6 +14,7 @@ use crate::domain::{
     command::Verdict,
     content::content,
     deadlines::Deadline,
+    interruptions::Interruption,
     market::{Changes, Market},
     references::{Key, Known, Stored},
     types::{MarketDefinition, MarketId, MarketResult, MarketStatus, Reference, Refusal, RunnerId},
@@ -107,7 +108,11 @@ impl Cell {
         id: MarketId,
         act: impl FnOnce(&mut Market, &mut Changes) -> Result<(), Refusal>,
     ) -> Result<Verdict, Refusal> {
+        let before = self.market(id).map(Market::epoch);
         self.on_market(turn, id, TRADING, act).ok_or(Refusal::UnknownMarket)??;
+        if self.market(id).map(Market::epoch) != before {
+            self.note_interruption(turn, Interruption::MarketChanged(id));
+        }
         self.end_outdated(turn, id);
         Ok(Verdict::Done)
     }

@@ -1,7 +1,7 @@
 //! A cell as bytes: what a snapshot carries, and what the state hash is taken over.
 //!
 //! ```text
-//! version u8 | format u16, from version 4 on | head | buckets of wallets | buckets of cancels, buckets of where statements are filed and the history, all from format 4 on | answers | number of markets | (id, market, funding, from format 3 on the market's answers, from format 4 on its past)…
+//! version u8 | format u16, from version 4 on | head | buckets of wallets | buckets of cancels, buckets of where statements are filed and the history, all from format 4 on | answers | number of markets | (id, market, funding, from format 3 on the market's answers, from format 4 on its past)… | interruptions, from format 10 on
 //! ```
 //! Each part is one postcard value; the next begins where it ends. Only answers, which are in buckets before
 //! format 3, are then written as they are kept: those to calls, the unfiled ones, and each market's. Chunks are
@@ -65,7 +65,8 @@ impl Cell {
             .then(|| self.filed.chunks().chain(iter::once_with(move || bytes(&self.history))));
         let wallets = self.wallets.chunks().chain(cancels).chain(filed.into_iter().flatten());
         let parts = head.chain(wallets).chain(self.answers_chunks(by_market)).chain(count).chain(markets);
-        Box::new(parts.flat_map(bounded))
+        let interruptions = (format >= format::DATES_INTERRUPTIONS).then_some(&*self.interruptions);
+        Box::new(parts.chain(interruptions.into_iter().map(bytes)).flat_map(bounded))
     }
 
     fn answers_chunks(&self, by_market: bool) -> Chunks<'_> {
@@ -143,6 +144,8 @@ impl Cell {
                 return Err(format!("the snapshot's market {id} is out of its place"));
             }
         }
+        let is_dated = format >= format::DATES_INTERRUPTIONS;
+        let interruptions = if is_dated { Arc::new(take(rest, "interruptions")?) } else { Arc::default() };
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));
         }
@@ -155,6 +158,7 @@ impl Cell {
             head,
             wallets,
             cancels,
+            interruptions,
             history,
             filed,
             filing,

@@ -1,13 +1,14 @@
 //! What can be read of a cell: copies, in the words of the API.
 
 use serde::de::DeserializeOwned;
-use stakehold_raft::{history::Place, mistake};
+use stakehold_raft::{history::Place, machine::Stamp, mistake, reached};
 
 use super::{Cell, Slot, answers::Told};
 use crate::{
     api::{AccountSummary, AccountView, BookView, MarketSummary, MarketView, OrdersPage, StatementLine},
     domain::{
         command::{Admission, Instruction},
+        interruptions::Interruption,
         market::Market,
         references::Key,
         statement::Page,
@@ -120,6 +121,27 @@ impl Cell {
             epoch = epoch.min(3);
         }
         Some(Admission { epoch, cancel_epoch, good_until })
+    }
+
+    /// The same for an order that came at `came` already, within the last minute: an epoch that has risen since is not
+    /// its own, so it will be refused. Cells know that from [`DATES_INTERRUPTIONS`] on.
+    ///
+    /// [`DATES_INTERRUPTIONS`]: crate::domain::format::DATES_INTERRUPTIONS
+    pub fn admission_as_of(
+        &self,
+        came: Stamp,
+        account: AccountId,
+        market: MarketId,
+        good_until: u64,
+    ) -> Option<Admission> {
+        let now = self.admission(account, market, good_until)?;
+        let since = |interruption| self.interruptions.came_after(interruption, came);
+        let changed = since(Interruption::MarketChanged(market));
+        let cancelled = (since(Interruption::CancelledAll(account, market)) && !mistake!("retry.outlives_cancel_all"))
+            || (since(Interruption::CancelledEverywhere(account)) && !mistake!("retry.outlives_cancel_everywhere"));
+        reached!("retry.interrupted", changed || cancelled);
+        let epoch = now.epoch.saturating_sub(changed.into());
+        Some(Admission { epoch, cancel_epoch: now.cancel_epoch.saturating_sub(cancelled.into()), good_until })
     }
 
     /// How often everything of the account was cancelled in the market: by word to the market, and to the cell.

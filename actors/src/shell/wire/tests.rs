@@ -93,6 +93,7 @@ fn a_question_is_what_it_ever_was() {
             "revoke": Ask::Revoke { .. } => Ask::Revoke { principal: Principal::Account(ACCOUNT), but: Some([7; 32]) },
             "whole audit": Ask::WholeAudit { .. } => Ask::WholeAudit { within_ms: 300 },
             "meta index": Ask::MetaIndex => Ask::MetaIndex,
+            "call again": Ask::CallAgain { .. } => Ask::CallAgain { cell: CELL, call: call.clone(), came: 300 },
         });
     });
 }

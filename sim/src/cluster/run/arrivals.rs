@@ -91,7 +91,7 @@ impl Run {
         }
         if let Some(serves) = serves {
             self.clients.is_served(ask.attempt, serves);
-            self.watch.asked(|asked| asked.hear(&ask.request, good_until, self.now));
+            self.watch.asked(|asked| asked.hear(ask.attempt, &ask.request, good_until, self.now));
             // Where a queue holds many rounds, the log does not tell when something was taken in.
             if !self.setup.is_narrow() {
                 let until_us = self.now + ask.patience_ms * 1_000;

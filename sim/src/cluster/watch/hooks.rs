@@ -95,6 +95,10 @@ impl Hooks for Watch {
         }
     }
 
+    fn taken_in(&self, request: u64) {
+        self.asked(|asked| asked.calls.taken_in(request, self.now_us.get()));
+    }
+
     fn waits(&self, until: Instant) {
         alarms::set(until);
     }
