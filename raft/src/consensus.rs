@@ -51,6 +51,7 @@ use openraft::{
 use serde::Serialize;
 use tokio::{sync::watch, time::Instant};
 
+pub(crate) use answers::Answers;
 pub(crate) use applier::Driven;
 pub(crate) use codec::BATCH;
 pub(crate) use leadership::Lead;
@@ -150,7 +151,7 @@ impl Facts {
 pub(crate) struct Engine {
     id: RaftId,
     raft: Raft<Types, applier::Applier>,
-    answers: Arc<answers::Answers>,
+    answers: Arc<Answers>,
     receiving: Arc<transfer::Receiving>,
     /// Each append that waits for its answer has one.
     appending: Arc<()>,

@@ -64,7 +64,7 @@ pub(crate) use turn::{Alarm, Turn};
 
 use crate::{
     archive::Archive,
-    consensus::{Answer, Engine, GroupLog, Leases, Links, Start, Timing, message_of},
+    consensus::{Answer, Answers, Engine, GroupLog, Leases, Links, Start, Timing, message_of},
     ids::{CellId, NodeId, RaftId},
     machine::Machine,
     mesh::{Incoming, Kind, Mesh},
@@ -176,7 +176,7 @@ impl<M: Machine> Host<M> {
                 links: Links {
                     mesh: mesh.clone(),
                     group: cell.0,
-                    answers: Arc::default(),
+                    answers: Arc::new(Answers::new(world.clock.clone())),
                     heartbeat: config.heartbeat,
                     patience: config.election.1 * 2,
                     snapshot_stall: config.snapshot_stall,

@@ -245,6 +245,7 @@ mod simulated {
         fn applying(&self, witness: Witness<'_>);
         fn applied(&self, witness: Witness<'_>);
         fn kept(&self, replica: (CellId, RaftId), kept: Kept);
+        /// See [`taken_in!`](crate::taken_in).
         fn taken_in(&self, _request: u64) {}
         /// Somebody waits for a timer that is due then.
         fn waits(&self, until: Instant);

@@ -1,5 +1,5 @@
-//! When a cell's epochs last rose. An order in its bet delay is in no log, and the epochs that it saw go with its leader.
-//! Its gateway asks the next one, and says when it came: this tells what has ended it since.
+//! When a cell's epochs last rose. An order in its bet delay is in no log, and the epochs that it saw go with its
+//! leader. Its gateway asks the next one, and says when it came: this tells what has ended it since.
 //!
 //! What must never be: a verdict that is taken from here. Those go by the epochs in the command.
 

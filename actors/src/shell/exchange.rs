@@ -331,9 +331,13 @@ impl Exchange {
         ticket: Ticket,
     ) -> Result<MostlyOne<oneshot::Receiver<Landing>>, Failure> {
         // An order's first commit may be in its wallet's cell. Without a quorum here that money would be gone until
-        // there is one, and as much again with every retry.
+        // there is one, and as much again with every retry. And who was deposed unawares would send it on with the
+        // epochs and the bet delay of his time.
         let group = desk.group();
-        if !(group.can_commit() || (mistake!("order.funded_for_a_cell_without_quorum") && group.is_leader())) {
+        let leads = group.holds_lease()
+            || (mistake!("order.taken_in_by_a_deposed_leader") && group.can_commit())
+            || (mistake!("order.funded_for_a_cell_without_quorum") && group.is_leader());
+        if !leads {
             return Err(Failure::NotLeader(self.host.leader_of(desk.id).map(|NodeId(n)| n)));
         }
         self.room_for_orders()?;

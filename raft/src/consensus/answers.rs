@@ -9,7 +9,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
-        Mutex, MutexGuard,
+        Arc, Mutex, MutexGuard,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
@@ -17,7 +17,10 @@ use std::{
 
 use tokio::{sync::watch, time::Instant};
 
-use crate::ids::RaftId;
+use crate::{ids::RaftId, mistake, seam::Clock};
+
+/// For so many milliseconds a lease that was found to hold is not looked at again. Followers wait far longer beyond it.
+const TRUSTED_MS: u64 = 5;
 
 /// When an append was sent. Later ones are greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,11 +30,15 @@ pub(super) struct Sent {
     /// How many reads had begun: the clock may say the same before one and after it.
     reads: u64,
     pub at: Instant,
+    /// The same by the wall clock, which goes on while a machine is suspended.
+    wall_ms: u64,
 }
 
 /// Of one group.
-#[derive(Debug, Default)]
 pub(crate) struct Answers {
+    clock: Arc<dyn Clock>,
+    /// When the lease was last found to hold, by the wall clock.
+    leased_ms: AtomicU64,
     reads: AtomicU64,
     /// The last append at which each replica still followed this one.
     last: watch::Sender<BTreeMap<RaftId, Sent>>,
@@ -42,9 +49,14 @@ pub(crate) struct Answers {
 }
 
 impl Answers {
+    pub fn new(clock: Arc<dyn Clock>) -> Self {
+        let (leased_ms, reads, last, refusals, backlogs) = Default::default();
+        Self { clock, leased_ms, reads, last, refusals, backlogs }
+    }
+
     /// For an append that is sent now.
     pub(super) fn sending(&self, term: u64) -> Sent {
-        Sent { term, reads: self.reads.load(Ordering::Relaxed), at: Instant::now() }
+        Sent { term, reads: self.reads.load(Ordering::Relaxed), at: Instant::now(), wall_ms: self.clock.now_ms() }
     }
 
     /// A replica has answered that append, and knew no later leader then.
@@ -99,6 +111,24 @@ impl Answers {
         }
     }
 
+    /// Whether those are `enough` who have answered something that was sent within the `lease`, by both clocks. While
+    /// they are, this is cheap enough for every bet.
+    pub(super) fn grant(&self, lease: Duration, enough: impl FnOnce(BTreeSet<RaftId>) -> bool) -> bool {
+        let now_ms = self.clock.now_ms();
+        if now_ms.abs_diff(self.leased_ms.load(Ordering::Relaxed)) <= TRUSTED_MS {
+            return true;
+        }
+        let age = |sent: &Sent| match mistake!("lead.lease_outlasts_a_suspended_machine") {
+            true => sent.at.elapsed(),
+            false => sent.at.elapsed().max(Duration::from_millis(now_ms.saturating_sub(sent.wall_ms))),
+        };
+        let holds = enough(self.to(|sent| age(sent) <= lease));
+        if holds {
+            self.leased_ms.store(now_ms, Ordering::Relaxed);
+        }
+        holds
+    }
+
     /// Whose last answer was to such an append.
     pub(super) fn to(&self, such: impl Fn(&Sent) -> bool) -> BTreeSet<RaftId> {
         self.last.borrow().iter().filter(|(_, sent)| such(sent)).map(|(id, _)| *id).collect()
@@ -113,6 +143,43 @@ mod tests {
 
     use super::*;
     use crate::ids::NodeId;
+
+    /// Says what it is set to.
+    struct Dial(AtomicU64);
+
+    impl Clock for Dial {
+        fn now_ms(&self) -> u64 {
+            self.0.load(Ordering::Relaxed)
+        }
+
+        fn monotonic_ns(&self) -> u64 {
+            0
+        }
+    }
+
+    impl Default for Answers {
+        fn default() -> Self {
+            Self::new(Arc::new(Dial(0.into())))
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_lease_is_over_when_either_clock_says_so_and_until_something_later_is_answered() {
+        for (passed_ms, wall_ms, holds) in
+            [(500, 9_500, true), (0, 9_501, false), (501, 1_000, false), (0, 1_000, true)]
+        {
+            let (dial, id) = (Arc::new(Dial(9_000.into())), RaftId::new(NodeId(2), 0));
+            let answers = Answers::new(dial.clone());
+            let granted = || answers.grant(Duration::from_millis(500), |who| !who.is_empty());
+            answers.answered(id, answers.sending(1));
+            assert!(granted());
+            tokio::time::advance(Duration::from_millis(passed_ms)).await;
+            dial.0.store(wall_ms, Ordering::Relaxed);
+            assert_eq!([granted(), granted()], [holds; 2], "{passed_ms} ms later, at {wall_ms}");
+            answers.answered(id, answers.sending(1));
+            assert!(granted());
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn a_refusal_stands_until_something_later_is_answered_or_it_is_old() {

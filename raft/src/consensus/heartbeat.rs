@@ -87,9 +87,14 @@ impl Engine {
         !reached.is_empty() && !self.is_quorum_with(reached) && !mistake!("beat.goes_on_in_a_minority")
     }
 
-    /// On the leader: whether no quorum has answered him lately. While one does, this is cheap enough for every bet.
+    /// On the leader: whether no quorum has answered him lately. While one does, this is cheap enough for every read.
     pub fn has_lost_quorum(&self) -> bool {
         self.lapsed.load(Ordering::Relaxed) && !self.is_led()
+    }
+
+    /// On the leader: whether a quorum has answered him so lately that it votes for no other yet.
+    pub fn holds_lease(&self) -> bool {
+        self.answers.grant(self.election, |followers| self.is_quorum_with(followers))
     }
 }
 

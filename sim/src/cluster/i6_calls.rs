@@ -1,5 +1,5 @@
 //! I6, of calls: "an order taken in before a suspension or an in-play turn is never accepted after it" (architecture),
-//! nor after a cancel-all, however many leaders its gateway has to ask. And none is ended by what was over when it came.
+//! nor after a cancel-all, however many leaders its gateway has to ask. And none is ended by what came before it.
 //!
 //! The I6 of all levels believes what a command says that its order has seen. This one goes by when a leader took the
 //! call in. A client who asks again makes a new call. Nodes tell by their clocks, so it holds while those are right.

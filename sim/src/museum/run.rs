@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 71] = [
+const PLANS: [&str; 74] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -47,7 +47,9 @@ const PLANS: [&str; 71] = [
     include_str!("../../corpus/late-answer-to-an-earlier-life-is-nobodys.plan"),
     include_str!("../../corpus/late-bet-takes-no-second-try-along.plan"),
     include_str!("../../corpus/leader-again-waits-for-no-old-tick.plan"),
+    include_str!("../../corpus/leader-who-has-slept-takes-no-order-in.plan"),
     include_str!("../../corpus/leader-who-is-answered-just-within-his-lease-gives-way.plan"),
+    include_str!("../../corpus/leader-who-is-cut-off-lets-nobody-in-with-the-old-delay.plan"),
     include_str!("../../corpus/leader-with-a-long-lease-gives-way.plan"),
     include_str!("../../corpus/leader-with-slower-timers-is-not-deposed.plan"),
     include_str!("../../corpus/log-is-missed-where-there-is-no-room-for-a-new-one.plan"),
@@ -63,6 +65,7 @@ const PLANS: [&str; 71] = [
     include_str!("../../corpus/node-that-removed-its-last-snapshot-starts-again.plan"),
     include_str!("../../corpus/node-whose-disk-hangs-hands-over-what-it-leads.plan"),
     include_str!("../../corpus/node-with-unreadable-disk-does-not-start.plan"),
+    include_str!("../../corpus/order-after-a-cancel-all-outlasts-its-leader.plan"),
     include_str!("../../corpus/order-is-funded-while-its-wallet-pays.plan"),
     include_str!("../../corpus/order-that-expires-at-its-wallet-has-a-verdict.plan"),
     include_str!("../../corpus/order-within-its-means-is-not-refused.plan"),

@@ -4,7 +4,8 @@
 //! exchange rules, section 6).
 //!
 //! A market's life is followed item by item, as the rules have it, so that each order of a batch is
-//! held against the state that it met.
+//! held against the state that it met. When it was taken in is what its command says: in clusters,
+//! `i6_calls` checks that.
 
 use std::collections::{BTreeMap, BTreeSet};
 
