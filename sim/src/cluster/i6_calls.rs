@@ -48,7 +48,7 @@ struct Moment {
 /// Of the calls under one reference, in virtual microseconds.
 #[derive(Clone, Copy, Debug)]
 struct Times {
-    /// When the first came to a node.
+    /// When the first came to a node; or, if that is earlier, since when the leader who took one in was behind.
     came_us: u64,
     /// When a leader last took one in that none had taken in before.
     taken_in_us: u64,
@@ -63,6 +63,8 @@ pub struct Calls {
     last: Table<Cause, Moment>,
     epochs: Table<MarketId, u64>,
     newest: Table<CellId, OrderId>,
+    /// Since when a follower has applied more than the cell's leader, who has told no client of that yet.
+    leader_behind: Table<CellId, u64>,
 }
 
 impl Calls {
@@ -76,7 +78,18 @@ impl Calls {
     /// A leader takes it in.
     pub fn taken_in(&mut self, call: u64, now_us: u64) {
         if let Some(first) = self.outside.swap_remove(&call) {
-            self.times[&first].taken_in_us = now_us;
+            let behind_us = first.market.cell().and_then(|cell| self.leader_behind.get(&CellId(cell)));
+            let times = &mut self.times[&first];
+            *times = Times { came_us: times.came_us.min(*behind_us.unwrap_or(&now_us)), taken_in_us: now_us };
+        }
+    }
+
+    /// A replica applies the cell's newest entry.
+    pub fn applied(&mut self, cell: CellId, is_leader: bool, is_first: bool, now_us: u64) {
+        if is_leader {
+            self.leader_behind.swap_remove(&cell);
+        } else if is_first {
+            self.leader_behind.entry(cell).or_insert(now_us);
         }
     }
 

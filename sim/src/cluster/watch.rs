@@ -430,6 +430,10 @@ impl Watch {
         let committed = &mut *self.committed.borrow_mut();
         let log = committed.logs.entry(cell).or_default();
         let node = witness.replica.node();
+        if index as usize + 1 >= log.entries.len() {
+            let is_leader = committed.leaders.get(&(cell, term)) == Some(&node);
+            committed.asked.calls.applied(cell, is_leader, index as usize >= log.entries.len(), self.now_us.get());
+        }
         if let Some(known) = log.entries.get(index as usize) {
             if *known != (term, hash) {
                 return Err(Violation::new(
