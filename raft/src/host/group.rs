@@ -216,8 +216,8 @@ impl<M: Machine> Group<M> {
         self.is_leader() && !self.engine().is_some_and(Engine::has_lost_quorum)
     }
 
-    /// Whether it leads, and by the clocks no other can have been elected: what it has applied is the cell's present
-    /// state. Costs no round trip, and is less sure than [`read_index`](Self::read_index).
+    /// Whether it leads, and by the clocks no other can have been elected: it has applied all that any client was
+    /// told. Costs no round trip, and is less sure than [`read_index`](Self::read_index).
     pub fn holds_lease(&self) -> bool {
         self.is_leader() && self.engine().is_some_and(Engine::holds_lease)
     }

@@ -85,6 +85,7 @@ impl Delays {
         let market = instruction.market();
         let first = (admission.epoch == 0).then_some((0, 0));
         // One that its market's change has ended under the last leader serves the new delay under the next.
+        // This allows that to any order whose epoch is over: none of those can be accepted.
         let epochs = self.epochs.range((market, admission.epoch)..=(market, admission.epoch + 1));
         let delays = epochs.flat_map(|(_, delays)| delays).copied();
         let delays: Vec<(u64, u64)> = delays.chain(first).collect();
