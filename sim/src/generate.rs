@@ -42,7 +42,7 @@ pub use scenarios::{SCENARIOS, Scenario};
 use stakehold_actors::{api::Request, domain::market::BET_DELAY_MAX_S};
 
 use crate::{
-    plan::{Plan, PlannedCall, Setup, Step, What},
+    plan::{Net, Plan, PlannedCall, Setup, Step, What},
     rng::{self, Rng},
 };
 
@@ -53,8 +53,8 @@ const DRIFT: u32 = 100;
 /// Of a hundred tries of calls, so many may end with the client going away.
 const HANG_UPS: u32 = 20;
 
-/// Of a thousand frames, so many come late where packets are to be lost.
-const LATE: u32 = 100;
+/// Of a thousand frames, so many are lost, duplicated or reordered, where that is asked for.
+const HARMED: u32 = 100;
 
 /// A day that is wished longer than this, and longer than its scenario's own, is [thinned](Setup::thinned).
 const LONG_DAY_MS: u64 = 120_000;
@@ -112,8 +112,11 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     }
     let hang_up =
         profile.faults.contains(&Kind::HangUp) || Rng::new(rng::of(seed, &[0x4A16])).percent(profile.hanging_up);
-    if profile.faults.contains(&Kind::Loss) {
-        profile.net.lost = LATE;
+    let Net { lost, duplicated, reordered, .. } = &mut profile.net;
+    for (kind, frames) in [(Kind::Loss, lost), (Kind::Duplication, duplicated), (Kind::Reordering, reordered)] {
+        if profile.faults.contains(&kind) {
+            *frames = HARMED;
+        }
     }
     let mut rot = Rng::new(rng::of(seed, &[0xDECA]));
     let decays = profile.faults.contains(&Kind::Decay) || rot.percent(profile.decaying);
@@ -242,13 +245,21 @@ mod tests {
     }
 
     #[test]
-    fn packets_are_lost_where_that_is_asked_for_and_nothing_else_changes_by_it() {
+    fn frames_are_harmed_where_that_is_asked_for_and_nothing_else_changes_by_it() {
         let plan = |faults: &[Kind]| {
             let wish = Wish { faults: Some(faults.to_vec()), ..Wish::default() };
             plan(Scenario::named("quiet-day").expect("it is one"), 1, &wish)
         };
-        let (with, without) = (plan(&[Kind::Cut, Kind::Loss]), plan(&[Kind::Cut]));
-        assert_eq!((with.setup.net.lost, without.setup.net.lost), (LATE, 0));
-        assert_eq!(with.steps, without.steps);
+        let without = plan(&[Kind::Cut]);
+        let clean = without.setup.net;
+        assert_eq!(clean, Net::clean(clean.least_us, clean.most_us));
+        for (kind, net) in [
+            (Kind::Loss, Net { lost: HARMED, ..clean }),
+            (Kind::Duplication, Net { duplicated: HARMED, ..clean }),
+            (Kind::Reordering, Net { reordered: HARMED, ..clean }),
+        ] {
+            let with = plan(&[Kind::Cut, kind]);
+            assert_eq!((with.setup.net, &with.steps), (net, &without.steps));
+        }
     }
 }

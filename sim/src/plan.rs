@@ -164,10 +164,28 @@ pub struct Net {
     pub most_us: u64,
     /// Frames in a thousand that come late because a packet was lost and sent again, until faults stop.
     pub lost: u32,
+    /// Frames in a thousand that come a second time, until faults stop.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub duplicated: u32,
+    /// Frames in a thousand that are passed by later ones of their class, until faults stop.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub reordered: u32,
     /// So many kilobytes a second go from each node to each other, also when faults have stopped. Any amount, where a
     /// plan does not say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kb_per_s: Option<NonZeroU32>,
+}
+
+impl Net {
+    /// Wires with these latencies that carry any amount, and do no harm to it.
+    pub const fn clean(least_us: u64, most_us: u64) -> Self {
+        Self { least_us, most_us, lost: 0, duplicated: 0, reordered: 0, kb_per_s: None }
+    }
+
+    /// Whether some frames take longer than `most_us`.
+    pub fn has_late_frames(&self) -> bool {
+        self.lost > 0 || self.reordered > 0
+    }
 }
 
 /// How long a disk takes, in microseconds.

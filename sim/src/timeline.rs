@@ -129,6 +129,10 @@ fn said(setup: &Setup) -> Vec<(&'static str, String)> {
         ("rare choices", format!("{}\u{2030}", setup.seldom)),
         ("faults until", format!("{} s", setup.until_ms / 1_000)),
     ];
+    let disorder = [("duplicated", setup.net.duplicated), ("reordered", setup.net.reordered)];
+    said.extend(
+        disorder.iter().filter(|(_, frames)| *frames > 0).map(|(how, frames)| (*how, format!("{frames}\u{2030}"))),
+    );
     if let Some(mistake) = &setup.mistake {
         said.push(("known mistake", mistake.clone()));
     }

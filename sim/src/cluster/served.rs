@@ -51,7 +51,7 @@ pub struct Service {
     drift: u64,
     /// So long a cell may be without a leader, in virtual microseconds, and calls have to wait for the next.
     election_us: u64,
-    /// So long a turn takes at most; None where packets are lost.
+    /// So long a turn takes at most; None where some frames are late.
     turn_us: Option<u64>,
     /// Whether no link that a call may take is slow.
     promptly: bool,
@@ -86,7 +86,7 @@ impl Service {
         let turn_us = setup.net.most_us + setup.disk.sync_us.1 + setup.disk.write_us.1 + WINDOW_US;
         let cells = Cells::new(setup.cells).expect("the plan was checked");
         Self {
-            turn_us: (setup.net.lost == 0).then_some(turn_us),
+            turn_us: (!setup.net.has_late_frames()).then_some(turn_us),
             cells,
             election_us: plan.quickest_election_ms() * 4 * 1_000,
             tuning: setup.tuning,

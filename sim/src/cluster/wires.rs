@@ -4,9 +4,10 @@
 //! only one direction is cut, the other side goes on believing in it for a while. A process that dies takes along
 //! what had not left it yet, or had to be sent again.
 //!
-//! `tests/quic.rs` holds the real mesh to the same.
+//! `tests/quic.rs` holds the real mesh to the same. Only where a plan asks for [`disorder`] they are worse than that.
 
 mod bottleneck;
+mod disorder;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -27,7 +28,7 @@ pub const RESENT_WITHIN_US: u64 = RESENDS * RESEND_US;
 const RESENDS: u64 = 4;
 
 /// A frame under way.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Flight {
     pub from: NodeId,
     pub to: NodeId,
@@ -169,6 +170,13 @@ impl Wires {
         let last = &mut pair.last[way][flight.class as usize];
         *last = due.max(*last);
         let due = *last;
+        if let Some(later_us) = disorder::comes_again_us(self.net, flight.class, choice) {
+            self.launch(due + later_us, flight.clone());
+        }
+        self.launch(due + disorder::held_back_us(self.net, choice), flight);
+    }
+
+    fn launch(&mut self, due: u64, flight: Flight) {
         self.count += 1;
         self.flights.insert((due, self.count), flight);
     }
@@ -274,9 +282,9 @@ impl Wires {
         }
     }
 
-    /// No packet that is sent from now on is lost.
-    pub fn lose_no_more(&mut self) {
-        self.net.lost = 0;
+    /// Nothing that is sent from now on is lost, duplicated or reordered.
+    pub fn harm_no_more(&mut self) {
+        self.net = Net { lost: 0, duplicated: 0, reordered: 0, ..self.net };
     }
 
     pub fn slow(&mut self, a: NodeId, b: NodeId, more_us: u64) {

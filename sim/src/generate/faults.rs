@@ -26,6 +26,10 @@ pub enum Kind {
     HangUp,
     /// Packets are lost and sent again, so that frames come late: all day long too, until faults stop.
     Loss,
+    /// Frames come twice: likewise.
+    Duplication,
+    /// Frames pass each other: likewise.
+    Reordering,
     Kill,
     PowerLoss,
     PowerLossOfAll,
@@ -53,7 +57,7 @@ pub enum Kind {
     WipeMost,
 }
 
-pub const KINDS: [Kind; 30] = [
+pub const KINDS: [Kind; 32] = [
     Kind::Slow,
     Kind::Cut,
     Kind::CutOneWay,
@@ -63,6 +67,8 @@ pub const KINDS: [Kind; 30] = [
     Kind::Clients,
     Kind::HangUp,
     Kind::Loss,
+    Kind::Duplication,
+    Kind::Reordering,
     Kind::Kill,
     Kind::PowerLoss,
     Kind::PowerLossOfAll,
@@ -99,6 +105,8 @@ impl Kind {
             Kind::Clients => "clients",
             Kind::HangUp => "hang-up",
             Kind::Loss => "loss",
+            Kind::Duplication => "duplication",
+            Kind::Reordering => "reordering",
             Kind::Kill => "kill",
             Kind::PowerLoss => "power",
             Kind::PowerLossOfAll => "power-all",
@@ -130,14 +138,18 @@ impl Kind {
 
     /// Whether it goes on for the whole day, beside those that are drawn one at a time.
     pub fn lasts_all_day(self) -> bool {
-        matches!(self, Kind::HangUp | Kind::Loss | Kind::Decay | Kind::SlowReads)
+        use Kind::*;
+        matches!(self, HangUp | Loss | Duplication | Reordering | Decay | SlowReads)
     }
 
     /// Whether it is done only where there are other nodes: to the links between them, or to data that only they could
     /// give back.
     pub fn needs_peers(self) -> bool {
         use Kind::*;
-        matches!(self, Slow | Cut | CutOneWay | Clog | Flap | Reset | Misdirect | LoseFiles | Wipe)
+        matches!(
+            self,
+            Slow | Cut | CutOneWay | Clog | Flap | Reset | Duplication | Reordering | Misdirect | LoseFiles | Wipe
+        )
     }
 
     /// Whether it destroys data that was synced.
@@ -280,7 +292,7 @@ impl Maker<'_> {
                 self.at(then, Fault::HealClients { node });
             }
             // They last all day.
-            Kind::HangUp | Kind::Loss | Kind::Decay | Kind::SlowReads => {}
+            Kind::HangUp | Kind::Loss | Kind::Duplication | Kind::Reordering | Kind::Decay | Kind::SlowReads => {}
             Kind::Kill => {
                 self.at(at, Fault::Kill { node });
                 self.at(then, Fault::Start { node });

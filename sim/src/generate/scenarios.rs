@@ -2,6 +2,7 @@
 
 mod load;
 mod narrow;
+mod network;
 
 use super::{
     faults::{KINDS, Kind},
@@ -22,7 +23,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 40] = [
+pub const SCENARIOS: [Scenario; 41] = [
     Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
     Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
@@ -31,7 +32,7 @@ pub const SCENARIOS: [Scenario; 40] = [
         what: "one market, a surge of twenty times in which a node dies, goals and in-play turns",
         make: cup_final,
     },
-    Scenario { name: "bad-network", what: "cuts, flaps, resets, slow links, lost packets", make: bad_network },
+    Scenario { name: "bad-network", what: "cuts, flaps, resets, slow links, lost packets", make: network::bad_network },
     Scenario { name: "bad-disks", what: "failed, slow, full, rotten, misdirected and missing", make: bad_disks },
     Scenario {
         name: "rolling-upgrade",
@@ -71,7 +72,7 @@ pub const SCENARIOS: [Scenario; 40] = [
     Scenario {
         name: "broken-link",
         what: "for most of the day links of one node are broken or far too slow, and all who can be are served",
-        make: broken_link,
+        make: network::broken_link,
     },
     Scenario {
         name: "ailing-node",
@@ -115,7 +116,12 @@ pub const SCENARIOS: [Scenario; 40] = [
         what: "a node has more to catch up on than its links carry in seconds",
         make: narrow::thin_links,
     },
-    Scenario { name: "torn-network", what: "many links are broken for most of the day", make: torn_network },
+    Scenario { name: "torn-network", what: "many links are broken for most of the day", make: network::torn_network },
+    Scenario {
+        name: "disorder",
+        what: "a swarm in which frames come twice, and pass each other",
+        make: network::disorder,
+    },
     Scenario {
         name: "overload",
         what: "far more calls than the cells have room for, and no fault that would excuse anything",
@@ -224,7 +230,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         rate: 50,
         surge: 1,
         until_ms: 20_000,
-        net: Net { least_us: 1_000, most_us: 3_000, lost: 0, kb_per_s: None },
+        net: Net::clean(1_000, 3_000),
         disk: Disk { read_us: (0, 0), write_us: (0, 0), sync_us: (500, 3_000) },
         tuning: tuning(rng),
         seldom: 0,
@@ -306,6 +312,8 @@ fn swarm(rng: &mut Rng) -> Profile {
             least_us: *rng.pick(&[1_000, 1_000, 2_000, 5_000]),
             most_us: *rng.pick(&[6_000, 20_000]),
             lost: *rng.pick(&[0, 0, 10, 100]),
+            duplicated: 0,
+            reordered: 0,
             kb_per_s: None,
         },
         disk: Disk {
@@ -381,21 +389,6 @@ fn cup_final(rng: &mut Rng) -> Profile {
         seldom: 2,
         slow_followers: 50,
         patience_ms: 1_500,
-        ..quiet_day(rng)
-    }
-}
-
-fn bad_network(rng: &mut Rng) -> Profile {
-    Profile {
-        nodes: *rng.pick(&[3, 5]),
-        rate: 40,
-        until_ms: 62_000,
-        net: Net { least_us: 2_000, most_us: 20_000, lost: 50, kb_per_s: None },
-        faults: vec![Kind::Slow, Kind::Cut, Kind::CutOneWay, Kind::Clog, Kind::Flap, Kind::Reset, Kind::Clients],
-        fault_rate: 60,
-        seldom: 2,
-        repeats: 15,
-        patience_ms: 1_000,
         ..quiet_day(rng)
     }
 }
@@ -485,18 +478,6 @@ fn beyond_repair(rng: &mut Rng) -> Profile {
 
 fn short_handed(rng: &mut Rng) -> Profile {
     Profile { nodes: *rng.pick(&[3, 4, 5, 7]), cells: *rng.pick(&[4, 16]), short_handed: 100, ..quiet_day(rng) }
-}
-
-fn broken_link(rng: &mut Rng) -> Profile {
-    Profile { broken_links: 100, until_ms: 30_000, ..short_handed(rng) }
-}
-
-fn torn_network(rng: &mut Rng) -> Profile {
-    let mut profile = Profile { nodes: *rng.pick(&[4, 5, 5, 7]), until_ms: 30_000, rate: 20, surge: 1, ..swarm(rng) };
-    profile.no_surprises();
-    profile.nothing_else_is_wrong();
-    profile.tuning.replicas = (profile.nodes >= 5 && rng.percent(50)).then_some(5);
-    Profile { promise: Some(Promise::TornNetwork), cells: profile.cells.min(4), ..profile }
 }
 
 fn ailing_node(rng: &mut Rng) -> Profile {

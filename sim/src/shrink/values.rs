@@ -17,7 +17,7 @@ const DELAY_MS: u64 = 10;
 /// degrees is called again.
 pub type Change = fn(&mut Plan) -> bool;
 
-pub const OF_ALL: [Change; 14] = [
+pub const OF_ALL: [Change; 16] = [
     no_seldom,
     wide_pipes,
     full_size,
@@ -27,6 +27,8 @@ pub const OF_ALL: [Change; 14] = [
     no_tokens,
     no_slow_followers,
     no_loss,
+    no_duplication,
+    no_reordering,
     even_net,
     even_disk,
     fewer_nodes,
@@ -74,6 +76,14 @@ fn no_slow_followers(plan: &mut Plan) -> bool {
 
 fn no_loss(plan: &mut Plan) -> bool {
     set(&mut plan.setup.net.lost, 0)
+}
+
+fn no_duplication(plan: &mut Plan) -> bool {
+    set(&mut plan.setup.net.duplicated, 0)
+}
+
+fn no_reordering(plan: &mut Plan) -> bool {
+    set(&mut plan.setup.net.reordered, 0)
 }
 
 fn even_net(plan: &mut Plan) -> bool {

@@ -33,7 +33,7 @@ pub struct ByAnswers {
 /// has lost touch and finds it again knows nothing of what has waited for it elsewhere.
 fn one_by_one(plan: &Plan) -> bool {
     let Plan { setup, .. } = plan;
-    let quiet = setup.nodes == 3 && setup.is_smooth() && setup.drift == 0 && setup.net.lost == 0;
+    let quiet = setup.nodes == 3 && setup.is_smooth() && setup.drift == 0 && !setup.net.has_late_frames();
     let leaves = |fault: &Fault| matches!(fault, Fault::Drain { .. });
     let others = plan
         .faults()

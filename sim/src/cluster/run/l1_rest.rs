@@ -134,7 +134,7 @@ impl Run {
         self.watch.faults_end();
         self.wires.heal_all(self.now);
         // Some late answers in a row are a reason to hand a cell over: while they can come, no rest lasts.
-        self.wires.lose_no_more();
+        self.wires.harm_no_more();
         self.cut_off.clear();
         self.throttle_nobody();
         self.excuse_elections(&Fault::HealAll);

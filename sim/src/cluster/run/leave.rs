@@ -74,9 +74,12 @@ impl Run {
         self.unhindered().then_some(*id)
     }
 
-    /// Every node runs and votes everywhere, and no frame is lost.
+    /// Every node runs and votes everywhere, and no frame is late.
     fn unhindered(&self) -> bool {
         let runs = |node: &SimNode| node.kernel().is_some_and(|kernel| kernel.host.notices().is_empty());
-        !self.leaving.hindered && self.setup.seldom == 0 && self.setup.net.lost == 0 && self.nodes.values().all(runs)
+        !self.leaving.hindered
+            && self.setup.seldom == 0
+            && !self.setup.net.has_late_frames()
+            && self.nodes.values().all(runs)
     }
 }

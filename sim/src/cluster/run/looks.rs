@@ -21,7 +21,7 @@ const OVERDUE_MS: u64 = 300;
 impl Run {
     /// While nothing gets in the way, what falls due is done.
     fn look_at_deadlines(&self) {
-        if self.now >= self.calm_until || self.setup.net.lost > 0 {
+        if self.now >= self.calm_until || self.setup.net.has_late_frames() {
             return;
         }
         if let Some(overdue) = self.overdue() {

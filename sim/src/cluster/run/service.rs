@@ -176,7 +176,7 @@ impl Run {
     pub(super) fn look_at_readiness(&self) {
         let together = &self.standing.together;
         // Heartbeats that are answered after the next is due do not count, and without the third replica each one has to.
-        let too_hasty = self.setup.net.lost > 0 && self.setup.tuning.heartbeat_ms * 1_000 < RESENT_WITHIN_US;
+        let too_hasty = self.setup.net.has_late_frames() && self.setup.tuning.heartbeat_ms * 1_000 < RESENT_WITHIN_US;
         if (too_hasty && together.len() < self.nodes.len()) || together.iter().any(|id| hands_over(&self.nodes[id])) {
             return;
         }

@@ -6,7 +6,10 @@ const A: NodeId = NodeId(1);
 const B: NodeId = NodeId(2);
 
 fn wires() -> Wires {
-    let net = Net { least_us: 1_000, most_us: 3_000, lost: 100, kb_per_s: None };
+    wires_of(Net { lost: 100, ..Net::clean(1_000, 3_000) })
+}
+
+fn wires_of(net: Net) -> Wires {
     let mut wires = Wires::new(net, 7, [A, B]);
     wires.joined(0, A);
     wires.joined(0, B);
@@ -30,6 +33,36 @@ fn frames_of_a_class_arrive_in_order_however_late() {
     send(&mut wires, 0, 0..50);
     assert!(all(&mut wires, 999).is_empty());
     assert_eq!(all(&mut wires, 1_000_000), (0..50).collect::<Vec<_>>());
+}
+
+#[test]
+fn reordered_frames_all_arrive_and_none_later_than_a_lost_one() {
+    let mut wires = wires_of(Net { reordered: 200, ..Net::clean(1_000, 3_000) });
+    send(&mut wires, 0, 0..50);
+    let mut arrived = all(&mut wires, 3_000 + RESENT_WITHIN_US);
+    assert!(!arrived.is_sorted());
+    arrived.sort_unstable();
+    assert_eq!(arrived, (0..50).collect::<Vec<_>>());
+}
+
+#[test]
+fn duplicated_frames_come_twice_but_for_calls() {
+    let mut wires = wires_of(Net { duplicated: 1_000, ..Net::clean(1_000, 3_000) });
+    send(&mut wires, 0, 0..50);
+    wires.send(0, A, B, Class::Request, Bytes::from_static(&[50]));
+    let (mut soon, late) = (all(&mut wires, 1_000_000), all(&mut wires, 10_000_000));
+    assert!(!late.is_empty(), "some copies outlast an election");
+    soon.extend(late);
+    soon.sort_unstable();
+    assert_eq!(soon, (0..50).flat_map(|n| [n, n]).chain([50]).collect::<Vec<_>>());
+}
+
+#[test]
+fn disorder_ends_with_the_faults() {
+    let mut wires = wires_of(Net { duplicated: 500, reordered: 500, ..Net::clean(1_000, 3_000) });
+    wires.harm_no_more();
+    send(&mut wires, 0, 0..50);
+    assert_eq!(all(&mut wires, 10_000_000), (0..50).collect::<Vec<_>>());
 }
 
 #[test]
