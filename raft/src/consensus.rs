@@ -395,9 +395,11 @@ impl Engine {
         let raft = self.raft.clone();
         let answer: Option<Answer> = match kind {
             Kind::Append => {
-                *self.led_last() = (speaker, Instant::now());
                 let has_room = Arc::strong_count(&self.appending) <= APPENDS_WAITING;
                 let request = codec::take_append(&mut body);
+                if !request.as_ref().is_some_and(|request| self.is_deposed(request.vote.leader_id.term)) {
+                    *self.led_last() = (speaker, Instant::now());
+                }
                 // Also one that finds no room: nothing else tells a replica that cannot write what it misses.
                 if let Some(request) = request.as_ref().filter(|_| has_room || !mistake!("append.unread_without_room"))
                 {

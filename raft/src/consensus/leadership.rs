@@ -26,6 +26,12 @@ impl Engine {
         }
     }
 
+    /// Whether the leader of this term has a successor who was heard here. What he still says, after a pause or over a
+    /// slow link, must not make it look as if the successor had fallen silent.
+    pub(super) fn is_deposed(&self, term: u64) -> bool {
+        term < self.newest_leader.borrow().term && !mistake!("ready.deposed_leader_hides_his_successor")
+    }
+
     /// Follows who leads, until the group stops; `changed` is called for each change and at first.
     pub async fn follow_leadership(&self, mut changed: impl FnMut(Lead)) {
         let (mut metrics, mut newest) = (self.raft.server_metrics(), self.newest_leader.subscribe());

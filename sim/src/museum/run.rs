@@ -12,7 +12,7 @@ use crate::{
 };
 
 /// The plans of the corpus that show what other runs show too seldom.
-const PLANS: [&str; 74] = [
+const PLANS: [&str; 75] = [
     include_str!("../../corpus/acknowledgement-that-is-due-is-sent.plan"),
     include_str!("../../corpus/audit-after-a-restart-is-a-new-one.plan"),
     include_str!("../../corpus/audit-that-was-overtaken-is-given-up.plan"),
@@ -46,6 +46,7 @@ const PLANS: [&str; 74] = [
     include_str!("../../corpus/ladder-on-both-sides-is-placed-in-time.plan"),
     include_str!("../../corpus/late-answer-to-an-earlier-life-is-nobodys.plan"),
     include_str!("../../corpus/late-bet-takes-no-second-try-along.plan"),
+    include_str!("../../corpus/late-word-of-a-deposed-leader-hides-no-successor.plan"),
     include_str!("../../corpus/leader-again-waits-for-no-old-tick.plan"),
     include_str!("../../corpus/leader-who-has-slept-takes-no-order-in.plan"),
     include_str!("../../corpus/leader-who-is-answered-just-within-his-lease-gives-way.plan"),

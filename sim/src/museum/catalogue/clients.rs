@@ -193,6 +193,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "While timers are changed node by node, a leader with slower ones is deposed and handed his cell for ever." },
     Exhibit { name: "ready.only_with_a_leader_as_quick", layer: "consensus", level: Plan, oracle: "L1", also: &[], needs: &[],
         what: "Between two beats of a leader with slower timers, a node says that it cannot serve." },
+    Exhibit { name: "ready.deposed_leader_hides_his_successor", layer: "consensus", level: Plan, oracle: "L1", also: &[], needs: &[],
+        what: "After a late append of a deposed leader, a node says until the next heartbeat that it cannot serve." },
     Exhibit { name: "lead.back_to_who_is_late", layer: "consensus", level: Plan, oracle: "L1", also: &[], needs: &[],
         what: "A cell is handed back, again and again, to a node that hears its votes too late." },
     Exhibit { name: "lead.back_to_a_slow_disk", layer: "consensus", level: Plan, oracle: "L1", also: &[], needs: &[],
