@@ -182,9 +182,9 @@ impl Net {
         Self { least_us, most_us, lost: 0, duplicated: 0, reordered: 0, kb_per_s: None }
     }
 
-    /// Whether some frames take longer than `most_us`.
+    /// Whether some frames, or copies of them, take longer than `most_us`.
     pub fn has_late_frames(&self) -> bool {
-        self.lost > 0 || self.reordered > 0
+        self.lost > 0 || self.duplicated > 0 || self.reordered > 0
     }
 }
 

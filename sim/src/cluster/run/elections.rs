@@ -78,8 +78,7 @@ impl Run {
     pub(super) fn look_at_elections(&mut self, together: Option<&BTreeSet<NodeId>>, stragglers: &Stragglers) {
         // Heartbeats that are lost are a reason for an election, and votes that are lost one for its being late. So are
         // copies of what a leader has said before he died.
-        let net = self.setup.net;
-        let Some(together) = together.filter(|_| !net.has_late_frames() && net.duplicated == 0) else {
+        let Some(together) = together.filter(|_| !self.setup.net.has_late_frames()) else {
             self.elections = Elections { eventful: self.faults > 0, ..Elections::default() };
             return;
         };
