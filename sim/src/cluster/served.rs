@@ -140,7 +140,7 @@ impl Service {
         Try { patience_ms: patience_ms.saturating_sub(self.queued_us(asked, delay_ms) / 1_000), ..asked }
     }
 
-    /// How long it may have [queued](Backlog) by now. Where packets are lost, nobody knows how long a roomful takes.
+    /// How long it may have [queued](Backlog) by now. Where frames are late, nobody knows how long a roomful takes.
     fn queued_us(&self, asked: Try<'_>, delay_ms: u64) -> u64 {
         if delay_ms == 0 {
             return 0;

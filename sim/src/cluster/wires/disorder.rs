@@ -17,7 +17,7 @@ const AGAIN_WITHIN_US: [u64; 3] = [5_000, 200_000, 5_000_000];
 /// How long after a frame its copy comes, if one does, in microseconds. `choice` is the frame's own number.
 ///
 /// Never for the calls that a gateway passes on: it has to know how often it has asked for what has no reference, such as
-/// a new market. What has one, clients repeat themselves.
+/// a reduction. What has one, clients repeat themselves.
 pub(super) fn comes_again_us(net: Net, class: Class, choice: u64) -> Option<u64> {
     let dice = happens(net.duplicated, choice, DUPLICATES).filter(|_| class != Class::Request)?;
     Some((dice >> 8) % AGAIN_WITHIN_US[dice as usize % AGAIN_WITHIN_US.len()])
