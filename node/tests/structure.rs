@@ -331,6 +331,7 @@ fn the_top_level_is_what_it_should_be() {
         "README.md",
         "actors",
         "docker",
+        "docs",
         "node",
         "raft",
         "sim",
