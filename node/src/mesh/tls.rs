@@ -47,16 +47,22 @@ const CLIENT_STREAMS: u32 = 1;
 /// Packets grow to this where the path lets them (loopback, jumbo frames). Ten of them, which is
 /// what one call to the kernel takes, are still less than its 64 KiB.
 const MTU_MAX: u16 = 6_500;
-const INITIAL_WINDOW: u64 = 512 << 10;
+/// Only for the side that dials a peer. The accepting side must choose its congestion controller before the handshake
+/// tells a peer from a client on an unknown path, so it keeps quinn's default.
+const PEER_INITIAL_WINDOW: u64 = 512 << 10;
 const CONNECTION_ID_BYTES: usize = 8;
 /// Packets per acknowledgement, and how long one may wait: on a busy stream acknowledging every
 /// other packet is a good part of all work.
 const ACK_EVERY: u32 = 12;
 const ACK_DELAY: Duration = Duration::from_millis(5);
 
-fn transport(idle: Duration, keep_alive: Duration, receive: u32, send: u64) -> Arc<TransportConfig> {
-    let mut cubic = CubicConfig::default();
-    cubic.initial_window(INITIAL_WINDOW);
+fn transport(
+    idle: Duration,
+    keep_alive: Duration,
+    receive: u32,
+    send: u64,
+    cubic: CubicConfig,
+) -> Arc<TransportConfig> {
     let mut mtu = MtuDiscoveryConfig::default();
     mtu.upper_bound(MTU_MAX);
     let mut acks = AckFrequencyConfig::default();
@@ -96,7 +102,8 @@ pub(super) fn server(credentials: &Credentials) -> Result<quinn::ServerConfig, M
     tls.send_tls13_tickets = 0;
     let tls = QuicServerConfig::try_from(tls).map_err(|e| MeshError::Tls(e.to_string()))?;
     let mut config = quinn::ServerConfig::with_crypto(Arc::new(tls));
-    config.transport_config(transport(CLIENT_IDLE, CLIENT_KEEP_ALIVE, CLIENT_WINDOW, PEER_SEND_WINDOW));
+    let cubic = CubicConfig::default();
+    config.transport_config(transport(CLIENT_IDLE, CLIENT_KEEP_ALIVE, CLIENT_WINDOW, PEER_SEND_WINDOW, cubic));
     Ok(config)
 }
 
@@ -113,7 +120,9 @@ pub(super) fn dialler(credentials: &Credentials, alpn: &[u8]) -> Result<quinn::C
     tls.resumption = rustls::client::Resumption::disabled();
     let tls = QuicClientConfig::try_from(tls).map_err(|e| MeshError::Tls(e.to_string()))?;
     let mut config = quinn::ClientConfig::new(Arc::new(tls));
-    config.transport_config(transport(PEER_IDLE, PEER_KEEP_ALIVE, PEER_WINDOW, PEER_SEND_WINDOW));
+    let mut cubic = CubicConfig::default();
+    cubic.initial_window(PEER_INITIAL_WINDOW);
+    config.transport_config(transport(PEER_IDLE, PEER_KEEP_ALIVE, PEER_WINDOW, PEER_SEND_WINDOW, cubic));
     Ok(config)
 }
 
@@ -170,5 +179,33 @@ impl HmacKey for ResetKey {
         let mut own = vec![0; signature.len().min(blake3::OUT_LEN)];
         self.sign(data, &mut own);
         if subtle::ConstantTimeEq::ct_eq(own.as_slice(), signature).into() { Ok(()) } else { Err(CryptoError) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stakehold_raft::NodeId;
+
+    use super::*;
+    use crate::{identity::ClusterId, pki::Authority};
+
+    #[tokio::test]
+    async fn only_a_dialling_node_starts_with_a_large_congestion_window() {
+        let now_ms = 1_790_000_000_000;
+        let ca = Authority::create(ClusterId(1), now_ms).unwrap();
+        let node = ca.issue(NodeId(1), &[], now_ms).unwrap();
+        let own =
+            Credentials::from_pem(ca.cert_pem.as_bytes(), node.cert_pem.as_bytes(), node.key_pem.as_bytes()).unwrap();
+        let endpoint = quinn::Endpoint::server(server(&own).unwrap(), "127.0.0.1:0".parse().unwrap()).unwrap();
+        let windows = async |config| {
+            let dialling = endpoint.connect_with(config, endpoint.local_addr().unwrap(), "localhost").unwrap();
+            let (dialled, accepted) = tokio::join!(dialling, async { endpoint.accept().await.unwrap().await });
+            [dialled, accepted].map(|side| side.unwrap().congestion_state().initial_window())
+        };
+        let mut client = dialler(&own, ALPN_CLIENT).unwrap();
+        client.transport_config(Arc::default());
+        let [default, towards_client] = windows(client).await;
+        assert_eq!(towards_client, default);
+        assert_eq!(windows(dialler(&own, ALPN_MESH).unwrap()).await, [PEER_INITIAL_WINDOW, default]);
     }
 }
