@@ -2,7 +2,7 @@
 //! views, and lets a test push changes of a market. No rules of the exchange.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, VecDeque},
     sync::{
         Arc, Mutex,
         atomic::{AtomicBool, AtomicU64, Ordering},
@@ -48,11 +48,12 @@ pub enum Lease {
 
 pub struct Fake {
     pub calls: Mutex<Vec<Call>>,
-    /// What to answer instead, once.
-    pub next: Mutex<Option<Result<Response, ApiError>>>,
+    /// What to answer the next calls; `None` gives the usual answer.
+    next: Mutex<VecDeque<Option<Result<Response, ApiError>>>>,
     tokens: Mutex<BTreeMap<[u8; 32], Principal>>,
     pub lease: Mutex<Lease>,
     accounts: Mutex<BTreeMap<AccountId, String>>,
+    pub market: Mutex<MarketView>,
     pub book: Mutex<BookView>,
     deltas: broadcast::Sender<MarketDelta>,
     pub ready: AtomicBool,
@@ -72,6 +73,7 @@ impl Fake {
             tokens: Mutex::new(tokens),
             lease: Mutex::new(Lease::Held),
             accounts: Mutex::new(BTreeMap::from([(ADA, "Ada".into())])),
+            market: Mutex::new(market_view()),
             book: Mutex::new(empty_book()),
             deltas: broadcast::channel(64).0,
             ready: AtomicBool::new(true),
@@ -80,7 +82,12 @@ impl Fake {
     }
 
     pub fn answer_next(&self, answer: Result<Response, ApiError>) {
-        *self.next.lock().unwrap() = Some(answer);
+        self.answer_after(0, answer);
+    }
+
+    /// Answers so many calls as usual, and the following one with `answer`.
+    pub fn answer_after(&self, calls: usize, answer: Result<Response, ApiError>) {
+        *self.next.lock().unwrap() = std::iter::repeat_n(None, calls).chain([Some(answer)]).collect();
     }
 
     pub fn last(&self) -> Call {
@@ -106,7 +113,8 @@ impl Fake {
         let market_known = |market: MarketId| {
             if market == MARKET { Ok(()) } else { Err(ApiError::Refused(Refusal::UnknownMarket)) }
         };
-        let done = |market| market_known(market).map(|()| Response::Market(Box::new(market_view())));
+        let done =
+            |market| market_known(market).map(|()| Response::Market(Box::new(self.market.lock().unwrap().clone())));
         match call.request {
             Request::CreateAccount { account, name } => {
                 let mut accounts = self.accounts.lock().unwrap();
@@ -174,7 +182,7 @@ impl Fake {
 impl Backend for Fake {
     fn call(&self, call: Call) -> BoxFuture<'static, Result<Response, ApiError>> {
         self.calls.lock().unwrap().push(call.clone());
-        let planned = self.next.lock().unwrap().take();
+        let planned = self.next.lock().unwrap().pop_front().flatten();
         let answer = planned.unwrap_or_else(|| self.respond(call));
         if !*self.held.borrow() {
             return Box::pin(std::future::ready(answer));
@@ -247,6 +255,7 @@ impl Backend for Fake {
             cell: "3".into(),
             leads: true,
             outbox_depth: 5,
+            outbox_age_ms: 1_500,
             in_flight: -20,
             owed: 700,
             ..CellGauges::default()

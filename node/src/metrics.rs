@@ -1,6 +1,9 @@
 //! `/metrics`: what the front ends count themselves, and what the node behind them reports.
 
+mod format;
+
 use std::{
+    collections::BTreeMap,
     fmt,
     sync::{
         Arc, Mutex, PoisonError,
@@ -17,6 +20,7 @@ use prometheus_client::{
     registry::{Registry, Unit},
 };
 
+pub(crate) use self::format::Format;
 use crate::http::{
     backend::{Backend, Distribution, Gauges},
     routes::ROUTES,
@@ -31,7 +35,7 @@ pub struct Metrics {
     counts: Arc<Counts>,
     registry: Mutex<Registry>,
     /// What was answered last, and when, in nanoseconds of the clock that only goes on.
-    fresh: Mutex<Option<(u64, Bytes)>>,
+    fresh: Mutex<BTreeMap<Format, (u64, Bytes)>>,
 }
 
 /// How many nanoseconds a text is given again: it takes a third of a millisecond to make, and anybody may ask.
@@ -125,12 +129,17 @@ impl Metrics {
 
     /// All figures in the OpenMetrics text format, at `now` or a moment before.
     pub fn text(&self, now: u64, in_flight: usize, feeds: usize) -> Bytes {
+        self.render(Format::OpenMetrics, now, in_flight, feeds)
+    }
+
+    /// As [`Metrics::text`], in any format.
+    pub(crate) fn render(&self, format: Format, now: u64, in_flight: usize, feeds: usize) -> Bytes {
         let mut fresh = self.fresh.lock().unwrap_or_else(PoisonError::into_inner);
-        match &*fresh {
+        match fresh.get(&format) {
             Some((at, text)) if now < at + FRESH => text.clone(),
             _ => {
-                let text = Bytes::from(self.encode(in_flight, feeds));
-                *fresh = Some((now, text.clone()));
+                let text = Bytes::from(format.convert(self.encode(in_flight, feeds)));
+                fresh.insert(format, (now, text.clone()));
                 text
             }
         }
@@ -278,7 +287,17 @@ fn node(to: &mut Encoder<'_>, gauges: &Gauges) -> fmt::Result {
     to.by_cell("leader", "1 if this node leads the cell, with a quorum", gauges, |cell| i64::from(cell.leads))?;
     to.by_cell("apply_lag", "Entries committed and not applied", gauges, |cell| signed(cell.apply_lag))?;
     to.by_cell("outbox_depth", "Messages to other cells that wait", gauges, |cell| signed(cell.outbox_depth))?;
-    to.by_cell("outbox_age_ms", "Age of the oldest of them", gauges, |cell| signed(cell.outbox_age_ms))?;
+    let help = "Age of the oldest message that waits for another cell";
+    to.family("outbox_age", help, MetricType::Gauge, Some(&Unit::Seconds), &|encoder| {
+        for cell in &gauges.cells {
+            let seconds = Duration::from_millis(cell.outbox_age_ms).as_secs_f64();
+            encoder.encode_family(&[("cell", cell.cell.as_str())])?.encode_gauge(&seconds)?;
+        }
+        Ok(())
+    })?;
+    to.by_cell("outbox_age_ms", "Deprecated: use stakehold_outbox_age_seconds", gauges, |cell| {
+        signed(cell.outbox_age_ms)
+    })?;
     to.by_cell("money_in_flight", "Minor units between cells", gauges, |cell| cell.in_flight)?;
     to.by_cell("conservation", "Sum of a cell's books; anything but 0 is a bug", gauges, |cell| cell.conservation)?;
     to.by_cell("owed", "Minor units that accounts owe", gauges, |cell| cell.owed)?;

@@ -10,15 +10,16 @@ use utoipa::{
         OpenApi, OpenApiBuilder, PathsBuilder, Ref, RefOr, Required, ResponseBuilder, SchemaFormat,
         path::{OperationBuilder, Parameter, ParameterBuilder, ParameterIn, PathItem},
         request_body::RequestBodyBuilder,
-        schema::{ObjectBuilder, Schema, SchemaType, Type},
+        schema::{Object, ObjectBuilder, Schema, SchemaType, Type},
         security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme},
     },
 };
 
 use crate::http::{
-    json::ErrorBody,
+    json::{ErrorBody, named},
     request_id::{GIVEN_MAX, REQUEST_ID},
-    routes::{Access, Answer, ROUTES, Route},
+    routes::{Access, Act, Answer, ROUTES, Route, Special},
+    rule_texts::{DISCOUNT, MINIMUM_STAKE, REFERENCE_SCOPE, REMOVAL, SELF_TRADE},
 };
 
 /// The named schemas that the document refers to.
@@ -44,8 +45,14 @@ impl Schemas {
 
     /// Whether an empty object is not one of these.
     fn needs_fields(&self, named: &Ref) -> bool {
-        let schema = named.ref_location.rsplit('/').next().and_then(|name| self.0.get(name));
-        matches!(schema, Some(RefOr::T(Schema::Object(object))) if !object.required.is_empty())
+        self.object(named).is_some_and(|object| !object.required.is_empty())
+    }
+
+    fn object(&self, named: &Ref) -> Option<&Object> {
+        match self.0.get(named.ref_location.rsplit('/').next()?)? {
+            RefOr::T(Schema::Object(object)) => Some(object),
+            _ => None,
+        }
     }
 }
 
@@ -53,6 +60,9 @@ const DESCRIPTION: &str = "Amounts are integers in minor units (1000 is 10.00), 
     hundredths (350 is 3.50), times are milliseconds since the Unix epoch. Calls that move money take a `reference`: \
     the same reference gives the first call's answer again, however often it is sent and through whichever node, \
     until its market is final; from then on orders there are refused with `MARKET_FINAL`.";
+
+const SPELLINGS: &str = "In a request, `null` for an optional field is the same as leaving it out, a time may be \
+    RFC 3339 text, and a path may end in a slash. Every `GET` route also answers `HEAD`.";
 
 /// The whole document.
 pub fn document() -> OpenApi {
@@ -77,7 +87,7 @@ pub fn document() -> OpenApi {
     let info = InfoBuilder::new()
         .title("Stakehold")
         .version(env!("CARGO_PKG_VERSION"))
-        .description(Some(DESCRIPTION))
+        .description(Some([DESCRIPTION, REFERENCE_SCOPE, SPELLINGS].join("\n\n")))
         .license(Some(LicenseBuilder::new().name("MIT OR Apache-2.0").build()))
         .build();
     OpenApiBuilder::new().info(info).paths(paths.build()).components(Some(components.build())).build()
@@ -85,7 +95,7 @@ pub fn document() -> OpenApi {
 
 fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuilder {
     let mut operation = OperationBuilder::new().operation_id(Some(route.name)).summary(Some(route.summary));
-    operation = operation.tag(subject(route.path));
+    operation = operation.tag(subject(route.path)).description(description(route));
     for name in route.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}')) {
         operation = operation.parameter(number(name, ParameterIn::Path, Required::True));
     }
@@ -100,6 +110,9 @@ fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuil
     operation = operation.parameter_ref(Ref::new(format!("#/components/parameters/{REQUEST_ID}")));
     if let Some(body) = route.body {
         let shape = body(schemas);
+        if schemas.object(&shape).is_some_and(|body| body.properties.contains_key("reference")) {
+            operation = operation.parameter(idempotency_key(schemas));
+        }
         // No body counts as an empty object.
         let needed = if schemas.needs_fields(&shape) { Required::True } else { Required::False };
         let content = ContentBuilder::new().schema(Some(shape)).build();
@@ -114,7 +127,10 @@ fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuil
     let named = |response: ResponseBuilder| {
         response.header_ref(REQUEST_ID.as_str(), Ref::new(format!("#/components/headers/{REQUEST_ID}"))).build()
     };
-    let success = ResponseBuilder::new().description("Done").content(media, content.build());
+    let mut success = ResponseBuilder::new().description("Done").content(media, content.build());
+    if matches!(route.act, Act::Special(Special::Metrics)) {
+        success = success.content("text/plain", ContentBuilder::new().build());
+    }
     operation = operation.response(status.to_string(), named(success));
     let content = ContentBuilder::new().schema(Some(error.clone())).build();
     let failure = ResponseBuilder::new().description("Not done").content("application/json", content);
@@ -122,11 +138,33 @@ fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuil
     let scopes: [&str; 0] = [];
     match route.access {
         Access::Public => operation,
-        Access::Token => operation.security(SecurityRequirement::new("token", scopes)),
-        Access::Operator => operation
-            .security(SecurityRequirement::new("token", scopes))
-            .description(Some("Needs the operator's token.")),
+        Access::Token | Access::Operator => operation.security(SecurityRequirement::new("token", scopes)),
     }
+}
+
+fn description(route: &Route) -> Option<String> {
+    let mut paragraphs = match route.name {
+        "place" => vec![SELF_TRADE, MINIMUM_STAKE],
+        "replace" => vec![SELF_TRADE],
+        "create_market" => vec![MINIMUM_STAKE],
+        "remove_runner" => vec![REMOVAL],
+        "set_discount" => vec![DISCOUNT],
+        _ => Vec::new(),
+    };
+    if route.access == Access::Operator {
+        paragraphs.push("Needs the operator's token.");
+    }
+    (!paragraphs.is_empty()).then(|| paragraphs.join("\n\n"))
+}
+
+fn idempotency_key(schemas: &mut Schemas) -> ParameterBuilder {
+    let meaning = "The call's reference, bare or in double quotes. A different `reference` in the body is an error.";
+    ParameterBuilder::new()
+        .name("Idempotency-Key")
+        .parameter_in(ParameterIn::Header)
+        .required(Required::False)
+        .description(Some(meaning))
+        .schema(Some(schemas.add::<named::Reference>()))
 }
 
 /// What a route is about: documents list it there, and generated clients keep it there.

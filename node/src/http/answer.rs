@@ -21,9 +21,10 @@ use tokio_util::sync::CancellationToken;
 use super::{
     backend::Backend,
     body::Body,
-    bounds,
+    bounds, diagnosis,
     effort::Efforts,
     feed::Feeds,
+    idempotency,
     input::{Input, Query},
     json,
     limits::{Buckets, InFlight, Limits, Permit, Share, Shares, cost},
@@ -248,7 +249,8 @@ impl Api {
                 self.routed(at, path, &head.headers, head.uri.query(), &mut body, &identity).await
             }
             Found::OtherMethods(methods) => {
-                let allow: Vec<&str> = methods.iter().map(|m| m.as_str()).collect();
+                let allow: Vec<&str> =
+                    methods.iter().map(|m| if **m == Method::GET { "GET, HEAD" } else { m.as_str() }).collect();
                 let allow = allow.join(", ");
                 let message = format!("This path takes {allow}, not {}.", head.method);
                 let mut problem = Problem::new(StatusCode::METHOD_NOT_ALLOWED, "METHOD_NOT_ALLOWED", message);
@@ -263,7 +265,7 @@ impl Api {
                 Err(Problem::new(StatusCode::NOT_FOUND, "NOT_FOUND", message))
             }
         };
-        let reads = head.method == Method::GET;
+        let reads = matches!(head.method, Method::GET | Method::HEAD);
         let response = match result.and_then(|(who, reply)| self.unread.watch(reply, who, reads, &end)) {
             Ok(reply) => finish(reply, &identity),
             Err(problem) => {
@@ -271,12 +273,12 @@ impl Api {
                 if !body.is_end_stream() {
                     tokio::spawn(discard(body));
                 }
-                refuse(&problem, &identity)
+                refuse(&problem.with_retry_advice(reads), &identity)
             }
         };
         let took = Duration::from_nanos(self.clock.monotonic_ns().saturating_sub(started));
         self.metrics.answered(at, response.status().as_u16(), took);
-        response
+        if head.method == Method::HEAD { without_body(response) } else { response }
     }
 
     /// Who asks, and the answer.
@@ -310,7 +312,8 @@ impl Api {
         let mut input = Input { who, path, query, body: &body.bytes, fresh: identity.fresh, single: false };
         let reply = match route.act {
             Act::Call(read) => {
-                let request = read(&mut input)?;
+                let mut request = read(&mut input)?;
+                idempotency::apply(headers, &input, &mut request)?;
                 let single = input.single;
                 self.has_paid(who, &request).map_err(Problem::too_often)?;
                 // One was taken before its body was read.
@@ -345,7 +348,14 @@ impl Api {
         let reference = reference_of(&request).cloned();
         let (again, price) = (look_again(&request), price_of(&request));
         let fail = |error: ApiError| Problem::from(error).with_price(price).with_reference(reference.clone());
-        let mut response = self.call(who, request_id, request).await.map_err(fail)?;
+        let operation = diagnosis::operated_market(&request).map(|_| Box::new(request.clone()));
+        let mut response = match (self.call(who, request_id, request).await, operation) {
+            (Err(ApiError::Refused(refusal)), Some(operation)) => {
+                let problem = Box::pin(self.diagnose(&operation, refusal, request_id)).await;
+                return Err(problem.with_reference(reference));
+            }
+            (outcome, _) => outcome.map_err(fail)?,
+        };
         if let (api::Response::Done, Some(again)) = (&response, again) {
             response = self.call(who, request_id, again).await.map_err(fail)?;
         }
@@ -402,17 +412,10 @@ pub fn reference_of(request: &api::Request) -> Option<&Reference> {
 /// What to read after a call that only says it is done, so that the caller sees the new state.
 fn look_again(request: &api::Request) -> Option<api::Request> {
     match request {
-        api::Request::OpenMarket { market }
-        | api::Request::SuspendMarket { market }
-        | api::Request::TurnInPlay { market, .. }
-        | api::Request::Settle { market, .. }
-        | api::Request::Resettle { market, .. }
-        | api::Request::Finalise { market }
-        | api::Request::RemoveRunner { market, .. } => Some(api::Request::GetMarket { market: *market }),
         api::Request::SetAccountCap { account, .. } | api::Request::SetAccountDiscount { account, .. } => {
             Some(api::Request::GetAccount { account: *account })
         }
-        _ => None,
+        _ => diagnosis::operated_market(request).map(|market| api::Request::GetMarket { market }),
     }
 }
 
@@ -441,8 +444,18 @@ fn finish(reply: Reply, identity: &Identity) -> Response<Body> {
     headers.insert(REQUEST_ID, identity.text.clone());
     if reply.media == "text/event-stream" {
         headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        // nginx otherwise holds events back until its buffer is full.
+        headers.insert("x-accel-buffering", HeaderValue::from_static("no"));
     }
     response
+}
+
+/// The answer to `HEAD`. Dropping a feed's body ends its subscription.
+fn without_body(mut response: Response<Body>) -> Response<Body> {
+    if let Some(length) = response.body().size_hint().exact() {
+        response.headers_mut().insert(header::CONTENT_LENGTH, length.into());
+    }
+    response.map(|_| Body::full(Bytes::new()))
 }
 
 fn refuse(problem: &Problem, identity: &Identity) -> Response<Body> {
@@ -457,7 +470,7 @@ fn refuse(problem: &Problem, identity: &Identity) -> Response<Body> {
     }
     match problem.status {
         StatusCode::UNAUTHORIZED => {
-            headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+            headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static(r#"Bearer realm="stakehold""#));
         }
         // What is left of the body will not be read.
         StatusCode::PAYLOAD_TOO_LARGE | StatusCode::REQUEST_TIMEOUT => {

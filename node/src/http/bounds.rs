@@ -9,6 +9,8 @@ use stakehold_actors::{
     },
 };
 
+use super::json::time::PLAUSIBLE_MS;
+
 /// The most orders in one call, and the most lines of a statement in one answer.
 pub const ORDERS_MAX: usize = 200;
 pub const STATEMENT_LINES_MAX: u32 = 1_000;
@@ -67,10 +69,21 @@ fn new_account(account: AccountId, text: &str) -> Result<(), String> {
     name("name", text)
 }
 
+/// A market whose start is in the wrong unit would never suspend itself.
+fn start(ms: u64) -> Result<(), String> {
+    if PLAUSIBLE_MS.contains(&ms) {
+        return Ok(());
+    }
+    let (when, unit) =
+        if ms < PLAUSIBLE_MS.start { ("before 2001-09-09", "seconds") } else { ("after 9999", "a smaller unit") };
+    Err(format!("`start` is {ms}, which is {when}; give milliseconds since the Unix epoch, not {unit}."))
+}
+
 fn new_market(definition: &MarketDefinition) -> Result<(), String> {
     name("name", &definition.name)?;
     name("event_name", &definition.event_name)?;
     name("market_type", &definition.market_type)?;
+    definition.start.map_or(Ok(()), start)?;
     let mut runners = definition.runners.iter().enumerate();
     runners.try_for_each(|(at, runner)| name(&format!("runners[{at}].name"), &runner.name))
 }

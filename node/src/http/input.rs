@@ -1,15 +1,14 @@
 //! What a route reads of a request: numbers in the path, the query, the body, and who asks. Every
 //! way a request can be malformed becomes one sentence that names the field.
 
-use std::fmt::Write as _;
-
-use serde::de::DeserializeOwned;
+use serde::{Deserialize as _, de::DeserializeOwned};
+use serde_json::value::RawValue;
 use stakehold_actors::{
     api::Principal,
     domain::types::{AccountId, MarketId, OrderId, Reference},
 };
 
-use super::problem::Problem;
+use super::{json::lenient::Lenient, problem::Problem};
 
 /// One request, ready for its route.
 #[derive(Debug)]
@@ -60,52 +59,60 @@ impl Input<'_> {
 
     /// The body as JSON; no body counts as an empty object.
     pub fn json<T: DeserializeOwned>(&self) -> Result<T, Problem> {
-        let body = if self.body.is_empty() { b"{}" } else { self.body };
-        // Structs would also be read from arrays, by position; nobody shall rely on that.
-        if body.iter().find(|b| !b.is_ascii_whitespace()) != Some(&b'{') {
-            return Err(Problem::invalid(not_an_object(body)));
+        let body = self.body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(self.body);
+        let body = if self.body.is_empty() { b"{}" } else { body };
+        // `serde_json` would also read a struct from an array, by position.
+        if body.trim_ascii_start().starts_with(b"{")
+            && let Ok(value) = serde_json::from_slice(body)
+        {
+            return Ok(value);
         }
-        // The second pass, which tracks the path, is only for bodies that are wrong anyway.
-        serde_json::from_slice(body).map_err(|_| Problem::invalid(explain::<T>(body)))
+        read_leniently(body).map_err(Problem::invalid)
     }
 }
 
-fn not_an_object(body: &[u8]) -> String {
-    match serde_json::from_slice::<serde::de::IgnoredAny>(body) {
-        Ok(_) => "The body does not fit: send one JSON object, in braces.".into(),
-        Err(error) => format!("The body is not valid JSON: {error}."),
-    }
+/// The slow path: accepts other spellings, and tracks the path for its error message.
+fn read_leniently<T: DeserializeOwned>(body: &[u8]) -> Result<T, String> {
+    // UTF-16 without a byte order mark can be valid UTF-8, with a zero in its first character.
+    let text = str::from_utf8(body).ok().filter(|_| !body.iter().take(2).any(|byte| *byte == 0));
+    let mut reader = serde_json::Deserializer::from_str(text.ok_or("The body is not valid JSON: encode it as UTF-8.")?);
+    let value =
+        <&RawValue>::deserialize(&mut reader).map_err(|error| format!("The body is not valid JSON: {error}."))?;
+    reader.end().map_err(|_| "The body has something after its JSON object; send one object.")?;
+    serde_path_to_error::deserialize(Lenient(value)).map_err(|error| {
+        let (path, inner) = (error.path().to_string(), error.into_inner());
+        let (text, position) = (inner.to_string(), format!(" at line {} column {}", inner.line(), inner.column()));
+        let what = text.strip_suffix(&position).unwrap_or(&text);
+        match path.as_str() {
+            "." => format!("The body does not fit: {what}."),
+            _ => format!("`{path}` does not fit: {what}{}.", unit_hint(&path)),
+        }
+    })
 }
 
-fn explain<T: DeserializeOwned>(body: &[u8]) -> String {
-    let mut reader = serde_json::Deserializer::from_slice(body);
-    let error = match serde_path_to_error::deserialize::<_, T>(&mut reader) {
-        Err(error) => error,
-        Ok(_) => return "The body has something after its JSON object; send one object.".into(),
-    };
-    let (path, inner) = (error.path().to_string(), error.into_inner());
-    if !inner.is_data() {
-        return format!("The body is not valid JSON: {inner}.");
-    }
-    let text = inner.to_string();
-    let what = text.rsplit_once(" at line ").map_or(text.as_str(), |(what, _)| what);
-    let mut sentence = if path == "." || what.contains("field `") {
-        format!("The body does not fit: {what}")
-    } else {
-        format!("`{path}` does not fit: {what}")
-    };
-    let hint = match path.rsplit('.').next().unwrap_or("") {
+fn unit_hint(path: &str) -> &'static str {
+    match path.rsplit('.').next().unwrap_or("") {
         "price" => "; prices are whole hundredths, 350 is 3.50",
-        "size" | "amount" | "min_fill" | "reduction" | "cap" | "min_stake" | "max_stake" => {
-            "; amounts are whole minor units, 1000 is 10.00"
-        }
+        "size" | "amount" | "min_fill" | "reduction" | "cap" | "min_stake" | "max_stake" | "market_cap"
+        | "event_cap" => "; amounts are whole minor units, 1000 is 10.00",
+        "commission_bp" | "discount_bp" => "; it is in basis points, 250 is 2.5 %",
+        "factor" => "; it is in thousandths of a percent, 16200 is 16.2 %",
+        "start" => "; times are milliseconds since the Unix epoch, or RFC 3339 such as \"2030-06-01T15:00:00Z\"",
+        "timeout_ms" => "; it is in milliseconds",
+        "bet_delay_s" => "; it is in seconds",
         _ => "",
-    };
-    let _ = write!(sentence, "{hint}.");
-    sentence
+    }
 }
 
-/// A query string of plain numbers.
+/// The query parameters that also take `true` for 1 and `false` for 0.
+const FLAGS: [&str; 1] = ["open"];
+
+fn query_value(key: &str, value: &str) -> Option<u64> {
+    let flag = || value.to_ascii_lowercase().parse::<bool>().ok().filter(|_| FLAGS.contains(&key));
+    value.parse().ok().or_else(|| flag().map(u64::from))
+}
+
+/// A query string of plain numbers and flags.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Query<'a>(Option<&'a str>);
 
@@ -119,8 +126,9 @@ impl<'a> Query<'a> {
                 let takes = if names.is_empty() { "none".into() } else { format!("`{}`", names.join("`, `")) };
                 return Err(Problem::invalid(format!("There is no query parameter `{key}` here; it takes {takes}.")));
             }
-            if value.parse::<u64>().is_err() {
-                return Err(Problem::invalid(format!("The query parameter `{key}` is a whole number, not `{value}`.")));
+            if query_value(key, value).is_none() {
+                let expected = if FLAGS.contains(&key) { "`true` or `false`" } else { "a whole number" };
+                return Err(Problem::invalid(format!("The query parameter `{key}` is {expected}, not `{value}`.")));
             }
         }
         Ok(Self(text))
@@ -132,6 +140,6 @@ impl<'a> Query<'a> {
     }
 
     pub fn get(self, name: &str) -> Option<u64> {
-        self.pairs().find(|(key, _)| *key == name).and_then(|(_, value)| value.parse().ok())
+        self.pairs().find(|(key, _)| *key == name).and_then(|(key, value)| query_value(key, value))
     }
 }

@@ -5,6 +5,7 @@
 //!   the few routes that need more than one call.
 //! - [`input`], [`json`], [`problem`]: what comes in, what goes out, what goes wrong. [`request_id`]:
 //!   what a request is called, outside and in the log.
+//! - [`idempotency`]: the header that gives a reference. [`diagnosis`], [`rule_texts`]: wording shared with `ctl`.
 //! - [`feed`]: one shared view per followed market. [`limits`]: every limit of the
 //!   node, [`bounds`]: of a request, [`upload`]: of bodies, [`unread`]: of answers that nobody takes,
 //!   [`effort`]: of calls that make much work. [`server`]: sockets.
@@ -15,14 +16,17 @@ pub mod answer;
 pub mod backend;
 pub mod body;
 pub mod bounds;
+pub(crate) mod diagnosis;
 mod effort;
 pub mod feed;
+mod idempotency;
 pub mod input;
 pub mod json;
 pub mod limits;
 pub mod problem;
 pub mod request_id;
 pub mod routes;
+pub(crate) mod rule_texts;
 pub mod server;
 mod special;
 pub mod unread;

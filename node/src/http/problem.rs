@@ -104,6 +104,20 @@ impl Problem {
         self
     }
 
+    /// Replaces the advice to retry with the same reference where there is no reference.
+    pub(super) fn with_retry_advice(mut self, is_read: bool) -> Self {
+        let message = match (&self.reference, &*self.code) {
+            (None, "UNAVAILABLE") => "A cell that this needs has no leader; try again.",
+            (None, "OUTCOME_UNKNOWN") if is_read => "The cluster did not answer in time; try again.",
+            (None, "OUTCOME_UNKNOWN") => {
+                "The outcome is unknown; check whether the call took effect before repeating it."
+            }
+            _ => return self,
+        };
+        self.message = message.into();
+        self
+    }
+
     /// Names the steps of the ladder next to the price that was asked for, if that is what was refused.
     #[must_use]
     pub fn with_price(mut self, price: Option<u32>) -> Self {

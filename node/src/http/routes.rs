@@ -215,7 +215,7 @@ pub static ROUTES: &[Route] = &[
     .query(&[
         ACCOUNT,
         MARKET,
-        ("open", "1: only orders of which something is unmatched and in the market."),
+        ("open", "1 or `true`: only orders of which something is unmatched and in the market."),
         ("after", "Only orders with a greater number: that of the last one, for the next page."),
         ("limit", "How many orders at most; all if left out."),
     ])
@@ -465,7 +465,10 @@ pub enum Found {
     Nothing,
 }
 
+/// `HEAD` finds the route of `GET`, and a trailing slash is ignored.
 pub fn find(method: &Method, path: &str) -> Found {
+    let method = if method == Method::HEAD { &Method::GET } else { method };
+    let path = path.strip_suffix('/').unwrap_or(path);
     let mut methods = Vec::new();
     let mut not_a_number = None;
     for (at, route) in ROUTES.iter().enumerate() {

@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 
 use futures::{StreamExt as _, future::Either, stream};
-use hyper::{StatusCode, header::HeaderMap};
+use hyper::{
+    StatusCode,
+    header::{ACCEPT, HeaderMap},
+};
 use stakehold_actors::{
     api::{self, ApiError, Principal},
     domain::types::{AccountId, MarketId, MarketResult, OrderId, Refusal, RunnerId},
@@ -12,8 +15,9 @@ use stakehold_actors::{
 use super::{
     answer::{Api, Reply, bearer_hash},
     body::Body,
-    bounds,
+    bounds, diagnosis,
     feed::{Event, Subscription, sse},
+    idempotency,
     input::Input,
     json::{self, Empty, accounts, books, markets},
     problem::Problem,
@@ -22,6 +26,7 @@ use super::{
 };
 use crate::{
     auth::{self, TokenHash},
+    metrics::Format,
     order_pages::Orders,
 };
 
@@ -43,7 +48,13 @@ impl Api {
     ) -> Result<Reply, Problem> {
         match special {
             Special::ListOrders => self.list_orders(&input, identity.id).await,
-            Special::CreateAccount => self.create_account(input.json()?, bearer_hash(headers)?, identity.id).await,
+            Special::CreateAccount => {
+                let body: accounts::CreateAccount = input.json()?;
+                if body.account.is_none() {
+                    idempotency::reject(headers, "without `account`, a repeated call creates another account")?;
+                }
+                self.create_account(body, bearer_hash(headers)?, identity.id).await
+            }
             Special::IssueToken => {
                 input.json::<Empty>()?;
                 let account = input.account()?;
@@ -77,10 +88,11 @@ impl Api {
                     markets::Named::Result(result) => result,
                     markets::Named::Winners(winners) => self.winners(market, &winners, identity.id).await?,
                 };
-                let request = match special {
+                let mut request = match special {
                     Special::Settle => api::Request::Settle { market, result, reference },
                     _ => api::Request::Resettle { market, result, reference },
                 };
+                idempotency::apply(headers, &input, &mut request)?;
                 self.called(answer, input.who, identity.id, request, false).await
             }
             Special::TurnInPlay => {
@@ -100,10 +112,11 @@ impl Api {
             })),
             Special::Ready => Ok(health(self.backend.ready())),
             Special::Metrics => {
-                let media = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+                let accept = headers.get(ACCEPT).and_then(|value| value.to_str().ok());
+                let format = Format::negotiate(accept.unwrap_or_default());
                 let now = self.clock.monotonic_ns();
-                let text = self.metrics.text(now, self.in_flight.now(), self.feeds.followed());
-                Ok(Reply::shared(media, text))
+                let text = self.metrics.render(format, now, self.in_flight.now(), self.feeds.followed());
+                Ok(Reply::shared(format.media_type(), text))
             }
             Special::OpenApi => Ok(Reply::shared("application/json", self.openapi.clone())),
         }
@@ -114,7 +127,7 @@ impl Api {
         let open = match query.get("open") {
             None | Some(0) => false,
             Some(1) => true,
-            Some(_) => return wrong("`open` is 1 (only open orders) or 0 (all)."),
+            Some(_) => return wrong("`open` is `true` or 1 (only open orders), or `false` or 0 (all)."),
         };
         let limit = match query.get("limit") {
             Some(0) => return wrong("`limit` is at least 1."),
@@ -178,6 +191,18 @@ impl Api {
             api::Response::Market(view) => Ok(*view),
             other => Err(unexpected(&other)),
         }
+    }
+
+    /// The refusal of a market operation, with the most specific message available.
+    pub(super) async fn diagnose(&self, request: &api::Request, refusal: Refusal, request_id: u64) -> Problem {
+        let mut problem = Problem::refused(refusal);
+        if let Some(market) = diagnosis::market_to_read(request, refusal)
+            && let Ok(view) = self.market(market, request_id).await
+            && let Some(message) = diagnosis::message(request, refusal, &view)
+        {
+            problem.message = message.into();
+        }
+        problem
     }
 
     async fn winners(&self, market: MarketId, winners: &[RunnerId], request_id: u64) -> Result<MarketResult, Problem> {

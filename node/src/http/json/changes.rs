@@ -43,15 +43,15 @@ impl Cancel {
     /// # Errors
     /// A sentence when one does not say which order it means.
     pub fn orders(self) -> Result<Vec<CancelOrder>, String> {
-        let one = |order: CancelOne| {
+        let one = |(at, order): (usize, CancelOne)| {
             let which = match (order.order, order.reference, order.index) {
                 (Some(id), None, None) => WhichOrder::Id(id),
                 (None, Some(reference), index) => WhichOrder::Reference(reference, index.unwrap_or(0)),
-                _ => return Err("Each of the `orders` has either an `order` or a `reference` with an `index`.".into()),
+                _ => return Err(format!("`orders[{at}]` needs either an `order` or a `reference` with an `index`.")),
             };
             Ok(CancelOrder { which, reduction: order.reduction })
         };
-        self.orders.into_iter().map(one).collect()
+        self.orders.into_iter().enumerate().map(one).collect()
     }
 }
 

@@ -1,6 +1,8 @@
 //! Markets, their definitions and results as JSON.
 
-use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Deserializer, Serialize};
 use stakehold_actors::{
     api::{MarketSummary as ApiSummary, MarketView, RunnerView},
     domain::types::{
@@ -10,13 +12,13 @@ use stakehold_actors::{
 };
 use utoipa::ToSchema;
 
-use super::{mirror, named};
+use super::{mirror, named, time};
 
 mirror! {
     #[serde(deny_unknown_fields)]
     NewRunner = RunnerDefinition {
-        /// Chosen by the operator; below 2^31.
-        #[schema(value_type = u64, example = 1, maximum = 2_147_483_647)]
+        /// Chosen by the operator; below 2^31. If left out, the lowest free number from 1.
+        #[schema(value_type = u64, example = 1, maximum = 2_147_483_647, required = false)]
         id: RunnerId,
         #[schema(example = "Bold Venture", max_length = 100)]
         name: String,
@@ -26,7 +28,8 @@ mirror! {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CreateMarket {
-    /// The event the market is about; its markets live together.
+    /// The event the market is about; its markets live together. Ids above 2^53 are accepted, but JavaScript rounds
+    /// them when it reads or writes JSON numbers.
     #[schema(value_type = u64, example = 1)]
     pub event: EventId,
     #[serde(default)]
@@ -39,6 +42,7 @@ pub struct CreateMarket {
     #[serde(default = "win")]
     #[schema(max_length = 100)]
     pub market_type: String,
+    #[serde(deserialize_with = "runners")]
     #[schema(min_items = 1, max_items = 1_000)]
     pub runners: Vec<NewRunner>,
     #[serde(default = "one")]
@@ -61,8 +65,9 @@ pub struct CreateMarket {
     #[serde(default)]
     #[schema(maximum = 10_000)]
     pub commission_bp: u32,
-    /// When set, the market suspends itself then.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    /// When set, the market suspends itself then. A start in the past has no effect.
+    #[serde(default, deserialize_with = "time::optional", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<named::Time>)]
     pub start: Option<u64>,
     /// The largest exposure of one account in this market.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -75,6 +80,29 @@ pub struct CreateMarket {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::Reference>)]
     pub reference: Option<Reference>,
+}
+
+fn runners<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<NewRunner>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Given {
+        id: Option<RunnerId>,
+        name: String,
+    }
+
+    let given = Vec::<Given>::deserialize(deserializer)?.into_iter().map(|runner| (runner.id, runner.name));
+    Ok(super::all(number_runners(given.collect())))
+}
+
+/// Runners without a number get the lowest that is free, in order.
+pub(crate) fn number_runners(runners: Vec<(Option<RunnerId>, String)>) -> Vec<RunnerDefinition> {
+    let taken: BTreeSet<RunnerId> = runners.iter().filter_map(|(id, _)| *id).collect();
+    let mut free = (1..).map(RunnerId).filter(|id| !taken.contains(id));
+    let runner = |(id, name): (Option<RunnerId>, String)| RunnerDefinition {
+        id: id.or_else(|| free.next()).unwrap_or(RunnerId(0)),
+        name,
+    };
+    runners.into_iter().map(runner).collect()
 }
 
 fn win() -> String {

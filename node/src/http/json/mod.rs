@@ -6,6 +6,7 @@
 //!   books and their changes. [`orders`]: placing, reports. [`changes`]: cancelling and changing
 //!   orders. [`cluster`]: status and audit. [`named`]: numbers, texts and words
 //!   that the document has a name for.
+//! - [`lenient`], [`time`]: other spellings that requests may use.
 //! - [`Empty`], [`ErrorBody`]: what routes share.
 
 use serde::{Deserialize, Serialize};
@@ -16,9 +17,11 @@ pub mod accounts;
 pub mod books;
 pub mod changes;
 pub mod cluster;
+pub(super) mod lenient;
 pub mod markets;
 pub mod named;
 pub mod orders;
+pub(crate) mod time;
 
 /// A JSON object with the same fields as a type of the API, and the moves between the two.
 macro_rules! mirror {

@@ -6,9 +6,11 @@ use utoipa::{
     PartialSchema, ToSchema,
     openapi::{
         KnownFormat, RefOr, SchemaFormat,
-        schema::{ObjectBuilder, Schema, Type},
+        schema::{ObjectBuilder, OneOfBuilder, Schema, Type},
     },
 };
+
+use super::time::PLAUSIBLE_MS;
 
 fn whole(format: KnownFormat) -> ObjectBuilder {
     ObjectBuilder::new().schema_type(Type::Integer).format(Some(SchemaFormat::KnownFormat(format)))
@@ -22,7 +24,8 @@ impl ToSchema for Reference {}
 impl PartialSchema for Reference {
     fn schema() -> RefOr<Schema> {
         let meaning = "Names the call, in visible ASCII without spaces: sent again with the same content it gives \
-            the first answer, and changes nothing. Chosen by the server if left out.";
+            the first answer, and changes nothing. If left out, it is the `Idempotency-Key` header, or else chosen by \
+            the server.";
         let text = ObjectBuilder::new().schema_type(Type::String).min_length(Some(1));
         let text = text.max_length(Some(types::Reference::MAX_LEN)).pattern(Some("^[!-~]+$"));
         text.description(Some(meaning)).examples(["bet-1"]).into()
@@ -52,6 +55,22 @@ impl PartialSchema for Price {
         let meaning = "Decimal odds in hundredths: 350 is 3.50. Only prices of the ladder are taken, whose steps grow \
             with the odds.";
         price.description(Some(meaning)).examples([350]).into()
+    }
+}
+
+/// A time in a request.
+#[derive(Debug)]
+pub struct Time;
+
+impl ToSchema for Time {}
+
+impl PartialSchema for Time {
+    fn schema() -> RefOr<Schema> {
+        let ms = whole(KnownFormat::Int64).minimum(Some(PLAUSIBLE_MS.start)).maximum(Some(PLAUSIBLE_MS.end - 1));
+        let format = SchemaFormat::KnownFormat(KnownFormat::DateTime);
+        let text = ObjectBuilder::new().schema_type(Type::String).format(Some(format));
+        let meaning = "Milliseconds since the Unix epoch, or an RFC 3339 time with its UTC offset.";
+        Schema::OneOf(OneOfBuilder::new().item(ms).item(text).description(Some(meaning)).build()).into()
     }
 }
 

@@ -33,7 +33,7 @@ async fn what_cannot_be_meant_is_named_and_goes_nowhere() {
         ("POST", PLACE, r#"{"runner":1,"side":"BACK","price":350}"#, &["no `size`"]),
         ("POST", PLACE, r#"{"runner":1,"side":"BACK","price":350,"size":1000,"stake":3}"#, &["unknown field `stake`"]),
         ("POST", PLACE, r#"{"runner":"1","side":"BACK","price":350,"size":1000}"#, &["`runner`", "string"]),
-        ("POST", PLACE, r#"{"runner":1,"side":"back","price":350,"size":1000}"#, &["`side`", "`BACK`", "`LAY`"]),
+        ("POST", PLACE, r#"{"runner":1,"side":"buy","price":350,"size":1000}"#, &["`side`", "`BACK`", "`LAY`"]),
         ("POST", PLACE, r#"{"runner":1,"side":"BACK","price":3.5,"size":1000}"#, &["`price`", "350 is 3.50"]),
         ("POST", PLACE, r#"{"runner":1,"side":"BACK","price":-350,"size":1000}"#, &["`price`"]),
         ("POST", PLACE, r#"{"runner":1,"side":"BACK","price":350,"size":10.5}"#, &["`size`", "1000 is 10.00"]),
@@ -154,7 +154,7 @@ async fn a_token_opens_only_what_is_its_own() {
     for token in [None, Some("x"), Some(&*swapped), Some(&*wrong), Some("sh_op_")] {
         let answer = send(served.address, &request("GET", "/v1/accounts/7", token, "")).await;
         assert_eq!((answer.status, answer.code().as_str()), (401, "UNAUTHORIZED"), "{token:?}");
-        assert_eq!(answer.header("www-authenticate"), Some("Bearer"));
+        assert_eq!(answer.header("www-authenticate"), Some(r#"Bearer realm="stakehold""#));
     }
     let for_ada = r#"{"account":7,"runner":1,"side":"BACK","price":350,"size":1000}"#;
     let forbidden: &[(&str, &str, &str)] = &[
@@ -200,7 +200,7 @@ async fn paths_and_methods_that_are_not_there_say_so() {
     assert_eq!((answer.status, answer.code().as_str()), (404, "NOT_FOUND"));
     let answer = ask(served.address, "PATCH", "/v1/markets", ADA_TOKEN, "").await;
     assert_eq!((answer.status, answer.code().as_str()), (405, "METHOD_NOT_ALLOWED"));
-    assert_eq!(answer.header("allow"), Some("GET, POST"));
+    assert_eq!(answer.header("allow"), Some("GET, HEAD, POST"));
 }
 
 #[tokio::test]

@@ -90,7 +90,7 @@ fn check(document: &Value, schema: &Value, value: &Value, at: &str) -> Result<()
 }
 
 /// One good body for each route that takes one.
-fn body(name: &str) -> Value {
+pub(super) fn body(name: &str) -> Value {
     match name {
         "place" => json!({"account": 7, "orders": [
             {"runner": 1, "side": "BACK", "price": 350, "size": 1000},

@@ -3,12 +3,16 @@
 //! - [`raw`]: a client that sends exactly the bytes a test wants. `bad_input`: each refusal.
 //!   `contract`: every route against the OpenAPI document. `feeds`: books rebuilt from events.
 //!   `greed`: what one client cannot take from the others. `tokens`: what those are good for that may be revoked.
+//! - `headers`: `HEAD`, `Accept`, `Idempotency-Key`. `messages`: errors fit the case. `spellings`: equivalent input.
 
 mod bad_input;
 mod contract;
 mod feeds;
 mod greed;
+mod headers;
+mod messages;
 mod raw;
+mod spellings;
 mod tokens;
 
 use std::{sync::Arc, time::Duration};
