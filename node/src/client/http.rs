@@ -10,7 +10,7 @@ use bytes::{Bytes, BytesMut};
 use futures::{StreamExt as _, stream};
 use http_body_util::{BodyExt as _, Full};
 use hyper::{
-    Method,
+    Method, StatusCode,
     body::Incoming,
     client::conn::http1::{self, SendRequest},
     header::{AUTHORIZATION, CONTENT_TYPE, HOST, HeaderValue},
@@ -27,7 +27,11 @@ use tokio::{
 };
 use tokio_rustls::TlsConnector;
 
-use super::{CONNECT_TIME, ClientError, Feed, FeedEvent, Target, reach, rest, tls};
+use super::{
+    CONNECT_TIME, ClientError, Feed, FeedEvent, Target, reach, rest,
+    target::{checked_token, trim},
+    tls,
+};
 use crate::http::json::{Empty, accounts, books};
 
 /// Above everything a node takes to answer, a bet delay included.
@@ -63,7 +67,7 @@ struct Shared {
 
 impl HttpClient {
     /// # Errors
-    /// When the URL or the CA is not usable.
+    /// When the URL, the token or the CA is not usable.
     pub fn new(target: &Target) -> Result<Self, ClientError> {
         let setup = |what: &str| ClientError::Setup(format!("{:?} is not usable: {what}.", target.http));
         let (scheme, authority) = target.http.split_once("://").ok_or_else(|| setup("it has no scheme"))?;
@@ -86,13 +90,14 @@ impl HttpClient {
         let address = if uri.port().is_some() { authority.to_owned() } else { format!("{authority}:{port}") };
         let host = HeaderValue::from_str(authority).map_err(|_| setup("it is no address"))?;
         let shared = Arc::new(Shared { address, host, tls, idle: Mutex::default() });
-        Ok(Self { shared, authorization: None }.with_token(target.token.as_deref()))
+        let token = target.token.as_deref().map(|token| checked_token(token, "The token")).transpose()?;
+        Ok(Self { shared, authorization: None }.with_token(token))
     }
 
     /// The same connections, as somebody else.
     #[must_use]
     pub fn with_token(&self, token: Option<&str>) -> Self {
-        let authorization = token.and_then(|token| {
+        let authorization = token.map(trim).and_then(|token| {
             let mut value = HeaderValue::from_str(&format!("Bearer {token}")).ok()?;
             value.set_sensitive(true);
             Some(value)
@@ -160,12 +165,23 @@ impl HttpClient {
     /// # Errors
     /// As for [`HttpClient::call`].
     pub async fn exchange(&self, method: Method, path: &str, body: Bytes) -> Result<Bytes, ClientError> {
+        let (status, body) = self.round_trip(method, path, body).await?;
+        if status.is_success() { Ok(body) } else { Err(rest::failure(status.as_u16(), &body)) }
+    }
+
+    /// The status and the body of any answer.
+    pub(crate) async fn round_trip(
+        &self,
+        method: Method,
+        path: &str,
+        body: Bytes,
+    ) -> Result<(StatusCode, Bytes), ClientError> {
         let whole = async {
             let (response, sender) = self.send(method, path, body, None).await?;
             let status = response.status();
             let body = response.into_body().collect().await.map_err(|error| self.lost(&error))?.to_bytes();
             self.keep(sender);
-            if status.is_success() { Ok(body) } else { Err(rest::failure(status.as_u16(), &body)) }
+            Ok((status, body))
         };
         let late = Err(ClientError::TimedOut { seconds: ANSWER_TIME.as_secs() });
         tokio::time::timeout(ANSWER_TIME, whole).await.unwrap_or(late)

@@ -23,7 +23,7 @@ use tokio::{
     time::Instant,
 };
 
-use super::{CONNECT_TIME, ClientError, Feed, FeedEvent, Target, reach, tls};
+use super::{CONNECT_TIME, ClientError, Feed, FeedEvent, Target, reach, target::trim, tls};
 use crate::bridge::protocol::{ALPN, FrameReader, FrameWriter, FromClient, FromServer};
 
 /// As many calls are in flight; more wait. The server's own bound is the same.
@@ -109,7 +109,7 @@ impl QuicClient {
         endpoint.set_default_client_config(config);
         Ok(Self(Arc::new(Shared {
             address,
-            token,
+            token: trim(&token).to_owned(),
             endpoint,
             current: tokio::sync::Mutex::default(),
             permits: Semaphore::new(IN_FLIGHT_MAX),

@@ -92,7 +92,7 @@ impl Target {
             target,
             data,
             url: variable(URL_VARIABLE),
-            token: std::env::var(TOKEN_VARIABLE).ok(),
+            token: std::env::var_os(TOKEN_VARIABLE).map(|token| token.to_string_lossy().into_owned()),
             ca: variable(CA_VARIABLE),
             found: Some(data_dir()),
         })
@@ -104,7 +104,7 @@ impl Target {
     /// As there.
     pub fn from_sources(sources: Sources<'_>) -> Result<Self, ClientError> {
         // Passed over, it would make whoever forgot it the operator.
-        if sources.token.as_deref().is_some_and(|token| token.trim().is_empty()) {
+        if sources.token.as_deref().is_some_and(|token| trim(token).is_empty()) {
             return Err(ClientError::Setup(format!(
                 "{TOKEN_VARIABLE} is set but empty; give it a token, or unset it."
             )));
@@ -119,13 +119,13 @@ impl Target {
             (None, None) => return Err(nothing_in(data)),
         };
         if let Some(url) = url {
-            found.point_at(url.trim_end_matches('/'))?;
+            found.point_at(trim(&url).trim_end_matches('/'))?;
         }
-        if sources.token.is_some() {
-            found.token = sources.token;
+        if let Some(token) = sources.token {
+            found.token = Some(checked_token(&token, TOKEN_VARIABLE)?.to_owned());
         }
         if let Some(ca) = sources.ca {
-            found.ca_pem = Some(pem(&ca, Path::new("."))?);
+            found.ca_pem = Some(pem(trim(&ca), Path::new("."))?);
         }
         Ok(found)
     }
@@ -182,6 +182,22 @@ impl Target {
             }
             Some(_) => format!("{url} does not accept the token from {}.", data.join(INFO_FILE).display()),
         })
+    }
+}
+
+/// Removes what a value picks up when it is read from a file: surrounding white space and a byte order mark.
+pub(super) fn trim(value: &str) -> &str {
+    value.trim_start_matches('\u{feff}').trim()
+}
+
+/// The trimmed token, if it can be sent. The error names `source` and never quotes the token.
+pub(super) fn checked_token<'a>(token: &'a str, source: &str) -> Result<&'a str, ClientError> {
+    let token = trim(token);
+    match token.chars().find(|c| !c.is_ascii_graphic() || matches!(c, '"' | '\'')) {
+        None => Ok(token),
+        Some(c) => Err(ClientError::Setup(format!(
+            "{source} contains the character {c:?}; give the token alone, on one line and without quotes."
+        ))),
     }
 }
 
@@ -304,6 +320,25 @@ mod tests {
         assert_eq!((found.http.as_str(), found.token), ("http://127.0.0.1:9", None));
         let empty = Sources { data: Some(Path::new("/nowhere")), ..elsewhere() };
         assert!(Target::from_sources(empty).unwrap_err().to_string().contains("known in /nowhere: "));
+    }
+
+    #[test]
+    fn values_from_files_are_trimmed_and_a_malformed_token_is_explained() {
+        let with = |token: &str| {
+            Target::from_sources(Sources {
+                url: Some("http://x/\r\n".into()),
+                token: Some(token.into()),
+                ..Sources::default()
+            })
+        };
+        for token in ["secret\n", "secret\r\n", " secret\t", "\u{feff}secret"] {
+            let found = with(token).unwrap();
+            assert_eq!((found.http.as_str(), found.token.as_deref()), ("http://x", Some("secret")));
+        }
+        for token in ["secret\nsecret", "Bearer secret", "\"secret\"", "secret\u{200b}"] {
+            let message = with(token).unwrap_err().to_string();
+            assert!(message.starts_with("STAKEHOLD_TOKEN contains the character") && !message.contains("secret"));
+        }
     }
 
     #[test]

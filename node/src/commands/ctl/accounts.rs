@@ -6,10 +6,10 @@ use stakehold_actors::{
     domain::types::{AccountId, Minor, Reference},
 };
 
-use super::{ENDED, Output, STAY, Session, parse, show, unexpected};
+use super::{ENDED, Failure, Output, STAY, Session, parse, show, unexpected};
 use crate::{
     client::{ClientError, target::renew_token},
-    http::{bounds::ACCOUNTS_MAX, json::accounts::IssuedToken},
+    http::{bounds::ACCOUNTS_MAX, json::accounts::IssuedToken, rule_texts::DISCOUNT},
 };
 
 #[derive(Debug, Subcommand)]
@@ -78,7 +78,8 @@ pub enum AccountsCommand {
         reference: Option<Reference>,
     },
     /// Take something off the commission an account pays.
-    #[command(after_help = "Example:\n  stakehold ctl accounts discount 1000000001 25     (a quarter off)")]
+    #[command(after_help = format!("{DISCOUNT}\n\n\
+                            Example:\n  stakehold ctl accounts discount 1000000001 25     (a quarter off)"))]
     Discount {
         /// The account's number.
         #[arg(value_parser = parse::account)]
@@ -161,23 +162,30 @@ async fn create(
     id: Option<AccountId>,
     deposit: Option<Minor>,
 ) -> Result<Output, ClientError> {
-    let created = session.client.create_account(id, name).await?;
+    let created = session.writer().create_account(id, name).await?;
     let mut text = format!("Created account {} for {}.\n\n", created.account, show::name(&created.name));
-    let paid = match deposit {
-        None => Ok(()),
-        Some(amount) => {
-            let request = Request::Deposit { account: created.account, amount, reference: session.reference(None) };
-            session.call(request).await.map(drop)
-        }
-    };
     text += &format!("Its token, shown this once:\n  {}\n", created.token);
-    match (&paid, deposit) {
-        (Err(error), _) => text += &format!("\nThe deposit failed: {error}\n"),
-        (Ok(()), Some(amount)) => text += &format!("\nPaid in {amount}.\n"),
-        (Ok(()), None) => {}
+    let (mut json, mut failed) = (serde_json::json!(created), false);
+    if let Some(amount) = deposit {
+        match first_deposit(session, created.account, amount).await {
+            Ok(()) => text += &format!("\nPaid in {amount}.\n"),
+            Err(failure) => {
+                text += &format!("\nThe deposit is not confirmed: {}\n", failure.text());
+                json["error"] = serde_json::json!(failure);
+                failed = true;
+            }
+        }
     }
-    let json = crate::http::json::bytes(&created);
-    Ok(Output { text, json: String::from_utf8_lossy(&json).into_owned(), failed: paid.is_err() })
+    Ok(Output { text, json: json.to_string(), failed })
+}
+
+/// Retried with `accounts deposit`, because repeating `accounts create` would create another account.
+async fn first_deposit(session: &Session<'_>, account: AccountId, amount: Minor) -> Result<(), Failure> {
+    let reference = session.reference(None);
+    let deposit = session.invocation.with_command(&["accounts", "deposit", &account.to_string(), &amount.to_string()]);
+    let retry = deposit.retry(session.url, reference.clone());
+    let outcome = session.writer().call(Request::Deposit { account, amount, reference }).await;
+    outcome.map(drop).map_err(|error| Failure::advise(&error, &session.writes(), Some(retry)))
 }
 
 /// Whoever does not get to see it asks for another: the operator's own token stays.
@@ -190,9 +198,9 @@ async fn token(session: &Session<'_>, account: AccountId, only: bool) -> Result<
         old = None;
     }
     if only {
-        session.client.revoke_tokens(Some(account)).await?;
+        session.writer().revoke_tokens(Some(account)).await?;
     }
-    let token = session.client.issue_token(account).await?;
+    let token = session.writer().issue_token(account).await?;
     let mut others = String::from(if only { ENDED } else { STAY });
     if let Some(old) = old {
         let data = session.data.display();

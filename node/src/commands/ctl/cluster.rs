@@ -2,9 +2,9 @@
 
 use clap::Subcommand;
 use comfy_table::{Cell, Color};
-use stakehold_actors::api::{AuditView, CellView, ClusterStatus, LedgerView, Request, Response};
+use stakehold_actors::api::{ApiError, AuditView, CellView, ClusterStatus, LedgerView, Request, Response};
 
-use super::{ENDED, Output, STAY, Session, show, unexpected};
+use super::{ENDED, Failure, Output, STAY, Session, local_status, show, unexpected};
 use crate::{
     client::{
         ClientError,
@@ -15,7 +15,7 @@ use crate::{
 
 #[derive(Debug, Subcommand)]
 pub enum ClusterCommand {
-    /// Nodes, cells, leaders, lag and outboxes.
+    /// Nodes, cells, leaders, lag and outboxes. Before the first quorum: the node's own state, and exit code 1.
     Status,
     /// Make another token for the operator and print it, which is shown this once.
     #[command(
@@ -43,7 +43,7 @@ pub async fn run(session: &Session<'_>, command: ClusterCommand) -> Result<Outpu
 
 /// The new token is told before the others end: then it may be the only one that is left.
 async fn token(session: &Session<'_>, only: bool) -> Result<Output, ClientError> {
-    let token = session.client.issue_operator_token().await?;
+    let token = session.writer().issue_operator_token().await?;
     let issued = OperatorToken { token: token.clone() };
     if !only {
         return Ok(Output::token("the operator", &issued, &token, STAY));
@@ -61,16 +61,19 @@ async fn token(session: &Session<'_>, only: bool) -> Result<Output, ClientError>
     let others = match &ended {
         Ok(()) => ENDED.to_owned(),
         Err(error) => format!(
-            "Others may still be valid: {error}\nTo end them, run this again with {TOKEN_VARIABLE} set to the new one."
+            "Others may still be valid: {}\nTo end them, run this again with {TOKEN_VARIABLE} set to the new one.",
+            Failure::advise(error, &session.writes(), None).text()
         ),
     };
     Ok(Output { text: format!("\n{others}\n{kept}"), json: String::new(), failed: ended.is_err() })
 }
 
 async fn status(session: &Session<'_>) -> Result<Output, ClientError> {
-    match session.call(Request::Status).await? {
-        Response::Status(status) => Ok(Output::new(cluster(&status), Response::Status(status))),
-        other => Err(unexpected(&other)),
+    match session.call(Request::Status).await {
+        Ok(Response::Status(status)) => Ok(Output::new(cluster(&status), Response::Status(status))),
+        Ok(other) => Err(unexpected(&other)),
+        Err(error @ ClientError::Api(ApiError::Unavailable)) => local_status::read(session).await.ok_or(error),
+        Err(error) => Err(error),
     }
 }
 

@@ -3,14 +3,19 @@
 use clap::{Args, Subcommand};
 use stakehold_actors::{
     api::{BookView, MarketSummary, MarketView, Request, Response},
-    domain::types::{
-        EventId, MarketDefinition, MarketId, MarketResult, Minor, Reference, RunnerDefinition, RunnerId, WinFraction,
-    },
+    domain::types::{EventId, MarketDefinition, MarketId, MarketResult, Minor, Reference, RunnerId, WinFraction},
 };
 use stakehold_raft::seam::Clock as _;
 
 use super::{Output, Session, parse, show, unexpected};
-use crate::{client::ClientError, http::json::markets::outright, world::SystemClock};
+use crate::{
+    client::ClientError,
+    http::{
+        json::markets::{number_runners, outright},
+        rule_texts::{MINIMUM_STAKE, REMOVAL},
+    },
+    world::SystemClock,
+};
 
 #[derive(Debug, Subcommand)]
 pub enum MarketsCommand {
@@ -73,12 +78,13 @@ pub enum MarketsCommand {
         #[arg(long, value_parser = parse::reference)]
         reference: Option<Reference>,
     },
-    /// Remove a non-runner, with its reduction factor in per cent.
-    #[command(after_help = "Example:\n  stakehold ctl markets remove-runner 100000001 3 --factor 16.2\n\n\
+    /// Remove a non-runner, with its reduction factor in per cent, and suspend the market.
+    #[command(after_help = format!("Example:\n  stakehold ctl markets remove-runner 100000001 3 --factor 16.2\n\n\
+                            {REMOVAL}\n\n\
                             Bets on the others are paid at lower odds now. Whoever stands to lose by that and cannot \
                             cover it owes money: `stakehold ctl accounts list` shows it. Two accounts that bet against \
                             each other can bring that about on purpose: look before you settle. `markets void` still \
-                            gives everybody their money back.")]
+                            gives everybody their money back."))]
     RemoveRunner {
         /// The market's number.
         #[arg(value_parser = parse::market)]
@@ -127,7 +133,7 @@ pub struct CreateArgs {
     /// Seconds a new order waits in play.
     #[arg(long, default_value_t = 0, value_name = "SECONDS")]
     bet_delay: u16,
-    /// The smallest stake of an order.
+    #[arg(help = format!("The smallest stake of an order. {MINIMUM_STAKE}"))]
     #[arg(long, default_value = "1.00", value_parser = parse::amount)]
     min_stake: Minor,
     /// The largest stake of an order.
@@ -180,20 +186,13 @@ struct ResultArgs {
 }
 
 impl CreateArgs {
-    /// Runners without a number get the lowest that is free, in order.
     fn definition(self) -> MarketDefinition {
-        let taken: Vec<RunnerId> = self.runners.iter().filter_map(|(id, _)| *id).collect();
-        let mut free = (1..).map(RunnerId).filter(|id| !taken.contains(id));
-        let runner = |(id, name): (Option<RunnerId>, String)| RunnerDefinition {
-            id: id.or_else(|| free.next()).unwrap_or(RunnerId(0)),
-            name,
-        };
         MarketDefinition {
             event: EventId(self.event),
             event_name: self.event_name,
             name: self.name,
             market_type: self.market_type,
-            runners: self.runners.into_iter().map(runner).collect(),
+            runners: number_runners(self.runners),
             winners: self.winners,
             complete: !self.incomplete,
             bet_delay_s: self.bet_delay,

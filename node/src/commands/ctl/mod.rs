@@ -2,44 +2,60 @@
 //!
 //! - [`accounts`], [`markets`], [`orders`], [`cluster`]: the commands. [`parse`]: amounts, prices
 //!   and percentages as people write them. [`show`]: tables and JSON.
+//! - [`mod@failure`], [`invocation`]: errors, and the command that retries. [`local_status`]: status without a quorum.
 //!
 //! A command makes its calls and gives an [`Output`]; only [`run`] writes to the terminal.
 
 mod accounts;
 mod cluster;
+mod failure;
+mod invocation;
+mod local_status;
 mod markets;
 mod orders;
 mod parse;
 mod show;
 
 use std::{
+    cell::{RefCell, RefMut},
+    ffi::OsString,
+    io::Write as _,
     path::{Path, PathBuf},
+    pin::pin,
     process::ExitCode,
+    time::Duration,
 };
 
 use clap::{Args, Subcommand};
 use stakehold_actors::{
-    api::{ApiError, Principal, Request, Response},
+    api::{Principal, Request, Response},
     domain::types::{AccountId, Reference},
 };
 use stakehold_raft::seam::Entropy;
 
+use self::{
+    failure::{Failure, Retry, Writes},
+    invocation::Invocation,
+};
 use crate::{
     auth, cli,
     client::{
-        Client, ClientError, HttpClient, Target,
+        ClientError, HttpClient, Target,
         target::{KnownAccount, data_dir},
         unexpected,
     },
-    http::problem::code_of,
+    http::rule_texts::REFERENCE_SCOPE,
 };
 
 /// Act on a running cluster: accounts, markets, orders, status and audit.
 #[derive(Debug, Args)]
-#[command(after_help = "\
+#[command(after_help = format!("\
 The cluster is found by --target, else --data, else STAKEHOLD_URL, else what `stakehold dev` wrote into \
 STAKEHOLD_DATA or ./stakehold-data (info.json); STAKEHOLD_TOKEN and STAKEHOLD_CA (a PEM file) go before what that \
 file says.
+
+When the outcome of a write is unknown, ctl prints its reference and the command that retries it safely. \
+{REFERENCE_SCOPE}
 
 Examples:
   stakehold ctl accounts create --name Ada
@@ -47,7 +63,7 @@ Examples:
   stakehold ctl markets create --name 'Winner' --runner 'Bold Venture' --runner 'Omaha'
   stakehold ctl orders place 100000001 --account 1000000001 --runner 1 --back 10.00 --price 3.50
   stakehold ctl markets settle 100000001 --winner 1
-  stakehold ctl ledger audit --json")]
+  stakehold ctl ledger audit --json"))]
 pub struct CtlArgs {
     /// URL of any node, such as http://127.0.0.1:8081.
     #[arg(long, global = true, value_name = "URL")]
@@ -85,6 +101,9 @@ pub enum CtlCommand {
 const ENDED: &str = "No other one is valid any more.";
 const STAY: &str = "Those from before stay valid.";
 
+/// How long a command runs before its reference is printed, in case it is interrupted.
+const NOTICE_AFTER: Duration = Duration::from_secs(2);
+
 /// What a command found out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Output {
@@ -102,8 +121,8 @@ impl Output {
         Self { text, json: String::from_utf8_lossy(&json).into_owned(), failed: false }
     }
 
-    fn shown(&self, json: bool) -> &str {
-        if json { &self.json } else { self.text.trim_end() }
+    fn shown(&self, json: bool) -> String {
+        if json { show::json(&self.json) } else { self.text.trim_end().to_owned() }
     }
 
     /// A new token, and what has become of those from before.
@@ -116,6 +135,7 @@ impl Output {
 /// What commands work with.
 struct Session<'a> {
     client: HttpClient,
+    url: &'a str,
     token: &'a str,
     /// Whose token it is, by its own word.
     who: Option<Principal>,
@@ -125,14 +145,57 @@ struct Session<'a> {
     accounts: &'a [KnownAccount],
     entropy: &'a dyn Entropy,
     tell: &'a Tell<'a>,
+    invocation: Invocation,
+    writes: RefCell<Writes>,
 }
 
 /// Prints what must have arrived before a command goes on, or says why it has not.
 pub type Tell<'a> = dyn Fn(&Output) -> Result<(), String> + 'a;
 
-impl Session<'_> {
+impl<'a> Session<'a> {
+    fn new(
+        target: &'a Target,
+        data: &'a Path,
+        entropy: &'a dyn Entropy,
+        tell: &'a Tell<'a>,
+        invocation: Invocation,
+    ) -> Result<Self, ClientError> {
+        let (client, token) = (HttpClient::new(target)?, target.token.as_deref().unwrap_or_default());
+        let (url, who, accounts) = (target.http.as_str(), auth::claimed(token), target.accounts.as_slice());
+        Ok(Self { client, url, token, who, data, accounts, entropy, tell, invocation, writes: RefCell::default() })
+    }
+
+    async fn execute(&self, command: CtlCommand) -> Result<Output, ClientError> {
+        match command {
+            CtlCommand::Accounts(command) => accounts::run(self, command).await,
+            CtlCommand::Markets(command) => markets::run(self, command).await,
+            CtlCommand::Orders(command) => orders::run(self, command).await,
+            CtlCommand::Cluster(command) => cluster::run(self, command).await,
+            CtlCommand::Ledger(command) => cluster::audit(self, command).await,
+        }
+    }
+
     async fn call(&self, request: Request) -> Result<Response, ClientError> {
-        self.client.call(request).await
+        if request.is_read() {
+            return self.client.call(request).await;
+        }
+        self.writes().record(&request);
+        self.client.call(request).await.inspect(|_| self.writes().succeeded = true)
+    }
+
+    /// The client, for a write that repeating the command line does not retry safely.
+    fn writer(&self) -> &HttpClient {
+        self.writes().any = true;
+        &self.client
+    }
+
+    fn writes(&self) -> RefMut<'_, Writes> {
+        self.writes.borrow_mut()
+    }
+
+    /// How to repeat the command, once it has sent a write with a reference.
+    fn retry(&self) -> Option<Retry> {
+        self.writes().reference.clone().map(|reference| self.invocation.retry(self.url, reference))
     }
 
     /// The reference that was given, or a new one.
@@ -157,11 +220,12 @@ pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
     let tell = |output: &Output| cli::tell(output.shown(json));
     let found = match Target::discover(args.target.as_deref(), args.data.as_deref()) {
         Ok(target) => {
-            let data = args.data.unwrap_or_else(data_dir);
-            let found = execute(&target, &data, args.command, entropy, &tell).await;
-            found.map_err(|error| target.explain(error, &data))
+            let notice = |retry: &Retry| {
+                let _ = writeln!(std::io::stderr(), "Still waiting for the answer. {}", retry.text());
+            };
+            attempt(&target, args, std::env::args_os().collect(), entropy, &tell, &notice).await
         }
-        Err(error) => Err(error),
+        Err(error) => Err(Failure::plain(&error)),
     };
     let printed = match &found {
         // All there is to read was told before; what has gone wrong since is for standard error.
@@ -169,8 +233,8 @@ pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
         Ok(output) if output.shown(json).is_empty() => Ok(()),
         Ok(output) => cli::print(output.shown(json))
             .map_err(|sentence| format!("{sentence} The cluster has answered; look before you ask for it again.")),
-        Err(error) if json => cli::tell(failure(error)).map_err(|_| error.to_string()),
-        Err(error) => Err(error.to_string()),
+        Err(failure) if json => cli::tell(show::json(&failure.json())).map_err(|_| failure.text()),
+        Err(failure) => Err(failure.text()),
     };
     if let Err(sentence) = &printed {
         eprintln!("error: {sentence}");
@@ -178,6 +242,35 @@ pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
     match found {
         Ok(output) if !output.failed && printed.is_ok() => ExitCode::SUCCESS,
         _ => ExitCode::FAILURE,
+    }
+}
+
+/// Runs the command that was parsed from `words`, and explains its failure. Calls `notice` once if a write is slow.
+async fn attempt(
+    target: &Target,
+    args: CtlArgs,
+    words: Vec<OsString>,
+    entropy: &dyn Entropy,
+    tell: &Tell<'_>,
+    notice: &dyn Fn(&Retry),
+) -> Result<Output, Failure> {
+    let globals = args.data.iter().flat_map(|data| [OsString::from("--data"), data.into()]);
+    let invocation = Invocation { words, globals: globals.chain(args.json.then(|| "--json".into())).collect() };
+    let data = args.data.unwrap_or_else(data_dir);
+    let session = Session::new(target, &data, entropy, tell, invocation).map_err(|error| Failure::plain(&error))?;
+    let mut running = pin!(session.execute(args.command));
+    let outcome = loop {
+        if let Ok(outcome) = tokio::time::timeout(NOTICE_AFTER, &mut running).await {
+            break outcome;
+        }
+        if let Some(retry) = session.retry() {
+            notice(&retry);
+            break running.await;
+        }
+    };
+    match outcome {
+        Ok(output) => Ok(output),
+        Err(error) => Err(Failure::diagnose(&session, &target.explain(error, &data)).await),
     }
 }
 
@@ -192,35 +285,13 @@ pub async fn execute(
     entropy: &dyn Entropy,
     tell: &Tell<'_>,
 ) -> Result<Output, ClientError> {
-    let Client::Http(client) = Client::http(target)? else { unreachable!("an HTTP client was asked for") };
-    let token = target.token.as_deref().unwrap_or_default();
-    let (who, accounts) = (auth::claimed(token), target.accounts.as_slice());
-    let session = Session { client, token, who, data, accounts, entropy, tell };
-    match command {
-        CtlCommand::Accounts(command) => accounts::run(&session, command).await,
-        CtlCommand::Markets(command) => markets::run(&session, command).await,
-        CtlCommand::Orders(command) => orders::run(&session, command).await,
-        CtlCommand::Cluster(command) => cluster::run(&session, command).await,
-        CtlCommand::Ledger(command) => cluster::audit(&session, command).await,
-    }
+    let invocation = Invocation { words: Vec::new(), globals: vec!["--data".into(), data.into()] };
+    Session::new(target, data, entropy, tell, invocation)?.execute(command).await
 }
 
 /// An error in the shape that the API gives it.
 pub fn failure(error: &ClientError) -> String {
-    let code = match error {
-        ClientError::Api(ApiError::Refused(refusal)) => code_of(*refusal),
-        ClientError::Api(ApiError::Invalid(_)) | ClientError::Setup(_) => "INVALID".into(),
-        ClientError::Api(ApiError::Forbidden) => "FORBIDDEN".into(),
-        ClientError::Api(ApiError::Busy { .. }) => "BUSY".into(),
-        ClientError::Api(ApiError::DiskFull { .. }) => "DISK_FULL".into(),
-        ClientError::Api(ApiError::Unavailable) | ClientError::Unreachable { .. } => "UNAVAILABLE".into(),
-        ClientError::Api(ApiError::Unknown) | ClientError::Lost { .. } | ClientError::TimedOut { .. } => {
-            "OUTCOME_UNKNOWN".into()
-        }
-        ClientError::Unauthorized(_) => "UNAUTHORIZED".into(),
-        ClientError::Untrusted { .. } | ClientError::Protocol(_) => "PROTOCOL".into(),
-    };
-    serde_json::json!({"error": {"code": code, "message": error.to_string()}}).to_string()
+    Failure::plain(error).json()
 }
 
 #[cfg(test)]

@@ -12,7 +12,11 @@ use stakehold_actors::{
 use super::{Output, Session, parse, show, unexpected};
 use crate::{
     client::ClientError,
-    http::{json::orders::Order, problem::steps_beside},
+    http::{
+        json::orders::Order,
+        problem::steps_beside,
+        rule_texts::{MINIMUM_STAKE, SELF_TRADE},
+    },
     order_pages::Orders,
 };
 
@@ -20,8 +24,9 @@ use crate::{
 pub enum OrdersCommand {
     /// Place an order.
     #[command(
-        after_help = "Examples:\n  stakehold ctl orders place 100000001 --account 1000000001 --runner 1 --back 10.00 --price 3.50\n  \
-                            stakehold ctl orders place 100000001 --account 1000000001 --runner 1 --lay 10.00 --price 3.60 --persist"
+        after_help = format!("{SELF_TRADE}\n\n{MINIMUM_STAKE}\n\n\
+                            Examples:\n  stakehold ctl orders place 100000001 --account 1000000001 --runner 1 --back 10.00 --price 3.50\n  \
+                            stakehold ctl orders place 100000001 --account 1000000001 --runner 1 --lay 10.00 --price 3.60 --persist")
     )]
     Place(PlaceArgs),
     /// Cancel orders, wholly or in part.

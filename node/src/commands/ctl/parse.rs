@@ -1,9 +1,9 @@
 //! Amounts, prices, percentages and times as people write them: exact decimals, no floats anywhere.
 
 use stakehold_actors::domain::types::{AccountId, MarketId, Minor, OrderId, Reference, RunnerId, WinFraction};
-use toml::value::{Date, Datetime, Offset};
 
 use super::show;
+use crate::http::json::time::{self, PLAUSIBLE_MS};
 
 /// A decimal with at most `places` digits after the point, as a count of its last place.
 fn decimal(text: &str, places: u32) -> Result<u64, String> {
@@ -55,36 +55,15 @@ pub fn thousandths(text: &str) -> Result<u32, String> {
     decimal(text, 3)?.try_into().map_err(|_| format!("{text:?} per cent is too large"))
 }
 
-/// 2001-09-09, in milliseconds since the epoch: a smaller number is one of seconds.
-const LONG_PAST: u64 = 1_000_000_000_000;
-
 /// When a market starts, in milliseconds since the epoch: that number, or a date with its time.
 pub fn start(text: &str) -> Result<u64, String> {
     let like = "write it like 2026-12-31T15:00Z";
-    match text.parse::<u64>().ok().or_else(|| moment(text)) {
+    match text.parse::<u64>().ok().or_else(|| time::parse(text)) {
         None => Err(format!("it is no time; {like}")),
-        Some(ms) if ms < LONG_PAST => Err(format!("that was {}; {like}, or in milliseconds", show::time(ms))),
+        Some(ms) if ms < PLAUSIBLE_MS.start => Err(format!("that was {}; {like}, or in milliseconds", show::time(ms))),
+        Some(ms) if ms >= PLAUSIBLE_MS.end => Err(format!("that is after 9999; {like}, or in milliseconds")),
         Some(ms) => Ok(ms),
     }
-}
-
-/// Only with its distance from UTC is a date with its time a moment.
-fn moment(text: &str) -> Option<u64> {
-    let Datetime { date, time, offset } = text.parse::<Datetime>().ok()?;
-    let (date, time) = (date?, time?);
-    let ahead = match offset? {
-        Offset::Z => 0,
-        Offset::Custom { minutes } => i64::from(minutes),
-    };
-    let minutes = (days(date) * 24 + i64::from(time.hour)) * 60 + i64::from(time.minute) - ahead;
-    u64::try_from((minutes * 60 + i64::from(time.second.unwrap_or(0))) * 1000).ok()
-}
-
-/// Days from 1970-01-01 to a date, in years that begin on a 1st of March.
-fn days(date: Date) -> i64 {
-    let (year, month) = (i64::from(date.year), i64::from(date.month));
-    let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
-    365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + i64::from(date.day) - 719_469
 }
 
 fn number(text: &str, what: &str) -> Result<u64, String> {
@@ -175,6 +154,7 @@ mod tests {
         for bad in ["", "soon", "2026-12-31", "2026-12-31T15:00", "15:00", "2026-02-29T15:00Z", "1798729200", "-1"] {
             assert!(start(bad).is_err(), "{bad}");
         }
+        assert!(start("1798729200000000").unwrap_err().contains("milliseconds"));
         for day in 11_600..48_000 {
             let ms = (day * 86_400 + 54_321) * 1000;
             assert_eq!(start(&show::time(ms)), Ok(ms));

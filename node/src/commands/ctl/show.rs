@@ -32,12 +32,25 @@ const NAME_CHARS: usize = 40;
 /// A name that somebody has chosen, as a terminal may be given it: what would move its cursor,
 /// colour it or turn its text around is escaped.
 pub fn name(text: &str) -> String {
-    let moves = |c: char| {
-        c.is_control() || matches!(c, '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
-    };
     let mut shown = String::with_capacity(text.len());
     for c in text.chars() {
-        if moves(c) { shown.extend(c.escape_default()) } else { shown.push(c) }
+        if needs_escape(c) { shown.extend(c.escape_default()) } else { shown.push(c) }
+    }
+    shown
+}
+
+/// Control characters, line and paragraph separators, Unicode's `Bidi_Control` characters, and the deprecated
+/// controls for mirroring and shaping.
+pub fn needs_escape(c: char) -> bool {
+    c.is_control()
+        || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{206f}')
+}
+
+/// Compact JSON with those characters escaped, which leaves its value unchanged.
+pub fn json(text: &str) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for c in text.chars() {
+        if needs_escape(c) { shown += &format!("\\u{:04x}", u32::from(c)) } else { shown.push(c) }
     }
     shown
 }
@@ -130,6 +143,16 @@ mod tests {
         let long = "ä".repeat(NAME_CHARS);
         assert_eq!(short_name(&long), long);
         assert_eq!(short_name(&format!("{long}ä")), format!("{}…", "ä".repeat(NAME_CHARS - 1)));
+    }
+
+    #[test]
+    fn every_bidi_control_is_escaped_in_tables_and_in_json() {
+        let controls =
+            "\u{61c}\u{200e}\u{200f}\u{202a}\u{202b}\u{202c}\u{202d}\u{202e}\u{2066}\u{2067}\u{2068}\u{2069}";
+        let escaped = json(&serde_json::to_string(controls).unwrap());
+        assert!(name(controls).is_ascii() && escaped.is_ascii());
+        assert_eq!(serde_json::from_str::<String>(&escaped).unwrap(), controls);
+        assert_eq!(name("حصان"), "حصان");
     }
 
     #[test]

@@ -1,10 +1,12 @@
 //! The commands as a person types them, against a server with the fake backend.
 
+mod failures;
+
 use std::cell::RefCell;
 
 use clap::Parser;
 use stakehold_actors::{
-    api::{AuditView, CancelReport, LedgerView, NewOrder, PlaceReport, WhichOrder},
+    api::{ApiError, AuditView, CancelReport, LedgerView, NewOrder, PlaceReport, WhichOrder},
     domain::types::{MarketId, MarketResult, Minor, OrderId, Persistence, Refusal, RunnerId, Side, WinFraction},
 };
 
