@@ -14,11 +14,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} stopped its replica of {{ $labels.cell }}. Its log says at which entry, and why."
       - alert: CellWithoutLeader
-        expr: max by (cell) (stakehold_leader) < 1
+        # A cell whose replicas are all down has no series. The last hour's series name it, and then the alert itself
+        # does. `absent` fires, without a cell, when no node answers at all.
+        expr: max by (cell) (last_over_time(stakehold_leader[1h]) or ALERTS{alertname="CellWithoutLeader",cell!=""}) unless max by (cell) (stakehold_leader) == 1 or absent(stakehold_leader)
         for: 15s
         labels: {severity: page}
         annotations:
-          summary: "Cell {{ $labels.cell }} takes no bets: no node leads it. Two of three nodes must be up and reach each other."
+          summary: "{{ with $labels.cell }}Cell {{ . }}{{ else }}The cluster{{ end }} takes no bets: no node leads it. Two of three nodes must be up and reach each other."
       - alert: NodeDown
         expr: up{job="stakehold"} < 1
         for: 30s
@@ -53,8 +55,8 @@ groups:
         annotations:
           summary: "Certificates of {{ $labels.instance }} end in {{ $value | humanizeDuration }}. `stakehold init --renew` makes new ones."
       - alert: MoneyStuckBetweenCells
-        expr: max by (cell) (stakehold_outbox_age_ms) > 30000
+        expr: max by (cell) (stakehold_outbox_age_seconds) > 30
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: "Messages of cell {{ $labels.cell }} have waited for {{ $value }} ms. `stakehold ctl cluster status` shows where to."
+          summary: "Messages of cell {{ $labels.cell }} have waited for {{ $value }} s. `stakehold ctl cluster status` shows where to."

@@ -10,6 +10,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
     path::Path,
+    process::Command,
     time::Duration,
 };
 
@@ -21,8 +22,8 @@ use tokio::time::timeout;
 const LIVENESS: Duration = Duration::from_secs(40);
 /// What Prometheus adds to each series, and what histograms have.
 const LABELS: [&str; 3] = ["instance", "job", "le"];
-/// The one metric that Prometheus makes itself: whether it reached a node.
-const REACHED: &str = "up";
+/// The metrics that Prometheus makes itself.
+const BUILT_IN: [&str; 2] = ["up", "ALERTS"];
 /// Words of PromQL that are neither functions (those stand before a parenthesis) nor metrics.
 const WORDS: [&str; 11] =
     ["by", "without", "on", "ignoring", "group_left", "group_right", "and", "or", "unless", "bool", "offset"];
@@ -126,9 +127,10 @@ fn alerts(rules: &str) -> Vec<(String, String)> {
 
 /// Fails unless a node prints what `expression`, shown as `title`, asks for.
 fn assert_printed(title: &str, expression: &str, printed: &Printed) {
-    let (metrics, labels) = names(expression);
+    let (mut metrics, labels) = names(expression);
     assert!(!metrics.is_empty(), "“{title}” shows nothing: {expression}");
-    for metric in metrics.iter().filter(|metric| *metric != REACHED) {
+    metrics.retain(|metric| !BUILT_IN.contains(&metric.as_str()));
+    for metric in &metrics {
         assert!(printed.contains_key(metric), "“{title}” shows {metric}, which no node prints");
     }
     for label in labels {
@@ -156,6 +158,22 @@ async fn dashboard_and_alerts_name_only_what_a_node_prints() {
         assert_printed(&name, &expression, &printed);
     }
     assert_histograms_are_whole(&text);
+}
+
+#[tokio::test]
+#[ignore = "needs promtool and curl"]
+async fn promtool_accepts_the_metrics_and_the_alerts_fire() {
+    let cluster = Cluster::start(Path::new(env!("CARGO_BIN_EXE_stakehold")), 1, &[]).await.expect("it starts");
+    let run = |command: &mut Command| {
+        let output = command.output().expect("it is installed");
+        assert!(output.status.success(), "{command:?}: {output:?}");
+    };
+    let (url, scraped) =
+        (format!("{}/metrics", cluster.target().http), tempfile::NamedTempFile::new().expect("a file"));
+    run(Command::new("curl").args(["-fsS", "-m", "40", "-H", "Accept: text/plain", &url, "-o"]).arg(scraped.path()));
+    run(Command::new("promtool").args(["check", "metrics"]).stdin(scraped.reopen().expect("the file")));
+    let cases = concat!(env!("CARGO_MANIFEST_DIR"), "/../docker/monitoring/alerts.test.yml");
+    run(Command::new("promtool").args(["test", "rules", cases]));
 }
 
 /// Prometheus gives no quantile of a histogram whose last bucket is not called `+Inf`.
