@@ -2,7 +2,10 @@
 //! network. It keeps the books of the money, answers references a second time with the first
 //! answer, and can be told to misbehave.
 
-use std::{collections::BTreeMap, sync::Mutex};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Mutex,
+};
 
 use futures::{FutureExt as _, StreamExt as _, channel::mpsc, future::BoxFuture};
 use stakehold_actors::{
@@ -26,6 +29,9 @@ struct Inner {
     markets: BTreeMap<MarketId, Served>,
     /// May go below zero where a market claws money back; a real wallet would owe it.
     wallets: BTreeMap<AccountId, i128>,
+    names: BTreeMap<AccountId, String>,
+    transfers: BTreeSet<(AccountId, Reference)>,
+    created: BTreeMap<Reference, MarketId>,
     deposits: i128,
     commission: i128,
     rounding: i128,
@@ -74,6 +80,11 @@ impl Model {
     /// One change in `every` never reaches the feeds.
     pub fn gaps(&self, every: u64) {
         self.0.lock().unwrap().misbehaviour.gaps = Some(every);
+    }
+
+    /// How many markets have no result.
+    pub fn unsettled(&self) -> usize {
+        self.0.lock().unwrap().markets.values().filter(|served| served.market.status() != MarketStatus::Closed).count()
     }
 
     /// Every settlement, corrections included, in order.
@@ -162,21 +173,56 @@ impl Inner {
         Ok(view)
     }
 
+    /// A deposit, or a withdrawal if the amount is negative.
+    fn transfer(&mut self, account: AccountId, amount: i64, reference: Reference) -> Result<Response, Refusal> {
+        let wallet = self.wallets.get_mut(&account).ok_or(Refusal::UnknownAccount)?;
+        if !(1..=Minor::MAX_AMOUNT.0).contains(&amount.abs()) {
+            return Err(Refusal::InvalidAmount);
+        }
+        if self.transfers.insert((account, reference)) {
+            *wallet += i128::from(amount);
+            self.deposits += i128::from(amount);
+            assert!(amount > 0 || *wallet >= 0, "account {account} is overdrawn");
+        }
+        Ok(Response::Done)
+    }
+
+    fn account(&self, account: AccountId) -> Result<AccountView, Refusal> {
+        let balance = i64::try_from(*self.wallets.get(&account).ok_or(Refusal::UnknownAccount)?).unwrap();
+        let margins = self.markets.iter().map(|(id, served)| (*id, served.market.margin(account)));
+        Ok(AccountView {
+            account,
+            name: self.names[&account].clone(),
+            available: Minor(balance).or_zero(),
+            owed: Minor(-balance).or_zero(),
+            in_markets: margins.clone().map(|(_, margin)| margin).sum(),
+            cap: None,
+            discount_bp: 0,
+            markets: margins.filter(|(_, margin)| margin.is_positive()).map(|(id, _)| id).collect(),
+            heartbeat_ms: 0,
+        })
+    }
+
     fn call(&mut self, request: Request) -> Result<Response, Refusal> {
         match request {
-            Request::CreateAccount { account, .. } => {
+            Request::CreateAccount { account, name } => {
+                if *self.names.entry(account).or_insert_with(|| name.clone()) != name {
+                    return Err(Refusal::AccountExists);
+                }
                 self.wallets.entry(account).or_default();
                 Ok(Response::Done)
             }
-            Request::Deposit { account, amount, .. } => {
-                *self.wallets.get_mut(&account).ok_or(Refusal::UnknownAccount)? += i128::from(amount.0);
-                self.deposits += i128::from(amount.0);
-                Ok(Response::Done)
-            }
-            Request::CreateMarket { definition, .. } => {
+            Request::GetAccount { account } => self.account(account).map(Response::Account),
+            Request::Deposit { account, amount, reference } => self.transfer(account, amount.0, reference),
+            Request::Withdraw { account, amount, reference } => self.transfer(account, -amount.0, reference),
+            Request::CreateMarket { definition, reference } => {
+                if let Some(&market) = self.created.get(&reference) {
+                    return self.call(Request::GetMarket { market });
+                }
                 let id = MarketId::new(0, self.markets.len() as u64);
                 let market = Market::new(id, *definition)?;
                 let view = market.view();
+                self.created.insert(reference, id);
                 self.markets.insert(id, Served { published: market.sequence(), market, feeds: Vec::new() });
                 Ok(Response::Market(Box::new(view)))
             }

@@ -1,7 +1,9 @@
 //! The generated sample and a small benchmark against a cluster of three real processes.
 
-use std::{path::Path, sync::Arc, time::Duration};
+use std::{path::Path, process::Stdio, sync::Arc, time::Duration};
 
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::{Value, json};
 use stakehold::{
     bench::run::{Mode, Options, Target as Measured, run as measure},
     client::{Target, target::NodeAddress},
@@ -12,7 +14,11 @@ use stakehold::{
         run::{Speed, run as replay},
     },
 };
-use stakehold_actors::api::{Request, Response};
+use stakehold_actors::api::{AuditView, Request, Response};
+use tokio::{
+    io::AsyncWriteExt as _,
+    process::{Child, Command},
+};
 
 #[tokio::test]
 async fn a_cluster_of_processes_reproduces_the_sample_and_keeps_every_bet() {
@@ -63,4 +69,94 @@ async fn a_cluster_of_processes_reproduces_the_sample_and_keeps_every_bet() {
         feeds_of_leaders.push(nodes.feeds_of_leaders());
     }
     assert_eq!((feeds_of_leaders[3], feeds_of_leaders.iter().sum::<u64>()), (0, 1), "one of three leads it");
+}
+
+/// A cluster from `init`, and a shell whose environment names it.
+struct Shell {
+    cluster: Cluster,
+    data: tempfile::TempDir,
+}
+
+const BENCH: &str = "bench --wallets 20 --markets 3 --clients 2 --warm-up 0s";
+const WARNING: &str = "STAKEHOLD_URL names http://";
+
+impl Shell {
+    async fn new() -> Self {
+        let cluster = Cluster::start_with_cells(Path::new(env!("CARGO_BIN_EXE_stakehold")), 1, Some(4), &[]).await;
+        Self { cluster: cluster.unwrap(), data: tempfile::tempdir().unwrap() }
+    }
+
+    async fn spawn(&self, line: &str, input: &[u8]) -> Child {
+        let target = self.cluster.target();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_stakehold"));
+        command.args(line.split(' ')).env("STAKEHOLD_DATA", self.data.path()).kill_on_drop(true);
+        command.env("STAKEHOLD_URL", target.http).env("STAKEHOLD_TOKEN", target.token.unwrap());
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        child.stdin.take().unwrap().write_all(input).await.unwrap();
+        child
+    }
+
+    /// The exit code, standard output and standard error.
+    async fn run(&self, line: &str, input: &[u8]) -> (Option<i32>, Vec<u8>, String) {
+        let output = self.spawn(line, input).await.wait_with_output().await.unwrap();
+        (output.status.code(), output.stdout, String::from_utf8(output.stderr).unwrap())
+    }
+
+    async fn recording(&self) -> Vec<u8> {
+        self.run("replay --generate 7 --messages 40", b"").await.1
+    }
+
+    async fn audit(&self) -> AuditView {
+        let nodes = Nodes::new(&self.cluster.target(), false).unwrap();
+        match stakehold::bench::setup::insist(&*nodes, Request::Audit).await.unwrap() {
+            Response::Audit(audit) => *audit,
+            other => panic!("{other:?}"),
+        }
+    }
+}
+
+#[tokio::test]
+async fn both_commands_warn_first_and_leave_only_the_houses_share() {
+    let shell = Shell::new().await;
+    let bench = format!("{BENCH} --duration 300ms --json --yes");
+    for (line, input) in [(bench.as_str(), Vec::new()), ("replay --json -", shell.recording().await)] {
+        let (code, report, said) = shell.run(line, &input).await;
+        assert!(code == Some(0) && said.starts_with(WARNING), "{line}: {said}");
+        let (report, audit) = (serde_json::from_slice::<Value>(&report).unwrap(), shell.audit().await);
+        let amount = |field: &str| i128::from(report["play_money"][field].as_i64().unwrap());
+        assert!(amount("withdrawn") > 0 && report["conserved"] == true, "{report}");
+        assert_eq!(amount("deposited") - amount("withdrawn"), audit.external, "{line}");
+        assert_eq!(audit.external, audit.commission + audit.rounding, "{line}");
+    }
+}
+
+#[tokio::test]
+async fn an_interrupted_run_withdraws_everything() {
+    let shell = Shell::new().await;
+    let bench = format!("{BENCH} --duration 2m");
+    for (line, input) in [(bench.as_str(), Vec::new()), ("replay --speed 0.5 -", shell.recording().await)] {
+        let mut child = shell.spawn(line, &input).await;
+        while shell.audit().await.margin == 0 {
+            assert_eq!(child.try_wait().unwrap(), None, "{line}");
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        kill_process(Pid::from_raw(child.id().unwrap().cast_signed()).unwrap(), Signal::INT).unwrap();
+        let (output, audit) = (child.wait_with_output().await.unwrap(), shell.audit().await);
+        assert_eq!((output.status.code(), audit.external, audit.margin), (Some(1), 0, 0), "{output:?}");
+        assert!(!String::from_utf8_lossy(&output.stderr).contains("incomplete"), "{output:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_flag_or_the_token_of_dev_silences_the_warning_and_its_address_does_not() {
+    let shell = Shell::new().await;
+    let target = shell.cluster.target();
+    let said = shell.run(&format!("replay --target {} -", target.http), b"").await.2;
+    assert_eq!(said, "standard input holds no message of a market.\n");
+    for (token, warns) in [(target.token.as_deref(), false), (Some("of an earlier dev"), true)] {
+        let info = json!({"http": target.http, "operator_token": token});
+        std::fs::write(shell.data.path().join("info.json"), info.to_string()).unwrap();
+        let said = shell.run("replay -", b"").await.2;
+        assert_eq!(said.starts_with(WARNING), warns, "{said}");
+    }
 }

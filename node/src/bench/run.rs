@@ -13,6 +13,7 @@ use stakehold_actors::api::{ApiError, AuditView, Request, Response};
 use stakehold_actors::domain::types::Refusal;
 use stakehold_raft::ids::{Cells, kind};
 use tokio::time::Instant;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::{
     counters::Counters,
@@ -250,7 +251,8 @@ async fn load(target: &Target, options: &Options, workload: &Arc<Workload>, from
             log
         })
     });
-    let tasks: Vec<_> = clients.collect();
+    // An interrupted run must stop betting before its money is withdrawn.
+    let tasks: Vec<_> = clients.map(AbortOnDropHandle::new).collect();
     let mut logs = Vec::new();
     for task in tasks {
         logs.push(task.await.expect("a client does not panic"));
@@ -304,6 +306,7 @@ async fn find_again(
                 again
             })
         })
+        .map(AbortOnDropHandle::new)
         .collect();
     let (mut all, count) = (Again::default(), tasks.len().max(1) as u64);
     for (done, task) in (1..).zip(tasks) {

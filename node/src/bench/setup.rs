@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::{StreamExt as _, TryStreamExt as _};
 use stakehold_actors::{
     api::{ApiError, Request, Response},
-    domain::types::{EventId, MarketDefinition, MarketId, Reference, Refusal},
+    domain::types::{AccountId, EventId, MarketDefinition, MarketId, Reference, Refusal},
 };
 use tokio::time::{Instant, sleep};
 
@@ -76,12 +76,20 @@ pub async fn set_up(
 
 async fn fund_wallet(exchange: &dyn Exchange, workload: &Workload, n: u64) -> Result<(), ClientError> {
     let account = workload.account(n);
-    match insist(exchange, Request::CreateAccount { account, name: format!("bench {n}") }).await {
-        Ok(_) | Err(ClientError::Api(ApiError::Refused(Refusal::AccountExists))) => {}
-        Err(error) => return Err(error),
-    }
+    let create = Request::CreateAccount { account, name: format!("bench {n}") };
+    insist(exchange, create).await.map_err(|error| explain_taken(account, error))?;
     let reference = reference(&format!("fund-{:x}-{n:x}", workload.run));
     insist(exchange, Request::Deposit { account, amount: FUNDS, reference }).await.map(|_| ())
+}
+
+/// Repeating an account's creation succeeds, so `ACCOUNT_EXISTS` means that the account has another owner.
+pub(crate) fn explain_taken(account: AccountId, error: ClientError) -> ClientError {
+    match error {
+        ClientError::Api(ApiError::Refused(Refusal::AccountExists)) => ClientError::Setup(format!(
+            "Account {account} exists and does not belong to this run; run the command again to get other numbers."
+        )),
+        error => error,
+    }
 }
 
 async fn open_market(exchange: &dyn Exchange, run: u64, n: u64) -> Result<MarketId, ClientError> {

@@ -4,9 +4,10 @@ use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use clap::{Args, ValueEnum};
 
-use super::replay::{FEW_CELLS, embedded, find_cluster, progress_bar, run_number, until_asked_to_leave};
+use super::replay::{FEW_CELLS, embedded, find_cluster, progress_bar, run_number, safeguards, until_asked_to_leave};
 use crate::{
     bench::{
+        report::Report,
         run::{Mode, Options, Target as Measured, run as measure},
         workload::WALLETS_SPAN,
     },
@@ -14,6 +15,7 @@ use crate::{
     client::Target,
     exchange::Nodes,
     harness::{Cluster, Usage},
+    replay::play_money::{PlayMoney, Withdrawal},
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -32,7 +34,8 @@ one of three runners, either side, a price within ten ticks, so that about two t
 counts only if it was acknowledged in time and, when its reference is sent again through another \
 node afterwards, the answer is the same order.
 
-Its markets and accounts stay in the cluster; use --embedded to leave nothing.
+At the end, also after an error or Ctrl-C, it voids its markets and withdraws its play money. The \
+closed markets and empty accounts stay in the cluster; use --embedded to leave nothing.
 
 Examples:
   stakehold bench --embedded --clients 64 --duration 20s
@@ -78,6 +81,9 @@ pub struct BenchArgs {
     /// Print the result as one JSON object.
     #[arg(long)]
     pub json: bool,
+    /// Do not ask before using the cluster that STAKEHOLD_URL names.
+    #[arg(long, short)]
+    pub yes: bool,
 }
 
 /// `20s`, `500ms`, `2m`, or seconds without a unit.
@@ -104,16 +110,26 @@ fn some_time(text: &str) -> Result<Duration, String> {
 /// # Errors
 /// A sentence with the next step.
 pub async fn run(args: &BenchArgs) -> Result<(), String> {
-    until_asked_to_leave(bench(args)).await
+    if args.embedded {
+        let work = async {
+            let cluster = Arc::new(embedded(args.cells).await?);
+            bench(args, &measured(&cluster.target(), args.mode, Some(cluster))?).await
+        };
+        return conclude(args, &until_asked_to_leave(work).await?, None);
+    }
+    let target = find_cluster(args.target.as_deref(), args.data.as_deref()).await.map_err(|error| error.to_string())?;
+    let mut measured = measured(&target, args.mode, None)?;
+    if args.target.is_none() && args.data.is_none() {
+        safeguards::confirm(&target, args.yes, false)?;
+    }
+    let money = PlayMoney::new(measured.exchange);
+    measured.exchange = money.clone();
+    let report = until_asked_to_leave(bench(args, &measured)).await;
+    let withdrawal = safeguards::withdraw(&money).await;
+    conclude(args, &report?, Some(&withdrawal))
 }
 
-async fn bench(args: &BenchArgs) -> Result<(), String> {
-    let cluster = if args.embedded { Some(Arc::new(embedded(args.cells).await?)) } else { None };
-    let target = match &cluster {
-        Some(cluster) => cluster.target(),
-        None => find_cluster(args.target.as_deref(), args.data.as_deref()).await.map_err(|error| error.to_string())?,
-    };
-    let measured = measured(&target, args.mode, cluster)?;
+async fn bench(args: &BenchArgs, measured: &Measured) -> Result<Report, String> {
     let options = Options {
         mode: match args.mode {
             ModeArg::Http => Mode::Http,
@@ -126,7 +142,7 @@ async fn bench(args: &BenchArgs) -> Result<(), String> {
         duration: args.duration,
         warm_up: args.warm_up,
         seed: args.seed,
-        // Wallets' numbers must stay below 2^53: seconds, not milliseconds.
+        // Wallets' numbers must stay below 2^53.
         run: run_number() / 1000,
     };
     let bar = progress_bar();
@@ -134,12 +150,17 @@ async fn bench(args: &BenchArgs) -> Result<(), String> {
         bar.set_message(what.to_owned());
         bar.set_position(permille);
     };
-    let report = measure(&measured, &options, &progress).await.map_err(|error| error.to_string())?;
+    let report = measure(measured, &options, &progress).await.map_err(|error| error.to_string())?;
     bar.finish_and_clear();
+    Ok(report)
+}
+
+/// Prints the report and decides the exit status.
+fn conclude(args: &BenchArgs, report: &Report, withdrawal: Option<&Withdrawal>) -> Result<(), String> {
     if args.json {
-        print(serde_json::to_string(&report).map_err(|error| error.to_string())?)?;
+        print(safeguards::json(report, withdrawal)?)?;
     } else {
-        print(&report)?;
+        print(report)?;
     }
     let lost = report.acknowledged - report.found - report.unasked;
     match (report.conserved, lost, report.unasked) {
@@ -148,7 +169,7 @@ async fn bench(args: &BenchArgs) -> Result<(), String> {
         (true, 0, 1..) => {
             Err("Some acknowledged bets could not be asked for again; start the other nodes and measure anew.".into())
         }
-        (true, 0, 0) => Ok(()),
+        (true, 0, 0) => safeguards::check_withdrawn(withdrawal),
     }
 }
 

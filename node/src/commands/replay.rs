@@ -1,5 +1,7 @@
 //! `stakehold replay`: recorded markets against a cluster, and recordings to try it with.
 
+pub(super) mod safeguards;
+
 use std::{
     collections::BTreeSet,
     io::{self, BufWriter, IsTerminal as _, Write as _},
@@ -9,25 +11,30 @@ use std::{
 };
 
 use clap::Args;
+use futures::FutureExt as _;
 use indicatif::{ProgressBar, ProgressStyle};
 use stakehold_actors::api::{Request, Response};
-use stakehold_raft::{Cells, seam::Clock as _};
+use stakehold_raft::{Cells, seam::Entropy as _};
 use tokio::time::timeout;
 
 use super::ctl;
 use crate::{
     cli::print,
     client::{Client, ClientError, Target, target::data_dir},
-    exchange::{Exchange as _, Nodes, is_transient},
+    exchange::{Exchange, Nodes, is_transient},
     files,
     harness::Cluster,
-    recording::generate::{Shape, generate},
+    recording::{
+        find::{Input, STDIN, find},
+        generate::{Shape, generate},
+    },
     replay::{
+        play_money::{PlayMoney, Withdrawal},
         report::{Notes, Report},
-        run::{Speed, run as replay},
+        run::{Speed, run_inputs},
     },
     signals,
-    world::SystemClock,
+    world::SystemEntropy,
 };
 
 /// For three nodes that share a machine. The more cells, the fewer calls gather in each round, and the more
@@ -42,23 +49,28 @@ const ENOUGH_PERCENT: f64 = 99.0;
 /// Replay recorded markets, and check after every message that the cluster's book is the recorded one.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
-Recordings are files of the exchange-stream format: one JSON `mcm` message a line, plain, gzip or \
-bzip2, one market or several; or a tar archive of such files. Each market is created anew, made by \
+Recordings are files of the exchange-stream format: one JSON `mcm` message a line, or a JSON array \
+of them, with one market or several. They may be compressed (gzip, bzip2, xz), and in archives (tar, zip) \
+or directories, where other files are named and skipped. Each market is created anew, made by \
 accounts that the replay creates and funds, and settled with the recorded result. Where only the \
 best offers were recorded, they are the book. Markets of a kind that the exchange does not have are \
-named and skipped.
+named and skipped, and so are exact copies of a market.
+
+At the end, also after an error or Ctrl-C, the replay voids its unsettled markets and withdraws its play \
+money. Its accounts, its markets and the commission stay; use --embedded to leave nothing.
 
 Examples:
   stakehold replay --embedded recording.bz2
   stakehold replay --target http://127.0.0.1:8081 --speed 60 market-1 market-2
   stakehold replay --generate 7 > recording
+  stakehold replay --generate 7 | stakehold replay --embedded -
 
 Exit codes: 0 all well, also where markets were skipped, or a damaged file was replayed up to the \
 damage; 1 less than 99 % of a file reproduced (of the messages that change a market, and the lines that \
-cannot be read), a file without any market that could be read, money not conserved, or failed; 2 wrong \
-usage.")]
+cannot be read), a file without any market that could be read, money not conserved, an incomplete \
+withdrawal, or failed; 2 wrong usage.")]
 pub struct ReplayArgs {
-    /// Recordings, replayed one after the other.
+    /// Recordings, archives or directories, replayed one after the other; `-` is standard input.
     #[arg(value_name = "FILE", required_unless_present = "generate")]
     pub files: Vec<PathBuf>,
     /// The cluster: one node's URL. Without it, STAKEHOLD_URL or what `dev` left here. Give it again for each
@@ -77,6 +89,9 @@ pub struct ReplayArgs {
     /// Print the result as one JSON object.
     #[arg(long)]
     pub json: bool,
+    /// Do not ask before using the cluster that STAKEHOLD_URL names.
+    #[arg(long, short)]
+    pub yes: bool,
     /// Instead of replaying, write a recording made from this seed to standard output.
     #[arg(long, value_name = "SEED", conflicts_with_all = ["files", "target", "data", "embedded", "json"])]
     pub generate: Option<u64>,
@@ -107,8 +122,11 @@ pub async fn run(args: &ReplayArgs) -> Result<(), String> {
             written => written.map_err(|error| format!("The recording cannot be written: {error}.")),
         };
     }
-    let replayed = async { Ok(replay_files(args).await) };
-    let report = match until_asked_to_leave(replayed).await? {
+    let (replayed, withdrawal) = match prepare(args).await {
+        Ok((nodes, inputs)) => replay_and_withdraw(nodes, inputs, args.speed).await?,
+        Err(error) => (Err(error), None),
+    };
+    let report = match replayed {
         Ok(report) => report,
         Err(error) => {
             // Whoever reads the output is told as well, if that can be.
@@ -119,22 +137,51 @@ pub async fn run(args: &ReplayArgs) -> Result<(), String> {
         }
     };
     if args.json {
-        print(serde_json::to_string(&report).map_err(|error| error.to_string())?)?;
+        print(safeguards::json(&report, withdrawal.as_ref())?)?;
     } else {
         print(report.to_string().trim_end())?;
     }
-    verdict(&report)
+    verdict(&report).and(safeguards::check_withdrawn(withdrawal.as_ref()))
 }
 
-async fn replay_files(args: &ReplayArgs) -> Result<Report, ClientError> {
-    // Before another file is replayed.
+/// Finds the cluster, unless it is embedded, and the recordings. This can block on a terminal or a pipe and changes
+/// nothing, so it runs while Ctrl-C still ends the process.
+async fn prepare(args: &ReplayArgs) -> Result<(Option<Arc<Nodes>>, Vec<Input>), ClientError> {
     args.files.iter().try_for_each(|file| check(file)).map_err(ClientError::Setup)?;
-    let cluster = if args.embedded { Some(embedded(FEW_CELLS).await.map_err(ClientError::Setup)?) } else { None };
-    let nodes = match &cluster {
-        Some(cluster) => nodes_of(&cluster.target())?,
-        None => find_nodes(&args.target, args.data.as_deref()).await?,
+    let from_stdin = args.files.iter().filter(|file| *file == Path::new(STDIN)).count();
+    if from_stdin > 1 {
+        return Err(ClientError::Setup("Standard input can be read only once; give `-` once.".into()));
+    }
+    let nodes = if args.embedded {
+        None
+    } else if args.target.is_empty() && args.data.is_none() {
+        let target = find_cluster(None, None).await?;
+        safeguards::confirm(&target, args.yes, from_stdin > 0).map_err(ClientError::Setup)?;
+        Some(nodes_of(&target)?)
+    } else {
+        Some(find_nodes(&args.target, args.data.as_deref()).await?)
     };
-    replay_with(&nodes, &args.files, args.speed).await
+    Ok((nodes, find(&args.files)))
+}
+
+/// Without `nodes` it starts an embedded cluster, which is deleted with its money. The outer error is an interruption.
+async fn replay_and_withdraw(
+    nodes: Option<Arc<Nodes>>,
+    inputs: Vec<Input>,
+    speed: Speed,
+) -> Result<(Result<Report, ClientError>, Option<Withdrawal>), String> {
+    let Some(nodes) = nodes else {
+        let replay = async {
+            let cluster = embedded(FEW_CELLS).await.map_err(ClientError::Setup)?;
+            let nodes = nodes_of(&cluster.target())?;
+            replay_with(&nodes, nodes.clone(), inputs, speed).await
+        };
+        return Ok((until_asked_to_leave(replay.map(Ok)).await?, None));
+    };
+    let money = PlayMoney::new(nodes.clone());
+    let replayed = until_asked_to_leave(replay_with(&nodes, money.clone(), inputs, speed).map(Ok)).await;
+    let withdrawal = safeguards::withdraw(&money).await;
+    Ok((replayed?, Some(withdrawal)))
 }
 
 /// HTTP carries feeds from any node; calls go where the native protocol is known.
@@ -169,14 +216,16 @@ async fn find_nodes(urls: &[String], data: Option<&Path>) -> Result<Arc<Nodes>, 
 /// Looks whether a recording can be read, before a cluster is started for it.
 ///
 /// # Errors
-/// When it cannot, or is a directory.
+/// When it cannot.
 pub fn check(file: &Path) -> Result<(), String> {
-    let shown = file.display();
-    files::check_readable(file).map_err(|error| format!("{shown} cannot be read: {error}."))?;
-    match file.is_dir() {
-        true => Err(format!("{shown} is a directory; name the files in it, such as {}.", file.join("*").display())),
-        false => Ok(()),
+    if file == Path::new(STDIN) {
+        return Ok(());
     }
+    // Opening and closing a named pipe would end its writer.
+    let readable = file
+        .metadata()
+        .and_then(|found| if found.is_file() || found.is_dir() { files::check_readable(file) } else { Ok(()) });
+    readable.map_err(|error| format!("{} cannot be read: {error}.", file.display()))
 }
 
 /// The cluster that [`Target::discover`] finds, if it is there: whoever asks again and again should know that.
@@ -202,21 +251,28 @@ pub async fn find_cluster(target: Option<&str>, data: Option<&Path>) -> Result<T
 /// # Errors
 /// When the cluster cannot be reached.
 pub async fn replay_at(target: &Target, files: &[PathBuf], speed: Speed) -> Result<Report, ClientError> {
-    replay_with(&nodes_of(target)?, files, speed).await
+    let nodes = nodes_of(target)?;
+    replay_with(&nodes, nodes.clone(), find(files), speed).await
 }
 
-async fn replay_with(nodes: &Arc<Nodes>, files: &[PathBuf], speed: Speed) -> Result<Report, ClientError> {
+/// Requests go through `exchange`, which is `nodes` or a wrapper around them.
+async fn replay_with(
+    nodes: &Nodes,
+    exchange: Arc<dyn Exchange>,
+    inputs: Vec<Input>,
+    speed: Speed,
+) -> Result<Report, ClientError> {
     let bar = progress_bar();
     let printer = bar.clone();
     let notes = Arc::new(Notes::printing(move |line| match printer.is_hidden() {
-        true => eprintln!("{line}"),
+        true => safeguards::say(line),
         false => printer.println(line),
     }));
     let progress = |file: &Path, permille: u64| {
         bar.set_message(file.file_name().unwrap_or_default().to_string_lossy().into_owned());
         bar.set_position(permille);
     };
-    let mut report = replay(nodes.clone(), run_number(), files, speed, notes.clone(), &progress).await;
+    let mut report = run_inputs(exchange, run_number(), inputs, speed, notes.clone(), &progress).await;
     let of_leaders = nodes.feeds_of_leaders();
     if let Ok(report) = &mut report
         && of_leaders > 0
@@ -278,9 +334,9 @@ pub async fn embedded(cells: u16) -> Result<Cluster, String> {
     Cluster::start_with_cells(&program, 3, Some(cells), &[]).await.map_err(|error| error.to_string())
 }
 
-/// Names what a run creates: milliseconds, so that two runs on one cluster do not meet.
+/// Names what a run creates. It is random, so that runs which start together do not share accounts, and below 2^42.
 pub fn run_number() -> u64 {
-    SystemClock::default().now_ms() % (1 << 45)
+    (1 << 41) + SystemEntropy.next_u64() % (1 << 41)
 }
 
 /// Shown only on a terminal; elsewhere it is hidden and costs nothing.
@@ -301,9 +357,10 @@ mod tests {
     use crate::replay::report::FileReport;
 
     #[test]
-    fn a_directory_is_no_recording() {
-        let says = "/dev/ is a directory; name the files in it, such as /dev/*.";
-        assert_eq!((check(Path::new("/dev/")), check(Path::new("/dev/null"))), (Err(says.into()), Ok(())));
+    fn a_directory_and_standard_input_pass_the_check_and_a_missing_file_does_not() {
+        let directory = tempfile::tempdir().unwrap();
+        assert_eq!((check(directory.path()), check(Path::new("-"))), (Ok(()), Ok(())));
+        assert!(check(&directory.path().join("missing")).unwrap_err().contains("missing cannot be read"));
     }
 
     #[test]

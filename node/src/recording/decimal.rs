@@ -86,6 +86,21 @@ impl Micros {
     }
 }
 
+/// The value of a JSON number, or of the same in quotes, if it is exactly an integer.
+pub(super) fn whole(text: &str) -> Option<i128> {
+    let bare = text.trim_matches('"').trim();
+    if let Ok(number) = bare.parse() {
+        return Some(number);
+    }
+    let (mantissa, exponent) = bare.split_once(['e', 'E']).unwrap_or((bare, "0"));
+    let (integer, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let fraction = fraction.trim_end_matches('0');
+    let digits: i128 = format!("{integer}{fraction}").parse().ok()?;
+    let shift = exponent.parse::<i32>().ok()?.checked_sub(i32::try_from(fraction.len()).ok()?)?;
+    let scale = 10_i128.checked_pow(shift.unsigned_abs())?;
+    if shift >= 0 { digits.checked_mul(scale) } else { (digits % scale == 0).then(|| digits / scale) }
+}
+
 impl fmt::Display for Micros {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let sign = if self.0 < 0 { "-" } else { "" };
@@ -132,6 +147,16 @@ mod tests {
         }
         for text in ["1e12", "1000000000000", "1e31", "1e-2147483648", "1234567890123456789012345678901"] {
             assert!(matches!(Micros::parse(text), Err(DecimalError::TooLarge(_))), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_whole_number_may_have_a_point_or_an_exponent() {
+        for text in ["1700", "1700.00", "1.7e3", "1.7E+3", "17000e-1", "\"1700\""] {
+            assert_eq!(whole(text), Some(1700), "{text}");
+        }
+        for text in ["1.5", "17e-1", "1e99", "1.1e-2147483648", "true", "\"\"", "[1]"] {
+            assert_eq!(whole(text), None, "{text}");
         }
     }
 

@@ -1,12 +1,15 @@
 //! Reads messages from the lines of a recording. Only what a replay needs is read; unknown fields
 //! are passed over, because recordings of every age and sport carry different ones.
 
-use serde::{Deserialize, de::IgnoredAny};
+use serde::{
+    Deserialize, Deserializer,
+    de::{Error as _, IgnoredAny},
+};
 use serde_json::value::RawValue;
 use stakehold_actors::domain::types::RunnerId;
 
 use super::{
-    decimal::Micros,
+    decimal::{Micros, whole},
     message::{
         Definition, MarketChange, Message, Ranked, RunnerChange, RunnerEntry, RunnerStatus, Sides, Status, Traded,
     },
@@ -36,10 +39,14 @@ pub fn objects(line: &[u8]) -> impl Iterator<Item = Result<Object, LineError>> {
         Err(_) => ("", Some(Err(LineError("is not UTF-8 text".into())))),
     };
     let objects = serde_json::Deserializer::from_str(text).into_iter::<RawObject<'_>>();
-    let read = |raw: serde_json::Result<RawObject<'_>>| {
-        raw.map_err(|error| LineError(format!("is not a message: {error}")))?.read()
-    };
+    let read = |raw: serde_json::Result<RawObject<'_>>| raw.map_err(|error| not_a_message(&error))?.read();
     foreign.into_iter().chain(objects.map(read))
+}
+
+/// The parser counts lines from the start of the message, not of the file.
+fn not_a_message(error: &serde_json::Error) -> LineError {
+    let why = error.to_string().replace(" at line 1 column ", " at column ").replace(" at line ", " at its line ");
+    LineError(format!("is not a message: {why}"))
 }
 
 /// Whether a recording was cut off in this line, its last.
@@ -48,16 +55,33 @@ pub fn ends_within_a_message(line: &[u8]) -> bool {
     !line.ends_with(b"\n") && objects.any(|object| object.is_err_and(|error| error.is_eof()))
 }
 
+/// An integer, also as data frames and spreadsheets write it: `7.0`, `7e0` or `"7"`.
+struct Whole<T>(T);
+
+impl<'de, T: TryFrom<i128>> Deserialize<'de> for Whole<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let text = <&RawValue>::deserialize(deserializer)?.get();
+        let number = whole(text).ok_or_else(|| D::Error::custom(format!("{text:.40} is not a whole number")))?;
+        T::try_from(number).map(Whole).map_err(|_| D::Error::custom(format!("{number} is out of range")))
+    }
+}
+
+/// A keyword as the format spells it.
+fn keyword(text: String) -> String {
+    text.trim().to_ascii_uppercase()
+}
+
 #[derive(Deserialize)]
+#[serde(expecting = "a JSON object")]
 struct RawObject<'a> {
     op: String,
-    pt: Option<u64>,
+    pt: Option<Whole<u64>>,
     #[serde(borrow)]
     mc: Option<Vec<RawChange<'a>>>,
 }
 
 #[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
+#[serde(rename_all = "camelCase", expecting = "a JSON object")]
 struct RawChange<'a> {
     id: String,
     img: Option<bool>,
@@ -71,8 +95,9 @@ type RawLevels<'a> = Option<Vec<(&'a RawValue, &'a RawValue)>>;
 type RawRanks<'a> = Option<Vec<(&'a RawValue, &'a RawValue, &'a RawValue)>>;
 
 #[derive(Deserialize)]
+#[serde(expecting = "a JSON object")]
 struct RawRunnerChange<'a> {
-    id: i64,
+    id: Whole<i64>,
     #[serde(borrow)]
     hc: Option<&'a RawValue>,
     #[serde(borrow)]
@@ -92,14 +117,14 @@ struct RawRunnerChange<'a> {
 }
 
 #[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
+#[serde(rename_all = "camelCase", expecting = "a JSON object")]
 struct RawDefinition<'a> {
     status: String,
     in_play: Option<bool>,
     betting_type: Option<String>,
     market_type: Option<String>,
     price_ladder_definition: Option<RawLadder>,
-    number_of_winners: Option<u16>,
+    number_of_winners: Option<Whole<u16>>,
     complete: Option<bool>,
     #[serde(borrow)]
     event_id: Option<&'a RawValue>,
@@ -112,15 +137,16 @@ struct RawDefinition<'a> {
 }
 
 #[derive(Deserialize)]
+#[serde(expecting = "a JSON object")]
 struct RawLadder {
     #[serde(rename = "type")]
     kind: Option<String>,
 }
 
 #[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
+#[serde(rename_all = "camelCase", expecting = "a JSON object")]
 struct RawRunner<'a> {
-    id: i64,
+    id: Whole<i64>,
     status: Option<String>,
     #[serde(borrow)]
     hc: Option<&'a RawValue>,
@@ -166,10 +192,13 @@ fn ranks(raw: RawRanks<'_>) -> Result<Vec<Ranked>, LineError> {
 
 impl RawObject<'_> {
     fn read(self) -> Result<Object, LineError> {
-        if self.op != "mcm" {
+        if !self.op.trim().eq_ignore_ascii_case("mcm") {
+            if self.mc.is_some_and(|changes| !changes.is_empty()) {
+                return Err(LineError(format!("has market changes, but its `op` is `{:.40}`, not `mcm`", self.op)));
+            }
             return Ok(Object::Other(self.op));
         }
-        let published = self.pt.ok_or_else(|| LineError("has no publishing time `pt`".into()))?;
+        let Whole(published) = self.pt.ok_or_else(|| LineError("has no publishing time `pt`".into()))?;
         let changes = self.mc.unwrap_or_default().into_iter().map(RawChange::read).collect::<Result<_, _>>()?;
         Ok(Object::Message(Message { published, changes }))
     }
@@ -178,7 +207,7 @@ impl RawObject<'_> {
 impl RawChange<'_> {
     fn read(self) -> Result<MarketChange, LineError> {
         Ok(MarketChange {
-            market: self.id,
+            market: self.id.trim().to_owned(),
             image: self.img.unwrap_or(false),
             definition: self.market_definition.map(RawDefinition::read).transpose()?,
             runners: self.rc.unwrap_or_default().into_iter().map(RawRunnerChange::read).collect::<Result<_, _>>()?,
@@ -189,7 +218,7 @@ impl RawChange<'_> {
 impl RawRunnerChange<'_> {
     fn read(self) -> Result<RunnerChange, LineError> {
         Ok(RunnerChange {
-            runner: runner(self.id),
+            runner: runner(self.id.0),
             handicap: number_or_zero(self.hc)?,
             ladders: Sides { to_back: levels(self.atb)?, to_lay: levels(self.atl)? },
             best: Sides { to_back: ranks(self.batb)?, to_lay: ranks(self.batl)? },
@@ -205,7 +234,7 @@ impl RawRunnerChange<'_> {
 
 impl RawDefinition<'_> {
     fn read(self) -> Result<Definition, LineError> {
-        let status = match self.status.as_str() {
+        let status = match keyword(self.status).as_str() {
             "INACTIVE" => Status::Inactive,
             "OPEN" => Status::Open,
             "SUSPENDED" => Status::Suspended,
@@ -218,10 +247,10 @@ impl RawDefinition<'_> {
         Ok(Definition {
             status,
             in_play: self.in_play.unwrap_or(unsaid.in_play),
-            betting_type: self.betting_type.unwrap_or(unsaid.betting_type),
-            market_type: self.market_type.unwrap_or(unsaid.market_type),
-            price_ladder: self.price_ladder_definition.and_then(|ladder| ladder.kind),
-            winners: self.number_of_winners.unwrap_or(unsaid.winners),
+            betting_type: self.betting_type.map_or(unsaid.betting_type, keyword),
+            market_type: self.market_type.map_or(unsaid.market_type, keyword),
+            price_ladder: self.price_ladder_definition.and_then(|ladder| ladder.kind).map(keyword),
+            winners: self.number_of_winners.map_or(unsaid.winners, |winners| winners.0),
             complete: self.complete.unwrap_or(unsaid.complete),
             event: self.event_id.map(|raw| raw.get().trim_matches('"').to_owned()).unwrap_or_default(),
             event_name: self.event_name,
@@ -234,7 +263,7 @@ impl RawDefinition<'_> {
 
 impl RawRunner<'_> {
     fn read(self) -> Result<RunnerEntry, LineError> {
-        let status = match self.status.as_deref() {
+        let status = match self.status.map(keyword).as_deref() {
             None | Some("ACTIVE" | "HIDDEN") => RunnerStatus::Active,
             Some("WINNER") => RunnerStatus::Winner,
             Some("LOSER") => RunnerStatus::Loser,
@@ -245,7 +274,7 @@ impl RawRunner<'_> {
         // Percent in millionths: a thousandth of a percent is 1,000 of them.
         let reduction = (number_or_zero(self.adjustment_factor)?.0 + 500) / 1_000;
         Ok(RunnerEntry {
-            runner: RunnerId(runner(self.id)),
+            runner: RunnerId(runner(self.id.0)),
             handicap: number_or_zero(self.hc)?,
             status,
             reduction: reduction.clamp(0, 99_999) as u32,
@@ -350,6 +379,7 @@ mod tests {
             (b"{", "not a message"),
             (b"[]", "not a message"),
             (b"{}", "op"),
+            (br#"{"op":"mcm",}"#, "trailing comma at column 13"),
             (br#"{"op":"mcm"}"#, "publishing time"),
             (br#"{"op":"mcm","pt":-1}"#, "not a message"),
             (br#"{"op":"mcm","pt":1,"mc":{}}"#, "not a message"),

@@ -14,7 +14,7 @@ pub struct Message {
     pub changes: Vec<MarketChange>,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct MarketChange {
     /// The market's name in the recording, such as `1.170370562`.
     pub market: String,
@@ -24,7 +24,7 @@ pub struct MarketChange {
     pub runners: Vec<RunnerChange>,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct RunnerChange {
     pub runner: u64,
     pub handicap: Micros,
@@ -47,7 +47,7 @@ impl RunnerChange {
 }
 
 /// What is said of either side of a runner's book.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Sides<T> {
     /// What backers can take: unmatched lays.
     pub to_back: Vec<T>,
@@ -81,7 +81,7 @@ pub enum Offers {
 }
 
 /// An entry of a table of best offers; size zero takes the rank away.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Ranked {
     pub rank: Micros,
     pub price: Micros,
@@ -89,7 +89,7 @@ pub struct Ranked {
 }
 
 /// What a change says about the volume traded at each price.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Traded {
     #[default]
     Unchanged,
@@ -99,7 +99,7 @@ pub enum Traded {
 }
 
 /// A market's definition, sent whole whenever anything in it changes.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Definition {
     pub status: Status,
     pub in_play: bool,
@@ -137,7 +137,7 @@ impl Default for Definition {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Status {
     Inactive,
     Open,
@@ -145,7 +145,7 @@ pub enum Status {
     Closed,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RunnerEntry {
     pub runner: RunnerId,
     pub handicap: Micros,
@@ -155,7 +155,7 @@ pub struct RunnerEntry {
     pub name: Option<String>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum RunnerStatus {
     Active,
     Winner,

@@ -1,7 +1,7 @@
 //! Recorded markets in the exchange-stream format (one JSON `mcm` message a line).
 //!
-//! - [`source`]: the recordings of a file, which may be an archive of many.
-//! - [`reader`]: lines of a recording, plain, gzip or bzip2.
+//! - [`mod@find`]: the files in directories, archives and pipes. Each is a [`source`], with its bytes in [`storage`].
+//! - [`reader`]: lines of a recording, decompressed by [`mod@decode`]; [`document`] splits JSON arrays.
 //! - [`message`]: what a line says, read by [`json`] without floats ([`decimal`]).
 //! - [`survey`]: a first look at a file: its markets, and which of them can be replayed.
 //! - [`book`]: the book that the recording says a market has after each message.
@@ -11,9 +11,19 @@
 
 pub mod book;
 pub mod decimal;
+mod decode;
+mod document;
+pub(crate) mod find;
 pub mod generate;
 pub mod json;
 pub mod message;
 pub mod reader;
 pub mod source;
+mod storage;
 pub mod survey;
+
+/// Text from a recording or a file name, with control and other invisible characters escaped.
+pub(crate) fn printable(text: impl std::fmt::Display) -> String {
+    // Quotes and backslashes are harmless. Restoring them also makes this idempotent.
+    text.to_string().escape_debug().to_string().replace("\\\"", "\"").replace("\\'", "'").replace("\\\\", "\\")
+}

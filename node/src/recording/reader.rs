@@ -1,42 +1,33 @@
-//! Lines of a recording: plain, gzip or bzip2, told apart by their first bytes.
+//! Lines of a recording: plain or compressed. In a JSON array or indented JSON, each message counts as a line.
 //!
 //! This reads a file that a person named on the command line; the files of a node go through the
 //! seam, not through here.
 
 use std::{
-    fs::File,
-    io::{self, BufRead, BufReader, Read, Seek, SeekFrom},
+    io::{self, BufRead, Read},
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering},
     },
 };
 
-use bzip2::read::MultiBzDecoder;
-use flate2::read::MultiGzDecoder;
-
-use super::source::{Source, begins_archive};
+use super::{
+    decode::{Stream, decode},
+    document::Splitter,
+    source::Source,
+};
 
 /// The longest line that is taken in; an image of a large market has less than 1 MB.
 const LINE_BYTES_MAX: u64 = 64 << 20;
 
-const BUFFER_BYTES: usize = 1 << 16;
-
-/// What people also pack recordings with, by its first bytes.
-const FOREIGN: [(&[u8], &str); 4] = [
-    (b"PK\x03\x04", "a zip archive"),
-    (b"7z\xbc\xaf\x27\x1c", "a 7z archive"),
-    (b"\xfd7zXZ\0", "compressed with xz"),
-    (b"\x28\xb5\x2f\xfd", "compressed with zstd"),
-];
-
-fn packed(kind: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::Unsupported, format!("it is {kind}; unpack it first"))
-}
+/// The size of one recording after decompression.
+const TEXT_GIB_MAX: u64 = 64;
 
 /// The lines of a recording, one after the other.
 pub struct Lines {
-    input: Box<dyn BufRead + Send>,
+    input: Stream,
+    splitter: Option<Splitter>,
+    text_bytes: u64,
     line: Vec<u8>,
     number: u64,
     consumed: Arc<AtomicU64>,
@@ -66,43 +57,35 @@ impl Lines {
     /// # Errors
     /// When the file cannot be read, or is packed in a way that is not known here.
     pub fn open(source: &Source) -> io::Result<Lines> {
-        let mut file = File::open(&source.file)?;
-        file.seek(SeekFrom::Start(source.start))?;
         let consumed = Arc::new(AtomicU64::new(0));
-        let counting = Counting { inner: file.take(source.length), consumed: consumed.clone() };
-        let mut file = BufReader::with_capacity(BUFFER_BYTES, counting);
-        let head: Vec<u8> = file.fill_buf()?.iter().take(6).copied().collect();
-        if let Some((_, kind)) = FOREIGN.iter().find(|(first, _)| head.starts_with(first)) {
-            return Err(packed(kind));
-        }
-        let mut input: Box<dyn BufRead + Send> = match head.as_slice() {
-            [0x1f, 0x8b, ..] => Box::new(BufReader::with_capacity(BUFFER_BYTES, MultiGzDecoder::new(file))),
-            [b'B', b'Z', b'h', ..] => Box::new(BufReader::with_capacity(BUFFER_BYTES, MultiBzDecoder::new(file))),
-            _ => Box::new(file),
-        };
-        if begins_archive(input.fill_buf()?) {
-            return Err(packed("a compressed tar archive"));
-        }
-        Ok(Lines { input, line: Vec::new(), number: 0, consumed, length: source.length })
+        let decoded = decode(Counting { inner: source.extent.open()?, consumed: consumed.clone() })?;
+        let (splitter, length) = (Splitter::detect(&decoded.head), source.extent.length);
+        Ok(Lines { input: decoded.stream, splitter, text_bytes: 0, line: Vec::new(), number: 0, consumed, length })
     }
 
     /// The next line without its end; `None` after the last.
     ///
     /// # Errors
-    /// When the file cannot be read, its compression is damaged, or a line is longer than 64 MB.
+    /// When the file cannot be read, its compression is damaged, a line is longer than 64 MB, or the
+    /// text is longer than 64 GiB.
     pub fn next_line(&mut self) -> io::Result<Option<&[u8]>> {
         self.line.clear();
-        let n = (&mut self.input).take(LINE_BYTES_MAX).read_until(b'\n', &mut self.line)?;
-        if n == 0 {
+        let mut input = (&mut self.input).take(LINE_BYTES_MAX);
+        let number = match &mut self.splitter {
+            Some(splitter) => splitter.read(&mut input, &mut self.line)?,
+            None => input.read_until(b'\n', &mut self.line).map(|_| self.number + 1)?,
+        };
+        if input.limit() == 0 && self.line.last() != Some(&b'\n') {
+            return Err(io::Error::new(io::ErrorKind::InvalidData, format!("line {number} is longer than 64 MB")));
+        }
+        self.text_bytes += LINE_BYTES_MAX - input.limit();
+        if self.text_bytes > TEXT_GIB_MAX << 30 {
+            return Err(io::Error::other(format!("it holds more than {TEXT_GIB_MAX} GiB of text; split it")));
+        }
+        if self.line.is_empty() {
             return Ok(None);
         }
-        self.number += 1;
-        if n as u64 == LINE_BYTES_MAX && self.line.last() != Some(&b'\n') {
-            return Err(io::Error::new(
-                io::ErrorKind::InvalidData,
-                format!("line {} is longer than 64 MB", self.number),
-            ));
-        }
+        self.number = number;
         Ok(Some(&self.line))
     }
 
@@ -165,12 +148,7 @@ mod tests {
 
     #[test]
     fn what_is_packed_otherwise_is_named() {
-        let mut archive = tar::Builder::new(Vec::new());
-        archive.append_data(&mut tar::Header::new_gnu(), "1.1", &b""[..]).unwrap();
-        let archive = gz(&archive.into_inner().unwrap());
-        for (bytes, kind) in
-            [(&b"PK\x03\x04 and more"[..], "zip"), (b"\xfd7zXZ\0 and more", "xz"), (&archive[..], "tar")]
-        {
+        for (bytes, kind) in [(&b"7z\xbc\xaf\x27\x1c and more"[..], "7z"), (&gz(b"\x28\xb5\x2f\xfd"), "zstd")] {
             let error = all(bytes).unwrap_err().to_string();
             assert!(error.contains(kind) && error.contains("unpack it first"), "{error}");
         }

@@ -1,21 +1,18 @@
-//! Where recordings are: a file is one, or an archive of the historical data service (`.tar`),
-//! which holds one for each market. They are read where they lie, nothing is unpacked.
+//! A recording that can be read repeatedly: a file, a member of an archive, or a copy of piped input.
 
-use std::{
-    fmt,
-    fs::File,
-    io::{self, Read},
-    path::{Path, PathBuf},
+use std::{fmt, io, path::Path};
+
+use super::{
+    find::{Entry, find},
+    storage::Extent,
 };
 
 /// One recording: a stretch of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Source {
     /// The file; within an archive, followed by the name that it has there.
-    name: String,
-    pub(super) file: PathBuf,
-    pub(super) start: u64,
-    pub(super) length: u64,
+    pub(super) name: String,
+    pub(super) extent: Extent,
 }
 
 impl fmt::Display for Source {
@@ -25,56 +22,16 @@ impl fmt::Display for Source {
 }
 
 impl Source {
-    /// All recordings of a file. A damaged archive gives those before the damage, then the error.
+    /// All files behind a path: a file, an archive, a directory, a pipe, or `-` for standard input. A damaged archive
+    /// gives those before the damage, then the error.
     pub fn all_in(path: &Path) -> Vec<io::Result<Source>> {
-        match is_file(path).and_then(|()| is_archive(path)) {
-            Ok(true) => members(path).unwrap_or_else(|error| vec![Err(error)]),
-            Ok(false) => vec![Source::whole(path)],
-            Err(error) => vec![Err(error)],
-        }
+        let source = |entry| match entry {
+            Entry::File(source) => Some(Ok(source)),
+            Entry::Failed { error, .. } => Some(Err(error)),
+            Entry::Skipped { .. } => None,
+        };
+        find(&[path]).into_iter().flat_map(|input| input.entries).filter_map(source).collect()
     }
-
-    fn whole(path: &Path) -> io::Result<Source> {
-        let length = path.metadata()?.len();
-        Ok(Source { name: path.display().to_string(), file: path.to_owned(), start: 0, length })
-    }
-}
-
-/// # Errors
-/// A pipe or a directory: a recording is surveyed before it is replayed.
-fn is_file(path: &Path) -> io::Result<()> {
-    match path.metadata()?.is_file() {
-        true => Ok(()),
-        false => Err(io::Error::other("it is not a file, and a recording is read twice; save it as one first")),
-    }
-}
-
-/// Whether something begins as a tar archive does.
-pub(super) fn begins_archive(bytes: &[u8]) -> bool {
-    bytes.get(257..262) == Some(&b"ustar"[..])
-}
-
-fn is_archive(path: &Path) -> io::Result<bool> {
-    let mut head = Vec::new();
-    File::open(path)?.take(512).read_to_end(&mut head)?;
-    Ok(begins_archive(&head))
-}
-
-fn members(path: &Path) -> io::Result<Vec<io::Result<Source>>> {
-    let mut archive = tar::Archive::new(File::open(path)?);
-    let mut members = Vec::new();
-    for entry in archive.entries_with_seek()? {
-        let member = entry.and_then(|entry| {
-            let name = format!("{}/{}", path.display(), entry.path()?.display());
-            let source = Source { name, file: path.to_owned(), start: entry.raw_file_position(), length: entry.size() };
-            Ok(entry.header().entry_type().is_file().then_some(source))
-        });
-        members.extend(member.transpose());
-    }
-    if members.is_empty() {
-        return Err(io::Error::other("it is an archive without any file"));
-    }
-    Ok(members)
 }
 
 #[cfg(test)]
@@ -83,10 +40,9 @@ mod tests {
     use crate::recording::reader::Lines;
 
     #[test]
-    fn what_cannot_be_read_twice_is_refused_with_the_next_step() {
-        let directory = tempfile::tempdir().unwrap();
-        let [Err(error)] = &Source::all_in(directory.path())[..] else { panic!("a directory is no recording") };
-        assert!(error.to_string().contains("save it as one first"), "{error}");
+    fn a_device_is_refused() {
+        let [Err(error)] = &Source::all_in(Path::new("/dev/null"))[..] else { panic!("a device is no recording") };
+        assert!(error.to_string().contains("not a file, a directory or a pipe"), "{error}");
     }
 
     #[test]

@@ -3,6 +3,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    hash::{DefaultHasher, Hash as _, Hasher as _},
     io,
 };
 
@@ -35,6 +36,16 @@ pub struct Survey {
     pub unreadable_total: u64,
     /// The recording ends in the middle of this line.
     pub cut_off: Option<u64>,
+    /// Lines of other operations than `mcm`, by operation. `None` gathers those beyond the limit.
+    other_ops: BTreeMap<Option<String>, SkippedLines>,
+    /// Reading failed, or an unreadable line looks like a market message.
+    damaged: bool,
+}
+
+#[derive(Debug, Default)]
+struct SkippedLines {
+    total: usize,
+    first: Vec<u64>,
 }
 
 /// What a recording holds of one market.
@@ -56,11 +67,15 @@ pub struct MarketSurvey {
     offers: BTreeMap<Offers, i64>,
     handicaps: bool,
     off_ladder: bool,
+    digest: DefaultHasher,
 }
 
 impl Survey {
     /// Sentences that are kept.
     const UNREADABLE_KEPT: usize = 20;
+    /// Other operations that are named, and line numbers for each.
+    const OPS_KEPT: usize = 20;
+    const OP_LINES_KEPT: usize = 5;
 
     /// Reads a recording once, up to its end or to where it is damaged: whoever follows it comes
     /// no further.
@@ -70,8 +85,9 @@ impl Survey {
     pub fn of(source: &Source) -> io::Result<Survey> {
         let mut survey = Survey::default();
         let mut lines = Lines::open(source)?;
-        while let Ok(Some(line)) = lines.next_line() {
+        while let Ok(Some(line)) = lines.next_line().inspect_err(|_| survey.damaged = true) {
             let mut objects: Vec<_> = objects(line).collect();
+            survey.damaged |= objects.iter().any(Result::is_err) && resembles_a_message(line);
             if objects.last().is_some_and(Result::is_err) && ends_within_a_message(line) {
                 objects.pop();
                 survey.cut_off = Some(lines.number());
@@ -81,10 +97,39 @@ impl Survey {
         Ok(survey)
     }
 
+    /// Whether the file is a recording, even a damaged one, and not a licence or a catalogue, say.
+    pub(crate) fn is_recording(&self) -> bool {
+        !self.markets.is_empty() || self.damaged
+    }
+
+    /// Sentences that count and name the lines which are not replayed.
+    pub(crate) fn skipped_lines(&self) -> Vec<String> {
+        let mut notes: Vec<String> = self.unreadable.iter().map(|(line, why)| format!("line {line} {why}")).collect();
+        if self.unreadable_total > notes.len() as u64 {
+            notes.push(format!("{} lines cannot be read; the first {} are named", self.unreadable_total, notes.len()));
+        }
+        for (op, SkippedLines { total, first }) in &self.other_ops {
+            let op = op.as_ref().map_or_else(|| "not `mcm`".into(), |op| format!("`{op}`"));
+            let lines = if *total == 1 { "line" } else { "lines" };
+            let numbers = first.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
+            let more = if *total > first.len() { format!(" and {} more", total - first.len()) } else { String::new() };
+            notes.push(format!("skipped {total} {lines} whose `op` is {op}: {lines} {numbers}{more}"));
+        }
+        notes
+    }
+
     fn take(&mut self, line: u64, object: Result<Object, LineError>) {
         match object {
             Ok(Object::Message(message)) => self.message(&message),
-            Ok(Object::Other(_)) => {}
+            Ok(Object::Other(op)) => {
+                let op = Some(format!("{op:.40}"));
+                let named = self.other_ops.len() < Self::OPS_KEPT || self.other_ops.contains_key(&op);
+                let skipped = self.other_ops.entry(op.filter(|_| named)).or_default();
+                skipped.total += 1;
+                if skipped.first.len() < Self::OP_LINES_KEPT {
+                    skipped.first.push(line);
+                }
+            }
             Err(error) => {
                 self.unreadable_total += 1;
                 if self.unreadable.len() < Self::UNREADABLE_KEPT {
@@ -99,6 +144,7 @@ impl Survey {
         for change in &message.changes {
             let market = self.markets.entry(change.market.clone()).or_default();
             market.last_message = self.messages_total;
+            (message.published, change).hash(&mut market.digest);
             if let Some(definition) = &change.definition {
                 market.define(definition);
             }
@@ -107,7 +153,18 @@ impl Survey {
     }
 }
 
+fn resembles_a_message(line: &[u8]) -> bool {
+    let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line).trim_ascii_start();
+    let has = |word: &[u8]| line.windows(word.len()).any(|window| window.eq_ignore_ascii_case(word));
+    line.starts_with(b"{") && (has(b"\"mcm\"") || has(b"\"mc\""))
+}
+
 impl MarketSurvey {
+    /// A hash of the market's changes and their times, for comparisons within this process.
+    pub(crate) fn digest(&self) -> u64 {
+        self.digest.finish()
+    }
+
     fn define(&mut self, definition: &Definition) {
         self.definitions_total += 1;
         let number = self.definitions_total;

@@ -11,11 +11,12 @@ use std::{
 use hdrhistogram::Histogram;
 use stakehold_actors::{
     api::{ApiError, Request, Response},
-    domain::types::{AccountId, Minor, Reference, Refusal},
+    domain::types::{AccountId, Minor, Reference},
 };
 use tokio::time::{Instant, sleep};
 
 use crate::{
+    bench::setup::explain_taken,
     client::ClientError,
     exchange::{Exchange, is_transient},
 };
@@ -130,10 +131,8 @@ impl Caller {
             let account = self.account(n);
             let kind = if n < TAKERS { "taker" } else { "maker" };
             let create = Request::CreateAccount { account, name: format!("replay {kind} {n}") };
-            match self.call(create).await {
-                Ok(_) | Err(ClientError::Api(ApiError::Refused(Refusal::AccountExists))) => self.top_up(account).await,
-                Err(error) => Err(error),
-            }
+            self.call(create).await.map_err(|error| explain_taken(account, error))?;
+            self.top_up(account).await
         });
         futures::future::try_join_all(missing).await?;
         *opened = (*opened).max(TAKERS + makers);

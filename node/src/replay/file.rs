@@ -20,6 +20,7 @@ use super::{
     driver::MarketDriver,
     report::{FileReport, Notes, Verdict},
     run::{Progress, Speed},
+    selection::Selection,
 };
 use crate::{
     client::ClientError,
@@ -50,20 +51,33 @@ pub async fn replay_file(
     notes: &Arc<Notes>,
     progress: &Progress<'_>,
 ) -> io::Result<(FileReport, u64)> {
+    replay_surveyed(caller, source, Survey::of(source)?, &mut Selection::new(notes), speed, notes, progress).await
+}
+
+/// As [`replay_file`], for one of several files of a run.
+pub(super) async fn replay_surveyed(
+    caller: &Arc<Caller>,
+    source: &Source,
+    survey: Survey,
+    selection: &mut Selection<'_>,
+    speed: Speed,
+    notes: &Arc<Notes>,
+    progress: &Progress<'_>,
+) -> io::Result<(FileReport, u64)> {
     let name = source.to_string();
     let path = Path::new(&name);
-    let survey = Survey::of(source)?;
     let mut lines = Lines::open(source)?;
     let mut report =
         FileReport { file: name.clone(), lines_unreadable: survey.unreadable_total, ..FileReport::default() };
-    for (line, why) in &survey.unreadable {
-        notes.add(format!("{name}: line {line} {why}"));
+    for note in survey.skipped_lines() {
+        notes.add(format!("{name}: {note}"));
     }
     if let Some(line) = survey.cut_off {
         notes.add(format!("{name}: line {line} is cut off, and with it the recording"));
         report.error = Some(format!("line {line} is cut off"));
     }
-    let mut markets = Markets::new(survey, caller, notes);
+    let skipped = selection.skipped_markets(&name, &survey);
+    let mut markets = Markets::new(survey, skipped, caller, notes);
     let mut pace = Pace::new(speed);
     loop {
         let before = lines.number();
@@ -141,16 +155,7 @@ struct MarketTask {
 }
 
 impl<'a> Markets<'a> {
-    fn new(survey: Survey, caller: &'a Arc<Caller>, notes: &'a Arc<Notes>) -> Self {
-        let mut skipped = BTreeMap::new();
-        for (name, market) in &survey.markets {
-            if let Some(why) = market.unsupported() {
-                notes.add(format!("{name}: skipped, because {why}"));
-                skipped.insert(name.clone(), why);
-            } else if !market.has_offers() {
-                notes.add(format!("{name}: no offers were recorded: only its states were followed"));
-            }
-        }
+    fn new(survey: Survey, skipped: BTreeMap<String, String>, caller: &'a Arc<Caller>, notes: &'a Arc<Notes>) -> Self {
         let (verdict_to, verdicts) = mpsc::unbounded_channel();
         Self {
             caller,

@@ -5,6 +5,7 @@
 //!   [`desk`] (orders and cancels), [`outcome`] (definitions and results) and [`caller`] (calls).
 //!   [`checker`] compares, with [`mirror`], which holds what the cluster's feed says.
 //! - [`mod@file`]: the markets of one recording, paced; [`run`]: all files; [`report`]: what came of it.
+//! - [`selection`]: which files and markets are skipped. [`play_money`]: withdraws what a run deposited.
 //!
 //! What never lives here: reading recordings (that is `recording`), sockets (that is `client`).
 
@@ -16,8 +17,10 @@ pub mod file;
 pub mod mirror;
 pub mod outcome;
 pub mod planner;
+pub(crate) mod play_money;
 pub mod report;
 pub mod run;
+mod selection;
 #[cfg(test)]
 mod tests;
 pub mod trader;

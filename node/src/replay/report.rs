@@ -11,6 +11,8 @@ use std::{
 
 use serde::Serialize;
 
+use crate::recording::printable;
+
 /// What became of one message. Ordered: of a message that changes several markets, the worst counts.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
@@ -66,6 +68,7 @@ impl Notes {
     }
 
     fn keep(&self, lines: &mut Vec<String>, line: String) {
+        let line = printable(line);
         if let Some(print) = &self.print {
             print(&line);
         }
@@ -233,7 +236,7 @@ impl fmt::Display for Report {
                 writeln!(f, "  {count} not reproduced: {why}")?;
             }
             for (market, why) in &file.skipped {
-                writeln!(f, "  market {market} was skipped: {why}")?;
+                writeln!(f, "  market {} was skipped: {}", printable(market), printable(why))?;
             }
             if file.messages_skipped > 0 {
                 writeln!(f, "  {} messages were about skipped markets only", file.messages_skipped)?;

@@ -1,6 +1,7 @@
 //! Replays files one after the other, and says what came of it.
 
 use std::{
+    fmt::Display,
     path::{Path, PathBuf},
     sync::{Arc, atomic::Ordering},
 };
@@ -10,10 +11,19 @@ use tokio::time::Instant;
 
 use super::{
     caller::{Caller, MAKERS_MIN},
-    file::replay_file,
+    file::replay_surveyed,
     report::{Counts, FileReport, Notes, Report},
+    selection::Selection,
 };
-use crate::{client::ClientError, exchange::Exchange, recording::source::Source};
+use crate::{
+    client::ClientError,
+    exchange::Exchange,
+    recording::{
+        find::{Entry, Input, find},
+        printable,
+        survey::Survey,
+    },
+};
 
 /// How fast the recorded time runs.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -53,26 +63,58 @@ pub async fn run(
     notes: Arc<Notes>,
     progress: &Progress<'_>,
 ) -> Result<Report, ClientError> {
+    run_inputs(exchange, run, find(files), speed, notes, progress).await
+}
+
+/// As [`run`], for files that have been found already.
+pub(crate) async fn run_inputs(
+    exchange: Arc<dyn Exchange>,
+    run: u64,
+    inputs: Vec<Input>,
+    speed: Speed,
+    notes: Arc<Notes>,
+    progress: &Progress<'_>,
+) -> Result<Report, ClientError> {
     let caller = Arc::new(Caller::new(exchange, run));
-    caller.open_accounts(MAKERS_MIN).await?;
-    let started = Instant::now();
+    let mut selection = Selection::new(&notes);
+    let mut started = Instant::now();
     let mut reports = Vec::new();
     let mut fills = 0;
-    for path in files {
-        for source in Source::all_in(path) {
-            let name = source.as_ref().map_or_else(|_| path.display().to_string(), Source::to_string);
-            let replayed = match source {
-                Ok(source) => replay_file(&caller, &source, speed, &notes, progress).await,
-                Err(error) => Err(error),
-            };
-            let (report, file_fills) = replayed.unwrap_or_else(|error| {
-                notes.add(format!("{name}: {error}"));
-                (FileReport { file: name, error: Some(error.to_string()), ..FileReport::default() }, 0)
-            });
-            reports.push(report);
-            fills += file_fills;
+    for input in inputs {
+        let before = reports.len();
+        for entry in input.entries {
+            // Skipped files make no request, and would otherwise keep a signal waiting.
+            tokio::task::yield_now().await;
+            match entry {
+                Entry::Skipped { name, why } => selection.skip_file(&name, why),
+                Entry::Failed { name, error } => reports.push(unreadable(name, error, &notes)),
+                Entry::File(source) => match Survey::of(&source) {
+                    Err(error) => reports.push(unreadable(source, error, &notes)),
+                    Ok(survey) if input.is_collection && !survey.is_recording() => {
+                        selection.skip_file(&source.to_string(), "it holds no message of a market");
+                    }
+                    Ok(survey) => {
+                        // Input without a market leaves the cluster unchanged. Funding is not timed.
+                        if !survey.markets.is_empty() {
+                            let funding = Instant::now();
+                            caller.open_accounts(MAKERS_MIN).await?;
+                            started += funding.elapsed();
+                        }
+                        let replayed =
+                            replay_surveyed(&caller, &source, survey, &mut selection, speed, &notes, progress);
+                        let (report, file_fills) =
+                            replayed.await.unwrap_or_else(|error| (unreadable(&source, error, &notes), 0));
+                        reports.push(report);
+                        fills += file_fills;
+                    }
+                },
+            }
+        }
+        if reports.len() == before {
+            reports.push(unreadable(input.name, "it holds no recording", &notes));
         }
     }
+    selection.finish();
     let seconds = started.elapsed().as_secs_f64();
     let audit = audit(&caller).await?;
     for problem in &audit.problems {
@@ -97,6 +139,11 @@ pub async fn run(
         files: reports,
         notes: notes.conclude(),
     })
+}
+
+fn unreadable(name: impl Display, error: impl Display, notes: &Notes) -> FileReport {
+    notes.add(format!("{name}: {error}"));
+    FileReport { file: name.to_string(), error: Some(printable(error)), ..FileReport::default() }
 }
 
 async fn audit(caller: &Caller) -> Result<AuditView, ClientError> {

@@ -1,5 +1,6 @@
 //! Whole recordings against an exchange in this process.
 
+mod inputs;
 mod rules;
 mod unusual;
 

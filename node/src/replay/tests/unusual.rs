@@ -171,8 +171,9 @@ fn a_recording_that_is_cut_off_is_damaged_there_whether_it_is_packed_or_not() {
     let paths = ["plain", "packed"].map(|name| folder.path().join(name));
     std::fs::write(&paths[0], cut).unwrap();
     std::fs::write(&paths[1], packed(cut)).unwrap();
-    let report = replay_files(Arc::default(), &paths);
-    for file in &report.files {
+    for path in paths {
+        let report = replay_files(Arc::default(), &[path]);
+        let file = &report.files[0];
         assert_eq!((file.markets, file.counts.messages, file.percent()), (1, 2, 100.0), "{report}");
         assert_eq!((file.error.as_deref(), file.lines_unreadable), (Some("line 3 is cut off"), 0), "{report}");
     }
@@ -211,8 +212,9 @@ fn where_any_number_may_win_nobody_shares_a_place() {
 #[test]
 fn an_archive_is_replayed_recording_by_recording() {
     let mut archive = tar::Builder::new(tempfile::NamedTempFile::new().unwrap());
-    for name in ["BASIC/2020/1.1.gz", "BASIC/2020/1.2.gz"] {
-        let bytes = packed(Lines::of(&OPEN, r#"{"id":1,"atb":[[3,10]]}"#).with(&CLOSED, "").text().as_bytes());
+    let text = Lines::of(&OPEN, r#"{"id":1,"atb":[[3,10]]}"#).with(&CLOSED, "").text();
+    for market in ["1.1", "1.2"] {
+        let (name, bytes) = (format!("BASIC/2020/{market}.gz"), packed(text.replace("1.1", market).as_bytes()));
         let mut header = tar::Header::new_gnu();
         header.set_size(bytes.len() as u64);
         archive.append_data(&mut header, name, bytes.as_slice()).unwrap();
