@@ -4,7 +4,7 @@
 //! - [`MemDisk`]: memory that behaves like a disk at its worst, decided by a seed: what was not
 //!   synced may be lost by the sector, writes and syncs fail on demand, space runs out, bytes flip.
 //!
-//! `disk/real.rs` is the only file of this crate that may name `std::fs` and `std::thread`.
+//! `disk::real` is the only module of this crate that may name `std::fs` and `std::thread`.
 
 mod mem;
 mod real;

@@ -2,6 +2,8 @@
 //! one the writes below `wal/`, so that a batch costs one wake-up and waits for nothing else; one
 //! the preparation of new files, which is long; one everything else.
 
+mod platform;
+
 use std::{
     fs::{self, File, OpenOptions, TryLockError},
     io::{self, Write},
@@ -17,13 +19,11 @@ use std::{
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use rustix::{
-    fs::{Advice, FallocateFlags, IFlags, fadvise, ioctl_getflags, ioctl_setflags},
-    io::Errno,
-};
+use rustix::io::Errno;
 use thiserror::Error;
 use tokio::sync::oneshot;
 
+use self::platform::Platform;
 use crate::seam::Disk;
 
 /// Writes below this directory have a thread of their own.
@@ -151,7 +151,7 @@ impl Disk for RealDisk {
             worker.open.retain(|(open, _)| *open != name);
             if let Ok(file) = File::open(worker.path(&name)) {
                 // A file system that does not heed this loses nothing.
-                let _ = fadvise(file, 0, None, Advice::DontNeed);
+                worker.platform.uncache(&file, 0);
             }
         }));
     }
@@ -224,7 +224,7 @@ struct Lane {
 impl Lane {
     fn start(name: &str, root: PathBuf, syncs: Arc<AtomicU64>) -> io::Result<Self> {
         let (jobs, queue) = mpsc::channel::<Job>();
-        let mut worker = Worker { root, syncs, open: Vec::new() };
+        let mut worker = Worker { root, syncs, open: Vec::new(), platform: platform::NATIVE };
         let thread = thread::Builder::new().name(name.into()).spawn(move || {
             for job in queue {
                 job(&mut worker);
@@ -322,6 +322,7 @@ struct Worker {
     syncs: Arc<AtomicU64>,
     /// The most recently opened last.
     open: Vec<(String, File)>,
+    platform: &'static dyn Platform,
 }
 
 impl Worker {
@@ -371,7 +372,7 @@ impl Worker {
     }
 
     fn write(&mut self, name: &str, offset: u64, data: &[u8], sync: bool) -> io::Result<()> {
-        let syncs = self.syncs.clone();
+        let (syncs, platform) = (self.syncs.clone(), self.platform);
         let file = self.handle(name)?;
         file.write_all_at(data, offset)?;
         if sync {
@@ -383,7 +384,7 @@ impl Worker {
             file.sync_data()?;
             // It is seldom read again. Kept, a snapshot would take as much fresh memory as it is long, which costs
             // more than to write it. A file system that does not heed this loses nothing.
-            let _ = fadvise(file, 0, None, Advice::DontNeed);
+            platform.uncache(file, 0);
         }
         Ok(())
     }
@@ -434,7 +435,7 @@ impl Worker {
                 let temporary = self.path(&format!("{name}{UNFINISHED}"));
                 let filled = File::create(&temporary).and_then(|file| {
                     if name.starts_with(LOG_DIR) {
-                        write_in_place(&file);
+                        self.platform.write_in_place(&file);
                     }
                     self.zeros(&file, 0, len)
                 });
@@ -451,13 +452,7 @@ impl Worker {
     /// Written, not only allocated: on a block that was never written the first write changes
     /// the file's metadata, and every sync pays for it.
     fn zeros(&self, file: &File, from: u64, to: u64) -> io::Result<()> {
-        // Allocated first, so that a full disk says so before its last block is taken.
-        match rustix::io::retry_on_intr(|| {
-            rustix::fs::fallocate(file, FallocateFlags::empty(), from, (to - from).max(1))
-        }) {
-            Ok(()) | Err(Errno::OPNOTSUPP | Errno::NOSYS) => {}
-            Err(error) => return Err(error.into()),
-        }
+        self.platform.ensure_room(file, from, to - from)?;
         let zeros = vec![0; ZEROS];
         let mut at = from;
         while at < to {
@@ -471,16 +466,9 @@ impl Worker {
         self.sync_all(file)?;
         // Linux may cache the zeros in pieces as large as they were written, and then looks through a whole piece
         // for each block that is written over and synced. A file system that does not heed this loses nothing.
-        let _ = fadvise(file, from, None, Advice::DontNeed);
+        self.platform.uncache(file, from);
         Ok(())
     }
-}
-
-/// btrfs writes elsewhere what is written again, unless a file that is still empty is told otherwise. A log gains nothing
-/// by it, because it tells torn and rotten writes by itself, and each of its syncs takes longer. Other file systems do not
-/// know this flag, nor need it.
-fn write_in_place(file: &File) {
-    let _ = ioctl_getflags(file).and_then(|flags| ioctl_setflags(file, flags | IFlags::NOCOW));
 }
 
 #[cfg(test)]
