@@ -16,6 +16,7 @@ use std::{
 
 use bytes::Bytes;
 use stakehold::{
+    harness::{Ports, Usage},
     identity::ClusterId,
     mesh::{Limits, Mesh, MeshConfig},
     pki::{Authority, Credentials},
@@ -67,10 +68,7 @@ fn node(node: u16, credentials: Credentials, peer: (u16, String), tell: mpsc::Se
 }
 
 fn cpu_us() -> u64 {
-    let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
-    let fields: Vec<&str> = stat.rsplit(") ").next().unwrap_or_default().split(' ').collect();
-    let ticks: u64 = fields[11..13].iter().filter_map(|f| f.parse::<u64>().ok()).sum();
-    ticks * 10_000
+    Usage::of(std::process::id()).unwrap_or_default().cpu_us
 }
 
 fn main() {
@@ -84,7 +82,8 @@ fn main() {
                 .expect("as written")
         };
         let (tell, told) = mpsc::channel();
-        let (one, two) = (free_port(), free_port());
+        let ports = Ports::reserve().expect("free ports");
+        let [one, two] = [0, 1].map(|n| ports.address(n).to_string());
         node(1, credentials(1), (2, two.clone()), tell.clone(), one.clone());
         node(2, credentials(2), (1, one), tell, two);
         let echoes = [told.recv().expect("n1"), told.recv().expect("n2")];
@@ -113,9 +112,4 @@ fn main() {
             stop.block_on(echo.mesh.close());
         }
     }
-}
-
-fn free_port() -> String {
-    let socket = std::net::UdpSocket::bind("127.0.0.1:0").expect("a port");
-    socket.local_addr().expect("bound").to_string()
 }

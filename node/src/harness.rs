@@ -4,11 +4,13 @@
 //! It runs the program's own `init` and `serve`, and knows of them only their command lines, the
 //! environment variables of their settings and the files that `init` writes.
 
+mod ports;
+mod usage;
+
 use std::{
     fs,
     io::{self, Read as _, Write as _},
-    net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, UdpSocket},
-    ops::Range,
+    net::{SocketAddr, TcpStream},
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     time::Duration,
@@ -16,6 +18,7 @@ use std::{
 
 use tokio::time::{Instant, sleep};
 
+pub use self::{ports::Ports, usage::Usage};
 use crate::client::{Target, target::NodeAddress};
 
 /// How long nodes may take until they are ready.
@@ -23,12 +26,8 @@ const READY_PATIENCE: Duration = Duration::from_secs(60);
 const READY_POLL: Duration = Duration::from_millis(25);
 /// How long a node may take to drain before it is killed.
 const DRAIN_PATIENCE: Duration = Duration::from_secs(20);
-/// Units of the kernel's process times: a hundredth of a second, by its ABI.
-const USER_HZ: u64 = 100;
 /// What the names of the settings are prefixed with in the environment.
 const PREFIX: &str = "STAKEHOLD_";
-/// Below those that the system hands out by itself, as it might while a node is starting or dead.
-const PORTS: Range<u16> = 23_000..25_000;
 
 #[derive(Debug, thiserror::Error)]
 pub enum HarnessError {
@@ -45,31 +44,6 @@ pub enum HarnessError {
 fn io_error(what: impl Into<String>) -> impl FnOnce(io::Error) -> HarnessError {
     let what = what.into();
     move |source| HarnessError::Io { what, source }
-}
-
-/// What a process has used so far.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Usage {
-    pub cpu_us: u64,
-    pub rss_bytes: u64,
-}
-
-impl Usage {
-    /// Of a living process; `None` if there is none of this number.
-    pub fn of(pid: u32) -> Option<Usage> {
-        Self::parse(&fs::read_to_string(format!("/proc/{pid}/stat")).ok()?)
-    }
-
-    fn parse(stat: &str) -> Option<Usage> {
-        // The name of the program may hold blanks and parentheses; the fields follow the last one.
-        let fields: Vec<&str> = stat[stat.rfind(')')? + 1..].split_whitespace().collect();
-        let field = |n: usize| fields.get(n)?.parse::<u64>().ok();
-        let (user, system, pages) = (field(11)?, field(12)?, field(21)?);
-        Some(Usage {
-            cpu_us: (user + system) * (1_000_000 / USER_HZ),
-            rss_bytes: pages * rustix::param::page_size() as u64,
-        })
-    }
 }
 
 /// What `init --json` prints, as far as it matters here.
@@ -94,7 +68,7 @@ pub struct Node {
     pub quic: SocketAddr,
     child: Option<Child>,
     /// Keeps both addresses from other clusters: see [`Ports`].
-    _claim: UdpSocket,
+    _ports: Ports,
 }
 
 impl Node {
@@ -161,7 +135,7 @@ impl Cluster {
             .prefix("stakehold-")
             .tempdir()
             .map_err(io_error("no directory for the cluster could be made"))?;
-        let ports = (0..nodes).map(|_| Ports::claim()).collect::<io::Result<Vec<_>>>();
+        let ports = (0..nodes).map(|_| Ports::reserve()).collect::<io::Result<Vec<_>>>();
         let ports = ports.map_err(io_error("no free ports could be had"))?;
         let founded = directory.path().join("cluster");
         let mut init = Command::new(program);
@@ -185,13 +159,13 @@ impl Cluster {
         let nodes = ports
             .into_iter()
             .enumerate()
-            .map(|(n, Ports { http, quic, claim })| Node {
+            .map(|(n, ports)| Node {
                 config: made.nodes.get(n).map(|node| node.config.clone()).unwrap_or_default(),
                 log: directory.path().join(format!("node{}.log", n + 1)),
-                http,
-                quic,
+                http: ports.address(0),
+                quic: ports.address(1),
                 child: None,
-                _claim: claim,
+                _ports: ports,
             })
             .collect();
         let settings = settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
@@ -367,49 +341,11 @@ impl Drop for Cluster {
     }
 }
 
-/// A node's addresses, kept from the other clusters on this machine whether it runs or not.
-struct Ports {
-    http: SocketAddr,
-    quic: SocketAddr,
-    /// The UDP port with the number of the HTTP one: no node needs it, and who has it has the other two.
-    claim: UdpSocket,
-}
-
-impl Ports {
-    fn claim() -> io::Result<Self> {
-        let taken = |tried: &io::Result<Self>| tried.as_ref().is_err_and(|e| e.kind() == io::ErrorKind::AddrInUse);
-        PORTS.step_by(2).map(Self::at).find(|tried| !taken(tried)).unwrap_or(Err(io::ErrorKind::AddrInUse.into()))
-    }
-
-    fn at(port: u16) -> io::Result<Self> {
-        let [http, quic] = [port, port + 1].map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
-        let claim = UdpSocket::bind(http)?;
-        // Other programs know nothing of claims.
-        drop((TcpListener::bind(http)?, UdpSocket::bind(quic)?));
-        Ok(Self { http, quic, claim })
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
     use super::*;
-
-    #[test]
-    fn usage_is_read_from_behind_the_programs_name() {
-        let stat = "42 (a (b) c) S 1 2 3 4 5 6 7 8 9 10 250 50 0 0 20 0 9 0 100 4096 7 18446744073709551615 1";
-        let page = rustix::param::page_size() as u64;
-        assert_eq!(Usage::parse(stat), Some(Usage { cpu_us: 3_000_000, rss_bytes: 7 * page }));
-        assert_eq!(Usage::parse("garbage"), None);
-        assert!(Usage::of(std::process::id()).is_some_and(|usage| usage.rss_bytes > 0));
-    }
-
-    #[test]
-    fn ports_are_nobody_elses_although_no_node_listens_there() {
-        let (first, second) = (Ports::claim().unwrap(), Ports::claim().unwrap());
-        assert!(first.http != second.http && first.quic != second.quic);
-    }
 
     /// A stand-in for the program: `init` makes the directory, `serve` does what the script says.
     fn program(directory: &Path, serve: &str) -> PathBuf {

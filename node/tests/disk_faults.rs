@@ -5,6 +5,7 @@
 //! which is told to write nothing more, not even its own journal: what nobody asked it to keep is gone.
 //!
 //! What a node makes of a disk that it finds damaged when it starts is in `disks.rs`.
+#![cfg(target_os = "linux")]
 
 #[path = "support/metrics.rs"]
 mod metrics;

@@ -15,14 +15,20 @@ mod cargo;
 mod support;
 
 use std::{
-    net::{TcpListener, UdpSocket},
     path::{Path, PathBuf},
     process::{Command, Output, Stdio},
     time::{Duration, Instant},
 };
 
 use cargo::tell_nothing;
-use stakehold::client::{Client, Target, target::NodeAddress};
+use rustix::{
+    io::Errno,
+    process::{Pid, test_kill_process},
+};
+use stakehold::{
+    client::{Client, Target, target::NodeAddress},
+    harness::Ports,
+};
 use stakehold_actors::{
     api::{AuditView, ClusterStatus, NewOrder, Request, Response},
     domain::types::{AccountId, MarketId, Minor, OrderView, Reference, RunnerId, Side},
@@ -125,7 +131,8 @@ fn ways() -> Vec<&'static str> {
 fn sweep() {
     let dead = |name: &str| -> bool {
         let number: String = name.trim_start_matches(NAME).chars().take_while(char::is_ascii_digit).collect();
-        name.starts_with(NAME) && !number.is_empty() && !Path::new("/proc").join(number).exists()
+        let pid = number.parse().ok().and_then(Pid::from_raw);
+        name.starts_with(NAME) && pid.is_some_and(|pid| test_kill_process(pid) == Err(Errno::SRCH))
     };
     for name in docker(&["ps", "-a", "--format", "{{.Names}}"]).lines().filter(|name| dead(name)) {
         docker(&["rm", "-f", "-v", name]);
@@ -147,13 +154,6 @@ fn sweep() {
     }
 }
 
-/// Three neighbouring ports, the first of which is given. Somebody else may take one before they
-/// are used; the start then fails and names it.
-fn ports(free: impl Fn(u16) -> bool) -> u16 {
-    let first = 20_000 + (std::process::id() % 9_000) as u16;
-    (first..30_000).find(|port| (*port..port + 3).all(&free)).expect("three free ports in thousands")
-}
-
 /// Containers, network, volume and image of this test. Gone when this is dropped.
 struct Containers {
     project: String,
@@ -161,16 +161,19 @@ struct Containers {
     home: PathBuf,
     http: u16,
     quic: u16,
+    _ports: [Ports; 2],
 }
 
 impl Containers {
     fn new(start: &'static str, home: &Path) -> Self {
+        let ports = [(); 2].map(|()| Ports::reserve().expect("free ports"));
         Self {
             project: format!("{NAME}{}", std::process::id()),
             start,
             home: home.to_owned(),
-            http: ports(|port| TcpListener::bind(("127.0.0.1", port)).is_ok()),
-            quic: ports(|port| UdpSocket::bind(("127.0.0.1", port)).is_ok()),
+            http: ports[0].first(),
+            quic: ports[1].first(),
+            _ports: ports,
         }
     }
 
