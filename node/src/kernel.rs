@@ -18,6 +18,9 @@ use stakehold_raft::{
     timer,
 };
 
+/// Leadership moves while the nodes of a new cluster come up, which can fail an attempt to record the founding.
+const FOUNDING_FAILURES_EXPECTED: u32 = 3;
+
 /// Replication and exchange of one node; clones share it.
 #[derive(Clone, Debug)]
 pub struct Kernel {
@@ -62,11 +65,17 @@ impl Kernel {
     /// something on disk: from then on an empty directory means that it was lost.
     pub async fn settle(&self, record: &Record) {
         let pause = || timer::sleep(Duration::from_millis(50));
+        let mut failures = 0_u32;
         while !self.is_founded() {
             if self.host.cell(CellId::META).is_some_and(|meta| meta.is_leader())
                 && let Err(error) = self.record_founding(record).await
             {
-                tracing::warn!(%error, "the founding is not recorded yet");
+                failures += 1;
+                if failures > FOUNDING_FAILURES_EXPECTED {
+                    tracing::warn!(%error, "the founding is not recorded yet");
+                } else {
+                    tracing::info!(%error, "the founding is not recorded yet");
+                }
             }
             pause().await;
         }

@@ -347,6 +347,7 @@ impl<M: Machine> Host<M> {
         self.draining.store(true, Ordering::Relaxed);
         // What is not finished in time is finished by the next leader.
         let _ = timer::timeout(limit, lead::drain(self)).await;
+        lead::report_kept(self);
     }
 
     /// Stops every group and closes the log. What was acknowledged is on disk.

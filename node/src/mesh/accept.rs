@@ -102,6 +102,7 @@ async fn peer(mesh: &Mesh, connection: Connection, kind: LaneKind, inbound: &Arc
     connection.set_receive_window(VarInt::from_u32(tls::PEER_WINDOW));
     match greet(connection.clone(), kind, mesh.config.life).await {
         Ok(greeted) => lane.run(greeted, inbound).await,
+        Err(error) if error.is_shutdown() => debug!(%address, %peer, %error, "a connection closed during its greeting"),
         Err(error) => {
             warn!(%address, %peer, %error, "a peer's connection came to nothing");
             close(&connection, CloseCode::Protocol, &error.to_string());

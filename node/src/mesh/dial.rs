@@ -4,13 +4,13 @@ use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use quinn::{ConnectError, Connection, Endpoint};
 use stakehold_raft::seam::Inbound;
-use tokio::{
-    net::lookup_host,
-    time::{Instant, sleep_until, timeout},
-};
-use tracing::{debug, warn};
+use tokio::time::{Instant, sleep_until, timeout};
+use tracing::{Level, debug, info, warn};
 
-use super::lane::{Lane, LaneError, greet};
+use super::{
+    lane::{Lane, LaneError, greet},
+    resolve::{Resolver, supports_family},
+};
 
 /// Between the beginnings of two attempts.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
@@ -18,6 +18,8 @@ const BACKOFF_MAX: Duration = Duration::from_millis(500);
 /// An attempt sends at 0, 60, 180 and 420 ms; a fresh one then finds a peer that came up sooner
 /// than the next retransmission would.
 const ATTEMPT: Duration = Duration::from_millis(750);
+/// How long a peer may be absent without a warning, after this node's start or the peer's orderly stop.
+const GRACE: Duration = Duration::from_secs(60);
 
 pub(super) struct Dialler {
     pub endpoint: Endpoint,
@@ -32,8 +34,10 @@ pub(super) struct Dialler {
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum DialError {
-    #[error("the address {0} cannot be resolved")]
-    Address(String),
+    #[error("its name is not resolved: {0}")]
+    Unresolved(String),
+    #[error("it has no address of the IP version of `listen.quic`; listen on [::] to use both versions")]
+    Family,
     #[error("it does not answer")]
     Silent,
     #[error(transparent)]
@@ -42,27 +46,52 @@ pub(super) enum DialError {
     Lane(#[from] LaneError),
 }
 
+/// The time during which a peer is not connected. Chooses the log level of each failed attempt.
+struct Outage {
+    since: Instant,
+    reported: Option<(Level, String)>,
+}
+
+impl Outage {
+    fn begin() -> Self {
+        Self { since: Instant::now(), reported: None }
+    }
+
+    /// `lost` says that the peer disappeared without an orderly stop. A repeated reason is logged at debug level.
+    fn level(&mut self, error: &DialError, lost: bool) -> Level {
+        let absent = match error {
+            // Container platforms register a name only while its node runs.
+            DialError::Silent | DialError::Unresolved(_) => true,
+            DialError::Lane(error) => error.is_shutdown(),
+            DialError::Family | DialError::Connect(_) => false,
+        };
+        let level = if absent && !lost && self.since.elapsed() < GRACE { Level::INFO } else { Level::WARN };
+        let previous = self.reported.replace((level, error.to_string()));
+        if previous == self.reported { Level::DEBUG } else { level }
+    }
+}
+
 impl Dialler {
     pub async fn run(self) {
         let mut backoff = BACKOFF_MIN;
-        let mut said = String::new();
+        let (mut resolver, mut outage) = (Resolver::default(), Outage::begin());
         loop {
             let started = Instant::now();
-            match self.dial().await {
+            match self.dial(&mut resolver).await {
                 Ok(connection) => match greet(connection, self.lane.kind, self.life).await {
                     Ok(greeted) => {
                         let up = Instant::now();
                         self.lane.run(greeted, &self.inbound).await;
                         // Whoever is greeted and sent away at once is not to come back at once for ever.
                         if up.elapsed() >= BACKOFF_MAX {
-                            said.clear();
+                            outage = Outage::begin();
                             backoff = BACKOFF_MIN;
                         }
                     }
-                    Err(error) => self.complain(&error.into(), &mut said),
+                    Err(error) => self.complain(&error.into(), &mut outage),
                 },
                 Err(DialError::Connect(ConnectError::EndpointStopping)) => return,
-                Err(error) => self.complain(&error, &mut said),
+                Err(error) => self.complain(&error, &mut outage),
             }
             sleep_until(started + backoff).await;
             backoff = (backoff * 2).min(BACKOFF_MAX);
@@ -70,25 +99,25 @@ impl Dialler {
     }
 
     /// One line for each new reason, not one for each attempt.
-    fn complain(&self, error: &DialError, said: &mut String) {
-        let sentence = error.to_string();
-        if *said == sentence {
-            debug!(peer = %self.lane.peer, lane = ?self.lane.kind, %error, "cannot connect");
-        } else {
-            warn!(peer = %self.lane.peer, lane = ?self.lane.kind, address = self.address, %error, "cannot connect; trying on");
-            *said = sentence;
+    fn complain(&self, error: &DialError, outage: &mut Outage) {
+        let (peer, lane, address) = (self.lane.peer, self.lane.kind, &self.address);
+        match outage.level(error, self.lane.was_lost()) {
+            Level::WARN => warn!(%peer, ?lane, address, %error, "cannot connect; trying on"),
+            Level::INFO => info!(%peer, ?lane, address, reason = %error, "waiting for a peer"),
+            _ => debug!(%peer, ?lane, %error, "cannot connect"),
         }
     }
 
-    async fn dial(&self) -> Result<Connection, DialError> {
-        self.reach(&self.resolve().await).await
+    async fn dial(&self, resolver: &mut Resolver) -> Result<Connection, DialError> {
+        self.reach(&resolver.resolve(&self.address).await.map_err(DialError::Unresolved)?).await
     }
 
     /// Connects to the first of the addresses at which the peer answers: of a name's, some may lead nowhere, or to
     /// another node.
     pub async fn reach(&self, addresses: &[SocketAddr]) -> Result<Connection, DialError> {
-        let mut failed = DialError::Address(self.address.clone());
-        for address in addresses {
+        let mut failed = DialError::Family;
+        let local = self.endpoint.local_addr().ok();
+        for address in addresses.iter().filter(|to| local.is_none_or(|from| supports_family(from.ip(), to.ip()))) {
             match self.connect(*address).await {
                 Ok(connection) => return Ok(connection),
                 Err(error) => failed = error,
@@ -104,11 +133,26 @@ impl Dialler {
             Err(_) => Err(DialError::Silent),
         }
     }
+}
 
-    /// The addresses of the families that the socket speaks.
-    async fn resolve(&self) -> Vec<SocketAddr> {
-        let Ok(local) = self.endpoint.local_addr() else { return Vec::new() };
-        let Ok(Ok(found)) = timeout(ATTEMPT, lookup_host(&self.address)).await else { return Vec::new() };
-        found.filter(|address| address.is_ipv4() == local.is_ipv4() || local.is_ipv6()).collect()
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn an_absent_peer_gets_one_warning_after_the_grace_period() {
+        let mut outage = Outage::begin();
+        for first in [Level::INFO, Level::WARN] {
+            assert_eq!([(); 2].map(|()| outage.level(&DialError::Silent, false)), [first, Level::DEBUG]);
+            tokio::time::advance(GRACE).await;
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_lost_or_misconfigured_peer_gets_a_warning_at_once() {
+        for (error, lost) in [(DialError::Silent, true), (DialError::Family, false), (LaneError::Stream.into(), false)]
+        {
+            assert_eq!(Outage::begin().level(&error, lost), Level::WARN, "{error}");
+        }
     }
 }

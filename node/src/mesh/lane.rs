@@ -12,7 +12,10 @@ use std::{
 };
 
 use bytes::Bytes;
-use quinn::{Connection, RecvStream, SendStream, VarInt};
+use quinn::{
+    Connection, ConnectionError, ReadError, ReadExactError, RecvStream, SendStream, TransportErrorCode, VarInt,
+    WriteError,
+};
 use stakehold_raft::{
     NodeId,
     seam::{Class, Inbound},
@@ -111,6 +114,29 @@ pub(super) enum LaneError {
     Slow,
 }
 
+impl LaneError {
+    /// Whether the connection ended because this node or the peer is stopping in an orderly way.
+    pub fn is_shutdown(&self) -> bool {
+        let (Self::Connection(error)
+        | Self::Write(WriteError::ConnectionLost(error))
+        | Self::Read(ReadError::ConnectionLost(error))
+        | Self::Hello(ReadExactError::ReadError(ReadError::ConnectionLost(error)))) = self
+        else {
+            return false;
+        };
+        match error {
+            ConnectionError::LocallyClosed => true,
+            ConnectionError::ApplicationClosed(close) => close.error_code == CloseCode::Draining.code(),
+            // A closing endpoint refuses new handshakes, and aborts running ones without its application's code.
+            ConnectionError::ConnectionClosed(close) => {
+                [TransportErrorCode::CONNECTION_REFUSED, TransportErrorCode::APPLICATION_ERROR]
+                    .contains(&close.error_code)
+            }
+            _ => false,
+        }
+    }
+}
+
 /// Opens the lane's streams and waits for the peer's.
 pub(super) async fn greet(connection: Connection, kind: LaneKind, life: u64) -> Result<Greeted, LaneError> {
     let classes = kind.classes();
@@ -156,6 +182,7 @@ pub(super) struct Lane {
     /// Rises with every session; nothing of an earlier one is delivered.
     generation: AtomicU64,
     up: AtomicBool,
+    lost: AtomicBool,
     #[cfg(test)]
     came_up: tokio::sync::Notify,
     /// Locked while [`Inbound::disconnected`] is told, so nothing that `Inbound` may call locks it.
@@ -186,6 +213,7 @@ impl Lane {
             queues: kind.classes().iter().map(queue).collect(),
             generation: AtomicU64::new(0),
             up: AtomicBool::new(false),
+            lost: AtomicBool::new(false),
             #[cfg(test)]
             came_up: tokio::sync::Notify::new(),
             session: Mutex::new(None),
@@ -206,6 +234,11 @@ impl Lane {
 
     pub fn is_up(&self) -> bool {
         self.up.load(Ordering::Acquire)
+    }
+
+    /// Whether the last session ended without an orderly shutdown.
+    pub fn was_lost(&self) -> bool {
+        self.lost.load(Ordering::Acquire)
     }
 
     /// Returns when there is a session.
@@ -280,6 +313,7 @@ impl Lane {
             && let Some(old) = slot.take()
         {
             info!(peer = %self.peer, lane = ?self.kind, %error, "peer disconnected");
+            self.lost.store(!error.is_shutdown(), Ordering::Release);
             self.end(&old, inbound);
         }
         drop(slot);

@@ -15,6 +15,7 @@ mod dial;
 mod frames;
 mod lane;
 mod queue;
+mod resolve;
 mod tls;
 
 use std::{
@@ -34,6 +35,7 @@ use stakehold_raft::{
 use tokio::sync::mpsc;
 
 use self::lane::{Lane, LaneKind};
+pub(crate) use self::resolve::supports_family;
 pub use self::{
     lane::CloseCode,
     tls::{ALPN_BULK, ALPN_CLIENT, ALPN_MESH},
@@ -61,6 +63,15 @@ pub enum MeshError {
     Tls(String),
     #[error(transparent)]
     Pki(#[from] PkiError),
+}
+
+impl MeshError {
+    pub(crate) fn binding(address: SocketAddr, error: io::Error) -> Self {
+        match error.kind() {
+            io::ErrorKind::AddrInUse => Self::Taken { address },
+            _ => Self::Bind { address, error },
+        }
+    }
 }
 
 /// What bounds the mesh's memory. Bytes.
@@ -136,10 +147,7 @@ impl Mesh {
         // A certificate of another node is worth saying first, whoever has the port.
         credentials.check(config.node, config.cluster, now_ms)?;
         let address = config.listen;
-        let failed = |error: io::Error| match error.kind() {
-            io::ErrorKind::AddrInUse => MeshError::Taken { address },
-            _ => MeshError::Bind { address, error },
-        };
+        let failed = |error| MeshError::binding(address, error);
         let socket = UdpSocket::bind(address).map_err(failed)?;
         // Best effort: a kernel that gives less costs retransmissions, not correctness.
         let _ = rustix::net::sockopt::set_socket_recv_buffer_size(&socket, SOCKET_BUFFER);
@@ -184,7 +192,7 @@ impl Mesh {
     }
 
     /// Lets peers in and dials those with higher ids. `peers` are `host:port` each, without this
-    /// node; host names are looked up anew for every attempt, and all their addresses are tried.
+    /// node; all addresses of a host name are tried (see [`resolve`]).
     ///
     /// # Errors
     /// When TLS cannot be set up.

@@ -9,7 +9,7 @@ use tokio::{
 use quinn::VarInt;
 
 use super::*;
-use crate::pki::Authority;
+use crate::{harness::Ports, pki::Authority};
 
 const NOW: u64 = 1_790_000_000_000;
 const CLUSTER: ClusterId = ClusterId(0xc0ffee);
@@ -157,7 +157,8 @@ async fn nobody_is_reached_who_is_not_connected() {
     let ca = Authority::create(CLUSTER, NOW).unwrap();
     let one = bind(1, &credentials(&ca, &ca, 1), "127.0.0.1:0", NOW, Limits::default());
     assert!(!one.send(NodeId(2), Raft, Bytes::new()), "not started");
-    let _events = start(&one, &[(2, "127.0.0.1:1".into())]);
+    let unused = Ports::reserve().unwrap();
+    let _events = start(&one, &[(2, unused.address(0).to_string())]);
     assert!(!one.send(NodeId(2), Raft, Bytes::new()), "not connected");
     assert!(!one.send(NodeId(9), Raft, Bytes::new()), "not known");
     assert!(!one.connected(NodeId(2)));
@@ -197,11 +198,12 @@ impl Life {
 #[tokio::test]
 async fn a_peer_that_restarts_is_back_within_two_seconds_whichever_side_dialled() {
     for restarted in [1u16, 2] {
+        let ports = Ports::reserve().unwrap();
         let ca = Authority::create(CLUSTER, NOW).unwrap();
         let stays = 3 - restarted;
         let here = bind(stays, &credentials(&ca, &ca, stays), "127.0.0.1:0", NOW, Limits::default());
         let (own, peer) = (credentials(&ca, &ca, restarted), (stays, address(&here)));
-        let first = live(restarted, own.clone(), "127.0.0.1:0", NOW, peer.clone(), "first");
+        let first = live(restarted, own.clone(), &ports.address(0).to_string(), NOW, peer.clone(), "first");
         let socket = first.address.clone();
         let mut events = start(&here, &[(restarted, socket.clone())]);
         let says = |words: &'static str| Event::Frame(NodeId(restarted), Raft, Bytes::from_static(words.as_bytes()));
@@ -270,6 +272,8 @@ async fn of_a_names_addresses_the_one_that_leads_to_the_peer_is_found() {
     // As after a move: what was its address is another node's by now.
     let found = [&three, &two].map(|mesh| mesh.local_addr().unwrap());
     assert_eq!(dialler.reach(&found).await.unwrap().remote_address(), found[1]);
+    let ipv6 = (std::net::Ipv6Addr::LOCALHOST, found[1].port()).into();
+    assert!(matches!(dialler.reach(&[ipv6]).await, Err(dial::DialError::Family)));
 }
 
 #[tokio::test]

@@ -350,13 +350,20 @@ fn may_find_heir<M: Machine>(host: &Host<M>, group: &Group<M>) -> bool {
 /// an election may bring back what was handed over.
 pub(super) async fn drain<M: Machine>(host: &Host<M>) {
     retire(host).await;
-    let kept = host.groups.values().filter(|group| group.leadership().leading).count();
-    // Where others decline, they may all be leaving together.
-    if kept > 0 && host.declining().is_empty() {
-        tracing::warn!(cells = kept, "nobody is near enough to be handed leadership");
-    }
     while host.groups.values().any(|group| !group.is_idle() || may_find_heir(host, group)) {
         timer::sleep(LEAVE_AGAIN).await;
         retire(host).await;
+    }
+}
+
+/// Warns of cells that a drain failed to hand over. A cell whose other replicas are absent or leaving has no
+/// successor, which is normal for a single node and for a cluster that is shutting down.
+pub(super) fn report_kept<M: Machine>(host: &Host<M>) {
+    let stays =
+        |node: &NodeId| *node != host.world.node && host.world.net.connected(*node) && !host.is_declining(*node);
+    let led = host.groups.values().filter(|group| group.leadership().leading);
+    let kept = led.filter(|group| host.placement.get(&group.id()).into_iter().flatten().any(stays)).count();
+    if kept > 0 {
+        tracing::warn!(cells = kept, "leadership was not handed over; these cells pause until they elect a leader");
     }
 }
