@@ -1,12 +1,36 @@
 //! Log lines: for people as text, for machines as one JSON object each, on standard error.
 //!
 //! A span carries a request's id through everything that is done for it, in both formats.
+//!
+//! A separate thread writes the lines, so a stalled reader of standard error cannot stall the node: see [`queue`].
 
-use std::io::{self, IsTerminal};
+mod queue;
 
-use tracing_subscriber::{EnvFilter, fmt};
+use std::{
+    backtrace::{Backtrace, BacktraceStatus},
+    ffi::c_int,
+    io::{self, IsTerminal, Write as _},
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
+use tracing_subscriber::{
+    EnvFilter,
+    fmt::{self, time::FormatTime as _, writer::BoxMakeWriter},
+};
+
+use self::queue::Queue;
 use crate::config::{Log, LogFormat};
+
+/// Lines that wait for standard error; further ones are dropped.
+const QUEUE_BYTES_MAX: usize = 4 << 20;
+/// How long the process waits for queued lines when it exits.
+const EXIT_WAIT: Duration = Duration::from_secs(2);
+/// How long a panicking thread waits for its message, in case the process aborts next.
+const PANIC_WAIT: Duration = Duration::from_millis(100);
+
+/// Holds `None` if the writer thread could not be started; lines are then written directly.
+static QUEUE: OnceLock<Option<Arc<Queue>>> = OnceLock::new();
 
 /// What is wrong with the settings of the log.
 #[derive(Debug, thiserror::Error)]
@@ -22,9 +46,14 @@ pub struct LogError {
 /// When the level is none.
 pub fn start(log: &Log) -> Result<(), LogError> {
     let filter = filter(&log.level)?;
-    let lines = fmt()
+    let format = log.format;
+    let queue = QUEUE.get_or_init(|| {
+        drain_at_exit();
+        Queue::start(io::stderr(), QUEUE_BYTES_MAX, move |lines| dropped_notice(format, lines)).ok()
+    });
+    let lines = fmt::fmt()
         .with_env_filter(filter)
-        .with_writer(io::stderr)
+        .with_writer(queue.clone().map_or_else(|| BoxMakeWriter::new(io::stderr), BoxMakeWriter::new))
         .with_ansi(io::stderr().is_terminal())
         // Whoever read the log may be gone; complaining to it about that would end the process.
         .log_internal_errors(false);
@@ -34,6 +63,62 @@ pub fn start(log: &Log) -> Result<(), LogError> {
         LogFormat::Json => lines.json().flatten_event(true).with_current_span(true).with_span_list(false).try_init(),
     };
     Ok(())
+}
+
+/// Prints a message on standard error, after the queued log lines. Once the log is started, this does not block.
+pub(crate) fn print_error(message: &str) {
+    let line = format!("{message}\n");
+    match QUEUE.get() {
+        Some(Some(queue)) => queue.push_important(line.as_bytes()),
+        _ => drop(io::stderr().write_all(line.as_bytes())),
+    }
+}
+
+/// Sends panic messages through the queue. A node survives a replica's panic, and must not block on reporting it.
+pub(crate) fn queue_panics() {
+    std::panic::set_hook(Box::new(|panic| {
+        print_error(&format!("thread '{}' {panic}", std::thread::current().name().unwrap_or("<unnamed>")));
+        let backtrace = Backtrace::capture();
+        if backtrace.status() == BacktraceStatus::Captured {
+            print_error(&format!("stack backtrace:\n{backtrace}"));
+        }
+        drain(PANIC_WAIT);
+    }));
+}
+
+fn drain(limit: Duration) {
+    if let Some(Some(queue)) = QUEUE.get() {
+        queue.drain(limit);
+    }
+}
+
+/// Covers a return from `main` and `process::exit` alike, also in other programs that call [`start`].
+#[expect(unsafe_code, reason = "the standard library has no exit hook")]
+fn drain_at_exit() {
+    // SAFETY: this is the C standard's signature, and any function may be registered.
+    unsafe extern "C" {
+        safe fn atexit(hook: extern "C" fn()) -> c_int;
+    }
+    extern "C" fn hook() {
+        drain(EXIT_WAIT);
+    }
+    atexit(hook);
+}
+
+/// Bypasses the subscriber, so that neither the level filter nor a full queue can hide it.
+fn dropped_notice(format: LogFormat, lines: u64) -> String {
+    let message = "log lines were dropped because standard error did not accept them";
+    let mut timestamp = String::new();
+    let _ = fmt::time::SystemTime.format_time(&mut fmt::format::Writer::new(&mut timestamp));
+    match format {
+        LogFormat::Text => format!("{timestamp}  WARN {message} dropped={lines}\n"),
+        LogFormat::Json => {
+            let event = serde_json::json!({
+                "timestamp": timestamp, "level": "WARN", "message": message, "dropped": lines, "target": module_path!(),
+            });
+            format!("{event}\n")
+        }
+    }
 }
 
 fn filter(level: &str) -> Result<EnvFilter, LogError> {
@@ -59,6 +144,13 @@ fn filter(level: &str) -> Result<EnvFilter, LogError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn dropped_lines_are_reported_in_the_format_of_the_log() {
+        assert!(dropped_notice(LogFormat::Text, 7).ends_with(" dropped=7\n"));
+        let event: serde_json::Value = serde_json::from_str(&dropped_notice(LogFormat::Json, 7)).unwrap();
+        assert!(event["dropped"] == 7 && event["timestamp"].as_str().unwrap().ends_with('Z'), "{event}");
+    }
 
     #[test]
     fn libraries_are_quiet_unless_asked() {

@@ -1,6 +1,12 @@
 //! SIGTERM and Ctrl-C: the first asks the program to finish, the second ends it at once.
+//!
+//! Log rotation and service reloads send SIGHUP, SIGUSR1 or SIGUSR2, which are logged and ignored. The exception is a
+//! program that writes to a terminal: there SIGHUP means that the terminal has closed, and the program finishes.
 
-use std::{io, process};
+use std::{
+    io::{self, IsTerminal},
+    process,
+};
 
 use tokio::{
     signal::unix::{Signal, SignalKind, signal},
@@ -10,7 +16,7 @@ use tokio::{
 /// What shells and service managers expect of a program that a signal ended: 128 + SIGINT.
 const INTERRUPTED: i32 = 130;
 
-/// Takes both signals over from now on, and tells when the first one came. The second ends the
+/// Takes the signals over from now on, and tells when the first stop came. The second ends the
 /// process on the spot, whatever it is doing.
 ///
 /// # Errors
@@ -18,8 +24,27 @@ const INTERRUPTED: i32 = 130;
 pub fn leave() -> io::Result<Leave> {
     let (tell, told) = watch::channel(false);
     let (term, interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+    let on_terminal = io::stdout().is_terminal() || io::stderr().is_terminal();
+    for (name, kind, stops) in [
+        ("SIGHUP", SignalKind::hangup(), on_terminal),
+        ("SIGUSR1", SignalKind::user_defined1(), false),
+        ("SIGUSR2", SignalKind::user_defined2(), false),
+    ] {
+        tokio::spawn(watch_reload(name, signal(kind)?, stops.then(|| tell.clone())));
+    }
     tokio::spawn(watch_signals(term, interrupt, tell));
     Ok(Leave(told))
+}
+
+/// Never counts as a second signal: a closing terminal and its shell may each send SIGHUP.
+async fn watch_reload(name: &str, mut signal: Signal, stop: Option<watch::Sender<bool>>) {
+    while signal.recv().await.is_some() {
+        if let Some(stop) = &stop {
+            stop.send_replace(true);
+        } else {
+            tracing::info!("{name} is ignored: settings and certificates are read only at the start");
+        }
+    }
 }
 
 async fn watch_signals(mut term: Signal, mut interrupt: Signal, tell: watch::Sender<bool>) {

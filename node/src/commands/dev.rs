@@ -68,6 +68,7 @@ pub struct DevArgs {
 pub fn run(args: &DevArgs) -> Result<(), String> {
     logging::start(&crate::config::Log { format: crate::config::LogFormat::Text, level: args.log_level.clone() })
         .map_err(|e| e.to_string())?;
+    logging::queue_panics();
     crate::world::on_runtime(async {
         let leave = signals::leave().map_err(|e| format!("Signals cannot be handled: {e}."))?;
         // Before anything is founded, so that the next try with another recording or other ports is a first start as

@@ -166,7 +166,7 @@ pub async fn replay(recording: &Path, target: &Target) -> Result<(), String> {
     }
     // The markets are there to be looked at, however much of them was reproduced.
     if let Err(sentence) = verdict {
-        eprintln!("{sentence}");
+        crate::logging::print_error(&sentence);
     }
     Ok(())
 }
