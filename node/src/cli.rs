@@ -13,6 +13,7 @@ use clap::{Parser, Subcommand};
 use crate::{
     commands::{
         bench::{self, BenchArgs},
+        completions::{self, CompletionsArgs},
         ctl::{self, CtlArgs},
         dev::{self, DevArgs},
         health::{self, HealthArgs},
@@ -20,6 +21,7 @@ use crate::{
         replay::{self, ReplayArgs},
         serve::{self, ServeArgs},
     },
+    logging,
     world::{SystemEntropy, on_runtime},
 };
 
@@ -52,6 +54,7 @@ enum Command {
     Health(HealthArgs),
     Replay(ReplayArgs),
     Bench(BenchArgs),
+    Completions(CompletionsArgs),
 }
 
 /// Runs what the command line says.
@@ -74,11 +77,12 @@ pub fn run() -> ExitCode {
         Command::Health(args) => on_runtime(health::run(&args)),
         Command::Replay(args) => on_runtime(replay::run(&args)),
         Command::Bench(args) => on_runtime(bench::run(&args)),
+        Command::Completions(args) => completions::run(&args),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,
         Err(sentence) => {
-            eprintln!("{sentence}");
+            logging::print_error(&sentence);
             ExitCode::FAILURE
         }
     }

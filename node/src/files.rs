@@ -13,6 +13,10 @@ pub const PUBLIC: u32 = 0o644;
 /// Readable by the owner alone: keys and tokens.
 pub const SECRET: u32 = 0o600;
 
+/// Entries that file systems create on an otherwise empty volume.
+pub(crate) const VOLUME_ENTRIES: [&str; 6] =
+    ["lost+found", ".snapshot", ".zfs", ".fseventsd", ".Spotlight-V100", ".Trashes"];
+
 /// Writes a file that must not be there yet.
 ///
 /// # Errors
@@ -117,6 +121,11 @@ pub fn list(path: &Path) -> io::Result<Option<Vec<String>>> {
     }
     names.sort();
     Ok(Some(names))
+}
+
+/// Whether a directory is missing, empty, or the mount point of a fresh volume.
+pub(crate) fn is_unused(path: &Path) -> io::Result<bool> {
+    Ok(list(path)?.unwrap_or_default().iter().all(|name| VOLUME_ENTRIES.contains(&name.as_str())))
 }
 
 fn sync_parent(path: &Path) -> io::Result<()> {

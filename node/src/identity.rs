@@ -36,6 +36,8 @@ pub const IDENTITY: &str = "identity.json";
 const PERMIT: &str = "permit.json";
 /// [`RealDisk`] keeps its lock in it.
 const LOCK: &str = "LOCK";
+/// Where replication keeps its files. Each may be a mount point, and so exist before the first start.
+pub(crate) const SUBDIRECTORIES: [&str; 3] = ["wal", "snapshots", "archive"];
 
 /// Names a cluster for its whole life: 128 random bits, written as 32 hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -278,8 +280,16 @@ pub fn grant_permit(data: &Path, cluster: ClusterId, node: NodeId) -> io::Result
     files::create(&data.join(PERMIT), &text, files::SECRET)
 }
 
+/// Whether a directory holds the identity, the permit or the replicated data of any node.
+pub(crate) fn holds_node_data(path: &Path) -> bool {
+    // A directory that cannot be searched may hold data, and must not be passed over.
+    let exists = |name| path.join(name).try_exists().unwrap_or_else(|_| path.is_dir());
+    let is_used = |name| files::is_unused(&path.join(name)).is_ok_and(|unused| !unused);
+    [IDENTITY, PERMIT].into_iter().any(exists) || SUBDIRECTORIES.into_iter().any(is_used)
+}
+
 /// Reads only.
-fn inspect(path: &Path, cluster: ClusterId, node: NodeId) -> Result<Standing, IdentityError> {
+pub(crate) fn inspect(path: &Path, cluster: ClusterId, node: NodeId) -> Result<Standing, IdentityError> {
     let shown = || path.display().to_string();
     let names = files::list(path).map_err(|error| IdentityError::Io { path: shown(), error })?.unwrap_or_default();
     let check = |name: &str| -> Result<Option<Record>, IdentityError> {
@@ -304,9 +314,17 @@ fn inspect(path: &Path, cluster: ClusterId, node: NodeId) -> Result<Standing, Id
         };
     }
     // What a file system or a first attempt leaves behind does not make a directory somebody's.
-    let ours = [PERMIT, LOCK, "identity.json.new", "lost+found"];
-    if names.iter().any(|name| !ours.contains(&name.as_str())) {
-        return Err(IdentityError::Foreign { path: shown() });
+    let ours = [PERMIT, LOCK, "identity.json.new"];
+    for name in names.iter().map(String::as_str) {
+        let entry = path.join(name);
+        let harmless = if SUBDIRECTORIES.contains(&name) && entry.is_dir() {
+            files::is_unused(&entry).map_err(|error| IdentityError::Io { path: entry.display().to_string(), error })?
+        } else {
+            ours.contains(&name) || files::VOLUME_ENTRIES.contains(&name)
+        };
+        if !harmless {
+            return Err(IdentityError::Foreign { path: shown() });
+        }
     }
     Ok(if check(PERMIT)?.is_some() { Standing::MayFound } else { Standing::RejoinOnly })
 }

@@ -5,6 +5,8 @@
 //! start does so before anything of the cluster's is touched, and the way down is the way up
 //! reversed, so that nothing is answered that is not on disk.
 
+mod check;
+
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use stakehold_actors::{
@@ -21,6 +23,7 @@ use stakehold_raft::{
 use tokio::{net::TcpListener, sync::mpsc, task::JoinHandle};
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::check::check;
 use crate::{
     bridge,
     config::Config,
@@ -82,8 +85,7 @@ impl Node {
     /// One sentence; nothing of the cluster's was changed.
     pub async fn start(config: Config) -> Result<Self, StartError> {
         let founding = Founding::load(&config.founding, config.node)?;
-        let credentials =
-            Credentials::from_pem(&read(&config.tls.ca)?, &read(&config.tls.cert)?, &read(&config.tls.key)?)?;
+        let credentials = credentials(&config)?;
         let clock = Arc::new(SystemClock::default());
         let now = clock.now_ms();
         let listener = listen(config.listen_http).await.map_err(|error| blame(&config, error))?;
@@ -287,6 +289,10 @@ fn http_tls(credentials: &Credentials) -> Result<Arc<rustls::ServerConfig>, Star
         .map_err(failed)?;
     tls.alpn_protocols = http::server::alpn();
     Ok(Arc::new(tls))
+}
+
+fn credentials(config: &Config) -> Result<Credentials, StartError> {
+    Ok(Credentials::from_pem(&read(&config.tls.ca)?, &read(&config.tls.cert)?, &read(&config.tls.key)?)?)
 }
 
 fn read(path: &std::path::Path) -> Result<Vec<u8>, StartError> {

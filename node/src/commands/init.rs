@@ -14,6 +14,7 @@ mod renew;
 
 use std::{
     collections::BTreeMap,
+    net::IpAddr,
     path::{Path, PathBuf},
 };
 
@@ -35,6 +36,8 @@ use crate::{
         founding::{Founding, Member, token_hash},
         grant_permit,
     },
+    logging,
+    mesh::supports_family,
     pki::Authority,
     world::{SystemClock, SystemEntropy},
 };
@@ -73,9 +76,10 @@ pub struct InitArgs {
     /// Host name or address under which others reach a node; {node} is its number.
     #[arg(long, value_name = "TEMPLATE", default_value = "127.0.0.1")]
     pub host: String,
-    /// Address that each node listens on.
-    #[arg(long, value_name = "IP", default_value = "127.0.0.1")]
-    pub listen: std::net::IpAddr,
+    /// Address that each node listens on, of the same IP version as --host; :: serves both versions. With --host ::1
+    /// the default is ::1.
+    #[arg(long, value_name = "IP", default_value = "127.0.0.1", default_value_if("host", "::1", "::1"))]
+    pub listen: IpAddr,
     /// HTTP port of the first node; the others' follow.
     #[arg(long, default_value_t = 8081)]
     pub http_port: u16,
@@ -124,6 +128,9 @@ pub fn run(args: &InitArgs) -> Result<(), String> {
         return print(renew::renew(&args.dir, SystemClock::default().now_ms())?);
     }
     let made = make(args, SystemClock::default().now_ms(), &SystemEntropy)?;
+    if let Some(warning) = listen_warning(args) {
+        logging::print_error(&warning);
+    }
     let text = if args.json { as_json(args, &made) } else { as_text(args, &made) };
     tell(text.trim_end()).map_err(|sentence| {
         format!(
@@ -155,14 +162,15 @@ pub fn make(args: &InitArgs, now_ms: u64, entropy: &dyn Entropy) -> Result<Made,
             "--same-ports: nodes with the same ports need hosts of their own; put {NUMBER} into --host."
         ));
     }
-    match files::list(dir) {
-        Ok(Some(names)) if !names.is_empty() => {
+    check_families(args)?;
+    match files::is_unused(dir) {
+        Ok(false) => {
             return Err(format!(
                 "{} is not empty; choose another --dir: what is there may be a cluster's keys, and is not touched.",
                 dir.display()
             ));
         }
-        Ok(_) => {}
+        Ok(true) => {}
         Err(error) => return Err(failed(dir, error)),
     }
 
@@ -203,6 +211,35 @@ pub fn make(args: &InitArgs, now_ms: u64, entropy: &dyn Entropy) -> Result<Made,
         grant_permit(&data, cluster, NodeId(n)).map_err(|error| failed(&data, error))?;
     }
     Ok(Made { founding, operator_token })
+}
+
+/// The nodes' hosts that are IP addresses. Names are not resolved: they may exist only where the nodes run.
+fn host_addresses(args: &InitArgs) -> impl Iterator<Item = IpAddr> {
+    (1..=args.nodes).filter_map(|n| numbered(&args.host, n).parse().ok())
+}
+
+/// Nodes dial from the socket on which they listen, so it must support the address family of their peers.
+fn check_families(args: &InitArgs) -> Result<(), String> {
+    match host_addresses(args).find(|host| !supports_family(args.listen, *host)) {
+        Some(host) if args.nodes > 1 => Err(format!(
+            "--host {host} and --listen {} are of different IP versions, so the nodes could not reach each other; \
+             use --listen {}.",
+            args.listen,
+            if host.is_ipv4() { "0.0.0.0" } else { "::" }
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Not an error: a proxy may forward the address, and `serve` can be given other listen addresses.
+fn listen_warning(args: &InitArgs) -> Option<String> {
+    let listen = args.listen;
+    let host = host_addresses(args)
+        .find(|host| !supports_family(listen, *host) || (listen.is_loopback() && *host != listen))?;
+    Some(format!(
+        "Warning: a node that listens on {listen} (--listen) does not answer at {host} (--host); \
+         set `listen.http` and `listen.quic` in its node.toml."
+    ))
 }
 
 /// Where a node's files are.

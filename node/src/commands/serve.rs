@@ -1,16 +1,17 @@
 //! `stakehold serve`: one node in this process.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 
 use crate::{
+    cli::print,
     config::{
-        Config, Override,
+        self, Config, Override,
         keys::{KEYS, Key},
     },
     logging,
-    node::Node,
+    node::{self, Node},
     signals,
     world::on_runtime,
 };
@@ -19,16 +20,24 @@ use crate::{
 ///
 /// Settings come from the file, then the environment, then these flags; the later wins. SIGTERM or
 /// Ctrl-C hands leadership over, finishes what is in flight and ends with 0; a second one ends at
-/// once.
+/// once. SIGHUP is ignored, unless the node writes to a terminal: then it stops as on SIGTERM.
+///
+/// A relative path in the file is relative to the file. In a flag or a variable it is relative to
+/// the working directory.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   stakehold serve --config cluster/n1/node.toml
+  stakehold serve --config cluster/n1/node.toml --check
   STAKEHOLD_LOG_FORMAT=json stakehold serve --config cluster/n1/node.toml --listen-http 0.0.0.0:8081")]
 pub struct ServeArgs {
     /// The node's configuration, as `stakehold init` wrote it.
     #[arg(long, value_name = "FILE", env = "STAKEHOLD_CONFIG")]
     config: PathBuf,
+    /// Check the settings, certificates, listen addresses and data directory, then exit. Changes nothing on disk, and
+    /// can be used while the node runs.
+    #[arg(long)]
+    check: bool,
     /// Another address for a peer than the founding record has; may be repeated.
     #[arg(long = "peer", value_name = "nK=HOST:PORT")]
     peers: Vec<String>,
@@ -82,15 +91,29 @@ impl ServeArgs {
     /// # Errors
     /// A sentence about the first thing that is wrong.
     pub fn load(&self, environment: impl Iterator<Item = (String, String)>) -> Result<(Config, Vec<String>), String> {
-        let mut flags = self.settings.0.clone();
+        self.resolve(environment).map(|loaded| (loaded.config, loaded.unknown_variables))
+    }
+
+    fn resolve(&self, environment: impl Iterator<Item = (String, String)>) -> Result<Loaded, String> {
+        let (mut overrides, unknown_variables) = config::from_environment(environment);
+        overrides.extend_from_slice(&self.settings.0);
         for peer in &self.peers {
             let (name, address) = peer
                 .split_once('=')
                 .ok_or_else(|| format!("--peer {peer}: write it as nK=HOST:PORT, such as n2=10.0.0.2:9080."))?;
-            flags.push(Override { key: format!("peers.{name}"), value: address.into(), origin: "--peer".into() });
+            overrides.push(Override { key: format!("peers.{name}"), value: address.into(), origin: "--peer".into() });
         }
-        Config::load(&self.config, environment, &flags).map_err(|e| e.to_string())
+        let (mut config, _) = Config::load(&self.config, std::iter::empty(), &overrides).map_err(|e| e.to_string())?;
+        let warnings = config::paths::resolve(&mut config, &overrides, Path::new("."))?;
+        Ok(Loaded { config, unknown_variables, warnings })
     }
+}
+
+/// A configuration, and what to report about it once the log is started.
+struct Loaded {
+    config: Config,
+    unknown_variables: Vec<String>,
+    warnings: Vec<String>,
 }
 
 /// Runs the node until it is told to stop, or may not go on.
@@ -98,10 +121,17 @@ impl ServeArgs {
 /// # Errors
 /// A sentence saying why it did not start, or why it ended.
 pub fn run(args: &ServeArgs) -> Result<(), String> {
-    let (config, meaningless) = args.load(std::env::vars())?;
+    let Loaded { config, unknown_variables, warnings } = args.resolve(config::environment()?.into_iter())?;
     logging::start(&config.log).map_err(|e| e.to_string())?;
-    for name in meaningless {
+    logging::queue_panics();
+    for name in unknown_variables {
         tracing::warn!("the environment sets {name}, which is no setting of `stakehold serve`");
+    }
+    for warning in warnings {
+        tracing::warn!("{warning}");
+    }
+    if args.check {
+        return print(on_runtime(node::check(&config)).map_err(|e| e.to_string())?.join("\n"));
     }
     on_runtime(async {
         // Before anything else, so that a stop during the start is a stop.

@@ -9,7 +9,7 @@ use stakehold_actors::domain::format;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     Text,
-    /// Relative to the directory of the configuration file.
+    /// In the configuration file, relative to its directory; otherwise see [`super::paths`].
     Path,
     Integer {
         min: i64,

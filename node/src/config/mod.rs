@@ -4,6 +4,7 @@
 //! to agree on (members, cells, replicas); that is in the founding record.
 
 pub mod keys;
+pub(crate) mod paths;
 
 use std::{
     collections::BTreeMap,
@@ -311,15 +312,32 @@ impl Config {
     }
 }
 
+/// The process's environment as text. Only the value of a setting has to be valid UTF-8.
+pub(crate) fn environment() -> Result<Vec<(String, String)>, String> {
+    let mut variables = Vec::new();
+    for (name, value) in std::env::vars_os() {
+        let name = name.to_string_lossy().into_owned();
+        if value.to_str().is_none() && setting_of(&name).is_some() {
+            return Err(format!("{name} is set to {value:?}, which is not valid UTF-8."));
+        }
+        variables.push((name, value.to_string_lossy().into_owned()));
+    }
+    Ok(variables)
+}
+
+/// The dotted path of the setting that an environment variable sets.
+fn setting_of(name: &str) -> Option<String> {
+    let peer = name.strip_prefix("STAKEHOLD_PEERS_").map(|p| format!("{PEERS}.{}", p.to_lowercase()));
+    KEYS.iter().find(|k| k.variable() == name).map(|k| k.path.to_string()).or(peer)
+}
+
 /// The settings among the variables, and the `STAKEHOLD_…` ones that are none. The latter are no
 /// error: orchestrators set variables of that form for their own reasons.
-fn from_environment(environment: impl Iterator<Item = (String, String)>) -> (Vec<Override>, Vec<String>) {
+pub(crate) fn from_environment(environment: impl Iterator<Item = (String, String)>) -> (Vec<Override>, Vec<String>) {
     let (mut overrides, mut unknown) = (Vec::new(), Vec::new());
     for (name, value) in environment {
         let Some(rest) = name.strip_prefix("STAKEHOLD_") else { continue };
-        let peer = rest.strip_prefix("PEERS_").map(|p| format!("{PEERS}.{}", p.to_lowercase()));
-        let key = KEYS.iter().find(|k| k.variable() == name).map(|k| k.path.to_string());
-        match key.or(peer) {
+        match setting_of(&name) {
             Some(key) => overrides.push(Override { key, value, origin: name }),
             None if OTHER_VARIABLES.contains(&rest) => {}
             None => unknown.push(name),

@@ -239,3 +239,16 @@ mod founding_record {
         assert!(missing.contains("/nowhere/f.json cannot be read (there is no such file)"), "{missing}");
     }
 }
+
+#[test]
+fn a_fresh_volume_counts_as_empty_and_a_used_one_does_not() {
+    for volume in SUBDIRECTORIES {
+        let dir = tempfile::tempdir().unwrap();
+        files::make_dir(&dir.path().join(volume).join("lost+found")).unwrap();
+        assert_eq!(inspect(dir.path(), OURS, N1).unwrap(), Standing::RejoinOnly);
+        grant_permit(dir.path(), OURS, N1).unwrap();
+        assert_eq!(inspect(dir.path(), OURS, N1).unwrap(), Standing::MayFound);
+        files::create(&dir.path().join(volume).join("old"), b"", files::PUBLIC).unwrap();
+        assert!(matches!(inspect(dir.path(), OURS, N1), Err(IdentityError::Foreign { .. })), "{volume}");
+    }
+}

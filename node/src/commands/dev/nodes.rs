@@ -26,6 +26,7 @@ use crate::{
     config::{Config, Override},
     files,
     identity::{IDENTITY, founding::Founding},
+    logging,
     node::Node,
     signals::Leave,
     world::{SystemClock, SystemEntropy},
@@ -49,7 +50,7 @@ pub fn found_once(args: &DevArgs) -> Result<Secrets, String> {
     let failed = |error: std::io::Error| format!("{} cannot be used: {error}.", path.display());
     if let Some(text) = files::read(&path).map_err(failed)? {
         if let Some(sentence) = other_cells(args) {
-            eprintln!("{sentence}");
+            logging::print_error(&sentence);
         }
         return serde_json::from_slice(&text).map_err(|e| {
             format!("{} is damaged ({e}); move {} away to begin anew.", path.display(), args.data.display())
@@ -62,7 +63,7 @@ pub fn found_once(args: &DevArgs) -> Result<Secrets, String> {
         ));
     }
     let dir = args.data.join("cluster");
-    if files::list(&dir).map_err(failed)?.is_some_and(|names| !names.is_empty()) {
+    if !files::is_unused(&dir).map_err(failed)? {
         return Err(format!(
             "{} was made by a first start that did not finish; remove {} to begin anew.",
             dir.display(),
@@ -283,7 +284,7 @@ async fn live(config: Config, leave: Leave, started: oneshot::Sender<(SocketAddr
         quiet = Some(tracing::subscriber::set_default(NoSubscriber::default()));
     };
     node.run(asked).await.map_err(|reason| {
-        eprintln!("Node {id} may not go on: {reason}. The others do.");
+        logging::print_error(&format!("Node {id} may not go on: {reason}. The others do."));
         reason
     })
 }

@@ -198,3 +198,32 @@ fn what_cannot_be_is_refused_before_anything_is_written() {
     let file = make(&args(&dir.join("ca.key"), ""), NOW, &SystemEntropy).unwrap_err();
     assert!(file.contains("cannot be written"), "{file}");
 }
+
+#[test]
+fn hosts_that_the_listen_address_cannot_serve_are_refused_or_reported() {
+    // `Ok` holds whether there is a warning, and `Err` the advice.
+    for (flags, expected) in [
+        ("--host ::1", Ok(false)),
+        ("--host fd00::{node} --listen ::", Ok(false)),
+        ("--host 10.0.0.{node} --listen ::", Ok(false)),
+        ("--host 10.0.0.{node}", Ok(true)),
+        ("--host fd00::1 --nodes 1", Ok(true)),
+        ("--host fd00::{node}", Err("use --listen ::.")),
+        ("--host ::1 --listen 0.0.0.0", Err("use --listen ::.")),
+        ("--listen ::1", Err("use --listen 0.0.0.0.")),
+    ] {
+        let home = tempfile::tempdir().unwrap();
+        let args = args(&home.path().join("cluster"), flags);
+        let made = make(&args, NOW, &SystemEntropy);
+        let found = made.as_ref().map(|_| listen_warning(&args).is_some());
+        assert_eq!(found.map_err(|error| error.rsplit("; ").next().unwrap()), expected, "{flags}");
+        assert_eq!(args.dir.exists(), expected.is_ok(), "{flags}");
+    }
+}
+
+#[test]
+fn a_fresh_volume_is_an_empty_directory() {
+    let volume = tempfile::tempdir().unwrap();
+    files::make_dir(&volume.path().join("lost+found")).unwrap();
+    make(&args(volume.path(), "--nodes 1"), NOW, &SystemEntropy).unwrap();
+}
