@@ -1,15 +1,22 @@
 //! The program as people start it: what it says and how it ends. One real node, real signals.
 #![expect(clippy::disallowed_methods, reason = "real processes are given real time")]
 
+#[path = "program/operation.rs"]
+mod operation;
+#[path = "program/pages.rs"]
+mod pages;
+#[path = "program/tutorials.rs"]
+mod tutorials;
+
 use std::{
     io::{BufRead, BufReader},
-    net::{TcpListener, UdpSocket},
     path::{Path, PathBuf},
     process::{Child, Command, Output, Stdio},
     time::{Duration, Instant},
 };
 
 use rustix::process::{Pid, Signal, kill_process};
+use stakehold::harness::Ports;
 
 const LONG: Duration = Duration::from_secs(60);
 
@@ -29,21 +36,18 @@ fn sentence(output: &Output) -> (i32, String) {
     (output.status.code().expect("it ended by itself"), text.trim_end().lines().last().unwrap_or_default().to_string())
 }
 
-fn free() -> (u16, u16) {
-    let (tcp, udp) = (TcpListener::bind("127.0.0.1:0").unwrap(), UdpSocket::bind("127.0.0.1:0").unwrap());
-    (tcp.local_addr().unwrap().port(), udp.local_addr().unwrap().port())
-}
-
 struct Home {
     directory: tempfile::TempDir,
     http: u16,
     quic: u16,
+    ports: Ports,
 }
 
 impl Home {
     fn found() -> Self {
-        let (directory, (http, quic)) = (tempfile::tempdir().unwrap(), free());
-        let home = Self { directory, http, quic };
+        let (directory, ports) = (tempfile::tempdir().unwrap(), Ports::reserve().unwrap());
+        let (http, quic) = (ports.address(0).port(), ports.address(1).port());
+        let home = Self { directory, http, quic, ports };
         let dir = home.dir();
         let (http, quic) = (http.to_string(), quic.to_string());
         let flags = ["--nodes", "1", "--cells", "2", "--http-port", &http, "--quic-port", &quic, "--json"];
@@ -64,12 +68,21 @@ impl Home {
         format!("http://127.0.0.1:{}", self.http)
     }
 
-    fn start(&self) -> Running {
+    fn serve(&self) -> Command {
         let mut command = stakehold(&["serve", "--config", &self.config()]);
-        let child = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
-        let running = Running(child);
+        command.stderr(Stdio::piped());
+        command
+    }
+
+    fn start(&self) -> Running {
+        self.start_with(&mut self.serve())
+    }
+
+    fn start_with(&self, command: &mut Command) -> Running {
+        let mut running = Running(command.stdout(Stdio::null()).spawn().unwrap());
         let since = Instant::now();
         while !run(&["health", "--url", &self.url()]).status.success() {
+            assert_eq!(running.0.try_wait().unwrap(), None, "the node has exited");
             assert!(since.elapsed() < LONG, "not ready");
         }
         running
@@ -139,7 +152,7 @@ fn a_node_serves_drains_on_sigterm_and_goes_on_where_it_was() {
         home.http
     );
     assert_eq!(taken, (1, says));
-    let http = format!("127.0.0.1:{}", free().0);
+    let http = home.ports.address(2).to_string();
     let taken = home.refused(&["--data", &other, "--listen-http", &http]);
     let says = format!(
         "The UDP address 127.0.0.1:{} is taken; stop the process that uses it or set `listen.quic` to another.",
@@ -187,12 +200,18 @@ fn a_wrong_command_line_is_an_object_for_whoever_asks_for_json() {
 }
 
 #[test]
-fn output_that_nobody_reads_is_no_failure_and_a_full_disk_is_one() {
+fn output_that_nobody_reads_is_no_failure() {
     let generate = ["replay", "--generate", "7"];
     let mut child = stakehold(&generate).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     drop(child.stdout.take());
     let unread = child.wait_with_output().unwrap();
     assert!(unread.status.success() && unread.stderr.is_empty(), "{unread:?}");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn output_to_a_full_disk_is_a_failure() {
+    let generate = ["replay", "--generate", "7"];
     let directory = tempfile::tempdir().unwrap();
     let founded = directory.path().join("cluster").display().to_string();
     let to_a_full_disk = |args: &[&str]| {
@@ -225,6 +244,8 @@ fn what_is_wrong_is_said_in_one_sentence_and_changes_nothing() {
         (&["--log-fromat", "json"], 2, ""),
     ];
     for (further, code, says) in cases {
+        let (ended, said) = home.refused(&[*further, &["--check"]].concat());
+        assert!(ended == *code && said.contains(says), "--check {further:?}: {ended} {said}");
         let (ended, said) = home.refused(further);
         assert!(ended == *code && said.contains(says), "{further:?}: {ended} {said}");
         assert!(!said.contains("panicked"), "{said}");
