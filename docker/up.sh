@@ -11,7 +11,7 @@
 #   STAKEHOLD_HOME       where the program and cluster/ are kept             this directory
 #   STAKEHOLD_HTTP_PORT  loopback port of the first node, the others follow  8081
 #   STAKEHOLD_QUIC_PORT  the same, UDP                                       9081
-#   STAKEHOLD_PROFILE    Cargo's profile                                     release
+#   STAKEHOLD_PROFILE    Cargo's profile                                     dist
 #   STAKEHOLD_PROGRAM    a statically linked program to use, not built
 #   STAKEHOLD_START      how: `docker compose`, `docker-compose` or plain `docker`; the first there is
 set -eu
@@ -23,7 +23,7 @@ mkdir -p "$home"
 home=$(cd "$home" && pwd)
 http=${STAKEHOLD_HTTP_PORT:-8081}
 quic=${STAKEHOLD_QUIC_PORT:-9081}
-profile=${STAKEHOLD_PROFILE:-release}
+profile=${STAKEHOLD_PROFILE:-dist}
 start=${STAKEHOLD_START:-}
 if [ -z "$start" ]; then
     if docker compose version >/dev/null 2>&1; then start="docker compose"

@@ -1,7 +1,7 @@
 //! How many frames a second the mesh carries: 200 bytes there and back between two nodes, each on
 //! a thread of its own, over loopback with mutual TLS.
 //!
-//! `cargo run --release --example mesh_bench [seconds per figure]`
+//! `cargo run --profile dist --example mesh_bench [seconds per figure]`
 #![expect(clippy::disallowed_methods, reason = "a measurement takes real time")]
 
 use std::{

@@ -4,7 +4,7 @@
 //! function call, entries are empty and apply to nothing, and there are no heartbeats. Followers do not even hear of a
 //! commit until the next entry. One entry is under way at a time, as in a cell with few bets.
 //!
-//! `cargo run --release -p stakehold-raft --features spike --example floor`
+//! `cargo run --profile dist -p stakehold-raft --features spike --example floor`
 
 #![expect(clippy::disallowed_methods, reason = "it measures the real world, beside the seam")]
 

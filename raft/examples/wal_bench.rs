@@ -1,5 +1,5 @@
 //! How many entries a second the log makes durable, with 1, 64 and 1024 in flight, on a real
-//! directory: `cargo run --release -p stakehold-raft --example wal_bench -- DIRECTORY`.
+//! directory: `cargo run --profile dist -p stakehold-raft --example wal_bench -- DIRECTORY`.
 //! The directory should be new, and lie on the disk that is meant.
 
 #![expect(clippy::disallowed_methods, reason = "a measurement takes real time")]

@@ -2,7 +2,7 @@
 //! files; clients in closed loops; an operation is a commit in one cell, a message by its outbox, a
 //! commit in another cell, and an acknowledgement that trims the outbox.
 //!
-//! `cargo run --release -p stakehold-raft --features spike --example spike [-- --groups 1,16 --clients 8,64 --secs 5]`
+//! `cargo run --profile dist -p stakehold-raft --features spike --example spike [-- --groups 1,16 --clients 8,64 --secs 5]`
 //!
 //! `--dir` says where the logs are (a memory file system shows what is left without the disk's
 //! waits); a row with 0 clients shows what idle groups cost, in microseconds of CPU a second.

@@ -161,9 +161,10 @@ impl Client {
 struct Figures([f64; 6]);
 
 fn figures(host: &Host<Empty>) -> Figures {
-    let stat = std::fs::read_to_string("/proc/self/stat").expect("Linux");
+    // Without /proc the CPU figures are NaN.
+    let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
     let fields: Vec<&str> = stat.rsplit(") ").next().expect("fields").split_whitespace().collect();
-    let ticks: f64 = fields[11].parse::<f64>().expect("utime") + fields[12].parse::<f64>().expect("stime");
+    let ticks: f64 = [11, 12].iter().map(|at| fields.get(*at).and_then(|n| n.parse().ok()).unwrap_or(f64::NAN)).sum();
     let status = host.status();
     let led: Vec<_> = host.cells().filter(|group| group.is_leader()).collect();
     let entries: u64 = led.iter().map(|group| group.status().applied).sum();

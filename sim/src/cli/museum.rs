@@ -29,6 +29,9 @@ pub struct MuseumArgs {
     /// Only this mistake.
     #[arg(long)]
     bug: Option<String>,
+    /// Only the mistakes that show without a cluster: those of the disk and core levels.
+    #[arg(long, conflicts_with_all = ["bug", "note"])]
+    quick: bool,
     /// Lists the mistakes and who must find them.
     #[arg(long)]
     list: bool,
@@ -68,17 +71,17 @@ pub fn museum(args: &MuseumArgs) -> Result<u8> {
         return Ok(OK);
     }
     let exhibits = match &args.bug {
-        Some(name) => std::slice::from_ref(exhibit(name)?),
-        None => &EXHIBITS,
+        Some(name) => vec![exhibit(name)?],
+        None => EXHIBITS.iter().filter(|exhibit| !args.quick || exhibit.level <= Level::Core).collect(),
     };
     if !args.seek && args.without.is_none() {
-        return all(exhibits, args);
+        return all(&exhibits, args);
     }
     // The machine's own assertions are among what finds a mistake: what they print is not news here.
     std::panic::set_hook(Box::new(|_| ()));
     match args.without {
-        Some(seed) => control(&exhibits[0], seed),
-        None => seek(&exhibits[0], args.seeds),
+        Some(seed) => control(exhibits[0], seed),
+        None => seek(exhibits[0], args.seeds),
     }
 }
 
@@ -146,7 +149,7 @@ enum Look {
 }
 
 /// Every mistake in a process of its own, and then each run without one that they have to be told from.
-fn all(exhibits: &'static [Exhibit], args: &MuseumArgs) -> Result<u8> {
+fn all(exhibits: &[&'static Exhibit], args: &MuseumArgs) -> Result<u8> {
     // Whoever is in the wrong directory hears it now, and not when all is over.
     let list = args.note.then(corpus::dir).transpose()?.map(|dir| dir.join(SEEDS));
     let mut pool = Pool::new(args.jobs);
