@@ -4,7 +4,10 @@
 //! Amounts are integers in minor units, prices are odds in hundredths, times are milliseconds
 //! since the Unix epoch.
 
-use std::fmt::{self, Write as _};
+use std::{
+    collections::BTreeMap,
+    fmt::{self, Write as _},
+};
 
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
@@ -13,6 +16,7 @@ use stakehold_raft::CellId;
 use crate::domain::{
     command::OrderKey,
     ledger::Checkpoint,
+    options::{MarketOptions, NonRunners},
     types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, OrderView,
         Persistence, Reference, Refusal, RunnerId, Side,
@@ -193,6 +197,13 @@ pub enum Request {
         after: Option<AccountId>,
         limit: u32,
     },
+
+    /// The successor of [`Request::CreateMarket`]. Naming an option needs format 11.
+    CreateMarketWith {
+        definition: Box<MarketDefinition>,
+        options: MarketOptions,
+        reference: Reference,
+    },
 }
 
 /// Which of an account's orders.
@@ -210,6 +221,16 @@ impl OrdersPage {
 }
 
 impl Request {
+    /// Creates a market. Without options it is the variant that nodes of every release know.
+    pub fn create_market(definition: MarketDefinition, options: MarketOptions, reference: Reference) -> Self {
+        let definition = Box::new(definition);
+        if options == MarketOptions::default() {
+            Self::CreateMarket { definition, reference }
+        } else {
+            Self::CreateMarketWith { definition, options, reference }
+        }
+    }
+
     /// What names the first of the orders that it places, or the new price that it gives to one.
     pub fn first_order(&self) -> Option<OrderKey> {
         match self {
@@ -288,6 +309,16 @@ pub enum Response {
     Status(Box<ClusterStatus>),
     Audit(Box<AuditView>),
     Accounts(Vec<AccountSummary>),
+}
+
+/// Facts about a [`Response`] for which its types, whose encoding is fixed, have no field.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Details {
+    /// Of a [`Response::Market`].
+    pub non_runners: NonRunners,
+    /// For each order that was placed or replaced, the account's own resting orders that it cancelled instead of
+    /// matching them, if any: the first [`SELF_CANCELS_MAX`](crate::domain::market::SELF_CANCELS_MAX).
+    pub self_cancelled: BTreeMap<OrderId, Vec<OrderId>>,
 }
 
 /// Why a call got no answer of the exchange, or a refusal.

@@ -136,7 +136,9 @@ impl Fake {
             Request::Withdraw { .. } => Err(ApiError::Refused(Refusal::InsufficientFunds)),
             Request::Statement { .. } => Ok(Response::Statement { lines: vec![statement_line()] }),
             Request::Heartbeat { .. } => Ok(Response::Done),
-            Request::CreateMarket { .. } => Ok(Response::Market(Box::new(market_view()))),
+            Request::CreateMarket { .. } | Request::CreateMarketWith { .. } => {
+                Ok(Response::Market(Box::new(market_view())))
+            }
             Request::ListMarkets => Ok(Response::Markets(vec![market_view().summary])),
             Request::GetMarket { market }
             | Request::TurnInPlay { market, .. }

@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
-use futures::{FutureExt, StreamExt, future::BoxFuture, stream};
+use futures::{FutureExt, StreamExt, TryFutureExt, future::BoxFuture, stream};
 use stakehold_actors::{
-    api::{ApiError, Call, Principal, Response},
+    api::{ApiError, Call, Details, Principal, Response},
     domain::types::MarketId,
     shell::{Exchange, FeedEvent},
 };
@@ -18,8 +18,12 @@ pub struct Gateway(pub Arc<Exchange>);
 
 impl Backend for Gateway {
     fn call(&self, call: Call) -> BoxFuture<'static, Result<Response, ApiError>> {
+        self.call_detailed(call).map_ok(|(response, _)| response).boxed()
+    }
+
+    fn call_detailed(&self, call: Call) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
         let exchange = self.0.clone();
-        async move { exchange.call(call).await }.boxed()
+        async move { exchange.call_detailed(call).await }.boxed()
     }
 
     fn feed(&self, market: MarketId) -> BoxFuture<'static, Result<MarketFeed, ApiError>> {

@@ -79,7 +79,7 @@ impl Kernel {
             }
             pause().await;
         }
-        while !self.host.cells().all(|group| group.status().applied > 0) {
+        while !self.host.cells().all(|group| group.status().applied > 0) || self.exchange.awaits_founding_format() {
             pause().await;
         }
     }

@@ -119,7 +119,11 @@ impl Node {
             fate: Arc::new(fate),
         };
         let found = data.standing() == Standing::Founding;
-        let limits = ExchangeLimits { final_after_ms: config.final_after_ms, ..ExchangeLimits::default() };
+        let limits = ExchangeLimits {
+            final_after_ms: config.final_after_ms,
+            default_non_runners: config.default_non_runners,
+            ..ExchangeLimits::default()
+        };
         let cell = |id, cells| Cell::new(id, cells).for_clients();
         let (kernel, inbound) = Kernel::start(world, host_config(&config, &founding, found), limits, cell).await?;
         mesh.start(founding.peers(config.node, &config.peers), inbound)?;
@@ -236,6 +240,7 @@ fn host_config(config: &Config, founding: &Founding, found: bool) -> HostConfig 
     host.replicas = usize::from(founding.replicas);
     host.found = found;
     host.format = config.format;
+    host.found_in_newest_format = true;
     // Of every format there are programs that cannot read what was carried forward.
     host.carry_forward = !config.format_held;
     host.identity = founding.cluster.bytes();

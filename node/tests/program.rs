@@ -1,6 +1,8 @@
 //! The program as people start it: what it says and how it ends. One real node, real signals.
 #![expect(clippy::disallowed_methods, reason = "real processes are given real time")]
 
+#[path = "program/markets.rs"]
+mod markets;
 #[path = "program/operation.rs"]
 mod operation;
 #[path = "program/pages.rs"]

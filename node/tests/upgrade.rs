@@ -96,3 +96,16 @@ async fn a_cluster_is_upgraded_node_by_node_and_does_not_go_back() {
     cluster.wait_ready(0).await.unwrap_or_else(|error| panic!("{error}"));
     assert_eq!((formats(&cluster, 0), named(&cluster).await), (vec![newest; 2], Ok(())));
 }
+
+#[tokio::test]
+async fn a_new_cluster_has_its_format_as_soon_as_it_is_ready() {
+    let program = Path::new(env!("CARGO_BIN_EXE_stakehold"));
+    for (nodes, settings, format) in
+        [(1, &[][..], format::NEWEST), (3, &[], format::NEWEST), (3, &[("FORMAT", "10")], 10)]
+    {
+        let cluster = Cluster::start_with_cells(program, nodes, Some(2), settings).await.unwrap();
+        for node in 0..nodes {
+            assert_eq!(formats(&cluster, node), vec![format.to_string(); 2], "node {node} of {nodes}");
+        }
+    }
+}

@@ -3,7 +3,7 @@
 //! machine's business, what its log id and membership mean is the Raft adapter's.
 //!
 //! ```text
-//! snap/<group>-<index>-<term>.snap, all integers little-endian:
+//! snapshots/<group>-<index>-<term>.snap, all integers little-endian:
 //!  0 magic "STAKESNP"       16 index u64          72 length of the log id u32
 //!  8 version u16            24 term u64           76 length of the membership u32
 //! 10 group u16              32 body length u64    80 log id | membership | zeros

@@ -7,7 +7,8 @@
 //!
 //! What lives in the modules: [`turn`] the one way money moves; `accounts`, `fund`, `heartbeat` a
 //! wallet's commands; `orders`, `cancel`, `life`, `settle`, `past` a market's; `markets` where one is found;
-//! `answers` what was said before; `audit` the cut; `snapshot` the bytes; `prefetch` what the next bets will need.
+//! `answers` what was said before, and `refusals` for how long;
+//! `audit` the cut; `snapshot` the bytes; `prefetch` what the next bets will need.
 //!
 //! What must never be here: a clock, I/O, a panic that input can reach. The assertions at the end of
 //! every apply guard money (invariant I1): one that fails halts this replica of the cell.
@@ -23,6 +24,7 @@ mod markets;
 mod orders;
 mod past;
 mod prefetch;
+mod refusals;
 mod settle;
 mod snapshot;
 mod turn;
@@ -53,6 +55,7 @@ use super::{
     interruptions::{Interruption, Interruptions},
     ledger::{Checkpoint, Journal, Posting, Totals},
     market::{Changes, Market},
+    options::{MarketOptions, NonRunners},
     references::References,
     statement::{Filing, STATEMENT_LINES, Tree},
     types::{AccountId, EventId, MarketId, OrderId, Refusal},
@@ -111,6 +114,8 @@ struct Slot {
     market: Arc<Market>,
     funding: Arc<Funding>,
     answers: Arc<References>,
+    /// By order, the orders that self-trade prevention cancelled for it. Forgotten with the answers.
+    self_cancelled: Arc<BTreeMap<OrderId, Vec<OrderId>>>,
     past: Past,
 }
 
@@ -227,14 +232,19 @@ impl Cell {
             Command::CreateAccount { account, name } => self.create_account(account, &name),
             Command::Deposit { account, amount, reference } => self.deposit(turn, account, amount, &reference),
             Command::Withdraw { account, amount, reference } => self.withdraw(turn, account, amount, &reference),
-            Command::SetCap { account, cap, reference } => self.set_cap(account, cap, &reference),
+            Command::SetCap { account, cap, reference } => self.set_cap(turn, account, cap, &reference),
             Command::SetDiscount { account, discount_bp, reference } => {
-                self.set_discount(account, discount_bp, &reference)
+                self.set_discount(turn, account, discount_bp, &reference)
             }
             Command::Fund(fund) => self.fund(turn, fund),
             Command::Heartbeat { account, timeout_ms } => self.heartbeat(turn, account, timeout_ms),
             Command::CancelEverywhere { account } => self.cancel_everywhere(turn, account),
-            Command::CreateMarket { definition, reference } => self.create_market(turn, *definition, &reference),
+            Command::CreateMarket { definition, reference } => {
+                self.create_market(turn, *definition, &MarketOptions::default(), NonRunners::Uncovered, &reference)
+            }
+            Command::CreateMarketWith { definition, options, default_non_runners, reference } => {
+                self.create_market(turn, *definition, &options, default_non_runners, &reference)
+            }
             Command::Open { market } => self.open(turn, market),
             Command::Suspend { market } => self.suspend(turn, market),
             Command::TurnInPlay { market, bet_delay_s } => self.turn_in_play(turn, market, bet_delay_s),
@@ -377,6 +387,7 @@ impl Machine for Cell {
                 }
                 Deadline::Settlement(market) => cell.settlement_step(turn, market),
                 Deadline::Filing(market) => cell.file_orders(turn, market),
+                Deadline::Refusals(market, account) => cell.evict_refusals(turn, market, account),
             });
         }
     }

@@ -12,6 +12,7 @@ use stakehold_raft::{CellId, machine::Stamp};
 use super::{
     content::content,
     ledger::{Checkpoint, Posting, Totals},
+    options::{MarketOptions, NonRunners},
     types::{
         AccountId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderRequest, OrderView, Persistence,
         Reference, Refusal, RunnerId,
@@ -211,6 +212,15 @@ pub enum Command {
     /// From here on the cell has this format, if its own is older: see [`super::format`].
     Raise {
         format: u16,
+    },
+
+    /// The successor of [`Command::CreateMarket`], [from format 11 on](super::format::MARKET_OPTIONS).
+    CreateMarketWith {
+        definition: Box<MarketDefinition>,
+        options: MarketOptions,
+        /// The leader's setting. A retry under another leader may carry another value and is still the same call.
+        default_non_runners: NonRunners,
+        reference: Reference,
     },
 }
 

@@ -24,6 +24,8 @@ pub enum Deadline {
     Settlement(MarketId),
     /// The next orders of a market that is final are filed.
     Filing(MarketId),
+    /// The account's oldest refusals in a market, or those of its wallet, are evicted.
+    Refusals(Option<MarketId>, AccountId),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -36,8 +36,7 @@ pub const ORDERS_ARE_FILED: u16 = 4;
 /// An order that was placed post-only stays so when it is moved to another price.
 pub const STAYS_POST_ONLY: u16 = 5;
 
-/// A lay is judged at what it takes, too, and not only at its limit; and no order gets a price at which nobody could
-/// place one of its size, unless fills have left it so small.
+/// A lay is judged at what it takes, too, and not only at its limit; so is one that moves to another price.
 pub const NO_GAIN_BY_ROUNDING: u16 = 6;
 
 /// What a reduction leaves of a lay is judged so, too; and the layer's own backs, which are cancelled and not taken, do
@@ -61,5 +60,17 @@ pub const WALLET_TELLS_ITS_MEANS: u16 = 9;
 /// A cell remembers when its markets last changed and accounts had all cancelled, for orders that outlast a leader.
 pub const DATES_INTERRUPTIONS: u16 = 10;
 
+/// A market can be created with [options](super::options).
+pub const MARKET_OPTIONS: u16 = 11;
+
+/// In a market with several winners, a non-runner reduces the winnings instead of the whole price.
+pub const PLACE_REDUCTION: u16 = 11;
+
+/// An account's older refusals are evicted.
+pub const BOUNDED_REFUSALS: u16 = 11;
+
+/// A cell remembers which orders self-trade prevention cancelled for each order.
+pub const SELF_CANCELS: u16 = 11;
+
 /// The newest that this program knows.
-pub const NEWEST: u16 = 10;
+pub const NEWEST: u16 = 11;

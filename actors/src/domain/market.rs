@@ -13,6 +13,8 @@
 //! exposure, so the only way to need money is to place an order or to have a runner removed; the
 //! assertions that say so stay on in release, because they guard money.
 //!
+//! In a [covered](NonRunners::Covered) market "exposure" means the reserve throughout, for caps too.
+//!
 //! What never lives here: wallets, debts, references and their verdicts, deadlines, bet delays:
 //! all of those are the cell's.
 
@@ -25,6 +27,7 @@ mod forecast;
 mod life;
 mod limits;
 mod lookups;
+mod margin;
 mod matching;
 mod orders;
 mod place;
@@ -52,13 +55,13 @@ use self::{
 pub use self::{
     changes::{Changes, MarketAccount, PlaceError, Posting},
     forecast::Forecast,
-    limits::{BET_DELAY_MAX_S, RUNNERS_MAX, VOLUME_MAX},
+    limits::{BET_DELAY_MAX_S, RUNNERS_MAX, SELF_CANCELS_MAX, VOLUME_MAX},
     place::ReplaceRequest,
     prefetch::PREFETCH_DEPTH,
 };
 use super::{
     book::OrderNo,
-    position::Outcomes,
+    options::NonRunners,
     types::{AccountId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, Refusal, RunnerId},
 };
 
@@ -86,6 +89,9 @@ pub struct Market {
     settlement: Settlement,
     #[serde(skip)]
     lookups: Lookups,
+    /// The cell's snapshot stores it behind the market, whose encoding is fixed.
+    #[serde(skip)]
+    non_runners: NonRunners,
 }
 
 /// The same fields in the same order, to be read before the lookups are made.
@@ -109,6 +115,8 @@ struct Written {
     settlement: Settlement,
     #[serde(skip)]
     lookups: Lookups,
+    #[serde(skip)]
+    non_runners: NonRunners,
 }
 
 impl<'de> Deserialize<'de> for Market {
@@ -157,6 +165,7 @@ impl Market {
             resting: Minor::ZERO,
             settlement: Settlement::default(),
             lookups: Lookups::default(),
+            non_runners: NonRunners::default(),
             definition,
         })
     }
@@ -213,17 +222,5 @@ impl Market {
     /// An order, and those that its account had before it.
     fn orders_back_from(&self, order: Option<OrderNo>) -> impl Iterator<Item = OrderNo> {
         std::iter::successors(order, |&number| self.order_ref(number).earlier)
-    }
-
-    fn outcomes(&self) -> Outcomes {
-        Outcomes {
-            live: usize::from(self.live),
-            winners: usize::from(self.definition.winners),
-            complete: self.definition.complete,
-        }
-    }
-
-    fn exposure_of(&self, account: &Account) -> Minor {
-        self.outcomes().exposure(account.positions.iter().map(|(_, position)| position))
     }
 }

@@ -6,6 +6,7 @@
 //!   [`filed_orders`] what stays of a market, [`funding`] a market's side of the money protocol, [`references`] what
 //!   was answered, [`content`] whether a call is the same as before, [`deadlines`] what comes due, `interruptions`
 //!   what has lately ended orders on their way, [`ledger`] the books.
+//! - [`options`]: how a market treats non-runners; `reserve`: the margin that covers them.
 //! - [`format`](mod@format): how what is written and done may change while a cluster is upgraded.
 //! - [`buckets`]: the copy-on-write map under wallets; `index`: how answers and a market's accounts are found;
 //!   [`packed`]: what is seldom read, as bytes; `entered`: a set that is often added to, and read once; `prefetch`:
@@ -29,10 +30,12 @@ mod interruptions;
 pub mod ladder;
 pub mod ledger;
 pub mod market;
+pub mod options;
 pub mod packed;
 pub mod position;
 mod prefetch;
 pub mod references;
+mod reserve;
 pub mod settlement;
 pub mod statement;
 pub mod types;

@@ -1,21 +1,24 @@
 //! What was answered under each reference, so that the same call has one effect and one answer,
 //! however often it is sent (invariant I4).
 //!
-//! Refusals are remembered like acceptances. What is not a verdict (busy, no leader, needs funds)
+//! An account's [`Refusals`] are bounded from format 11 on; all other verdicts stay. What is not a verdict (busy, no leader, needs funds)
 //! never comes here. Records are compact: what the retry itself says is not stored again.
 //!
 //! They are more than anything else a cell holds, come in no order and never change: they are kept as a list
 //! that only grows ([`List`]), and found by an index ([`Index`]).
 
 mod list;
+mod refusals;
 
 use std::{collections::BTreeMap, iter};
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::{mistake, reached};
+use stakehold_raft::{machine::Stamp, mistake, reached};
 use xxhash_rust::xxh3::xxh3_128;
 
 use self::list::List;
+pub use self::refusals::REFUSALS_KEPT;
+pub(crate) use self::refusals::{Refusals, Refused};
 use super::{
     buckets::{Buckets, Keyed},
     command::Instruction,
@@ -62,6 +65,20 @@ impl Key {
 
     pub fn operator(reference: &Reference) -> Self {
         Self::wallet(Self::OPERATOR, reference)
+    }
+
+    /// The key of the first order in the instruction's call.
+    pub(crate) fn call(instruction: &Instruction) -> Self {
+        Self::of_order(instruction.account(), instruction.market(), instruction.reference().0, 0)
+    }
+
+    pub(crate) fn account(self) -> AccountId {
+        self.account
+    }
+
+    /// Of a [call's key](Self::call): the key that records that a later order of the call was accepted.
+    fn acceptance_marker(self) -> Self {
+        Self { hash: !self.hash, ..self }
     }
 }
 
@@ -170,42 +187,76 @@ pub enum Known {
 pub struct References {
     list: List,
     index: Index<Key>,
+    /// Not part of [`chunks`](Self::chunks): the snapshot stores them separately.
+    pub(crate) refusals: Refusals,
 }
 
 impl References {
     pub fn known(&self, key: Key, content: u64) -> Known {
-        judged(self.number(&key).map(|number| self.list.record(number)), content)
+        judged(self.record(key), content)
     }
 
     /// A verdict that was given in advance is the first call's that comes, and no other's.
     pub fn bind(&mut self, key: Key, content: u64) {
-        if let Some(number) = self.in_advance(key) {
+        if self.is_in_advance(key) {
             reached!("cancel.tombstone_met");
-            self.list.bind(number, content);
+            match self.number(&key) {
+                Some(number) => self.list.bind(number, content),
+                None => self.refusals.set_content(key, content),
+            }
         }
     }
 
-    /// The answer's number, if its call has not come yet.
-    fn in_advance(&self, key: Key) -> Option<u32> {
-        let in_advance = |number: &u32| self.list.content(*number) == ANY_CONTENT;
-        self.number(&key).filter(in_advance).filter(|_| !mistake!("cancel.tombstone_takes_any_content"))
-    }
-
+    /// Whether there is a verdict whose call has not come yet.
     pub fn is_in_advance(&self, key: Key) -> bool {
-        self.in_advance(key).is_some()
+        self.record(key).is_some_and(|record| record.content == ANY_CONTENT)
+            && !mistake!("cancel.tombstone_takes_any_content")
     }
 
     /// Whatever was answered under the key, for calls that know only the reference.
     pub fn verdict(&self, key: Key) -> Option<Stored> {
-        self.number(&key).map(|number| self.list.record(number).verdict)
+        self.record(key).map(|record| record.verdict)
     }
 
     /// # Panics
     /// When there already is a verdict: it would be the second effect of one reference.
     pub fn remember(&mut self, key: Key, content: u64, verdict: &Stored) {
-        assert!(self.number(&key).is_none(), "I4: a second verdict under one reference");
+        assert!(self.record(key).is_none(), "I4: a second verdict under one reference");
         let number = self.list.push(&key, content, verdict);
         self.index.insert(key, number);
+    }
+
+    /// As [`remember`](Self::remember), for a refusal that may be evicted.
+    pub(crate) fn remember_refusal(&mut self, refused: Refused) {
+        assert!(self.record(refused.key).is_none(), "I4: a second verdict under one reference");
+        self.refusals.push(refused);
+    }
+
+    /// Records that the call has an accepted order, so that its refusals are never forgotten.
+    pub(crate) fn pin_call(&mut self, call: Key) {
+        if !self.is_pinned(call) {
+            self.remember(call.acceptance_marker(), ANY_CONTENT, &Stored::Done);
+        }
+    }
+
+    /// A call whose first order was accepted needs no marker.
+    fn is_pinned(&self, call: Key) -> bool {
+        self.verdict(call).is_some_and(|first| first.order_id().is_some())
+            || self.number(&call.acceptance_marker()).is_some()
+    }
+
+    /// Evicts up to `limit` of the account's refusals. Those of pinned calls move to the permanent list.
+    pub(crate) fn evict_refusals(&mut self, account: AccountId, now: Stamp, limit: usize) {
+        for _ in 0..limit {
+            let Some(refused) = self.refusals.pop(account, now) else { return };
+            if self.is_pinned(refused.call) {
+                self.remember(refused.key, refused.content, &Stored::Refused(refused.refusal));
+            }
+        }
+    }
+
+    fn record(&self, key: Key) -> Option<Record> {
+        self.number(&key).map(|number| self.list.record(number)).or_else(|| self.refusals.get(key))
     }
 
     fn number(&self, key: &Key) -> Option<u32> {
@@ -221,7 +272,7 @@ impl References {
     }
 
     pub fn count(&self) -> u64 {
-        self.list.len() as u64
+        self.list.len() as u64 + self.refusals.count()
     }
 
     /// The same answers as if they had come in the order of their keys.
@@ -236,7 +287,7 @@ impl References {
 
     /// As bytes: how many, and then each, in their order.
     pub fn chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
-        let count = postcard::to_stdvec(&self.count()).expect("plain data");
+        let count = postcard::to_stdvec(&(self.list.len() as u64)).expect("plain data");
         iter::once(count).chain(self.list.pages())
     }
 

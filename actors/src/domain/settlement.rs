@@ -119,10 +119,18 @@ pub fn commission(net: Minor, rate: u32, discount: u32) -> Minor {
 /// A fill's price (hundredths) after a runner with this factor is gone: rounded half up to a
 /// hundredth, never below 1.01.
 pub fn reduced_price(price: u32, factor: u32) -> u32 {
+    less_factor(price, factor).max(LOWEST_PRICE)
+}
+
+/// As [`reduced_price`], in a market with several winners: the factor comes off the winnings only.
+pub fn reduced_place_price(price: u32, factor: u32) -> u32 {
+    (100 + less_factor(price.saturating_sub(100), factor)).max(LOWEST_PRICE)
+}
+
+fn less_factor(price: u32, factor: u32) -> u32 {
     assert!(factor < WHOLE_FACTOR, "a factor is below 100 %");
     let (price, kept, whole) = (u64::from(price), u64::from(WHOLE_FACTOR - factor), u64::from(WHOLE_FACTOR));
-    let reduced = (price * kept + whole / 2) / whole;
-    (reduced as u32).max(LOWEST_PRICE)
+    ((price * kept + whole / 2) / whole) as u32
 }
 
 #[cfg(test)]

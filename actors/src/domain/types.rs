@@ -10,7 +10,7 @@ use serde::{
 use smol_str::SmolStr;
 
 /// Money: an integer count of the currency's minor unit (pence, cents). Overflow is a bug, because
-/// every amount that comes in is bounded by [`Minor::MAX_AMOUNT`]: release builds check for it too.
+/// every amount that comes in is bounded by [`Minor::MAX_AMOUNT`]: every build profile checks for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Minor(pub i64);
@@ -27,6 +27,11 @@ impl Minor {
 
     pub fn is_negative(self) -> bool {
         self.0 < 0
+    }
+
+    /// Stake × price in hundredths. Panics on overflow.
+    pub(crate) fn times(self, price: u32) -> i64 {
+        self.0.checked_mul(i64::from(price)).expect("money overflows")
     }
 
     /// `self` if positive, else zero.
@@ -62,7 +67,7 @@ impl ops::SubAssign for Minor {
 impl ops::Neg for Minor {
     type Output = Minor;
     fn neg(self) -> Minor {
-        Minor(-self.0)
+        Minor::ZERO - self
     }
 }
 
@@ -285,6 +290,8 @@ pub enum Refusal {
     InvalidFactor,
     /// The market's result is final: it takes nothing, and no longer knows what it answered.
     MarketFinal,
+    /// The market was created with `non_runners` set to `NONE`.
+    RemovalNotAllowed,
 }
 
 impl Refusal {
@@ -338,6 +345,9 @@ impl Refusal {
             }
             Refusal::OrderDone => "The order is done: matched, cancelled or lapsed. List your orders to see which.",
             Refusal::InvalidFactor => "A reduction factor is at least 0 and below 100 percent.",
+            Refusal::RemovalNotAllowed => {
+                "This market allows no non-runners (`non_runners` is NONE); void it, or settle it with the runner as a loser."
+            }
             Refusal::MarketFinal => {
                 "The market is final and takes nothing any more; the list of the account's orders there says what came of them."
             }
@@ -463,6 +473,18 @@ mod tests {
     #[should_panic(expected = "money overflows")]
     fn money_never_wraps() {
         let _ = Minor(i64::MAX) + Minor(1);
+    }
+
+    #[test]
+    #[should_panic(expected = "money overflows")]
+    fn negation_is_checked_without_the_profile() {
+        let _ = -Minor(i64::MIN);
+    }
+
+    #[test]
+    #[should_panic(expected = "money overflows")]
+    fn multiplication_is_checked_without_the_profile() {
+        let _ = Minor(i64::MAX / 100).times(101);
     }
 
     #[test]

@@ -20,7 +20,10 @@ use stakehold_raft::{mistake, reached, seldom, timer};
 use tokio::sync::{Mutex, Notify};
 
 use super::desk::MostlyOne;
-use crate::{api::ApiError, domain::command::Command};
+use crate::{
+    api::ApiError,
+    domain::{command::Command, options::NonRunners},
+};
 
 /// Orders that may be in a bet delay, for each call that may be under way: the kilobyte or two that each of
 /// them takes is all it costs.
@@ -48,6 +51,8 @@ pub struct Limits {
     /// How long the result of a settled market may be corrected before it is made final, in milliseconds; none: until
     /// somebody makes it final.
     pub final_after_ms: Option<u64>,
+    /// The policy of a new market that names none.
+    pub default_non_runners: NonRunners,
 }
 
 impl Default for Limits {
@@ -58,6 +63,7 @@ impl Default for Limits {
             deadline_ms: 10_000,
             cancel_wait_ms: 250,
             final_after_ms: Some(30 * 24 * 3_600_000),
+            default_non_runners: NonRunners::Uncovered,
         }
     }
 }

@@ -41,6 +41,7 @@ use crate::{
     domain::{
         cell::Cell,
         command::{Command, Effect, Fund, Instruction, OrderKey, Verdict},
+        format::FIRST,
         market::Market,
         types::{AccountId, MarketId, Minor, OrderView, Refusal},
     },
@@ -401,6 +402,11 @@ impl Desk {
         }
     }
 
+    /// Whether the cell is new and not yet in its founding format. It serves no call until then.
+    pub(super) fn awaits_founding_format(&self) -> bool {
+        self.read(Cell::format) == FIRST && self.group.founding_format() != Some(FIRST)
+    }
+
     /// Proposes a newer format once all nodes know it. What is under way is not proposed again.
     fn raise_format(&self, under_way: Option<Raising>) -> Option<Raising> {
         if let Some(mut raising) = under_way
@@ -408,7 +414,8 @@ impl Desk {
         {
             return Some(raising);
         }
-        let format = self.group.agreed_format();
+        let founding = self.group.founding_format().filter(|_| self.awaits_founding_format());
+        let format = founding.unwrap_or_else(|| self.group.agreed_format());
         if !self.group.is_leader() || self.read(Cell::format) >= format {
             return None;
         }

@@ -10,6 +10,7 @@ use tokio::sync::{Mutex, Semaphore, oneshot};
 use super::{
     admission::{self, Limits, Permit, Urgency},
     audit::Auditor,
+    creation,
     desk::{Desk, ExchangeMachine, MostlyOne},
     feed::{MarketFeed, OUT_OF_TOUCH},
     flights::Landing,
@@ -24,10 +25,11 @@ use super::{
     wire::{Failure, encode},
 };
 use crate::{
-    api::{ApiError, Call, CancelReport, PlaceReport, Request, Response},
+    api::{ApiError, Call, CancelReport, Details, PlaceReport, Request, Response},
     domain::{
         command::{Command, Instruction, Replacement, Verdict},
-        types::{AccountId, MarketId, OrderId, OrderRequest, OrderView, Refusal},
+        options::MarketOptions,
+        types::{AccountId, MarketDefinition, MarketId, OrderId, OrderRequest, OrderView, Reference, Refusal},
     },
 };
 
@@ -106,9 +108,17 @@ impl Exchange {
     /// # Errors
     /// A refusal of the rules, or why there is no answer: see [`ApiError`].
     pub async fn call(self: &Arc<Self>, call: Call) -> Result<Response, ApiError> {
+        self.call_detailed(call).await.map(|(response, _)| response)
+    }
+
+    /// As [`Exchange::call`], with the response's details.
+    ///
+    /// # Errors
+    /// As for [`Exchange::call`].
+    pub async fn call_detailed(self: &Arc<Self>, call: Call) -> Result<(Response, Details), ApiError> {
         permitted(call.principal, &call.request)?;
         // What is rare is in a box, or every bet would take the room for it.
-        match &call.request {
+        let response = match &call.request {
             Request::ListMarkets => Box::pin(self.list_markets(&call)).await,
             Request::ListOrders { account, market: None } => {
                 let of = |market| Some(Request::ListOrders { account: *account, market: Some(market) });
@@ -132,9 +142,10 @@ impl Exchange {
             Request::Audit => Box::pin(self.audit(call.good_until)).await,
             _ => {
                 let cell = self.cell_of(&call.request)?;
-                self.at_leader(cell, call).await
+                return self.at_leader_detailed(cell, call).await;
             }
-        }
+        };
+        Ok((response?, Details::default()))
     }
 
     /// Follows a market: from this node's replica, or, where there is none or it is behind, through another node.
@@ -161,6 +172,11 @@ impl Exchange {
         self.world.clock.now_ms() + self.limits.deadline_ms
     }
 
+    /// Whether a cell of a new cluster still has to be raised to the format that it is founded in.
+    pub fn awaits_founding_format(&self) -> bool {
+        self.desks.values().any(|desk| desk.awaits_founding_format())
+    }
+
     /// The cell's desk, if there is a live replica here.
     pub(super) fn desk(&self, cell: CellId) -> Result<&Arc<Desk>, Failure> {
         self.desks.get(&cell).filter(|desk| !desk.group().is_halted()).ok_or(Failure::NotLeader(None))
@@ -173,6 +189,9 @@ impl Exchange {
         came: Option<Stamp>,
     ) -> Result<Response, Failure> {
         let desk = self.desk(cell)?;
+        if desk.awaits_founding_format() {
+            return Err(ApiError::Unavailable.into());
+        }
         let ticket = Ticket { request_id: call.request_id, came, good_until: call.good_until };
         match call.request {
             Request::Place { account, market, ref reference, ref orders } => {
@@ -224,6 +243,12 @@ impl Exchange {
     /// Serves what is neither a new order nor a new price for one.
     async fn serve_other(self: &Arc<Self>, desk: &Arc<Desk>, request: Request) -> Result<Response, Failure> {
         match request {
+            Request::CreateMarket { definition, reference } => {
+                self.create_market(desk, definition, MarketOptions::default(), reference).await
+            }
+            Request::CreateMarketWith { definition, options, reference } => {
+                self.create_market(desk, definition, options, reference).await
+            }
             Request::Cancel { account, market, orders } => self.cancel(desk, account, market, orders).await,
             Request::CancelAll { account, market: Some(market) } => {
                 match self.market_command(desk, market, Command::CancelAll { account, market }).await? {
@@ -276,7 +301,19 @@ impl Exchange {
         }
     }
 
-    /// The command that carries out a request which is neither an order nor a read.
+    async fn create_market(
+        &self,
+        desk: &Arc<Desk>,
+        definition: Box<MarketDefinition>,
+        options: MarketOptions,
+        reference: Reference,
+    ) -> Result<Response, Failure> {
+        let command = creation::command(desk, definition, options, reference).await?;
+        // Its number is not known yet; creation is as rare as it is brief.
+        plain_or_view(self.market_command(desk, MarketId(0), command).await?, desk, None)
+    }
+
+    /// The command that carries out a request which is neither an order, a new market nor a read.
     fn command_for(&self, request: &Request) -> Option<(Owner, Command)> {
         use Request as R;
         Some(match request.clone() {
@@ -297,10 +334,6 @@ impl Exchange {
                 (Owner::Wallet(account), Command::Heartbeat { account, timeout_ms })
             }
             R::CancelAll { account, market: None } => (Owner::Wallet(account), Command::CancelEverywhere { account }),
-            // Its number is not known yet; creation is as rare as it is brief.
-            R::CreateMarket { definition, reference } => {
-                (Owner::Market(MarketId(0)), Command::CreateMarket { definition, reference })
-            }
             R::OpenMarket { market } => (Owner::Market(market), Command::Open { market }),
             R::SuspendMarket { market } => (Owner::Market(market), Command::Suspend { market }),
             R::TurnInPlay { market, bet_delay_s } => {

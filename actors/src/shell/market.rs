@@ -19,6 +19,7 @@ use super::{
 };
 use crate::domain::command::{Command, Instruction, OrderKey, Verdict};
 
+#[allow(clippy::large_enum_variant, reason = "the whole message is boxed, and orders are the common case")]
 pub(super) enum MarketMessage {
     /// An order, or a new price for one.
     Execute {

@@ -23,7 +23,9 @@
 mod activation;
 mod admission;
 mod audit;
+mod creation;
 mod desk;
+mod details;
 mod exchange;
 mod feed;
 mod flights;

@@ -409,7 +409,7 @@ impl Exchange {
     /// Of a cell without a live replica here it is known only who is said to lead it.
     fn is_led(&self, cell: CellId) -> bool {
         match self.host.live_cell(cell) {
-            Some(group) => group.is_led(),
+            Some(group) => group.is_led() && !self.desks.get(&cell).is_some_and(|desk| desk.awaits_founding_format()),
             None => self.host.leader_of(cell).is_some(),
         }
     }

@@ -31,6 +31,7 @@ pub fn permitted(principal: Principal, request: &Request) -> Result<(), ApiError
         | R::SetAccountCap { .. }
         | R::SetAccountDiscount { .. }
         | R::CreateMarket { .. }
+        | R::CreateMarketWith { .. }
         | R::OpenMarket { .. }
         | R::SuspendMarket { .. }
         | R::TurnInPlay { .. }

@@ -13,7 +13,7 @@ use super::{
     wire::{Answer, Ask, Failure, decode, encode},
 };
 use crate::{
-    api::{ApiError, Call, Request, RequestId, Response},
+    api::{ApiError, Call, Details, Request, RequestId, Response},
     domain::{
         cell::Cell,
         command::{Command, Fund, OrderKey, Verdict},
@@ -38,7 +38,9 @@ impl Exchange {
             | R::CancelAll { account, market: None }
             | R::ListOrders { account, market: None }
             | R::PageOrders { account, market: None, .. } => of_account(account),
-            R::CreateMarket { definition, .. } => Ok(self.cells.cell_of(kind::EVENT, definition.event.0)),
+            R::CreateMarket { definition, .. } | R::CreateMarketWith { definition, .. } => {
+                Ok(self.cells.cell_of(kind::EVENT, definition.event.0))
+            }
             R::GetMarket { market }
             | R::Book { market }
             | R::OpenMarket { market }
@@ -73,6 +75,14 @@ impl Exchange {
 
     /// Asks the cell's leader, and again if leadership moves, until the deadline.
     pub(super) async fn at_leader(self: &Arc<Self>, cell: CellId, call: Call) -> Result<Response, ApiError> {
+        self.at_leader_detailed(cell, call).await.map(|(response, _)| response)
+    }
+
+    pub(super) async fn at_leader_detailed(
+        self: &Arc<Self>,
+        cell: CellId,
+        call: Call,
+    ) -> Result<(Response, Details), ApiError> {
         let good_until = call.good_until;
         let (repeatable, reads) = (repeatable(&call.request), call.request.is_read());
         // What was asked before may have been carried out.
@@ -87,17 +97,23 @@ impl Exchange {
             let leader = hint.take().or_else(|| self.host.leader_of(cell));
             let failure = match leader {
                 Some(node) if node == self.world.node => match self.serve_in_time(cell, &call, came).await {
-                    Ok(response) => break Ok(response),
+                    Ok(response) => {
+                        let details = self.details(cell, &call.request, &response);
+                        break Ok((response, details));
+                    }
                     Err(failure) => failure,
                 },
                 Some(node) => {
                     let asked = pin!(self.pass_on(node, cell, &call, came));
                     let answer = if repeatable { self.while_leading(cell, node, asked).await } else { asked.await };
                     match answer {
-                        Ok(Answer::Response(_)) if repeatable && seldom!("gateway.answer_lost") => {
+                        Ok(Answer::Response(_) | Answer::Detailed(..))
+                            if repeatable && seldom!("gateway.answer_lost") =>
+                        {
                             Failure::Api(ApiError::Unknown)
                         }
-                        Ok(Answer::Response(response)) => break Ok(response),
+                        Ok(Answer::Response(response)) => break Ok((response, Details::default())),
+                        Ok(Answer::Detailed(response, details)) => break Ok((response, details)),
                         Ok(Answer::Failed(failure)) => failure,
                         Ok(_) => Failure::Api(ApiError::Unavailable),
                         Err(failure) => failure,
@@ -208,9 +224,13 @@ impl Exchange {
             return Answer::Failed(Failure::question_not_known());
         };
         let answer = match *ask {
-            Ask::Call { cell, ref call } => self.serve_in_time(cell, call, None).await.map(Answer::Response),
+            Ask::Call { cell, ref call } => {
+                let served = self.serve_in_time(cell, call, None).await;
+                served.map(|response| self.peer_answer(cell, &call.request, response))
+            }
             Ask::CallAgain { cell, ref call, came } => {
-                self.serve_in_time(cell, call, Some(came)).await.map(Answer::Response)
+                let served = self.serve_in_time(cell, call, Some(came)).await;
+                served.map(|response| self.peer_answer(cell, &call.request, response))
             }
             Ask::Fund { cell, ref fund, request_id } => {
                 self.fund_here(cell, fund, request_id).await.map(|()| Answer::Funding)

@@ -5,7 +5,7 @@ use stakehold_raft::{CellId, machine::Stamp, meta::MetaCommand, plain};
 
 use super::relay::Told;
 use crate::{
-    api::{ApiError, Call, NodeView, Principal, ReplicaView, Response},
+    api::{ApiError, Call, Details, NodeView, Principal, ReplicaView, Response},
     domain::command::{AuditPart, Fund},
 };
 
@@ -43,6 +43,8 @@ pub(super) enum Answer {
     Status(NodeReport),
     Failed(Failure),
     Told(Told),
+    /// From format 11 on.
+    Detailed(Response, Details),
 }
 
 /// Why there is no answer of the exchange.

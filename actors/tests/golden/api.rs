@@ -8,7 +8,10 @@ use stakehold_actors::{
         PlaceReport, Principal, ReplicaView, Request, Response, RunnerBook, RunnerView, StatementLine, Trade,
         WalletReceipt, WhichOrder,
     },
-    domain::types::{EventId, MarketResult, MarketStatus, Minor, Persistence, Refusal, Side},
+    domain::{
+        options::{MarketOptions, NonRunners},
+        types::{EventId, MarketResult, MarketStatus, Minor, Persistence, Refusal, Side},
+    },
 };
 
 use crate::{
@@ -57,6 +60,11 @@ fn a_request_is_what_it_ever_was() {
             "statement": Request::Statement { .. } =>
                 Request::Statement { account: ACCOUNT, before: Some(300), limit: 20 },
             "heartbeat": Request::Heartbeat { .. } => Request::Heartbeat { account: ACCOUNT, timeout_ms: 5_000 },
+            "create market with options": Request::CreateMarketWith { .. } => Request::CreateMarketWith {
+                definition: Box::new(definition()),
+                options: MarketOptions { non_runners: Some(NonRunners::None) },
+                reference: reference("market-1"),
+            },
             "create market": Request::CreateMarket { .. } =>
                 Request::CreateMarket { definition: Box::new(definition()), reference: reference("market-1") },
             "list markets": Request::ListMarkets => Request::ListMarkets,

@@ -8,6 +8,7 @@ use stakehold_actors::{
     domain::{
         cell::Cell,
         command::{Command, Fund},
+        options::{MarketOptions, NonRunners},
         types::{EventId, MarketDefinition, MarketResult, Minor, Persistence, RunnerDefinition, RunnerId, WinFraction},
     },
 };
@@ -71,6 +72,12 @@ fn a_command_is_in_the_log_as_it_ever_was() {
                 Command::Fund(Fund { instruction: place(), admission: admission(), attempt: 2, amount: Minor(5_000) }),
             "heartbeat": Command::Heartbeat { .. } => Command::Heartbeat { account: ACCOUNT, timeout_ms: 5_000 },
             "cancel everywhere": Command::CancelEverywhere { .. } => Command::CancelEverywhere { account: ACCOUNT },
+            "create market with options": Command::CreateMarketWith { .. } => Command::CreateMarketWith {
+                definition: Box::new(definition()),
+                options: MarketOptions { non_runners: Some(NonRunners::None) },
+                default_non_runners: NonRunners::Covered,
+                reference: reference("market-1"),
+            },
             "create market": Command::CreateMarket { .. } =>
                 Command::CreateMarket { definition: Box::new(definition()), reference: reference("market-1") },
             "open": Command::Open { .. } => Command::Open { market: MARKET },

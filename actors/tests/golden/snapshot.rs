@@ -308,6 +308,7 @@ fn a_snapshot_is_what_it_ever_was_and_comes_back() {
             ("cell of format 8", lived_in_since(format::FUNDED_UNTIL_IT_FITS)),
             ("cell of format 9", lived_in_since(format::WALLET_TELLS_ITS_MEANS)),
             ("cell of format 10", lived_in_since(format::DATES_INTERRUPTIONS)),
+            ("cell of format 11", lived_in_since(format::MARKET_OPTIONS)),
             ("meta cell", founded()),
         ];
         for (name, replica) in cells {

@@ -6,6 +6,7 @@ use stakehold_actors::{
         command::{CollectKind, CreditKind, Instruction},
         deadlines::Deadline,
         ledger::{Account, Posting},
+        options::NonRunners,
         references::{Key, Stored},
         statement::LineKind,
         types::{MarketResult, MarketStatus, Minor, OrderView, Persistence, Refusal, Side},
@@ -32,6 +33,7 @@ macro_rules! words {
 fn every_word_is_written_as_it_ever_was() {
     check("words.txt", include_str!("words.txt"), |lines| {
         words!(lines, Side { Back Lay });
+        words!(lines, NonRunners { Uncovered Covered None });
         words!(lines, Persistence { Lapse Persist });
         words!(lines, MarketStatus { Inactive Open Suspended Closed });
         words!(lines, CreditKind { Release Return Settlement Correction });
@@ -42,7 +44,7 @@ fn every_word_is_written_as_it_ever_was() {
             InvalidRunner RunnerRemoved InvalidOdds InvalidSize InvalidMinFill InvalidProfitRatio WouldMatch NotFilled
             Conflict AccountCap MarketCap EventCap InsufficientFunds Cancelled Expired Busy InvalidResult
             InvalidReduction InvalidAmount InvalidDefinition AccountExists ReferenceReused WrongState OrderDone
-            InvalidFactor MarketFinal
+            InvalidFactor MarketFinal RemovalNotAllowed
         });
         variants!(lines, Instruction {
             "place": Instruction::Place(_) => place(),
@@ -107,6 +109,7 @@ fn what_a_cell_keeps_is_written_as_it_ever_was() {
             "pending": Deadline::Pending(..) => Deadline::Pending(MARKET, key()),
             "settlement": Deadline::Settlement(_) => Deadline::Settlement(MARKET),
             "filing": Deadline::Filing(_) => Deadline::Filing(MARKET),
+            "refusals": Deadline::Refusals(..) => Deadline::Refusals(Some(MARKET), ACCOUNT),
         });
         // The hash of a ledger is taken over postings, and kept for ever.
         variants!(lines, Account {

@@ -22,7 +22,7 @@ use futures::{
 };
 use quinn::{Connection, RecvStream, SendStream, VarInt};
 use stakehold_actors::{
-    api::{ApiError, Principal, Request, Response},
+    api::{ApiError, Details, Principal, Request, Response},
     domain::types::{AccountId, MarketId},
     shell::is_harmless,
 };
@@ -260,7 +260,7 @@ impl Session {
     /// Writes an answer. Of one that no frame can hold only its own call is told.
     fn write(&mut self, (answer, room): Done, writer: &mut FrameWriter) {
         if !writer.push_if_it_fits(&answer)
-            && let FromServer::Answer { id, .. } = answer
+            && let FromServer::Answer { id, .. } | FromServer::Detailed { id, .. } = answer
         {
             let sentence = "The answer is too large for one frame; ask for less at once, such as one market's orders.";
             writer.push(&FromServer::Answer { id, outcome: Err(ApiError::Invalid(sentence.into())) });
@@ -276,9 +276,14 @@ impl Session {
     }
 
     fn take(&mut self, message: FromClient, writer: &mut FrameWriter) {
+        let detailed = matches!(message, FromClient::CallDetailed { .. });
         match message {
-            FromClient::Call { id, request } => match self.admit(cost(&request)) {
-                Ok(()) => self.calls.push(call(Arc::clone(&self.api), self.who, self.token, id, request).boxed()),
+            FromClient::Call { id, request } | FromClient::CallDetailed { id, request } => match self
+                .admit(cost(&request))
+            {
+                Ok(()) => {
+                    self.calls.push(call(Arc::clone(&self.api), self.who, self.token, id, request, detailed).boxed());
+                }
                 Err(error) => writer.push(&FromServer::Answer { id, outcome: Err(error) }),
             },
             FromClient::IssueToken { id, account } => match self.admit(1) {
@@ -351,7 +356,7 @@ fn feed(id: u64, subscription: Result<Subscription, ApiError>) -> impl Stream<It
     events.chain(stream::iter([FromServer::Ended { id, error }]))
 }
 
-async fn call(api: Arc<Api>, who: Principal, token: [u8; 32], id: u64, request: Request) -> Done {
+async fn call(api: Arc<Api>, who: Principal, token: [u8; 32], id: u64, request: Request, detailed: bool) -> Done {
     let outcome = async {
         api.has_paid(who, &request).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })?;
         let _place = api.enter(who)?;
@@ -361,15 +366,17 @@ async fn call(api: Arc<Api>, who: Principal, token: [u8; 32], id: u64, request: 
         match request {
             Request::ListOrders { account, market } if who != Principal::Operator => {
                 // In a box, or every bet would take the room for it.
-                Box::pin(api.orders(who, api.new_id(), Orders::of(account, market, false))).await
+                let orders = Box::pin(api.orders(who, api.new_id(), Orders::of(account, market, false))).await?;
+                Ok((orders, Details::default()))
             }
-            request => api.call(who, api.new_id(), request).await,
+            request => api.call_detailed(who, api.new_id(), request).await,
         }
     };
-    let outcome = outcome.await.and_then(|response| Ok((api.unread.room(who, bytes_of_list(&response))?, response)));
+    let outcome = outcome.await.and_then(|answer| Ok((api.unread.room(who, bytes_of_list(&answer.0))?, answer)));
     api.metrics.called(outcome.is_ok());
     match outcome {
-        Ok((room, response)) => (FromServer::Answer { id, outcome: Ok(response) }, room),
+        Ok((room, (response, details))) if detailed => (FromServer::Detailed { id, response, details }, room),
+        Ok((room, (response, _))) => (FromServer::Answer { id, outcome: Ok(response) }, room),
         Err(error) => (FromServer::Answer { id, outcome: Err(error) }, None),
     }
 }

@@ -15,7 +15,7 @@
 use bytes::{Buf as _, Bytes, BytesMut};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use stakehold_actors::{
-    api::{ApiError, BookView, MarketDelta, Principal, Request, Response},
+    api::{ApiError, BookView, Details, MarketDelta, Principal, Request, Response},
     domain::types::{AccountId, MarketId},
 };
 
@@ -54,6 +54,11 @@ pub enum FromClient {
     Unfollow {
         id: u64,
     },
+    /// As [`FromClient::Call`]; a success is answered with [`FromServer::Detailed`].
+    CallDetailed {
+        id: u64,
+        request: Request,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -85,6 +90,11 @@ pub enum FromServer {
     Ended {
         id: u64,
         error: ApiError,
+    },
+    Detailed {
+        id: u64,
+        response: Response,
+        details: Details,
     },
 }
 

@@ -18,7 +18,7 @@ use hyper::{
 use hyper_util::rt::TokioIo;
 use rustls_pki_types::ServerName;
 use stakehold_actors::{
-    api::{Request, Response},
+    api::{Details, Request, Response},
     domain::types::{AccountId, MarketId},
 };
 use tokio::{
@@ -110,12 +110,27 @@ impl HttpClient {
     /// # Errors
     /// [`ClientError::Api`] when the exchange refused, else what kept the answer away.
     pub async fn call(&self, request: Request) -> Result<Response, ClientError> {
+        self.call_with_body(request).await.map(|(response, _)| response)
+    }
+
+    /// As [`Self::call`], with the response's details.
+    ///
+    /// # Errors
+    /// As for [`Self::call`].
+    pub async fn call_detailed(&self, request: Request) -> Result<(Response, Details), ClientError> {
+        let (response, body) = self.call_with_body(request).await?;
+        let details = rest::details(&response, &body)?;
+        Ok((response, details))
+    }
+
+    async fn call_with_body(&self, mut request: Request) -> Result<(Response, Bytes), ClientError> {
         if let Request::CreateAccount { account, name } = request {
             self.create_account(Some(account), name).await?;
-            return Box::pin(self.call(Request::GetAccount { account })).await;
+            request = Request::GetAccount { account };
         }
         let rest::Outgoing { method, path, body, decode } = rest::outgoing(request);
-        decode(&self.exchange(method, &path, body.into()).await?)
+        let answer = self.exchange(method, &path, body.into()).await?;
+        Ok((decode(&answer)?, answer))
     }
 
     /// Creates an account, with a number of the server's choice if none is given, and gives its token.

@@ -17,7 +17,7 @@ use std::{net::SocketAddr, time::Duration};
 
 use futures::stream::BoxStream;
 use stakehold_actors::{
-    api::{ApiError, BookView, MarketDelta, Request, Response},
+    api::{ApiError, BookView, Details, MarketDelta, Request, Response},
     domain::types::{AccountId, MarketId},
 };
 
@@ -96,6 +96,17 @@ impl Client {
         match self {
             Self::Http(client) => client.call(request).await,
             Self::Quic(client) => client.call(request).await,
+        }
+    }
+
+    /// As [`Self::call`], with the response's details.
+    ///
+    /// # Errors
+    /// As for [`Self::call`].
+    pub async fn call_detailed(&self, request: Request) -> Result<(Response, Details), ClientError> {
+        match self {
+            Self::Http(client) => client.call_detailed(request).await,
+            Self::Quic(client) => client.call_detailed(request).await,
         }
     }
 

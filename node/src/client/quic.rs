@@ -15,7 +15,7 @@ use futures::{StreamExt as _, stream};
 use quinn::{ConnectionError, RecvStream, SendStream, TransportErrorCode, VarInt};
 use rustls::AlertDescription;
 use stakehold_actors::{
-    api::{Request, Response},
+    api::{Details, Request, Response},
     domain::types::{AccountId, MarketId},
 };
 use tokio::{
@@ -124,6 +124,18 @@ impl QuicClient {
     pub async fn call(&self, request: Request) -> Result<Response, ClientError> {
         match self.ask(|id| FromClient::Call { id, request }).await? {
             FromServer::Answer { outcome, .. } => outcome.map_err(ClientError::Api),
+            _ => Err(odd()),
+        }
+    }
+
+    /// As [`Self::call`], with the response's details. A node that does not know format 11 closes the connection.
+    ///
+    /// # Errors
+    /// As for [`Self::call`].
+    pub async fn call_detailed(&self, request: Request) -> Result<(Response, Details), ClientError> {
+        match self.ask(|id| FromClient::CallDetailed { id, request }).await? {
+            FromServer::Detailed { response, details, .. } => Ok((response, details)),
+            FromServer::Answer { outcome: Err(error), .. } => Err(error.into()),
             _ => Err(odd()),
         }
     }
@@ -325,7 +337,7 @@ impl Drop for Following {
 impl Waiting {
     fn deliver(&mut self, message: FromServer) {
         match &message {
-            FromServer::Answer { id, .. } | FromServer::Token { id, .. } => {
+            FromServer::Answer { id, .. } | FromServer::Detailed { id, .. } | FromServer::Token { id, .. } => {
                 if let Some(call) = self.calls.remove(id) {
                     let _ = call.send(message);
                 }

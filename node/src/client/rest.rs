@@ -3,7 +3,7 @@
 
 use hyper::Method;
 use serde::{Serialize, de::DeserializeOwned};
-use stakehold_actors::api::{ApiError, OrdersPage, Request, Response};
+use stakehold_actors::api::{ApiError, Details, OrdersPage, Request, Response};
 
 use super::ClientError;
 use crate::http::{
@@ -111,6 +111,10 @@ pub fn outgoing(request: Request) -> Outgoing {
         R::CreateMarket { definition, reference } => {
             post("/v1/markets".into(), &markets::CreateMarket::from_parts(*definition, Some(reference)), market)
         }
+        R::CreateMarketWith { definition, options, reference } => {
+            let body = markets::CreateMarket::from_parts(*definition, Some(reference));
+            post("/v1/markets".into(), &markets::CreateMarket { non_runners: options.non_runners, ..body }, market)
+        }
         R::ListMarkets => get("/v1/markets".into(), |bytes| {
             let list: markets::Markets = read(bytes)?;
             Ok(Response::Markets(list.markets.into_iter().map(Into::into).collect()))
@@ -156,6 +160,24 @@ pub fn outgoing(request: Request) -> Outgoing {
 pub fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, ClientError> {
     serde_json::from_slice(bytes)
         .map_err(|error| ClientError::Protocol(format!("The answer is not one of this version of Stakehold: {error}.")))
+}
+
+/// Reads the details from the body that `response` was decoded from.
+pub(super) fn details(response: &Response, body: &[u8]) -> Result<Details, ClientError> {
+    let mut details = Details::default();
+    match response {
+        Response::Market(_) => details.non_runners = read::<markets::Market>(body)?.non_runners,
+        Response::Placed { .. } => {
+            let placed = read::<orders::Placed>(body)?.orders.into_iter();
+            details.self_cancelled = placed.filter_map(|order| Some((order.order?, order.self_cancelled))).collect();
+        }
+        Response::Order(view) => {
+            details.self_cancelled = [(view.order, read::<orders::Order>(body)?.self_cancelled)].into()
+        }
+        _ => {}
+    }
+    details.self_cancelled.retain(|_, cancelled| !cancelled.is_empty());
+    Ok(details)
 }
 
 /// What an answer with an error status says.

@@ -282,6 +282,7 @@ fn decided(args: &InitArgs, n: u16) -> BTreeMap<&'static str, String> {
     let listen = bracketed(&args.listen.to_string());
     let mut decided = BTreeMap::from([
         ("node", n.to_string()),
+        ("default_non_runners", "COVERED".into()),
         ("listen.http", format!("{listen}:{http}")),
         ("listen.quic", format!("{listen}:{quic}")),
     ]);

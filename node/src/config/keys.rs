@@ -127,10 +127,18 @@ pub const KEYS: &[Key] = &[
     key(
         "format",
         Kind::Integer { min: format::FIRST as i64, max: format::NEWEST as i64 },
-        "10",
+        "11",
         "Newest format of what cells write and do that this node says it knows. Cells are raised to it when all \
          nodes do, and no older program can read them then: hold it at the old one until you are sure of an upgrade, \
          and then take the setting out",
+    ),
+    key(
+        "default_non_runners",
+        Kind::Word(&["COVERED", "UNCOVERED", "NONE"]),
+        "UNCOVERED",
+        "How a new market treats non-runners unless it says so itself; set it alike on all nodes. COVERED reserves \
+         margin for them. With UNCOVERED, two accounts that expect a non-runner can take any amount from the operator. \
+         NONE allows no removal",
     ),
     key(
         "final_after_days",

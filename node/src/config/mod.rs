@@ -14,6 +14,7 @@ use std::{
 };
 
 use serde::Deserialize;
+use stakehold_actors::domain::options::NonRunners;
 use stakehold_raft::NodeId;
 use toml::{Table, Value};
 
@@ -76,6 +77,8 @@ pub struct Config {
     pub format_held: bool,
     /// How long the result of a settled market can be corrected, in milliseconds; none: until somebody makes it final.
     pub final_after_ms: Option<u64>,
+    /// The policy of a new market that names none.
+    pub default_non_runners: NonRunners,
     pub drain: Duration,
     pub log: Log,
 }
@@ -150,6 +153,7 @@ struct Raw {
     scrub_every_s: u64,
     format: u16,
     final_after_days: u64,
+    default_non_runners: NonRunners,
     drain_ms: u64,
     log: Log,
 }
@@ -305,6 +309,7 @@ impl Config {
             scrub_every: Duration::from_secs(raw.scrub_every_s),
             format: raw.format,
             format_held,
+            default_non_runners: raw.default_non_runners,
             final_after_ms: (raw.final_after_days > 0).then_some(raw.final_after_days * 24 * 3_600_000),
             drain: Duration::from_millis(raw.drain_ms),
             log: raw.log,

@@ -4,14 +4,14 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use futures::future::BoxFuture;
+use futures::{TryFutureExt as _, future::BoxFuture};
 use hyper::{
     Method, Request, Response, StatusCode,
     body::{Body as _, Incoming},
     header::{self, HeaderMap, HeaderValue},
 };
 use stakehold_actors::{
-    api::{self, ApiError, Call, Principal},
+    api::{self, ApiError, Call, Details, Principal},
     domain::types::Reference,
     shell::{is_harmless, permitted},
 };
@@ -173,13 +173,26 @@ impl Api {
         request_id: u64,
         request: api::Request,
     ) -> Result<api::Response, ApiError> {
+        self.call_detailed(who, request_id, request).await.map(|(response, _)| response)
+    }
+
+    /// As [`Api::call`], with the response's details.
+    pub(crate) async fn call_detailed(
+        &self,
+        who: Principal,
+        request_id: u64,
+        request: api::Request,
+    ) -> Result<(api::Response, Details), ApiError> {
         permitted(who, &request)?;
         bounds::check(&request).map_err(ApiError::Invalid)?;
         let good_until = self.clock.now_ms() + u64::try_from(self.limits.deadline.as_millis()).unwrap_or(10_000);
-        let ask = move |request| self.backend.call(Call { principal: who, request_id, good_until, request });
+        let call_of = move |request| Call { principal: who, request_id, good_until, request };
         let call: BoxFuture<'_, _> = match self.efforts.of(who, &request) {
-            Some(effort) => Box::pin(self.on_credit(effort, request, ask)),
-            None => ask(request),
+            Some(effort) => {
+                let ask = move |request| self.backend.call(call_of(request));
+                Box::pin(self.on_credit(effort, request, ask).map_ok(|response| (response, Details::default())))
+            }
+            None => self.backend.call_detailed(call_of(request)),
         };
         tokio::time::timeout(self.limits.answer_time_max, call).await.unwrap_or(Err(ApiError::Unknown))
     }
@@ -349,7 +362,7 @@ impl Api {
         let (again, price) = (look_again(&request), price_of(&request));
         let fail = |error: ApiError| Problem::from(error).with_price(price).with_reference(reference.clone());
         let operation = diagnosis::operated_market(&request).map(|_| Box::new(request.clone()));
-        let mut response = match (self.call(who, request_id, request).await, operation) {
+        let (mut response, mut details) = match (self.call_detailed(who, request_id, request).await, operation) {
             (Err(ApiError::Refused(refusal)), Some(operation)) => {
                 let problem = Box::pin(self.diagnose(&operation, refusal, request_id)).await;
                 return Err(problem.with_reference(reference));
@@ -357,12 +370,12 @@ impl Api {
             (outcome, _) => outcome.map_err(fail)?,
         };
         if let (api::Response::Done, Some(again)) = (&response, again) {
-            response = self.call(who, request_id, again).await.map_err(fail)?;
+            (response, details) = self.call_detailed(who, request_id, again).await.map_err(fail)?;
         }
         if single && let Some(refusal) = refusal_of_one(&response) {
             return Err(Problem::refused(refusal).with_price(price).with_reference(reference));
         }
-        Ok(Reply::encoded(status, json::encode(response)))
+        Ok(Reply::encoded(status, json::encode_detailed(response, details)))
     }
 
     async fn bearer(&self, headers: &HeaderMap) -> Result<Principal, Problem> {
@@ -400,6 +413,7 @@ pub fn reference_of(request: &api::Request) -> Option<&Reference> {
         | api::Request::SetAccountCap { reference, .. }
         | api::Request::SetAccountDiscount { reference, .. }
         | api::Request::CreateMarket { reference, .. }
+        | api::Request::CreateMarketWith { reference, .. }
         | api::Request::Settle { reference, .. }
         | api::Request::Resettle { reference, .. }
         | api::Request::RemoveRunner { reference, .. }

@@ -1,9 +1,9 @@
 //! What the front ends need of a node: calls, feeds, tokens, health and figures. The gateway
 //! implements it; tests put a fake in its place. No HTTP here, and no exchange rules.
 
-use futures::{future::BoxFuture, stream::BoxStream};
+use futures::{TryFutureExt as _, future::BoxFuture, stream::BoxStream};
 use stakehold_actors::{
-    api::{ApiError, BookView, Call, MarketDelta, Principal, Response},
+    api::{ApiError, BookView, Call, Details, MarketDelta, Principal, Response},
     domain::types::MarketId,
 };
 
@@ -20,7 +20,7 @@ pub trait Backend: Send + Sync + 'static {
     /// | `Deposit`, `Withdraw` | `Wallet` |
     /// | `Statement` | `Statement` |
     /// | `Heartbeat` | `Done` |
-    /// | `CreateMarket`, `GetMarket` | `Market` |
+    /// | `CreateMarket`, `CreateMarketWith`, `GetMarket` | `Market` |
     /// | `OpenMarket`, `SuspendMarket`, `TurnInPlay`, `Settle`, `Resettle`, `Finalise`, `RemoveRunner` | `Market` or `Done` |
     /// | `ListMarkets` / `Book` / `ListOrders` | `Markets` / `Book` / `Orders` |
     /// | `Place` | `Placed` |
@@ -28,6 +28,11 @@ pub trait Backend: Send + Sync + 'static {
     /// | `Replace`, `SetPersistence` | `Order` |
     /// | `Status` / `Audit` / `ListAccounts` | `Status` / `Audit` / `Accounts` |
     fn call(&self, call: Call) -> BoxFuture<'static, Result<Response, ApiError>>;
+
+    /// As [`call`](Self::call), with the response's details.
+    fn call_detailed(&self, call: Call) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
+        Box::pin(self.call(call).map_ok(|response| (response, Details::default())))
+    }
 
     /// A market's book now, and every change after it.
     ///

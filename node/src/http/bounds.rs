@@ -38,7 +38,9 @@ pub fn check(request: &Request) -> Result<(), String> {
         }
         Request::Heartbeat { timeout_ms, .. } => heartbeat(*timeout_ms),
         Request::CreateAccount { account, name } => new_account(*account, name),
-        Request::CreateMarket { definition, .. } => new_market(definition),
+        Request::CreateMarket { definition, .. } | Request::CreateMarketWith { definition, .. } => {
+            new_market(definition)
+        }
         _ => Ok(()),
     }
 }

@@ -17,6 +17,7 @@ pub(super) fn apply(headers: &HeaderMap, input: &Input<'_>, request: &mut Reques
         | R::SetAccountCap { reference, .. }
         | R::SetAccountDiscount { reference, .. }
         | R::CreateMarket { reference, .. }
+        | R::CreateMarketWith { reference, .. }
         | R::Settle { reference, .. }
         | R::Resettle { reference, .. }
         | R::RemoveRunner { reference, .. }

@@ -66,6 +66,7 @@ impl Problem {
             | Refusal::ReferenceReused
             | Refusal::WrongState
             | Refusal::OrderDone
+            | Refusal::RemovalNotAllowed
             | Refusal::MarketFinal => StatusCode::CONFLICT,
             Refusal::Busy => StatusCode::SERVICE_UNAVAILABLE,
             Refusal::InvalidRunner

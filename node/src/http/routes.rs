@@ -252,8 +252,9 @@ pub static ROUTES: &[Route] = &[
     call(Method::GET, "/v1/markets", "markets", "All markets that are not final", |_| Ok(Request::ListMarkets))
         .answer::<markets::Markets>(),
     call(Method::POST, "/v1/markets", "create_market", "Create a market", |input| {
-        let (definition, reference) = input.json::<markets::CreateMarket>()?.into_parts();
-        Ok(Request::CreateMarket { definition: Box::new(definition), reference: input.reference(reference) })
+        let body = input.json::<markets::CreateMarket>()?;
+        let (options, (definition, reference)) = (body.options(), body.into_parts());
+        Ok(Request::create_market(definition, options, input.reference(reference)))
     })
     .operator()
     .body::<markets::CreateMarket>()

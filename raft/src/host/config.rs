@@ -27,6 +27,9 @@ pub struct HostConfig {
     /// The newest format of what cells write and do that this node's program knows: told to the other
     /// nodes, so that none is used which one of them cannot read. What it means is the machine's.
     pub format: u16,
+    /// Whether a founder raises new cells to [`format`](Self::format) before they serve. Otherwise they start in the
+    /// first format and are raised as in an upgrade.
+    pub found_in_newest_format: bool,
     /// Whether entries that a cell cannot let go may be written once more at the log's end. Older programs refuse a
     /// log with such a record; without it the log grows for as long as the cell stands still.
     pub carry_forward: bool,
@@ -50,8 +53,11 @@ pub struct HostConfig {
     /// Entries between two snapshots of a cell, at most: a log that has grown as large as the snapshots that
     /// would replace it asks for them sooner.
     pub snapshot_every: u64,
-    /// Entries kept behind a snapshot for followers that lag. At least 10,000 outside of tests
-    /// (openraft #2116: a purge that overtakes a queued apply ends the group).
+    /// Entries kept behind a snapshot for followers that lag. Compaction may purge up to the snapshot.
+    ///
+    /// No margin is needed against openraft #2116, a panic when the first entry of an apply is already purged. openraft
+    /// clamps a requested purge to the snapshot, a local snapshot holds only applied entries, and an apply starts behind
+    /// the last entry submitted for applying. Only installing a peer's snapshot purges further, whatever this value is.
     pub keep_log: u64,
     /// Rounds (log entries) of one cell that may be under way at once.
     pub max_in_flight: usize,
@@ -90,6 +96,7 @@ impl HostConfig {
             replicas: 3,
             found: true,
             format: super::formats::FIRST,
+            found_in_newest_format: false,
             carry_forward: true,
             identity: [0; 32],
             log_dir: "wal".into(),

@@ -32,12 +32,27 @@ struct Known {
     peers: BTreeMap<NodeId, Option<(u16, Instant)>>,
     /// The newest that all have said they know, and since when that is so.
     common: (u16, Instant),
+    /// On a founder, the oldest format that it or any peer has ever reported. [`FIRST`] on other nodes.
+    founding: u16,
 }
 
 impl Formats {
     pub fn new(own: u16, peers: impl Iterator<Item = NodeId>, stale: Duration) -> Self {
         let peers = peers.map(|peer| (peer, None)).collect();
-        Self { own, stale, known: Mutex::new(Known { peers, common: (FIRST, Instant::now()) }) }
+        Self { own, stale, known: Mutex::new(Known { peers, common: (FIRST, Instant::now()), founding: FIRST }) }
+    }
+
+    /// Makes this node found cells in the newest format that the nodes it hears from know.
+    pub fn found_in_newest(&self) {
+        self.known().founding = self.own;
+    }
+
+    /// The format for new cells; `None` until a majority has reported. Waiting for every node would leave a cluster
+    /// that starts with one node missing in the first format.
+    pub fn founding(&self) -> Option<u16> {
+        let known = self.known();
+        let (heard, nodes) = (known.peers.values().flatten().count() + 1, known.peers.len() + 1);
+        (known.founding == FIRST || 2 * heard > nodes).then_some(known.founding)
     }
 
     pub fn own(&self) -> u16 {
@@ -49,7 +64,9 @@ impl Formats {
     }
 
     pub fn learn(&self, peer: NodeId, format: u16) {
-        self.known().peers.insert(peer, Some((format, Instant::now())));
+        let mut known = self.known();
+        known.peers.insert(peer, Some((format, Instant::now())));
+        known.founding = known.founding.min(format);
     }
 
     /// Compares what the nodes have said; to be called more often than what they say gets stale.
@@ -107,6 +124,18 @@ mod tests {
         assert_eq!(formats.agreed(), 2, "this node's own program knows no newer one");
         pass(&formats, 7, &[(2, 2)]).await;
         assert_eq!(formats.agreed(), FIRST, "node 3 is gone, and may come back as anything");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_founder_takes_the_oldest_format_that_it_has_heard_from_a_majority() {
+        let formats = Formats::new(5, [2, 3].map(NodeId).into_iter(), STALE);
+        assert_eq!(formats.founding(), Some(FIRST), "not a founder");
+        formats.found_in_newest();
+        assert_eq!(formats.founding(), None);
+        for (peer, format, expected) in [(2, 6, 5), (3, 4, 4), (3, 5, 4)] {
+            formats.learn(NodeId(peer), format);
+            assert_eq!(formats.founding(), Some(expected));
+        }
     }
 
     #[tokio::test(start_paused = true)]

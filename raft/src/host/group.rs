@@ -231,6 +231,12 @@ impl<M: Machine> Group<M> {
         self.turn.formats.agreed()
     }
 
+    /// The format that a cell of a new cluster gets before it serves, once that is known. The first format on a node
+    /// that is not founding.
+    pub fn founding_format(&self) -> Option<u16> {
+        self.turn.formats.founding()
+    }
+
     /// The leader, as far as this replica knows.
     pub fn leader(&self) -> Option<NodeId> {
         self.queue().leader.map(RaftId::node)

@@ -93,7 +93,11 @@ impl Turn {
         let stale = stale_after(config);
         let clocks = Clocks::new(peers.clone().next().is_some(), stale);
         let rounds = if config.cells.count() == 1 { ROUNDS / 2 } else { ROUNDS };
-        Self::with(world.clock.clone(), clocks, entropy.next_u64(), Formats::new(config.format, peers, stale), rounds)
+        let formats = Formats::new(config.format, peers, stale);
+        if config.found && config.found_in_newest_format {
+            formats.found_in_newest();
+        }
+        Self::with(world.clock.clone(), clocks, entropy.next_u64(), formats, rounds)
     }
 
     fn with(clock: Arc<dyn Clock>, clocks: Clocks, life: u64, formats: Formats, rounds: u32) -> Self {

@@ -129,7 +129,9 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         | Command::Heartbeat { account, .. }
         | Command::CancelEverywhere { account } => Some(cells.cell_of(kind::ACCOUNT, account.0)),
         Command::Fund(Fund { instruction, .. }) => Some(cells.cell_of(kind::ACCOUNT, instruction.account().0)),
-        Command::CreateMarket { definition, .. } => Some(cells.cell_of(kind::EVENT, definition.event.0)),
+        Command::CreateMarket { definition, .. } | Command::CreateMarketWith { definition, .. } => {
+            Some(cells.cell_of(kind::EVENT, definition.event.0))
+        }
         Command::Open { market }
         | Command::Suspend { market }
         | Command::TurnInPlay { market, .. }
@@ -166,6 +168,9 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         }
         Request::Heartbeat { account, timeout_ms } => Command::Heartbeat { account, timeout_ms },
         Request::CreateMarket { definition, reference } => Command::CreateMarket { definition, reference },
+        Request::CreateMarketWith { definition, options, reference } => {
+            Command::CreateMarketWith { definition, options, default_non_runners: Default::default(), reference }
+        }
         Request::OpenMarket { market } => Command::Open { market },
         Request::SuspendMarket { market } => Command::Suspend { market },
         Request::TurnInPlay { market, bet_delay_s } => Command::TurnInPlay { market, bet_delay_s },

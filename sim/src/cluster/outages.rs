@@ -64,7 +64,9 @@ impl Outages {
         let of = |market: MarketId| market.cell().map(CellId).into_iter();
         Some(match *request {
             R::Status => Vec::new(),
-            R::CreateMarket { ref definition, .. } => vec![self.cells.cell_of(kind::EVENT, definition.event.0)],
+            R::CreateMarket { ref definition, .. } | R::CreateMarketWith { ref definition, .. } => {
+                vec![self.cells.cell_of(kind::EVENT, definition.event.0)]
+            }
             R::CancelAll { account, market: None } => vec![self.wallet(account)],
             R::Place { account, market, .. } | R::Replace { account, market, .. } => {
                 of(market).chain([self.wallet(account)]).collect()

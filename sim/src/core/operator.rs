@@ -4,6 +4,8 @@ use stakehold_actors::{
     api::MarketView,
     domain::{
         command::{Command, Verdict},
+        format,
+        options::{MarketOptions, NonRunners},
         types::{MarketDefinition, MarketResult, MarketStatus, Minor, RunnerDefinition, RunnerId, WinFraction},
     },
 };
@@ -85,7 +87,14 @@ impl Run {
             event_cap,
         };
         let reference = self.reference();
-        let command = Command::CreateMarket { definition: Box::new(definition), reference };
+        let (definition, default_non_runners) = (Box::new(definition), NonRunners::Covered);
+        let command = if self.world.books.cell(cell).format() >= format::MARKET_OPTIONS {
+            // Each policy by name, or the default.
+            let options = MarketOptions { non_runners: NonRunners::ALL.get(self.count as usize % 4).copied() };
+            Command::CreateMarketWith { definition, options, default_non_runners, reference }
+        } else {
+            Command::CreateMarket { definition, reference }
+        };
         if let Verdict::MarketCreated(market) = self.call(cell, command) {
             self.markets.push(market);
             // Some are not opened yet.

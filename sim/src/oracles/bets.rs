@@ -6,8 +6,9 @@
 use std::collections::BTreeMap;
 
 use crate::table::Table;
-use stakehold_actors::domain::types::{
-    AccountId, MarketDefinition, MarketStatus, Minor, OrderId, OrderView, RunnerId, Side,
+use stakehold_actors::domain::{
+    format,
+    types::{AccountId, MarketDefinition, MarketStatus, Minor, OrderId, OrderView, RunnerId, Side},
 };
 
 /// Below this a non-runner leaves the prices of a market with one winner alone.
@@ -226,7 +227,8 @@ impl Pitch {
     }
 
     /// A non-runner: its fills count no more, and the others' prices are reduced.
-    pub fn remove(&mut self, runner: RunnerId, factor: u32) {
+    pub fn remove(&mut self, format: u16, runner: RunnerId, factor: u32) {
+        let spared = if self.winners > 1 && format >= format::PLACE_REDUCTION { 100 } else { 0 };
         let Some(field) = self.runners.get_mut(&runner) else { return };
         field.removed = true;
         for fill in std::mem::take(&mut field.fills) {
@@ -241,7 +243,7 @@ impl Pitch {
                 self.runners.get_mut(&runner).map(|field| std::mem::take(&mut field.fills)).unwrap_or_default();
             for fill in &mut fills {
                 self.add(runner, fill, -1);
-                fill.price = reduced(fill.price, factor);
+                fill.price = reduced(fill.price, spared, factor);
                 self.add(runner, fill, 1);
             }
             if let Some(field) = self.runners.get_mut(&runner) {
@@ -277,8 +279,8 @@ impl Pitch {
     }
 }
 
-/// Rounded half up to a hundredth, never below 1.01.
-fn reduced(price: u32, factor: u32) -> u32 {
-    let kept = u64::from(price) * u64::from(100_000 - factor.min(100_000));
-    ((kept / 100_000 + u64::from(kept % 100_000 >= 50_000)) as u32).max(101)
+/// Rounded half up to a hundredth, never below 1.01. The first `spared` hundredths are not reduced.
+fn reduced(price: u32, spared: u32, factor: u32) -> u32 {
+    let kept = u64::from(price - spared) * u64::from(100_000 - factor.min(100_000));
+    ((kept / 100_000 + u64::from(kept % 100_000 >= 50_000)) as u32 + spared).max(101)
 }

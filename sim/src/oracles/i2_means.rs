@@ -10,6 +10,7 @@ use stakehold_actors::domain::{
     command::{Admission, Command, Effect, Instruction, OrderKey, Verdict},
     format::WALLET_TELLS_ITS_MEANS,
     funding::{CROWD, LAST_UNPAID, MAX_PENDING_MS},
+    options::NonRunners,
     types::{AccountId, MarketId, MarketStatus, Minor, OrderRequest, Refusal, RunnerId, Side},
 };
 use stakehold_raft::{
@@ -72,7 +73,11 @@ impl Purses {
                         waiting.swap_remove(key);
                     }
                     if let Err(refusal @ (Refusal::InsufficientFunds | Refusal::AccountCap)) = outcome {
-                        self.refused(facts, pitches, key, *content, *refusal)?;
+                        // A reserve exceeds the exposure that is judged here; the reference exchange checks it.
+                        let market = books.cell(entry.cell).market(key.market);
+                        if market.is_none_or(|market| market.non_runners() != NonRunners::Covered) {
+                            self.refused(facts, pitches, key, *content, *refusal)?;
+                        }
                     }
                 }
                 _ => {}

@@ -51,6 +51,7 @@ fn reference(command: &Command) -> Option<(Option<AccountId>, &Reference)> {
         | Command::SetCap { account, reference, .. }
         | Command::SetDiscount { account, reference, .. } => Some((Some(*account), reference)),
         Command::CreateMarket { reference, .. }
+        | Command::CreateMarketWith { reference, .. }
         | Command::RemoveRunner { reference, .. }
         | Command::Settle { reference, .. }
         | Command::Resettle { reference, .. } => Some((None, reference)),
@@ -296,5 +297,5 @@ fn name(refusal: Refusal) -> &'static str {
         InvalidRunner RunnerRemoved InvalidOdds InvalidSize InvalidMinFill InvalidProfitRatio WouldMatch NotFilled
         Conflict AccountCap MarketCap EventCap InsufficientFunds Cancelled Expired Busy InvalidResult
         InvalidReduction InvalidAmount InvalidDefinition AccountExists ReferenceReused WrongState OrderDone
-        InvalidFactor MarketFinal)
+        InvalidFactor MarketFinal RemovalNotAllowed)
 }

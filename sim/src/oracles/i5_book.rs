@@ -34,14 +34,16 @@ pub struct Pitches {
     pitches: BTreeMap<MarketId, Pitch>,
     /// What the postings to and from `clearing:M` come to.
     clearing: BTreeMap<MarketId, i128>,
+    /// The format that each cell was last raised to.
+    formats: BTreeMap<CellId, u16>,
 }
 
 /// What an entry has told of a market's orders and has not been written down yet.
 #[derive(Debug, Default)]
 struct Step<'a> {
     orders: Vec<(AccountId, &'a OrderView)>,
-    /// Non-runners of this entry, with their factors, whose step has not been seen.
-    removals: Vec<(RunnerId, u32)>,
+    /// Non-runners of this entry, with their factors and formats, whose step has not been seen.
+    removals: Vec<(RunnerId, u32, u16)>,
 }
 
 fn side(side: Side) -> usize {
@@ -85,11 +87,16 @@ impl Pitches {
         }
         let mut steps: BTreeMap<MarketId, Step<'_>> = BTreeMap::new();
         let answers = facts.entry.items.iter().zip(facts.entry.outcomes).zip(&facts.first);
-        for ((item, outcome), _) in answers.filter(|(_, first)| **first) {
-            if let Item::Command(Command::RemoveRunner { market, runner, factor, .. }) = item
+        let format = self.formats.entry(facts.entry.cell).or_default();
+        for ((item, outcome), first) in answers {
+            if let Item::Command(Command::Raise { format: raised }) = item {
+                *format = (*format).max(*raised);
+            }
+            if *first
+                && let Item::Command(Command::RemoveRunner { market, runner, factor, .. }) = item
                 && matches!(outcome, Outcome::Verdict(Verdict::Done))
             {
-                steps.entry(*market).or_default().removals.push((*runner, *factor));
+                steps.entry(*market).or_default().removals.push((*runner, *factor, *format));
             }
         }
         for effect in facts.entry.effects {
@@ -125,7 +132,7 @@ impl Pitches {
             self.step(market, &mut step, None)?;
             // Those whose step took no value from any bet.
             let mut fields = self.pitches.get_mut(&market).map(|pitch| &mut pitch.runners);
-            for (runner, _) in step.removals {
+            for (runner, ..) in step.removals {
                 if let Some(field) = fields.as_mut().and_then(|fields| fields.get_mut(&runner)) {
                     field.removed = true;
                 }
@@ -208,11 +215,11 @@ impl Pitches {
         // A void market takes the value of all its bets, and may give it back.
         if delta.map_or(pitch.status, |delta| delta.status) != MarketStatus::Closed {
             while loses_value(pitch, &orders) {
-                let Some((runner, factor)) = step.removals.first().copied() else {
+                let Some((runner, factor, format)) = step.removals.first().copied() else {
                     return Err(Violation::new("I5", format!("bets of {market} lost value and nothing says why")));
                 };
                 step.removals.remove(0);
-                pitch.remove(runner, factor);
+                pitch.remove(format, runner, factor);
             }
         }
         for (account, order) in orders {

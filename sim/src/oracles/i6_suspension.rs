@@ -188,7 +188,10 @@ impl Times {
                 *known = (*known).max(*format);
             }
             (Command::CancelEverywhere { account }, Verdict::Done) => self.cancel_taken_in(cell, *account),
-            (Command::CreateMarket { definition, .. }, Verdict::MarketCreated(market)) if facts.first[number] => {
+            (
+                Command::CreateMarket { definition, .. } | Command::CreateMarketWith { definition, .. },
+                Verdict::MarketCreated(market),
+            ) if facts.first[number] => {
                 let life = Life {
                     status: MarketStatus::Inactive,
                     in_play: false,

@@ -11,6 +11,7 @@ mod life;
 mod market;
 mod matching;
 mod protocol;
+mod reserve;
 mod rules;
 mod views;
 mod wallet;

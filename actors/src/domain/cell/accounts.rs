@@ -1,7 +1,7 @@
 //! Commands of a wallet that concern nothing but itself: create, deposit, withdraw, cap, discount. Each that
 //! moves money has one effect and one answer per reference.
 
-use stakehold_raft::mistake;
+use stakehold_raft::{machine::Stamp, mistake};
 
 use super::{Cell, turn::Turn};
 use crate::{
@@ -11,7 +11,7 @@ use crate::{
         content::content,
         format,
         ledger::Account,
-        references::{Key, Known, Stored},
+        references::{Key, Known, Refused, Stored},
         settlement::BASIS_POINTS,
         statement::LineKind,
         types::{AccountId, Minor, Reference, Refusal},
@@ -54,7 +54,7 @@ impl Cell {
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
         let stamp = turn.stamp;
-        self.wallet_call(account, reference, &Call::Deposit(amount), amount, |cell| {
+        self.wallet_call(stamp, account, reference, &Call::Deposit(amount), amount, |cell| {
             check_amount(amount)?;
             let split = cell
                 .wallets
@@ -95,7 +95,7 @@ impl Cell {
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
         let stamp = turn.stamp;
-        self.wallet_call(account, reference, &Call::Withdraw(amount), amount, |cell| {
+        self.wallet_call(stamp, account, reference, &Call::Withdraw(amount), amount, |cell| {
             check_amount(amount)?;
             cell.wallets
                 .change(account, |wallet| {
@@ -112,11 +112,12 @@ impl Cell {
 
     pub(super) fn set_cap(
         &mut self,
+        turn: &Turn<'_>,
         account: AccountId,
         cap: Option<Minor>,
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
-        self.wallet_call(account, reference, &Call::Cap(cap), cap.unwrap_or_default(), |cell| {
+        self.wallet_call(turn.stamp, account, reference, &Call::Cap(cap), cap.unwrap_or_default(), |cell| {
             if cap.is_some_and(|cap| cap.is_negative() || cap > MAX_BALANCE) {
                 return Err(Refusal::InvalidAmount);
             }
@@ -126,11 +127,12 @@ impl Cell {
 
     pub(super) fn set_discount(
         &mut self,
+        turn: &Turn<'_>,
         account: AccountId,
         discount_bp: u32,
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
-        self.wallet_call(account, reference, &Call::Discount(discount_bp), Minor::ZERO, |cell| {
+        self.wallet_call(turn.stamp, account, reference, &Call::Discount(discount_bp), Minor::ZERO, |cell| {
             if i128::from(discount_bp) > BASIS_POINTS {
                 return Err(Refusal::InvalidAmount);
             }
@@ -141,6 +143,7 @@ impl Cell {
     /// Runs `act` if the reference is new, and remembers what came of it; else gives the first answer.
     fn wallet_call(
         &mut self,
+        now: Stamp,
         account: AccountId,
         reference: &Reference,
         call: &Call,
@@ -162,8 +165,12 @@ impl Cell {
                         Stored::Wallet { amount, available }
                     }
                 };
-                if !mistake!("wallet.reference_not_remembered") {
-                    self.remember_call(key, content, &verdict);
+                match verdict {
+                    _ if mistake!("wallet.reference_not_remembered") => {}
+                    Stored::Refused(refusal) => {
+                        self.remember_refusal(now, None, Refused { key, call: key, content, refusal, keep_until: now });
+                    }
+                    _ => self.remember_call(key, content, &verdict),
                 }
                 verdict
             }

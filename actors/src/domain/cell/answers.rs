@@ -130,6 +130,7 @@ impl Cell {
         {
             reached!("final.forgotten", slot.answers.count() > 0);
             slot.answers = Arc::default();
+            slot.self_cancelled = Arc::default();
         }
     }
 

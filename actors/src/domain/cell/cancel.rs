@@ -14,10 +14,13 @@ use crate::{
         content::ANY_CONTENT,
         interruptions::Interruption,
         market::Changes,
-        references::{Key, Stored},
+        references::{Key, Refused},
         types::{AccountId, MarketId, Minor, OrderId, Refusal},
     },
 };
+
+/// A cancel that comes before its order stays at least this long: beyond a call's deadline and the longest bet delay.
+const TOMBSTONE_MS: u64 = 60_000;
 
 impl Cell {
     pub(super) fn cancel(
@@ -66,7 +69,10 @@ impl Cell {
     fn cancel_in_advance(&mut self, turn: &mut Turn<'_>, key: Key, order: OrderKey) {
         reached!("cancel.tombstone");
         if !mistake!("cancel.no_tombstone") {
-            self.remember(order.market, key, ANY_CONTENT, &Stored::Refused(Refusal::Cancelled));
+            let call = Key::of_order(order.account, order.market, &order.reference, 0);
+            let keep_until = turn.stamp.saturating_add(TOMBSTONE_MS);
+            let refused = Refused { key, call, content: ANY_CONTENT, refusal: Refusal::Cancelled, keep_until };
+            self.remember_refusal(turn.stamp, Some(order.market), refused);
         }
         turn.tell(Effect::OrderDecided { key: order, content: ANY_CONTENT, outcome: Err(Refusal::Cancelled) });
     }

@@ -14,8 +14,10 @@ use crate::domain::{
     command::Verdict,
     content::content,
     deadlines::Deadline,
+    format,
     interruptions::Interruption,
     market::{Changes, Market},
+    options::{MarketOptions, NonRunners},
     references::{Key, Known, Stored},
     types::{MarketDefinition, MarketId, MarketResult, MarketStatus, Reference, Refusal, RunnerId},
 };
@@ -27,6 +29,7 @@ pub(super) enum Call<'a> {
     Remove(MarketId, RunnerId, u32),
     Settle(MarketId, &'a MarketResult),
     Resettle(MarketId, &'a MarketResult),
+    CreateWith(&'a MarketDefinition, &'a MarketOptions),
 }
 
 impl Cell {
@@ -34,20 +37,31 @@ impl Cell {
         &mut self,
         turn: &Turn<'_>,
         definition: MarketDefinition,
+        options: &MarketOptions,
+        default_non_runners: NonRunners,
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
-        let content = content(&Call::Create(&definition));
+        // Without options it is the same call in every format, so that a retry across an upgrade finds its answer.
+        let is_plain = *options == MarketOptions::default();
+        let content =
+            content(&if is_plain { Call::Create(&definition) } else { Call::CreateWith(&definition, options) });
+        let non_runners = options.non_runners.unwrap_or(default_non_runners);
         self.operator_call(reference, content, |cell| {
+            if non_runners != NonRunners::Uncovered && cell.format < format::MARKET_OPTIONS {
+                return Err(Refusal::InvalidDefinition);
+            }
             let elsewhere = cell.head.cells.cell_of(kind::EVENT, definition.event.0) != cell.head.id;
             if elsewhere && !mistake!("market.of_an_event_elsewhere") {
                 return Err(Refusal::InvalidDefinition);
             }
             let id = MarketId::new(cell.head.id.0, cell.head.markets + 1);
             let (event, start) = (definition.event, definition.start);
-            let market = Arc::new(Market::new(id, definition)?);
+            let mut market = Market::new(id, definition)?;
+            market.set_non_runners(non_runners);
             cell.head.markets += 1;
-            let (funding, answers, past) = (Arc::default(), Arc::default(), Past::None);
-            assert!(cell.markets.push(Slot { market, funding, answers, past }), "market {id} is the next");
+            let (funding, answers, self_cancelled) = Default::default();
+            let slot = Slot { market: Arc::new(market), funding, answers, self_cancelled, past: Past::None };
+            assert!(cell.markets.push(slot), "market {id} is the next");
             cell.head.events.entry(event).or_default().push(id);
             if let Some(start) = start.filter(|start| *start > turn.stamp && !mistake!("market.start_forgotten")) {
                 cell.head.deadlines.set(start, Deadline::Start(id));
@@ -96,7 +110,8 @@ impl Cell {
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
         self.operator_call(reference, content(&Call::Remove(market, runner, factor)), |cell| {
-            cell.live(turn, market, |market, changes| market.remove_runner(runner, factor, changes))?;
+            let format = cell.format;
+            cell.live(turn, market, |market, changes| market.remove_runner_in(format, runner, factor, changes))?;
             Ok(Stored::Done)
         })
     }

@@ -17,7 +17,7 @@ use crate::domain::{
     funding::{MAX_PENDING_MS, Pending, max_attempts},
     ledger::Account,
     market::{Market, PlaceError, ReplaceRequest},
-    references::{Key, Stored},
+    references::{Key, Refused, Stored},
     types::{AccountId, MarketId, MarketStatus, Minor, OrderView, Persistence, Refusal},
 };
 
@@ -64,7 +64,7 @@ impl Cell {
                 if mistake!("execute.not_remembered") {
                     self.tell_decided(turn, instruction, content, outcome.clone());
                 } else {
-                    self.decide(turn, key, content, instruction, outcome.clone());
+                    self.decide(turn, key, content, instruction, admission, outcome.clone());
                 }
                 outcome
             }
@@ -152,7 +152,7 @@ impl Cell {
             Err(_) => self.give_back(turn, market, account, available),
             Ok(_) => self.grant_discount(market, account, discount_bp),
         }
-        self.decide(turn, key, content, &instruction, outcome);
+        self.decide(turn, key, content, &instruction, admission, outcome);
     }
 
     /// Whether a wallet's refusal leaves it open if there is money for the instruction. How much was asked for at
@@ -214,20 +214,29 @@ impl Cell {
         let stamp = if mistake!("apply.wall_clock") { wall_clock!() } else { turn.stamp };
         let (order, others) = (self.next_order(), self.event_exposure_others(id, account));
         let stays_post_only = self.format >= format::STAYS_POST_ONLY && !mistake!("replace.forgets_post_only");
-        let view = self
-            .on_market(turn, id, TRADING, |market, changes| match instruction {
-                Instruction::Place(request) => {
-                    let placed = market.place(stamp, order, request, money, others, changes)?;
-                    if request.post_only && stays_post_only {
-                        market.stay_post_only(order);
+        let (view, self_cancelled) = self
+            .on_market(turn, id, TRADING, |market, changes| {
+                let view = match instruction {
+                    Instruction::Place(request) => {
+                        let placed = market.place(stamp, order, request, money, others, changes)?;
+                        if request.post_only && stays_post_only {
+                            market.stay_post_only(order);
+                        }
+                        placed
                     }
-                    Ok(placed)
-                }
-                Instruction::Replace(replacement) => {
-                    market.replace(stamp, order, &replacement.into(), money, others, changes)
-                }
+                    Instruction::Replace(replacement) => {
+                        market.replace(stamp, order, &replacement.into(), money, others, changes)?
+                    }
+                };
+                Ok::<_, PlaceError>((view, changes.self_cancelled.clone()))
             })
             .ok_or(Refusal::UnknownMarket)??;
+        if !self_cancelled.is_empty()
+            && self.format >= format::SELF_CANCELS
+            && let Some(slot) = self.markets.get_mut(&id)
+        {
+            Arc::make_mut(&mut slot.self_cancelled).insert(order, self_cancelled);
+        }
         self.head.orders += 1;
         turn.post(Account::Held(id, account), Account::Margin(id, account), money);
         Ok(view)
@@ -251,8 +260,28 @@ impl Cell {
     }
 
     /// The one place where an instruction's verdict is remembered and told.
-    fn decide(&mut self, turn: &mut Turn<'_>, key: Key, content: u64, instruction: &Instruction, outcome: Outcome) {
-        self.remember(instruction.market(), key, content, &Stored::order(instruction, &outcome));
+    fn decide(
+        &mut self,
+        turn: &mut Turn<'_>,
+        key: Key,
+        content: u64,
+        instruction: &Instruction,
+        admission: Admission,
+        outcome: Outcome,
+    ) {
+        let market = instruction.market();
+        if let Err(refusal) = outcome {
+            let refused =
+                Refused { key, call: Key::call(instruction), content, refusal, keep_until: admission.good_until };
+            self.remember_refusal(turn.stamp, Some(market), refused);
+        } else {
+            self.remember(market, key, content, &Stored::order(instruction, &outcome));
+            if instruction.reference().1 > 0
+                && let Some(answers) = self.bounded_answers(Some(market))
+            {
+                answers.pin_call(Key::call(instruction));
+            }
+        }
         self.tell_decided(turn, instruction, content, outcome);
     }
 
@@ -288,7 +317,7 @@ impl Cell {
             self.give_back(turn, market, pending.instruction.account(), pending.held);
         }
         let content = pending.instruction.content();
-        self.decide(turn, key, content, &pending.instruction, Err(refusal));
+        self.decide(turn, key, content, &pending.instruction, pending.admission, Err(refusal));
         Some(pending)
     }
 

@@ -1,7 +1,7 @@
 //! A cell as bytes: what a snapshot carries, and what the state hash is taken over.
 //!
 //! ```text
-//! version u8 | format u16, from version 4 on | head | buckets of wallets | buckets of cancels, buckets of where statements are filed and the history, all from format 4 on | answers | number of markets | (id, market, funding, from format 3 on the market's answers, from format 4 on its past)… | interruptions, from format 10 on
+//! version u8 | format u16, from version 4 on | head | buckets of wallets | buckets of cancels, buckets of where statements are filed and the history, all from format 4 on | answers | number of markets | (id, market, funding, from format 3 on the market's answers, from format 4 on its past, from format 11 on its non-runner policy, refusals and self-cancels)… | interruptions, from format 10 on | wallets' refusals, from format 11 on
 //! ```
 //! Each part is one postcard value; the next begins where it ends. Only answers, which are in buckets before
 //! format 3, are then written as they are kept: those to calls, the unfiled ones, and each market's. Chunks are
@@ -57,7 +57,9 @@ impl Cell {
             let market = bytes(&(slot.market.id(), &*slot.market, &*slot.funding));
             let answers = by_market.then(|| slot.answers.chunks()).into_iter().flatten();
             let past = is_filed.then(|| bytes(&slot.past));
-            iter::once(market).chain(answers).chain(past)
+            let extension = (format >= format::MARKET_OPTIONS)
+                .then(|| bytes(&(slot.market.non_runners(), &slot.answers.refusals, &*slot.self_cancelled)));
+            iter::once(market).chain(answers).chain(past).chain(extension)
         });
         let everywhere = format >= format::CANCELS_EVERYWHERE;
         let cancels = everywhere.then(|| self.cancels.chunks()).into_iter().flatten();
@@ -66,7 +68,9 @@ impl Cell {
         let wallets = self.wallets.chunks().chain(cancels).chain(filed.into_iter().flatten());
         let parts = head.chain(wallets).chain(self.answers_chunks(by_market)).chain(count).chain(markets);
         let interruptions = (format >= format::DATES_INTERRUPTIONS).then_some(&*self.interruptions);
-        Box::new(parts.chain(interruptions.into_iter().map(bytes)).flat_map(bounded))
+        let refusals = (format >= format::BOUNDED_REFUSALS).then_some(&self.answers.calls.refusals);
+        let tail = interruptions.into_iter().map(bytes).chain(refusals.into_iter().map(bytes));
+        Box::new(parts.chain(tail).flat_map(bounded))
     }
 
     fn answers_chunks(&self, by_market: bool) -> Chunks<'_> {
@@ -124,7 +128,7 @@ impl Cell {
             (Buckets::default(), History::default())
         };
         let by_market = format >= format::ANSWERS_BY_MARKET;
-        let answers = if by_market {
+        let mut answers = if by_market {
             let calls = answers_of(References::read(rest))?;
             Answers { calls, unfiled: answers_of(References::read(rest))? }
         } else {
@@ -137,15 +141,24 @@ impl Cell {
             if mistake!("settlement.begins_anew_after_a_crash") {
                 market.forget_whom_it_paid();
             }
-            let answers = if by_market { answers_of(References::read(rest))? } else { References::default() };
+            let mut answers = if by_market { answers_of(References::read(rest))? } else { References::default() };
             let past = if format >= format::ORDERS_ARE_FILED { take(rest, "past")? } else { Past::None };
+            let mut self_cancelled = Arc::default();
+            if format >= format::MARKET_OPTIONS {
+                market.set_non_runners(take(rest, "non-runner policy")?);
+                answers.refusals = take(rest, "refusals")?;
+                self_cancelled = Arc::new(take(rest, "self-cancels")?);
+            }
             let (market, funding, answers) = (Arc::new(market), Arc::new(funding), Arc::new(answers));
-            if market.id() != id || !markets.push(Slot { market, funding, answers, past }) {
+            if market.id() != id || !markets.push(Slot { market, funding, answers, self_cancelled, past }) {
                 return Err(format!("the snapshot's market {id} is out of its place"));
             }
         }
         let is_dated = format >= format::DATES_INTERRUPTIONS;
         let interruptions = if is_dated { Arc::new(take(rest, "interruptions")?) } else { Arc::default() };
+        if format >= format::BOUNDED_REFUSALS {
+            answers.calls.refusals = take(rest, "refusals")?;
+        }
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));
         }

@@ -1,5 +1,8 @@
 //! What can be seen of one cell alone; what happens between cells is in `tests/examples`, and in the simulator.
 
+mod options;
+mod refusals;
+
 use std::collections::BTreeSet;
 
 use super::*;
@@ -26,6 +29,10 @@ fn run(cell: &mut Cell, command: Command) -> Verdict {
 
 fn reference(text: impl ToString) -> Reference {
     Reference::new(&text.to_string()).unwrap()
+}
+
+fn restored(cell: &Cell) -> Cell {
+    cell.restore(&cell.chunks().flatten().collect::<Vec<u8>>()).unwrap()
 }
 
 fn alone() -> Cell {

@@ -113,6 +113,11 @@ impl Cell {
         Some((market.owner(order)?, market.order(order)?))
     }
 
+    /// The resting orders of its own account that an order cancelled instead of matching them.
+    pub fn self_cancelled(&self, market: MarketId, order: OrderId) -> &[OrderId] {
+        self.markets.get(&market).and_then(|slot| slot.self_cancelled.get(&order)).map_or(&[], Vec::as_slice)
+    }
+
     /// What an order that comes now has seen. `None` when there is no such market.
     pub fn admission(&self, account: AccountId, market: MarketId, good_until: u64) -> Option<Admission> {
         let slot = self.markets.get(&market)?;

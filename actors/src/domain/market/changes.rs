@@ -8,7 +8,7 @@ use crate::{
     domain::{
         book::OrderNo,
         ladder::Tick,
-        types::{AccountId, Minor, Refusal, Side},
+        types::{AccountId, Minor, OrderId, Refusal, Side},
     },
 };
 
@@ -36,6 +36,8 @@ pub struct Changes {
     /// corrected result takes it back.
     pub commission: Minor,
     pub rounding: Minor,
+    /// Resting orders that self-trade prevention cancelled, in the order in which they were reached.
+    pub(crate) self_cancelled: Vec<OrderId>,
     /// What the operation has touched so far, by the market's own numbers; empty between
     /// operations, kept here so that its memory is used again.
     pub(super) touched: Touched,
@@ -68,6 +70,7 @@ impl Changes {
         self.orders.clear();
         self.levels.clear();
         self.trades.clear();
+        self.self_cancelled.clear();
         self.postings.clear();
         self.commission = Minor::ZERO;
         self.rounding = Minor::ZERO;

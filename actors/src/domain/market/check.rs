@@ -7,12 +7,13 @@ use stakehold_raft::mistake;
 use super::{
     Market, PlaceError, ReplaceRequest,
     limits::{ENTRANCE, SMALL_STAKE_PAYS, VOLUME_MAX},
+    margin::Resize,
     orders::{Flags, Order},
 };
 use crate::domain::{
     book::OrderNo,
     ladder::Tick,
-    position::{Position, cost, liability},
+    position::liability,
     types::{AccountId, MarketStatus, Minor, OrderId, OrderRequest, Refusal, Side},
 };
 
@@ -21,6 +22,13 @@ use crate::domain::{
 pub(super) struct Checked {
     pub runner: u16,
     pub tick: Tick,
+}
+
+impl Checked {
+    /// The change that a new order of this side and size makes.
+    pub fn open(self, side: Side, size: Minor) -> Resize {
+        Resize { runner: self.runner, side, price: self.tick.price(), before: Minor::ZERO, after: size }
+    }
 }
 
 impl Market {
@@ -141,7 +149,7 @@ impl Market {
             && size <= d.max_stake
             && !(size == d.max_stake && mistake!("order.highest_stake_refused"))
             && (size >= d.min_stake
-                || size.0 * i64::from(tick.price()) >= SMALL_STAKE_PAYS && !mistake!("order.small_stake_refused"))
+                || size.times(tick.price()) >= SMALL_STAKE_PAYS && !mistake!("order.small_stake_refused"))
     }
 
     /// Whether a new order at this price could have this size.
@@ -150,32 +158,13 @@ impl Market {
     }
 
     pub(super) fn exposure_if_open(&self, account: Option<u32>, checked: Checked, side: Side, size: Minor) -> Minor {
-        self.exposure_if(account, checked.runner, |position| {
-            position.reopen(side, Minor::ZERO, cost(side, size, checked.tick.price()));
-        })
+        let account = account.map(|number| &self.accounts[number as usize]);
+        self.margin_rule().margin_after(account, checked.runner, &[checked.open(side, size)])
     }
 
     pub(super) fn exposure_if_moved(&self, old: &Order, checked: Checked) -> Minor {
-        let after = cost(old.side, old.remaining(), checked.tick.price());
-        let change = |position: &mut Position| position.reopen(old.side, old.open_cost(), after);
-        self.exposure_if(Some(old.account), checked.runner, change)
-    }
-
-    fn exposure_if(&self, account: Option<u32>, runner: u16, change: impl FnOnce(&mut Position)) -> Minor {
-        let outcomes = self.outcomes();
-        match account {
-            Some(number) => {
-                let account = &self.accounts[number as usize];
-                let mut position = account.positions.get(runner);
-                change(&mut position);
-                outcomes.exposure(account.positions.with(runner, position))
-            }
-            None => {
-                let mut position = Position::default();
-                change(&mut position);
-                outcomes.exposure([position].into_iter())
-            }
-        }
+        let changes = [old.resize(old.remaining(), Minor::ZERO), checked.open(old.side, old.remaining())];
+        self.margin_rule().margin_after(Some(&self.accounts[old.account as usize]), checked.runner, &changes)
     }
 
     fn accepts_orders(&self) -> Result<(), Refusal> {

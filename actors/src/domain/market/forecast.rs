@@ -3,17 +3,19 @@
 //!
 //! What never lives here: anything that decides. Where a forecast is wrong, money comes back or is asked for again.
 
-use super::{Market, check::Checked};
+use super::{Market, check::Checked, margin::MarginRule};
 use crate::domain::{
-    position::{Outcomes, Positions, cost},
+    position::Positions,
+    reserve::Stakes,
     types::{AccountId, Minor, OrderRequest},
 };
 
 /// An account's part in a market as it was, and as if the orders that were added since rested there.
 #[derive(Debug)]
 pub struct Forecast {
-    outcomes: Outcomes,
+    rule: MarginRule,
     positions: Positions,
+    stakes: Stakes,
     /// Unknown behind an order that will not just rest.
     exposure: Option<Minor>,
 }
@@ -21,12 +23,9 @@ pub struct Forecast {
 impl Forecast {
     /// From what the account has in the market now.
     pub fn begin(market: &Market, account: AccountId) -> Self {
-        let positions = market.account_number(account).map(|number| market.accounts[number as usize].positions.clone());
-        Self {
-            outcomes: market.outcomes(),
-            positions: positions.unwrap_or_default(),
-            exposure: Some(market.margin(account)),
-        }
+        let held = market.account(account).map(|account| (account.positions.clone(), account.stakes.clone()));
+        let (positions, stakes) = held.unwrap_or_default();
+        Self { rule: market.margin_rule(), positions, stakes, exposure: Some(market.margin(account)) }
     }
 
     /// By how much one more order raises the exposure. One that breaks a rule as its market is now does not count.
@@ -34,9 +33,9 @@ impl Forecast {
     pub fn add(&mut self, market: &Market, order: &OrderRequest, format: u16) -> Option<Minor> {
         let before = self.exposure?;
         let checked = market.check(order).and_then(|checked| market.check_rounding(order, format).map(|()| checked));
-        let Ok(Checked { runner, tick }) = checked else { return Some(Minor::ZERO) };
-        self.positions.get_mut(runner).reopen(order.side, Minor::ZERO, cost(order.side, order.size, tick.price()));
-        let after = self.outcomes.exposure(self.positions.iter().map(|(_, position)| position));
+        let Ok(checked @ Checked { runner, tick }) = checked else { return Some(Minor::ZERO) };
+        self.rule.resize(self.positions.get_mut(runner), &mut self.stakes, checked.open(order.side, order.size));
+        let after = self.rule.margin(&self.positions, &self.stakes);
         let rests = market.runners[usize::from(runner)].book.first_against(order.side, tick).is_none()
             && market.check_caps(before, after, Minor::ZERO).is_ok();
         self.exposure = rests.then_some(after);

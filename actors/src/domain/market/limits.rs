@@ -29,3 +29,6 @@ pub const BASIS_POINTS: u32 = 10_000;
 
 /// What an account needs of its wallet to come into a market, at least.
 pub(super) const ENTRANCE: Minor = Minor(1);
+
+/// An order's answer names at most this many of the orders that self-trade prevention cancelled for it.
+pub const SELF_CANCELS_MAX: usize = 200;

@@ -4,7 +4,7 @@
 use stakehold_raft::{mistake, node_random, reached};
 
 use super::{
-    Changes, Market,
+    Changes, Market, SELF_CANCELS_MAX,
     orders::{Fill, Order},
 };
 use crate::{
@@ -44,6 +44,9 @@ impl Market {
             };
             if self.order_ref(maker.order).account == account && !mistake!("match.own_order") {
                 reached!("match.own_order_cancelled");
+                if out.self_cancelled.len() < SELF_CANCELS_MAX {
+                    out.self_cancelled.push(self.order_ref(maker.order).id);
+                }
                 self.withdraw_rest(maker.order, Left::Cancelled, out);
             } else {
                 self.fill(taker, maker, wanted.min(maker.size), out);
@@ -59,13 +62,16 @@ impl Market {
         for number in [taker, maker.order] {
             self.change(number, out, |order| {
                 order.matched += stake;
-                order.matched_value += stake.0 * i64::from(price);
+                order.matched_value = order.matched_value.strict_add(stake.times(price));
             });
             let &Order { account, runner, side, .. } = self.order_ref(number);
-            let inexact = stake.0 * i64::from(price - 100) % 100 != 0;
+            let inexact = stake.times(price - 100) % 100 != 0;
             let rounded = side == Side::Back && inexact && mistake!("match.rounded_up_for_both");
             let put_up = put_up + Minor(i64::from(rounded));
             self.account_mut(account).positions.get_mut(runner).fill(side, stake, put_up);
+            if self.is_covered() {
+                self.account_mut(account).stakes.add_fill(runner, side, price, stake);
+            }
         }
         let (back, lay) = match maker.side {
             Side::Back => (maker.order, taker),
@@ -136,11 +142,13 @@ impl Market {
 
     /// Changes an order's amounts, and with them what its unmatched rest can cost.
     fn change(&mut self, number: OrderNo, out: &mut Changes, change: impl FnOnce(&mut Order)) {
+        let rule = self.margin_rule();
         let order = self.orders.at_mut(number.0 as usize);
-        let (left_before, cost_before) = (order.remaining(), order.open_cost());
+        let left_before = order.remaining();
         change(order);
         let account = self.accounts.at_mut(order.account as usize);
-        account.positions.get_mut(order.runner).reopen(order.side, cost_before, order.open_cost());
+        let resize = order.resize(left_before, order.remaining());
+        rule.resize(account.positions.get_mut(order.runner), &mut account.stakes, resize);
         self.resting -= left_before - order.remaining();
         out.touched.accounts.push(order.account);
         out.touched.orders.push(number);
@@ -154,10 +162,10 @@ impl Market {
         if mistake!("apply.hash_order") && node_random!() % 2 == 1 {
             out.touched.accounts.reverse();
         }
-        let outcomes = self.outcomes();
+        let rule = self.margin_rule();
         for &number in &out.touched.accounts {
             let account = self.accounts.at_mut(number as usize);
-            let exposure = outcomes.exposure(account.positions.iter().map(|(_, position)| position));
+            let exposure = rule.margin(&account.positions, &account.stakes);
             let excess = account.margin - exposure;
             // Funds were checked before the order was taken, and a fill never raises an exposure.
             assert!(!excess.is_negative(), "I2: account {} lacks {} of margin", account.id, -excess);

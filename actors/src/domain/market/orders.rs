@@ -3,11 +3,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{chunks::Chunks, unmatched::Unmatched};
+use super::{chunks::Chunks, margin::Resize, unmatched::Unmatched};
 use crate::domain::{
     book::{Book, OrderNo, Slot},
     ladder::Tick,
-    position::{Positions, cost},
+    position::Positions,
+    reserve::Stakes,
     types::{AccountId, Minor, OrderId, Persistence, Reference, RunnerId, Side},
 };
 
@@ -62,9 +63,9 @@ impl Order {
         remaining
     }
 
-    /// The most that its unmatched rest can cost.
-    pub fn open_cost(&self) -> Minor {
-        cost(self.side, self.remaining(), self.tick.price())
+    /// A change of this order's unmatched size.
+    pub fn resize(&self, before: Minor, after: Minor) -> Resize {
+        Resize { runner: self.runner, side: self.side, price: self.tick.price(), before, after }
     }
 }
 
@@ -86,6 +87,9 @@ pub(super) struct Account {
     pub id: AccountId,
     pub margin: Minor,
     pub positions: Positions,
+    /// Empty unless the market is covered.
+    #[serde(skip)]
+    pub stakes: Stakes,
     /// Its latest order; each knows the one before it.
     pub latest: Option<OrderNo>,
     /// How many there are, for the [lookups](super::lookups).
@@ -104,6 +108,7 @@ impl Account {
             id,
             margin: Minor::ZERO,
             positions: Positions::default(),
+            stakes: Stakes::default(),
             latest: None,
             orders: 0,
             resting: Unmatched::default(),

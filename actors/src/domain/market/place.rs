@@ -166,10 +166,11 @@ impl Market {
             flags: new.flags,
         };
         self.margins += i128::from(funded.0);
+        let rule = self.margin_rule();
         let owner = self.account_mut(new.account);
         owner.margin += funded;
         owner.latest = Some(number);
-        owner.positions.get_mut(checked.runner).reopen(order.side, Minor::ZERO, order.open_cost());
+        rule.resize(owner.positions.get_mut(checked.runner), &mut owner.stakes, checked.open(order.side, order.size));
         self.resting += order.size;
         self.orders.push(order);
         self.note_taken(number);

@@ -5,8 +5,10 @@ use stakehold_raft::{mistake, reached};
 
 use super::{Changes, Market, matching::Left, orders::Flags};
 use crate::domain::{
+    format,
+    options::NonRunners,
     position::liability,
-    settlement::{SMALL_FACTOR, WHOLE_FACTOR, reduced_price},
+    settlement::{SMALL_FACTOR, WHOLE_FACTOR, reduced_place_price, reduced_price},
     types::{MarketStatus, Minor, Refusal, RunnerId, Side},
 };
 
@@ -16,11 +18,25 @@ impl Market {
     /// cancelling the account's unmatched orders, then by `collects`; caps do not apply.
     ///
     /// # Errors
-    /// The market is closed, has no such runner, or the factor is not below 100 %.
+    /// The market is closed, allows no removal, has no such runner, or the factor is not below 100 %.
     pub fn remove_runner(&mut self, runner: RunnerId, factor: u32, out: &mut Changes) -> Result<(), Refusal> {
+        self.remove_runner_in(format::NEWEST, runner, factor, out)
+    }
+
+    /// As [`Market::remove_runner`], by the rules of a cell's format.
+    pub(crate) fn remove_runner_in(
+        &mut self,
+        format: u16,
+        runner: RunnerId,
+        factor: u32,
+        out: &mut Changes,
+    ) -> Result<(), Refusal> {
         self.begin(out);
         if self.status == MarketStatus::Closed {
             return Err(Refusal::MarketClosed);
+        }
+        if self.non_runners == NonRunners::None {
+            return Err(Refusal::RemovalNotAllowed);
         }
         let number = self.runner_number(runner).ok_or(Refusal::InvalidRunner)?;
         if !self.runners[usize::from(number)].is_live() {
@@ -41,9 +57,13 @@ impl Market {
         });
         self.void_runner(number, factor, out);
         let small = SMALL_FACTOR + u32::from(mistake!("removal.small_and_a_bit"));
-        if factor >= small || self.definition.winners > 1 {
-            self.reduce_prices(factor, out);
+        let is_place = self.definition.winners > 1;
+        if is_place && format >= format::PLACE_REDUCTION {
+            self.reduce_prices(|price| reduced_place_price(price, factor), out);
+        } else if is_place || factor >= small {
+            self.reduce_prices(|price| reduced_price(price, factor), out);
         }
+        self.rebuild_stakes();
         self.cover(out);
         self.finish(out, true);
         Ok(())
@@ -66,12 +86,12 @@ impl Market {
     }
 
     /// Every fill so far gets its reduced price, and the layer's liability is computed again.
-    fn reduce_prices(&mut self, factor: u32, out: &mut Changes) {
+    fn reduce_prices(&mut self, reduce: impl Fn(u32) -> u32, out: &mut Changes) {
         for (runner, number) in self.runners.iter_mut().zip(0..) {
             for fill in runner.fills.iter_mut() {
-                let reduced = reduced_price(fill.price, factor);
+                let reduced = reduce(fill.price);
                 let less = liability(fill.stake, fill.price) - liability(fill.stake, reduced);
-                let value_less = fill.stake.0 * i64::from(fill.price - reduced);
+                let value_less = fill.stake.times(fill.price.strict_sub(reduced));
                 fill.price = reduced;
                 reached!("removal.reduces", value_less != 0);
                 if value_less == 0 {
@@ -79,7 +99,7 @@ impl Market {
                 }
                 for order in [fill.back, fill.lay] {
                     let record = self.orders.at_mut(order.0 as usize);
-                    record.matched_value -= value_less;
+                    record.matched_value = record.matched_value.strict_sub(value_less);
                     let account = self.accounts.at_mut(record.account as usize);
                     if record.side == Side::Back || !mistake!("removal.layers_not_reduced") {
                         account.positions.get_mut(number).reduce(record.side, less);

@@ -8,6 +8,7 @@ mod naive;
 mod orders;
 mod random;
 mod removals;
+mod reserves;
 mod settlements;
 mod worked;
 

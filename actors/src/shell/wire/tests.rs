@@ -98,6 +98,11 @@ fn a_question_is_what_it_ever_was() {
     });
 }
 
+fn details() -> crate::api::Details {
+    use crate::domain::{options::NonRunners, types::OrderId};
+    crate::api::Details { non_runners: NonRunners::Covered, self_cancelled: [(OrderId(9), vec![OrderId(7)])].into() }
+}
+
 #[test]
 fn an_answer_is_what_it_ever_was() {
     check("answers.txt", include_str!("../../../tests/golden/answers.txt"), |lines| {
@@ -110,6 +115,7 @@ fn an_answer_is_what_it_ever_was() {
             "status": Answer::Status(_) => Answer::Status(report()),
             "failed": Answer::Failed(_) => Answer::Failed(Failure::NotLeader(None)),
             "told": Answer::Told(_) => Answer::Told(told()),
+            "detailed": Answer::Detailed(..) => Answer::Detailed(Response::Done, details()),
         });
         variants!(lines, Failure {
             "error": Failure::Api(_) => Failure::Api(ApiError::Refused(Refusal::InsufficientFunds)),

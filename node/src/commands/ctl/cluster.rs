@@ -11,6 +11,7 @@ use crate::{
         target::{TOKEN_VARIABLE, renew_token},
     },
     http::json::accounts::OperatorToken,
+    http::json::cluster::debt_warning,
 };
 
 #[derive(Debug, Subcommand)]
@@ -177,10 +178,12 @@ fn books(audit: &AuditView) -> String {
     let good = audit.conserved && audit.sum == 0 && audit.problems.is_empty();
     let verdict = if good { "Every penny is accounted for." } else { "THE BOOKS DO NOT ADD UP." };
     let problems: String = audit.problems.iter().map(|problem| format!("- {problem}\n")).collect();
+    let warning = debt_warning(audit.owed, &units(audit.owed.abs())).map(|text| format!("\nWarning: {text}"));
     format!(
-        "{table}\n{ledgers}\n\nSum of all accounts of {} cells: {}\n{problems}{verdict}",
+        "{table}\n{ledgers}\n\nSum of all accounts of {} cells: {}\n{problems}{verdict}{}",
         audit.cells,
-        units(audit.sum)
+        units(audit.sum),
+        warning.unwrap_or_default()
     )
 }
 

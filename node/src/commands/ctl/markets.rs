@@ -3,7 +3,10 @@
 use clap::{Args, Subcommand};
 use stakehold_actors::{
     api::{BookView, MarketSummary, MarketView, Request, Response},
-    domain::types::{EventId, MarketDefinition, MarketId, MarketResult, Minor, Reference, RunnerId, WinFraction},
+    domain::{
+        options::{MarketOptions, NonRunners},
+        types::{EventId, MarketDefinition, MarketId, MarketResult, Minor, Reference, RunnerId, WinFraction},
+    },
 };
 use stakehold_raft::seam::Clock as _;
 
@@ -81,10 +84,9 @@ pub enum MarketsCommand {
     /// Remove a non-runner, with its reduction factor in per cent, and suspend the market.
     #[command(after_help = format!("Example:\n  stakehold ctl markets remove-runner 100000001 3 --factor 16.2\n\n\
                             {REMOVAL}\n\n\
-                            Bets on the others are paid at lower odds now. Whoever stands to lose by that and cannot \
-                            cover it owes money: `stakehold ctl accounts list` shows it. Two accounts that bet against \
-                            each other can bring that about on purpose: look before you settle. `markets void` still \
-                            gives everybody their money back."))]
+                            Bets on the others are paid at lower odds now. In an UNCOVERED market that can leave \
+                            accounts in debt, which the operator bears: check `stakehold ctl ledger audit` before you \
+                            settle. A COVERED market has reserved for it, and a market with NONE refuses the removal."))]
     RemoveRunner {
         /// The market's number.
         #[arg(value_parser = parse::market)]
@@ -151,6 +153,10 @@ pub struct CreateArgs {
     /// Largest exposure of an account over the markets of the event.
     #[arg(long, value_parser = parse::amount)]
     event_cap: Option<Minor>,
+    /// COVERED: margins include a reserve for non-runners. UNCOVERED: the operator bears the debts that they cause.
+    /// NONE: no runner can be removed. The cluster's `default_non_runners` if left out.
+    #[arg(long, value_name = "POLICY")]
+    non_runners: Option<NonRunners>,
     /// Open it at once.
     #[arg(long)]
     open: bool,
@@ -211,12 +217,9 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
         MarketsCommand::Create(args) => {
             check_start(args.start)?;
             let (open, reference) = (args.open, session.reference(args.reference.clone()));
-            let definition = Box::new(args.definition());
-            let view = view(session, Request::CreateMarket { definition, reference }).await?;
-            if !open {
-                return Ok(Output::new(market(&view), Response::Market(Box::new(view))));
-            }
-            Request::OpenMarket { market: view.summary.market }
+            let options = MarketOptions { non_runners: args.non_runners };
+            let create = Request::create_market(args.definition(), options, reference);
+            if open { Request::OpenMarket { market: view(session, create).await?.summary.market } } else { create }
         }
         MarketsCommand::List => return list(session).await,
         MarketsCommand::Show { market } => Request::GetMarket { market },
@@ -246,8 +249,9 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
         }
         MarketsCommand::Finalise { market } => Request::Finalise { market },
     };
-    let view = view(session, request).await?;
-    Ok(Output::new(market(&view), Response::Market(Box::new(view))))
+    let (response, details) = session.call_detailed(request).await?;
+    let Response::Market(view) = &response else { return Err(unexpected(&response)) };
+    Ok(Output::detailed(market(view, details.non_runners), response, details))
 }
 
 /// A market whose start has passed would suspend itself at once. The exchange takes it, as recordings have such.
@@ -336,7 +340,7 @@ fn event(market: &MarketSummary) -> String {
     if market.event_name.is_empty() { market.event.to_string() } else { market.event_name.clone() }
 }
 
-fn market(view: &MarketView) -> String {
+fn market(view: &MarketView, non_runners: NonRunners) -> String {
     let (summary, definition) = (&view.summary, &view.definition);
     let settled = match (&view.result, view.finalised) {
         (None, _) => "no".to_owned(),
@@ -350,6 +354,7 @@ fn market(view: &MarketView) -> String {
         ("Name", show::name(&format!("{} ({})", summary.name, summary.market_type))),
         ("Status", show::status(summary.status, summary.in_play).content()),
         ("Winners", format!("{}{}", definition.winners, if definition.complete { "" } else { ", others may win" })),
+        ("Non-runners", non_runners.to_string()),
         ("Commission", format!("{} %", show::price(commission))),
         ("Stakes", format!("{} to {}", definition.min_stake, definition.max_stake)),
         ("Bet delay", format!("{} s in play", definition.bet_delay_s)),

@@ -28,7 +28,7 @@ use std::{
 
 use clap::{Args, Subcommand};
 use stakehold_actors::{
-    api::{Principal, Request, Response},
+    api::{Details, Principal, Request, Response},
     domain::types::{AccountId, Reference},
 };
 use stakehold_raft::seam::Entropy;
@@ -117,7 +117,11 @@ pub struct Output {
 
 impl Output {
     fn new(text: String, response: Response) -> Self {
-        let json = crate::http::json::encode(response);
+        Self::detailed(text, response, Details::default())
+    }
+
+    fn detailed(text: String, response: Response, details: Details) -> Self {
+        let json = crate::http::json::encode_detailed(response, details);
         Self { text, json: String::from_utf8_lossy(&json).into_owned(), failed: false }
     }
 
@@ -176,11 +180,15 @@ impl<'a> Session<'a> {
     }
 
     async fn call(&self, request: Request) -> Result<Response, ClientError> {
+        self.call_detailed(request).await.map(|(response, _)| response)
+    }
+
+    async fn call_detailed(&self, request: Request) -> Result<(Response, Details), ClientError> {
         if request.is_read() {
-            return self.client.call(request).await;
+            return self.client.call_detailed(request).await;
         }
         self.writes().record(&request);
-        self.client.call(request).await.inspect(|_| self.writes().succeeded = true)
+        self.client.call_detailed(request).await.inspect(|_| self.writes().succeeded = true)
     }
 
     /// The client, for a write that repeating the command line does not retry safely.

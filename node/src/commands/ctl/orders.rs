@@ -147,16 +147,21 @@ async fn place(session: &Session<'_>, args: PlaceArgs) -> Result<Output, ClientE
     let account = session.account(args.account, "--account ACCOUNT")?;
     let (market, reference) = (args.market, session.reference(args.reference));
     let request = Request::Place { account, market, reference, orders: vec![order.clone()] };
-    match session.call(request).await? {
+    let (response, details) = session.call_detailed(request).await?;
+    match response {
         Response::Placed { market, reference, reports } => {
             let mut text: Vec<String> = reports.iter().map(report).collect();
+            for cancelled in details.self_cancelled.values() {
+                let ids: Vec<String> = cancelled.iter().map(OrderId::to_string).collect();
+                text.push(format!("Own orders cancelled to prevent a self-trade: {}.", ids.join(", ")));
+            }
             let refusal = reports.iter().find_map(|report| report.outcome.as_ref().err().copied());
             if let Some(refusal) = refusal {
                 text.extend(bound(session, account, market, &order, refusal).await);
             }
             let text = format!("{} Reference {reference}.", text.join(" "));
             let failed = refusal.is_some();
-            Ok(Output { failed, ..Output::new(text, Response::Placed { market, reference, reports }) })
+            Ok(Output { failed, ..Output::detailed(text, Response::Placed { market, reference, reports }, details) })
         }
         other => Err(unexpected(&other)),
     }

@@ -135,4 +135,19 @@ mirror! {
         /// Sentences about whatever invariant does not hold; empty when all is well.
         problems: Vec<String>,
     }
+    derived {
+        /// What needs the operator's attention although the books add up.
+        #[serde(default)]
+        warnings: Vec<String> = debt_warning(owed, &format!("{} minor units", owed.abs())).into_iter().collect()
+    }
+}
+
+/// The audit's warning if accounts are in debt; `amount` is the debt in the reader's units.
+pub(crate) fn debt_warning(owed: i128, amount: &str) -> Option<String> {
+    (owed != 0).then(|| {
+        format!(
+            "Accounts owe {amount} after non-runners or corrected results. The operator bears this debt until they \
+             pay it; the list of accounts shows which ones owe."
+        )
+    })
 }

@@ -5,9 +5,12 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Deserializer, Serialize};
 use stakehold_actors::{
     api::{MarketSummary as ApiSummary, MarketView, RunnerView},
-    domain::types::{
-        EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, Reference, RunnerDefinition, RunnerId,
-        WinFraction,
+    domain::{
+        options::{MarketOptions, NonRunners},
+        types::{
+            EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, Reference, RunnerDefinition,
+            RunnerId, WinFraction,
+        },
     },
 };
 use utoipa::ToSchema;
@@ -77,6 +80,10 @@ pub struct CreateMarket {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<i64>, minimum = 0)]
     pub event_cap: Option<Minor>,
+    /// The setting `default_non_runners` if left out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<named::NonRunners>)]
+    pub non_runners: Option<NonRunners>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::Reference>)]
     pub reference: Option<Reference>,
@@ -126,6 +133,10 @@ fn max_stake() -> Minor {
 }
 
 impl CreateMarket {
+    pub fn options(&self) -> MarketOptions {
+        MarketOptions { non_runners: self.non_runners }
+    }
+
     pub fn into_parts(self) -> (MarketDefinition, Option<Reference>) {
         let definition = MarketDefinition {
             event: self.event,
@@ -162,6 +173,7 @@ impl CreateMarket {
             start: definition.start,
             market_cap: definition.market_cap,
             event_cap: definition.event_cap,
+            non_runners: None,
             reference,
         }
     }
@@ -376,6 +388,9 @@ pub struct Market {
     pub market_cap: Option<Minor>,
     #[schema(value_type = Option<i64>)]
     pub event_cap: Option<Minor>,
+    #[serde(default)]
+    #[schema(value_type = named::NonRunners)]
+    pub non_runners: NonRunners,
     /// Rises with suspend, reopen, in-play turn, close and non-runner.
     pub epoch: u64,
     /// 0 until settled; rises with every resettlement.
@@ -406,6 +421,7 @@ impl From<MarketView> for Market {
             start: definition.start,
             market_cap: definition.market_cap,
             event_cap: definition.event_cap,
+            non_runners: NonRunners::default(),
             epoch: view.epoch,
             settlement: view.settlement,
             result: view.result.map(Into::into),

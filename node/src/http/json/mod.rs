@@ -10,7 +10,7 @@
 //! - [`Empty`], [`ErrorBody`]: what routes share.
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::api::Response;
+use stakehold_actors::api::{Details, Response};
 use utoipa::ToSchema;
 
 pub mod accounts;
@@ -23,18 +23,25 @@ pub mod named;
 pub mod orders;
 pub(crate) mod time;
 
-/// A JSON object with the same fields as a type of the API, and the moves between the two.
+/// A JSON object with the same fields as a type of the API, and the moves between the two. A `derived` field is
+/// computed from the others.
 macro_rules! mirror {
-    ($(#[$meta:meta])* $name:ident = $api:ident { $($(#[$field_meta:meta])* $field:ident : $type:ty),* $(,)? }) => {
+    (
+        $(#[$meta:meta])* $name:ident = $api:ident { $($(#[$field_meta:meta])* $field:ident : $type:ty),* $(,)? }
+        $(derived { $(#[$derived_meta:meta])* $derived:ident : $derived_type:ty = $value:expr })?
+    ) => {
         #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize, utoipa::ToSchema)]
         $(#[$meta])*
-        pub struct $name { $($(#[$field_meta])* pub $field: $type),* }
+        pub struct $name {
+            $($(#[$field_meta])* pub $field: $type,)*
+            $($(#[$derived_meta])* pub $derived: $derived_type)?
+        }
 
         impl From<$api> for $name {
-            fn from($api { $($field),* }: $api) -> Self { Self { $($field),* } }
+            fn from($api { $($field),* }: $api) -> Self { Self { $($derived: $value,)? $($field),* } }
         }
         impl From<$name> for $api {
-            fn from($name { $($field),* }: $name) -> Self { Self { $($field),* } }
+            fn from($name { $($field,)* .. }: $name) -> Self { Self { $($field),* } }
         }
     };
 }
@@ -78,17 +85,29 @@ pub fn bytes<T: Serialize>(value: &T) -> Vec<u8> {
 
 /// A response of the API as JSON text.
 pub fn encode(response: Response) -> Vec<u8> {
+    encode_detailed(response, Details::default())
+}
+
+/// As [`encode`], with the details in their fields.
+pub fn encode_detailed(response: Response, mut details: Details) -> Vec<u8> {
     use Response as R;
+    let mut cancelled_by = |order| details.self_cancelled.remove(&order).unwrap_or_default();
     match response {
         R::Account(view) => bytes(&accounts::Account::from(view)),
         R::Wallet(receipt) => bytes(&accounts::Receipt::from(receipt)),
         R::Statement { lines } => bytes(&accounts::Statement { lines: all(lines) }),
-        R::Market(view) => bytes(&markets::Market::from(*view)),
+        R::Market(view) => bytes(&markets::Market { non_runners: details.non_runners, ..(*view).into() }),
         R::Markets(list) => bytes(&markets::Markets { markets: all(list) }),
         R::Book(view) => bytes(&books::Book::from(view)),
-        R::Placed { market, reference, reports } => bytes(&orders::Placed { market, reference, orders: all(reports) }),
+        R::Placed { market, reference, reports } => {
+            let mut orders: Vec<orders::PlacedOrder> = all(reports);
+            for placed in &mut orders {
+                placed.self_cancelled = placed.order.map(&mut cancelled_by).unwrap_or_default();
+            }
+            bytes(&orders::Placed { market, reference, orders })
+        }
         R::Cancelled { reports, funds_pending } => bytes(&changes::Cancelled { orders: all(reports), funds_pending }),
-        R::Order(view) => bytes(&orders::Order::from(view)),
+        R::Order(view) => bytes(&orders::Order { self_cancelled: cancelled_by(view.order), ..view.into() }),
         R::Orders(list) => bytes(&orders::Orders { orders: all(list) }),
         R::Done => bytes(&Empty {}),
         R::Status(view) => bytes(&cluster::Status::from(*view)),

@@ -98,3 +98,9 @@ words!(
     "What becomes of an order's unmatched rest when the market turns in-play."
 );
 words!(MarketStatus, "INACTIVE" "OPEN" "SUSPENDED" "CLOSED", "Orders are taken while it is `OPEN`.");
+words!(
+    NonRunners,
+    "COVERED" "UNCOVERED" "NONE",
+    "`COVERED`: margins include a reserve, so removing a runner leaves no account in debt. `UNCOVERED`: margins are \
+     smaller, and the operator bears such debts. `NONE`: no runner can be removed."
+);

@@ -164,6 +164,10 @@ pub struct Order {
     pub reference: Reference,
     /// Position in the call that placed it.
     pub index: u16,
+    /// In the answer to a replace: the account's own orders that self-trade prevention cancelled, the first 200.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<u64>, max_items = 200)]
+    pub self_cancelled: Vec<OrderId>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -202,6 +206,7 @@ impl From<OrderView> for Order {
             placed: view.placed,
             reference: view.reference,
             index: view.index,
+            self_cancelled: Vec::new(),
         }
     }
 }
@@ -294,6 +299,10 @@ pub struct PlacedOrder {
     pub voided: Option<Minor>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub placed: Option<u64>,
+    /// The account's own resting orders that this order cancelled instead of matching them, the first 200.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<u64>, max_items = 200)]
+    pub self_cancelled: Vec<OrderId>,
 }
 
 impl From<PlaceReport> for PlacedOrder {
@@ -320,6 +329,7 @@ impl From<PlaceReport> for PlacedOrder {
                     lapsed: Some(order.lapsed),
                     voided: Some(order.voided),
                     placed: Some(order.placed),
+                    self_cancelled: order.self_cancelled,
                 }
             }
             Err(refusal) => Self {
@@ -341,6 +351,7 @@ impl From<PlaceReport> for PlacedOrder {
                 lapsed: None,
                 voided: None,
                 placed: None,
+                self_cancelled: Vec::new(),
             },
         }
     }

@@ -8,6 +8,7 @@ use stakehold_actors::{
     api::{Trade, WalletReceipt},
     domain::{
         command::{CollectKind, Command, CreditKind, Funded, Instruction, OrderKey, Verdict},
+        options::NonRunners,
         types::{AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderView, Reference, Refusal},
     },
 };
@@ -47,6 +48,8 @@ pub(super) const FUNDED_UNTIL_IT_FITS: u16 = 8;
 pub(super) const FUNDING_OF_NOTHING: u16 = 8;
 /// From this format on a wallet that cannot pay says how much the account has for the market.
 pub(super) const WALLET_TELLS_ITS_MEANS: u16 = 9;
+/// From this format on a market has a policy for non-runners, and a place market reduces only the winnings.
+pub(super) const NON_RUNNER_RULES: u16 = 11;
 /// The longest bet delay, in seconds.
 pub(super) const BET_DELAY_MAX_S: u16 = 30;
 const RUNNER_ID_MAX: u64 = (1 << 31) - 1;
@@ -222,6 +225,7 @@ impl Cell {
                 self.once(command, Some(*account), reference)
             }
             Command::CreateMarket { reference, .. }
+            | Command::CreateMarketWith { reference, .. }
             | Command::RemoveRunner { reference, .. }
             | Command::Settle { reference, .. }
             | Command::Resettle { reference, .. } => self.once(command, None, reference),
@@ -337,9 +341,13 @@ impl Cell {
                 wallet.discount = *discount_bp;
                 Ok(receipt(*account, reference, Minor::ZERO, wallet.available))
             }
-            Command::CreateMarket { definition, .. } => self.create_market(definition),
+            Command::CreateMarket { definition, .. } => self.create_market(definition, NonRunners::Uncovered),
+            Command::CreateMarketWith { definition, options, default_non_runners, .. } => {
+                self.create_market(definition, options.non_runners.unwrap_or(*default_non_runners))
+            }
             Command::RemoveRunner { market, runner, factor, .. } => {
-                self.live(*market, |market| market.remove(*runner, *factor))
+                let format = self.format;
+                self.live(*market, |market| market.remove(*runner, *factor, format))
             }
             Command::Settle { market, result, .. } => {
                 self.live(*market, |market| market.settle(result).map(|()| Moves::default()))?;
@@ -372,7 +380,11 @@ impl Cell {
         if wallet.name == name { Ok(Verdict::Done) } else { Err(Refusal::AccountExists) }
     }
 
-    pub(super) fn create_market(&mut self, definition: &MarketDefinition) -> Result<Verdict, Refusal> {
+    pub(super) fn create_market(
+        &mut self,
+        definition: &MarketDefinition,
+        non_runners: NonRunners,
+    ) -> Result<Verdict, Refusal> {
         let d = definition;
         let ids: BTreeSet<u64> = d.runners.iter().map(|runner| runner.id.0).collect();
         let right = self.cells.cell_of(kind::EVENT, d.event.0) == self.id
@@ -380,6 +392,7 @@ impl Cell {
             && ids.last().is_some_and(|last| *last <= RUNNER_ID_MAX)
             && ids.len() <= RUNNERS_MAX
             && d.winners >= 1
+            && (non_runners == NonRunners::Uncovered || self.format >= NON_RUNNER_RULES)
             && d.bet_delay_s <= BET_DELAY_MAX_S
             && d.min_stake.is_positive()
             && d.min_stake <= d.max_stake
@@ -391,7 +404,7 @@ impl Cell {
         }
         self.created += 1;
         let id = MarketId::new(self.id.0, self.created);
-        self.markets.insert(id, Market::new(id, d.clone()));
+        self.markets.insert(id, Market { non_runners, ..Market::new(id, d.clone()) });
         self.events.entry(d.event).or_default().push(id);
         if let Some(start) = d.start.filter(|start| *start > self.stamp) {
             self.due.insert((start, Due::Start(id)));

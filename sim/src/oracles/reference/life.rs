@@ -3,15 +3,15 @@
 
 use std::collections::BTreeMap;
 
-use stakehold_actors::domain::types::{
-    AccountId, MarketResult, MarketStatus, OrderId, Persistence, Refusal, RunnerId, Side,
+use stakehold_actors::domain::{
+    options::NonRunners,
+    types::{AccountId, MarketResult, MarketStatus, OrderId, Persistence, Refusal, RunnerId, Side},
 };
 
 use super::{
-    cell::BET_DELAY_MAX_S,
-    cell::NO_WAY_AROUND_ROUNDING,
+    cell::{BET_DELAY_MAX_S, NO_WAY_AROUND_ROUNDING, NON_RUNNER_RULES},
     market::Market,
-    rules::{Ratio, commission, fits, reduced},
+    rules::{Ratio, commission, fits, reduced, reduced_winnings},
 };
 
 /// What a step of a market's life moves between margins and wallets.
@@ -96,9 +96,12 @@ impl Market {
         Ok(self.release_all())
     }
 
-    pub fn remove(&mut self, runner: RunnerId, factor: u32) -> Result<Moves, Refusal> {
+    pub fn remove(&mut self, runner: RunnerId, factor: u32, format: u16) -> Result<Moves, Refusal> {
         if self.status == MarketStatus::Closed {
             return Err(Refusal::MarketClosed);
+        }
+        if self.non_runners == NonRunners::None {
+            return Err(Refusal::RemovalNotAllowed);
         }
         if !self.definition.runners.iter().any(|defined| defined.id == runner) {
             return Err(Refusal::InvalidRunner);
@@ -130,9 +133,11 @@ impl Market {
             self.orders[fill.lay].voided = true;
         }
         if factor >= 2_500 || self.definition.winners > 1 {
+            let reduce =
+                if self.definition.winners > 1 && format >= NON_RUNNER_RULES { reduced_winnings } else { reduced };
             for fill in &mut fills {
                 self.count(fill, -1);
-                let less = fill.price - reduced(fill.price, factor);
+                let less = fill.price - reduce(fill.price, factor);
                 fill.price -= less;
                 self.count(fill, 1);
                 for order in [fill.back, fill.lay] {
@@ -141,6 +146,9 @@ impl Market {
             }
         }
         self.fills = fills;
+        if self.non_runners == NonRunners::Covered {
+            return Ok(self.release_all());
+        }
         let mut collects = vec![];
         let accounts: Vec<AccountId> = self.stakes.iter().map(|stake| stake.account).collect();
         for account in accounts {

@@ -7,6 +7,7 @@ use stakehold_actors::{
     api::{MarketSummary, MarketView, RunnerView},
     domain::{
         command::{Admission, Instruction, OrderKey},
+        options::NonRunners,
         types::{
             AccountId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, OrderView, Persistence,
             Reference, RunnerId, Side,
@@ -61,6 +62,9 @@ pub struct Fill {
     pub lay: usize,
 }
 
+/// Runner, side, size and price.
+pub type Unmatched = (RunnerId, Side, i64, u32);
+
 /// What an account has in the market.
 #[derive(Clone, Debug)]
 pub struct Stake {
@@ -90,6 +94,7 @@ pub struct Held {
 pub struct Market {
     pub id: MarketId,
     pub definition: MarketDefinition,
+    pub non_runners: NonRunners,
     pub status: MarketStatus,
     pub in_play: bool,
     pub epoch: u64,
@@ -130,6 +135,7 @@ impl Market {
     pub fn new(id: MarketId, definition: MarketDefinition) -> Self {
         Self {
             id,
+            non_runners: NonRunners::Uncovered,
             status: MarketStatus::Inactive,
             in_play: false,
             epoch: 0,
@@ -248,12 +254,10 @@ impl Market {
     // -- exposure --
 
     /// What the account must have put up, with one unmatched order more, and one (by its place) left out.
-    pub fn exposure_with(
-        &self,
-        account: AccountId,
-        more: Option<(RunnerId, Side, i64)>,
-        without: Option<usize>,
-    ) -> i64 {
+    pub fn exposure_with(&self, account: AccountId, more: Option<Unmatched>, without: Option<usize>) -> i64 {
+        if self.non_runners == NonRunners::Covered {
+            return self.reserve(account, more, without);
+        }
         // Runner by runner: what it is worth if it wins, and if it loses, unmatched orders where they hurt.
         let mut worth: BTreeMap<RunnerId, (i64, i64)> = BTreeMap::new();
         let mut hurt = |runner: RunnerId, side: Side, cost: i64| {
@@ -263,8 +267,8 @@ impl Market {
                 Side::Lay => *win -= cost,
             }
         };
-        if let Some((runner, side, cost)) = more {
-            hurt(runner, side, cost);
+        if let Some((runner, side, size, price)) = more {
+            hurt(runner, side, cost(side, size, price));
         }
         if let Some(stake) = self.stake(account) {
             for at in stake.open.iter().filter(|at| Some(**at) != without) {
@@ -291,7 +295,7 @@ impl Market {
 }
 
 /// The worst outcome: every set of runners that may win, one by one.
-fn worst(worth: &[(i64, i64)], winners: usize, complete: bool) -> i64 {
+pub fn worst(worth: &[(i64, i64)], winners: usize, complete: bool) -> i64 {
     let places = winners.min(worth.len());
     if worth.len() > ENUMERATED {
         let mut swings: Vec<i64> = worth.iter().map(|(win, lose)| win - lose).collect();

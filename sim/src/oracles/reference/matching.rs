@@ -16,7 +16,7 @@ use stakehold_raft::machine::Stamp;
 use super::{
     cell::{NO_GAIN_BY_ROUNDING, NO_WAY_AROUND_ROUNDING},
     market::{Fill, Market, Order},
-    rules::{cost, liability, on_ladder},
+    rules::{liability, on_ladder},
 };
 
 /// Stake that may ever be in one market.
@@ -172,8 +172,7 @@ impl Market {
         if order.side == Side::Lay && self.rounds_away(order.account, order.runner, order.price, order.size.0, format) {
             return Err(Refusal::InvalidProfitRatio);
         }
-        let cost = cost(order.side, order.size.0, order.price);
-        Ok(self.exposure_with(order.account, Some((order.runner, order.side, cost)), None))
+        Ok(self.exposure_with(order.account, Some((order.runner, order.side, order.size.0, order.price)), None))
     }
 
     /// The place of the order that is replaced, and what the account must have put up then.
@@ -194,8 +193,7 @@ impl Market {
         if old.side == Side::Lay && self.rounds_away(old.account, old.runner, price, size, format) {
             return Err(Refusal::InvalidProfitRatio);
         }
-        let cost = cost(old.side, size, price);
-        Ok((at, self.exposure_with(old.account, Some((old.runner, old.side, cost)), Some(at))))
+        Ok((at, self.exposure_with(old.account, Some((old.runner, old.side, size, price)), Some(at))))
     }
 
     // -- what happens to orders --

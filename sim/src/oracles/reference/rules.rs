@@ -45,6 +45,12 @@ pub fn reduced(price: u32, factor: u32) -> u32 {
     (rounded as u32).max(101)
 }
 
+/// The same in a place market: the factor comes off the winnings only.
+pub fn reduced_winnings(price: u32, factor: u32) -> u32 {
+    let exact = u64::from(price) * 100_000 - u64::from(price - 100) * u64::from(factor);
+    (((exact + 50_000) / 100_000) as u32).max(101)
+}
+
 /// Rate and discount in basis points; one floor, on a positive net only.
 pub fn commission(net: i64, rate: u32, discount: u32) -> i64 {
     let share = i128::from(net.max(0)) * i128::from(rate) * i128::from(10_000 - discount);

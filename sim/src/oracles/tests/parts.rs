@@ -76,7 +76,7 @@ fn exposures_are_those_of_the_rules() {
     fill(&mut pitch, 2, 2);
     fill(&mut pitch, 3, 3);
     assert_eq!(pitch.exposure(case.two), Minor(0), "laid each of three");
-    pitch.remove(RunnerId(3), 20_000);
+    pitch.remove(1, RunnerId(3), 20_000);
     assert_eq!(pitch.exposure(case.two), Minor(400));
 }
 

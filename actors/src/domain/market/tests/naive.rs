@@ -216,9 +216,10 @@ impl NaiveMarket {
         self.fills.retain(|fill| fill.runner != runner);
         if self.definition.winners > 1 || factor >= 2_500 {
             for fill in &mut self.fills {
-                let thousandths = u64::from(fill.price) * u64::from(100_000 - factor);
+                let spared = if self.definition.winners > 1 { 100 } else { 0 };
+                let thousandths = u64::from(fill.price - spared) * u64::from(100_000 - factor);
                 let rounded = thousandths / 100_000 + u64::from(thousandths % 100_000 >= 50_000);
-                let reduced = (rounded as u32).max(101);
+                let reduced = (spared + rounded as u32).max(101);
                 for order in [fill.back, fill.lay] {
                     self.orders[order].value -= i128::from(fill.stake) * i128::from(fill.price - reduced);
                 }

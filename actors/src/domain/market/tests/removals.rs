@@ -35,7 +35,7 @@ fn a_small_factor_counts_where_several_win() {
     let mut desk = Desk::new(MarketDefinition { winners: 2, ..definition(4) });
     desk.fill(U, V, A, 1000, 1000);
     desk.remove(B, 1_000).unwrap();
-    assert_eq!(desk.exposure(V), 8_900);
+    assert_eq!(desk.exposure(V), 8_910);
 }
 
 #[test]

@@ -105,8 +105,8 @@ fn a_removal_in_a_market_with_three_winners() {
     }
     assert_eq!(desk.exposure(U), 0);
     desk.remove(A, 40_000).unwrap();
-    assert_eq!(desk.market.orders_of(U)[0].matched_value, 1000 * 120);
-    assert_eq!((desk.exposure(U), desk.cash(U)), (400, -400));
+    assert_eq!(desk.market.orders_of(U)[0].matched_value, 1000 * 160);
+    assert_eq!((desk.exposure(U), desk.cash(U)), (0, 0));
 }
 
 #[test]

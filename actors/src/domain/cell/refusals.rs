@@ -1,0 +1,63 @@
+//! Remembers an account's refusals and schedules their eviction. An account that is over its bound in a market, or in
+//! its wallet (`market` is `None`), has exactly one [`Deadline::Refusals`] for it.
+
+use std::sync::Arc;
+
+use stakehold_raft::machine::Stamp;
+
+use super::{Cell, turn::Turn};
+use crate::domain::{
+    deadlines::Deadline,
+    format,
+    references::{References, Refused, Stored},
+    types::{AccountId, MarketId},
+};
+
+/// Every refusal stays at least this long: a gateway repeats a call until its deadline, 10 s after it came.
+const RETRY_WINDOW_MS: u64 = 10_000;
+/// Evictions are due on multiples of this, so that a flood of refusals adds few ticks to the log.
+const EVICTION_INTERVAL_MS: u64 = 250;
+/// Bounds the work that one account's evictions add to a log entry.
+const EVICTIONS_PER_STEP: usize = 4_096;
+
+impl Cell {
+    pub(super) fn remember_refusal(&mut self, now: Stamp, market: Option<MarketId>, refused: Refused) {
+        let Some(answers) = self.bounded_answers(market) else {
+            let verdict = Stored::Refused(refused.refusal);
+            return match market {
+                Some(market) => self.remember(market, refused.key, refused.content, &verdict),
+                None => self.remember_call(refused.key, refused.content, &verdict),
+            };
+        };
+        let account = refused.key.account();
+        let is_scheduled = answers.refusals.next_eviction(account).is_some();
+        let keep_until = refused.keep_until.max(now.saturating_add(RETRY_WINDOW_MS));
+        answers.remember_refusal(Refused { keep_until, ..refused });
+        if !is_scheduled {
+            self.schedule_eviction(now, market, account);
+        }
+    }
+
+    pub(super) fn evict_refusals(&mut self, turn: &Turn<'_>, market: Option<MarketId>, account: AccountId) {
+        if let Some(answers) = self.bounded_answers(market) {
+            answers.evict_refusals(account, turn.stamp, EVICTIONS_PER_STEP);
+        }
+        self.schedule_eviction(turn.stamp, market, account);
+    }
+
+    fn schedule_eviction(&mut self, now: Stamp, market: Option<MarketId>, account: AccountId) {
+        if let Some(due) = self.bounded_answers(market).and_then(|answers| answers.refusals.next_eviction(account)) {
+            let due = due.checked_next_multiple_of(EVICTION_INTERVAL_MS).unwrap_or(due);
+            self.head.deadlines.set(due.max(now.saturating_add(1)), Deadline::Refusals(market, account));
+        }
+    }
+
+    /// The answers of a market or of the wallets, if the cell's format bounds their refusals.
+    pub(super) fn bounded_answers(&mut self, market: Option<MarketId>) -> Option<&mut References> {
+        match market {
+            _ if self.format < format::BOUNDED_REFUSALS => None,
+            Some(market) => self.markets.get_mut(&market).map(|slot| Arc::make_mut(&mut slot.answers)),
+            None => Some(&mut self.answers.calls),
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! The margin that an account needs: its exposure, or its [reserve](crate::domain::reserve) in a covered market.
+
+use super::{Market, orders::Account};
+use crate::domain::{
+    options::NonRunners,
+    position::{Outcomes, Position, Positions, cost},
+    reserve::Stakes,
+    types::{Minor, Side},
+};
+
+/// The properties of a market that turn positions into a margin.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct MarginRule {
+    outcomes: Outcomes,
+    covered: bool,
+}
+
+/// An order's unmatched size changes from `before` to `after`.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Resize {
+    pub runner: u16,
+    pub side: Side,
+    pub price: u32,
+    pub before: Minor,
+    pub after: Minor,
+}
+
+impl MarginRule {
+    pub fn margin(self, positions: &Positions, stakes: &Stakes) -> Minor {
+        self.outcomes.exposure(positions.iter().map(|(runner, position)| self.counted(stakes, runner, position)))
+    }
+
+    /// The margin after these changes, which are all on `runner`. `None` is an account without orders.
+    pub fn margin_after(self, account: Option<&Account>, runner: u16, changes: &[Resize]) -> Minor {
+        let empty = (Positions::default(), Stakes::default());
+        let (positions, stakes) = account.map_or((&empty.0, &empty.1), |account| (&account.positions, &account.stakes));
+        let (mut position, mut changed) = (positions.get(runner), stakes.on_runner(runner));
+        for change in changes {
+            self.resize(&mut position, &mut changed, *change);
+        }
+        let others = positions.iter().filter(|&(other, _)| other != runner);
+        let others = others.map(|(other, position)| self.counted(stakes, other, position));
+        self.outcomes.exposure(others.chain([self.counted(&changed, runner, position)]))
+    }
+
+    pub fn resize(self, position: &mut Position, stakes: &mut Stakes, change: Resize) {
+        let Resize { runner, side, price, before, after } = change;
+        position.reopen(side, cost(side, before, price), cost(side, after, price));
+        if self.covered {
+            stakes.add_unmatched(runner, side, price, after - before);
+        }
+    }
+
+    fn counted(self, stakes: &Stakes, runner: u16, position: Position) -> Position {
+        if self.covered { stakes.worst_case(runner, position) } else { position }
+    }
+}
+
+impl Market {
+    pub fn non_runners(&self) -> NonRunners {
+        self.non_runners
+    }
+
+    /// Sets the policy of a market that is new or was just deserialised.
+    pub(crate) fn set_non_runners(&mut self, non_runners: NonRunners) {
+        self.non_runners = non_runners;
+        self.rebuild_stakes();
+    }
+
+    pub(super) fn is_covered(&self) -> bool {
+        self.non_runners == NonRunners::Covered
+    }
+
+    pub(super) fn margin_rule(&self) -> MarginRule {
+        let covered = self.is_covered();
+        let outcomes = Outcomes {
+            live: usize::from(self.live),
+            winners: usize::from(self.definition.winners),
+            // A reserve cannot count on a listed runner to win: that runner may be removed.
+            complete: self.definition.complete && !covered,
+        };
+        MarginRule { outcomes, covered }
+    }
+
+    pub(super) fn exposure_of(&self, account: &Account) -> Minor {
+        self.margin_rule().margin(&account.positions, &account.stakes)
+    }
+
+    /// Derives every account's stakes from the fills and the resting orders.
+    pub(super) fn rebuild_stakes(&mut self) {
+        if !self.is_covered() {
+            return;
+        }
+        for account in self.accounts.iter_mut() {
+            account.stakes = Stakes::default();
+            for order in account.resting.iter().map(|number| &self.orders[number.0 as usize]) {
+                account.stakes.add_unmatched(order.runner, order.side, order.tick.price(), order.remaining());
+            }
+        }
+        for fill in self.runners.iter().flat_map(|runner| runner.fills.iter()) {
+            for order in [fill.back, fill.lay].map(|number| &self.orders[number.0 as usize]) {
+                let stakes = &mut self.accounts.at_mut(order.account as usize).stakes;
+                stakes.add_fill(order.runner, order.side, fill.price, fill.stake);
+            }
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! Settings of a market beyond its [`MarketDefinition`](super::types::MarketDefinition), whose encoding is fixed.
+
+use std::{fmt, str::FromStr};
+
+use serde::{Deserialize, Serialize};
+
+/// What the operator may choose when creating a market. `None` takes the node's default.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MarketOptions {
+    pub non_runners: Option<NonRunners>,
+}
+
+/// How a market treats the removal of a runner.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+pub enum NonRunners {
+    /// A removal may leave an account in debt, which the operator bears.
+    #[default]
+    Uncovered,
+    /// Margins include a reserve, so a removal never collects money.
+    Covered,
+    /// A removal is refused. The market can be voided instead.
+    None,
+}
+
+impl NonRunners {
+    pub const ALL: [Self; 3] = [Self::Uncovered, Self::Covered, Self::None];
+
+    /// The word in JSON, settings and flags.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Uncovered => "UNCOVERED",
+            Self::Covered => "COVERED",
+            Self::None => "NONE",
+        }
+    }
+}
+
+impl fmt::Display for NonRunners {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+impl FromStr for NonRunners {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let named = Self::ALL.into_iter().find(|policy| policy.name().eq_ignore_ascii_case(text.trim()));
+        named.ok_or("expected COVERED, UNCOVERED or NONE")
+    }
+}

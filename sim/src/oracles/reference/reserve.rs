@@ -1,0 +1,46 @@
+//! The reserve of a covered market, computed from all fills and orders as the exchange rules state it.
+
+use std::collections::BTreeSet;
+
+use stakehold_actors::domain::types::{AccountId, RunnerId, Side};
+
+use super::market::{Market, Unmatched, worst};
+
+impl Market {
+    /// The arguments are those of [`Market::exposure_with`].
+    pub fn reserve(&self, account: AccountId, more: Option<Unmatched>, without: Option<usize>) -> i64 {
+        let open = self.stake(account).into_iter().flat_map(|stake| &stake.open);
+        let open = open.filter(|at| Some(**at) != without).map(|at| &self.orders[*at]);
+        let unmatched: Vec<Unmatched> =
+            open.map(|order| (order.runner, order.side, order.remaining(), order.price)).chain(more).collect();
+        let worth: Vec<_> = self.live.iter().map(|runner| self.sure_profits(account, *runner, &unmatched)).collect();
+        -worst(&worth, usize::from(self.definition.winners), false)
+    }
+
+    /// `W'` and `X'` of one runner.
+    fn sure_profits(&self, account: AccountId, runner: RunnerId, unmatched: &[Unmatched]) -> (i64, i64) {
+        let (mut stakes, mut lose) = (Vec::new(), 0);
+        for fill in self.fills.iter().filter(|fill| fill.runner == runner) {
+            if self.orders[fill.back].account == account {
+                stakes.push((fill.price, fill.stake / 100 * 100));
+                lose -= fill.stake;
+            } else if self.orders[fill.lay].account == account {
+                stakes.push((fill.price, -fill.stake));
+                lose += fill.stake;
+            }
+        }
+        for &(_, side, size, price) in unmatched.iter().filter(|order| order.0 == runner) {
+            match side {
+                Side::Back => lose -= size,
+                Side::Lay => stakes.push((price, -size)),
+            }
+        }
+        let (mut sum, mut below) = (0, 100);
+        for price in stakes.iter().map(|(price, _)| *price).collect::<BTreeSet<u32>>() {
+            let net: i64 = stakes.iter().filter(|(at, _)| *at >= price).map(|(_, stake)| stake).sum();
+            sum += i128::from(net.min(0)) * i128::from(price - below);
+            below = price;
+        }
+        (sum.div_euclid(100) as i64, lose.min(0))
+    }
+}
