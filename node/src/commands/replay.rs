@@ -252,7 +252,11 @@ pub async fn find_cluster(target: Option<&str>, data: Option<&Path>) -> Result<T
 /// When the cluster cannot be reached.
 pub async fn replay_at(target: &Target, files: &[PathBuf], speed: Speed) -> Result<Report, ClientError> {
     let nodes = nodes_of(target)?;
-    replay_with(&nodes, nodes.clone(), find(files), speed).await
+    // On a thread of its own: reading a pipe or unpacking an archive must not delay the caller's signal handling.
+    let ((found, inputs), files) = (tokio::sync::oneshot::channel(), files.to_vec());
+    std::thread::spawn(move || drop(found.send(find(&files))));
+    let inputs = inputs.await.map_err(|_| ClientError::Setup("The recordings could not be listed.".into()))?;
+    replay_with(&nodes, nodes.clone(), inputs, speed).await
 }
 
 /// Requests go through `exchange`, which is `nodes` or a wrapper around them.

@@ -26,6 +26,8 @@ const ARCHIVE_DEPTH_MAX: usize = 4;
 const DIRECTORY_DEPTH_MAX: usize = 64;
 /// Files behind one path.
 const FILES_MAX: usize = 1_000_000;
+/// A tar member's long name or extended header, which the tar reader holds in memory.
+const TAR_METADATA_BYTES_MAX: u64 = 256 << 10;
 /// Temporary space for all paths together.
 const SPOOL_MIB_MAX: u64 = 16 << 10;
 
@@ -149,6 +151,7 @@ impl Finder {
     }
 
     fn tar(&mut self, name: &str, extent: &Extent, depth: usize) -> io::Result<()> {
+        check_tar_metadata(extent)?;
         let mut archive = tar::Archive::new(extent.open()?);
         for member in archive.entries_with_seek()? {
             self.check_count()?;
@@ -204,6 +207,19 @@ impl Finder {
     fn record(&mut self, name: &str, listed: io::Result<()>) {
         self.entries.extend(listed.err().map(|error| Entry::Failed { name: name.to_owned(), error }));
     }
+}
+
+/// Damage is left to the listing, which keeps the members before it.
+fn check_tar_metadata(extent: &Extent) -> io::Result<()> {
+    let mut archive = tar::Archive::new(extent.open()?);
+    for member in archive.entries_with_seek()?.raw(true).map_while(Result::ok) {
+        let kind = member.header().entry_type();
+        let is_metadata = kind.is_gnu_longname() || kind.is_gnu_longlink() || kind.is_pax_local_extensions();
+        if is_metadata && member.size() > TAR_METADATA_BYTES_MAX {
+            return Err(io::Error::other(format!("a member's header exceeds {} KiB", TAR_METADATA_BYTES_MAX >> 10)));
+        }
+    }
+    Ok(())
 }
 
 fn member_name(archive: &str, member: &str) -> String {

@@ -474,11 +474,11 @@ fn a_cell_is_raised_to_a_newer_format_once_and_its_snapshots_say_so() {
     let restored = alone().restore(&bytes(&cell)).unwrap();
     assert_eq!((restored.format(), restored.digest()), (cell.format(), cell.digest()));
     let refused = old(&cell).unwrap_err();
-    assert!(refused.contains("has format 10") && refused.contains("up to 1: run the newer program"), "{refused}");
+    assert!(refused.contains("has format 11") && refused.contains("up to 1: run the newer program"), "{refused}");
 }
 
 #[test]
-#[should_panic(expected = "has format 11, and this node knows formats up to 10")]
+#[should_panic(expected = "has format 12, and this node knows formats up to 11")]
 fn a_format_that_is_not_known_halts_the_replica() {
     run(&mut alone(), Command::Raise { format: format::NEWEST + 1 });
 }

@@ -144,3 +144,10 @@ fn a_tree_is_listed_by_name_without_loops_or_hidden_directories() {
     );
     assert_eq!(listing(root.path()), expected);
 }
+
+#[test]
+fn an_oversized_tar_header_is_refused() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, tar(&[(&"n".repeat(257 << 10), b"{}")])).unwrap();
+    assert!(listing(file.path()).contains("header exceeds 256 KiB"));
+}
