@@ -104,8 +104,8 @@ impl Hooks for Watch {
     }
 
     fn timer(&self, set: &'static Location<'static>) {
-        let (file, line) = (in_its_crate(set.file()), set.line());
-        self.note_here("timer", &[xxh3_64(file.as_bytes()), u64::from(line)], || format!("set in {file}:{line}"));
+        // The location stays out of the digest, so that moving code does not change it.
+        self.note_here("timer", &[], || format!("set in {}:{}", in_its_crate(set.file()), set.line()));
     }
 
     fn now_ms(&self) -> u64 {
