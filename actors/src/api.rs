@@ -4,6 +4,8 @@
 //! Amounts are integers in minor units, prices are odds in hundredths, times are milliseconds
 //! since the Unix epoch.
 
+mod spec;
+
 use std::{
     collections::BTreeMap,
     fmt::{self, Write as _},
@@ -13,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 use stakehold_raft::CellId;
 
+pub use self::spec::{Access, Kind, Retry, RoutingKey, Spec};
 use crate::domain::{
     command::OrderKey,
     ledger::Checkpoint,
@@ -241,21 +244,9 @@ impl Request {
         }
     }
 
-    /// Whether nothing is asked for but to be told something: there is no outcome that could be open.
+    /// Whether the request changes nothing, so that its outcome is never unknown.
     pub fn is_read(&self) -> bool {
-        matches!(
-            self,
-            Request::GetAccount { .. }
-                | Request::Statement { .. }
-                | Request::ListMarkets
-                | Request::GetMarket { .. }
-                | Request::Book { .. }
-                | Request::ListOrders { .. }
-                | Request::PageOrders { .. }
-                | Request::Status
-                | Request::Audit
-                | Request::ListAccounts { .. }
-        )
+        self.spec().kind == Kind::Read
     }
 }
 

@@ -1,0 +1,185 @@
+//! The properties of each [`Request`]: routing, access, retry safety, reference and cost.
+//!
+//! The matches here have no default arm, so a new request does not compile until it states them.
+
+use super::Request;
+use crate::domain::types::{AccountId, EventId, MarketId, Reference};
+
+/// Cost of a request that goes to every cell, or that a cell remembers permanently.
+const HEAVY_COST: usize = 10;
+/// Statement lines that cost as much as one request. They are archived in groups of about this size.
+const STATEMENT_LINES_PER_REQUEST: usize = 25;
+
+/// What front ends and the router need to know about a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Spec<'a> {
+    pub key: RoutingKey,
+    pub access: Access,
+    pub kind: Kind,
+    pub retry: Retry,
+    /// The idempotency key, if the request has one.
+    pub reference: Option<&'a Reference>,
+    /// Tokens taken from the account's rate limit; at least 1.
+    pub cost: u32,
+}
+
+/// Selects the cell that serves a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RoutingKey {
+    Account(AccountId),
+    Market(MarketId),
+    /// A new market lives in its event's cell.
+    Event(EventId),
+    /// The gateway gathers the response from all cells or nodes.
+    Cluster,
+}
+
+/// The principals that may send a request. The operator may send all.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Access {
+    AnyAccount,
+    Owner(AccountId),
+    Operator,
+}
+
+/// What a request does to the exchange.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    Read,
+    /// Only lowers exposure, so it is accepted even where a token's revocation cannot be checked.
+    ReducesRisk,
+    /// Places or reprices orders, which wait out the market's bet delay.
+    Bet,
+    /// Any other change.
+    Write,
+}
+
+/// Whether a request with an unknown outcome may be sent again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Retry {
+    /// A repeat has no further effect. The gateway retries these by itself.
+    Idempotent,
+    /// Sets a value. A late repeat could undo a newer request, for example reopen a suspended market.
+    Overwrites,
+    /// Every repeat takes effect again.
+    Accumulates,
+}
+
+impl Request {
+    pub fn spec(&self) -> Spec<'_> {
+        use Access::{AnyAccount, Operator, Owner};
+        use Kind::{Bet, Read, ReducesRisk, Write};
+        use Retry::{Accumulates, Idempotent, Overwrites};
+        use RoutingKey::{Account, Cluster, Event, Market};
+
+        let (key, access, kind, retry, reference, cost) = match *self {
+            Self::CreateAccount { account, .. } => (Account(account), Operator, Write, Idempotent, None, 1),
+            Self::GetAccount { account } => (Account(account), Owner(account), Read, Idempotent, None, 1),
+            Self::Deposit { account, ref reference, .. }
+            | Self::SetAccountCap { account, ref reference, .. }
+            | Self::SetAccountDiscount { account, ref reference, .. } => {
+                (Account(account), Operator, Write, Idempotent, Some(reference), 1)
+            }
+            Self::Withdraw { account, ref reference, .. } => {
+                (Account(account), Owner(account), Write, Idempotent, Some(reference), HEAVY_COST)
+            }
+            Self::Statement { account, limit, .. } => {
+                let cost = 1 + limit as usize / STATEMENT_LINES_PER_REQUEST;
+                (Account(account), Owner(account), Read, Idempotent, None, cost)
+            }
+            Self::Heartbeat { account, .. } => (Account(account), Owner(account), Write, Idempotent, None, 1),
+
+            Self::CreateMarket { ref definition, ref reference }
+            | Self::CreateMarketWith { ref definition, ref reference, .. } => {
+                (Event(definition.event), Operator, Write, Idempotent, Some(reference), 1)
+            }
+            Self::ListMarkets => (Cluster, AnyAccount, Read, Idempotent, None, 1),
+            Self::GetMarket { market } | Self::Book { market } => {
+                (Market(market), AnyAccount, Read, Idempotent, None, 1)
+            }
+            Self::OpenMarket { market } | Self::TurnInPlay { market, .. } => {
+                (Market(market), Operator, Write, Overwrites, None, 1)
+            }
+            Self::SuspendMarket { market } => (Market(market), Operator, ReducesRisk, Overwrites, None, 1),
+            Self::Settle { market, ref reference, .. }
+            | Self::Resettle { market, ref reference, .. }
+            | Self::RemoveRunner { market, ref reference, .. } => {
+                (Market(market), Operator, Write, Idempotent, Some(reference), 1)
+            }
+            Self::Finalise { market } => (Market(market), Operator, Write, Idempotent, None, 1),
+
+            Self::Place { account, market, ref reference, ref orders } => {
+                (Market(market), Owner(account), Bet, Idempotent, Some(reference), orders.len())
+            }
+            Self::Replace { account, market, ref reference, .. } => {
+                (Market(market), Owner(account), Bet, Idempotent, Some(reference), 1)
+            }
+            Self::Cancel { account, market, ref orders } => {
+                let retry = if orders.iter().any(|order| order.reduction.is_some()) { Accumulates } else { Idempotent };
+                (Market(market), Owner(account), ReducesRisk, retry, None, orders.len())
+            }
+            Self::CancelAll { account, market: Some(market) } => {
+                (Market(market), Owner(account), ReducesRisk, Idempotent, None, 1)
+            }
+            Self::CancelAll { account, market: None } => {
+                (Account(account), Owner(account), ReducesRisk, Idempotent, None, HEAVY_COST)
+            }
+            Self::SetPersistence { account, market, .. } => {
+                (Market(market), Owner(account), Write, Overwrites, None, 1)
+            }
+            Self::ListOrders { account, market } | Self::PageOrders { account, market, .. } => {
+                (market.map_or(Account(account), Market), Owner(account), Read, Idempotent, None, 1)
+            }
+
+            Self::Status | Self::Audit | Self::ListAccounts { .. } => (Cluster, Operator, Read, Idempotent, None, 1),
+        };
+        Spec { key, access, kind, retry, reference, cost: u32::try_from(cost.max(1)).unwrap_or(u32::MAX) }
+    }
+
+    /// [`Spec::reference`], for a front end that receives the reference apart from the request.
+    pub fn reference_mut(&mut self) -> Option<&mut Reference> {
+        match self {
+            Self::Deposit { reference, .. }
+            | Self::Withdraw { reference, .. }
+            | Self::SetAccountCap { reference, .. }
+            | Self::SetAccountDiscount { reference, .. }
+            | Self::CreateMarket { reference, .. }
+            | Self::CreateMarketWith { reference, .. }
+            | Self::Settle { reference, .. }
+            | Self::Resettle { reference, .. }
+            | Self::RemoveRunner { reference, .. }
+            | Self::Place { reference, .. }
+            | Self::Replace { reference, .. } => Some(reference),
+            Self::Cancel { .. }
+            | Self::CancelAll { .. }
+            | Self::CreateAccount { .. }
+            | Self::Heartbeat { .. }
+            | Self::OpenMarket { .. }
+            | Self::SuspendMarket { .. }
+            | Self::TurnInPlay { .. }
+            | Self::Finalise { .. }
+            | Self::SetPersistence { .. }
+            | Self::GetAccount { .. }
+            | Self::ListAccounts { .. }
+            | Self::Statement { .. }
+            | Self::GetMarket { .. }
+            | Self::Book { .. }
+            | Self::ListOrders { .. }
+            | Self::PageOrders { .. }
+            | Self::ListMarkets
+            | Self::Status
+            | Self::Audit => None,
+        }
+    }
+}
+
+impl Spec<'_> {
+    /// The market whose bet delay the request waits out.
+    pub fn delayed_in(&self) -> Option<MarketId> {
+        match (self.kind, self.key) {
+            (Kind::Bet, RoutingKey::Market(market)) => Some(market),
+            _ => None,
+        }
+    }
+}
