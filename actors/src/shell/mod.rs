@@ -20,29 +20,51 @@
 //! message is sent ([`admission`]), no actor has a ractor name, and each desk keeps its own ordered
 //! maps of its actors.
 
+#[path = "leader/activation.rs"]
 mod activation;
+#[path = "leader/admission.rs"]
 mod admission;
 mod audit;
+#[path = "leader/creation.rs"]
 mod creation;
+#[path = "leader/cell.rs"]
 mod desk;
+#[path = "query/details.rs"]
 mod details;
 mod exchange;
+#[path = "feed/subscription.rs"]
 mod feed;
+#[path = "leader/in_flight.rs"]
 mod flights;
+#[path = "leader/rejected_fundings.rs"]
 mod gaps;
+#[path = "status/gauges.rs"]
 mod gauges;
+#[path = "leader/sequencer.rs"]
 mod line;
+#[path = "leader/market.rs"]
 mod market;
+#[path = "auth/mod.rs"]
 mod meta;
+#[path = "leader/order.rs"]
 mod order;
+#[path = "router/outages.rs"]
 mod outages;
+#[path = "router/budget.rs"]
 mod patience;
+#[path = "query/mod.rs"]
 mod reads;
+#[path = "feed/relay.rs"]
 mod relay;
+#[path = "auth/rights.rs"]
 mod rights;
+#[path = "router/mod.rs"]
 mod routing;
+#[path = "auth/lease.rs"]
 mod token_lease;
+#[path = "leader/wallet.rs"]
 mod wallet;
+#[path = "router/rpc.rs"]
 mod wire;
 
 pub use admission::Limits;

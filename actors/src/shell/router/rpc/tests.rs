@@ -82,7 +82,7 @@ fn a_question_is_what_it_ever_was() {
         request: Request::Book { market: MARKET },
     };
     let meta = MetaCommand::Remove { space: "token".into(), key: vec![1] };
-    check("asks.txt", include_str!("../../../tests/golden/asks.txt"), |lines| {
+    check("asks.txt", include_str!("../../../../tests/golden/asks.txt"), |lines| {
         variants!(lines, Ask {
             "call": Ask::Call { .. } => Ask::Call { cell: CELL, call: call.clone() },
             "fund": Ask::Fund { .. } => Ask::Fund { cell: CELL, fund: fund(), request_id: 5 },
@@ -105,7 +105,7 @@ fn details() -> crate::api::Details {
 
 #[test]
 fn an_answer_is_what_it_ever_was() {
-    check("answers.txt", include_str!("../../../tests/golden/answers.txt"), |lines| {
+    check("answers.txt", include_str!("../../../../tests/golden/answers.txt"), |lines| {
         variants!(lines, Answer {
             "response": Answer::Response(_) => Answer::Response(Response::Done),
             "funding": Answer::Funding => Answer::Funding,

@@ -103,4 +103,5 @@ pub(super) fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Option<T> {
 }
 
 #[cfg(test)]
+#[path = "rpc/tests.rs"]
 mod tests;

@@ -4,6 +4,7 @@
 //! Cells remember a few audits only, so audits that ran side by side would push each other out. The leader of the first
 //! cell makes them for the whole cluster, one at a time, and all who have asked meanwhile share the next.
 
+#[path = "legacy.rs"]
 mod alone;
 
 use std::{
