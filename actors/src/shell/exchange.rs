@@ -1,112 +1,86 @@
-//! One node's exchange. Any node answers any call: it finds the cell, asks the cell's leader
-//! (itself, or over the mesh, see `routing`), and retries inside the caller's deadline when
-//! leadership moves, so that a client sees a slow answer rather than an error.
+//! One node's exchange: starts the components, and dispatches client and peer requests to them.
 
-use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
+use std::{fmt, pin::pin, sync::Arc};
 
-use stakehold_raft::{CellId, Cells, NodeId, host::Host, machine::Stamp, mistake, seam::World, timer};
-use tokio::sync::{Mutex, Semaphore, oneshot};
+use futures::future::BoxFuture;
+use stakehold_raft::{CellId, Cells, host::Host, machine::Stamp, meta::MetaCommand, seam::World};
 
 use super::{
-    admission::{self, Limits, Permit, Urgency},
     audit::Auditor,
-    creation,
-    desk::{Desk, ExchangeMachine, MostlyOne},
-    feed::{MarketFeed, OUT_OF_TOUCH},
-    flights::Landing,
-    line::Line,
-    market::MarketMessage,
-    order::Ticket,
-    outages::Outages,
-    relay::Relay,
-    rights::permitted,
-    token_lease::{self, TokenLease},
-    wallet::WalletMessage,
-    wire::{Failure, encode},
-};
-use crate::{
-    api::{ApiError, Call, CancelReport, Details, PlaceReport, Request, Response},
-    domain::{
-        command::{Command, Instruction, Replacement, Verdict},
-        options::MarketOptions,
-        types::{AccountId, MarketDefinition, MarketId, OrderId, OrderRequest, OrderView, Reference, Refusal},
+    auth::{Auth, rights::permitted},
+    failure::Failure,
+    feed::{BookReader, Feeds, subscription::MarketFeed},
+    leader::{self, Leaders},
+    limits::Limits,
+    query::{Queries, details::details, fan_out::FanOut},
+    replica::{CellReplica, ExchangeMachine, LocalCells},
+    router::{
+        Router,
+        call::{LocalHandler, route},
+        rpc::{PeerRequest, PeerResponse, decode, encode},
+    },
+    status::{
+        Status,
+        gauges::{self, CellGauge, LatencyView, Load},
+        troubles::troubles,
     },
 };
+use crate::{
+    api::{ApiError, BookView, Call, Details, Principal, Request, Response},
+    domain::types::MarketId,
+};
 
-/// Between two tries at a cell whose leader is not known or has just changed.
-pub(super) const RETRY: Duration = Duration::from_millis(10);
-/// How long a cancel of everything waits for the other cells: through lost packets, a slow disk or an election. Not for
-/// a cell that is down, which hears of it when it is back.
-const EVERYWHERE_WAIT: Duration = Duration::from_secs(1);
-/// So many calls at once read what is no longer in memory: each needs whole volumes of a history for it.
-const LOOKING_BACK_MAX: usize = 8;
-
+/// The entry to the exchange on one node. Any node serves any call, by itself or through the cell's leader.
 pub struct Exchange {
-    pub(super) world: World,
-    pub(super) host: Arc<Host<ExchangeMachine>>,
-    pub(super) cells: Cells,
-    pub(super) limits: Limits,
-    pub(super) desks: BTreeMap<CellId, Arc<Desk>>,
-    /// For cells without a live replica here.
-    relays: BTreeMap<CellId, Arc<Relay>>,
-    pub(super) auditor: Auditor,
-    pub(super) looking_back: Arc<Semaphore>,
-    pub(super) token_lease: TokenLease,
-    pub(super) outages: Outages,
-    /// Whoever proposes a change of the meta cell's records has this.
-    pub(super) meta_turn: Mutex<()>,
+    router: Arc<Router>,
+    replicas: LocalCells,
+    leaders: Arc<Leaders>,
+    auth: Arc<Auth>,
+    queries: Queries,
+    auditor: Arc<Auditor>,
+    feeds: Feeds,
+    status: Status,
 }
 
-impl fmt::Debug for Exchange {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Exchange").field("node", &self.world.node).finish_non_exhaustive()
-    }
-}
-
+/// Start-up and dispatch. Rare branches are boxed, because they would enlarge the future of every bet.
 impl Exchange {
-    /// Opens the desks of all cells that have a replica here and begins to answer other nodes.
+    /// Starts the background tasks of all local cells, and begins to serve peers.
     pub fn start(world: World, host: Arc<Host<ExchangeMachine>>, cells: Cells, limits: Limits) -> Arc<Self> {
-        let desks: BTreeMap<CellId, Arc<Desk>> = cells
-            .all()
-            .filter_map(|cell| host.cell(cell))
-            .map(|group| (group.id(), Arc::new(Desk::new(group.clone(), world.clone(), limits.clone()))))
-            .collect();
+        let groups = cells.all().filter_map(|cell| host.cell(cell));
+        let replicas = LocalCells::new(groups.map(|group| CellReplica::new(group.clone(), world.clock.clone())));
+        let router = Arc::new(Router::new(world, host.clone(), cells, limits.deadline_ms));
         let exchange = Arc::new(Self {
-            world,
-            host,
-            cells,
-            limits,
-            desks,
-            relays: Relay::all(cells.all()),
-            auditor: Auditor::default(),
-            looking_back: Arc::new(Semaphore::new(LOOKING_BACK_MAX)),
-            token_lease: TokenLease::default(),
-            outages: Outages::new(cells),
-            meta_turn: Mutex::default(),
+            leaders: Arc::new(Leaders::new(router.clone(), &replicas, &limits)),
+            auth: Auth::start(router.clone()),
+            queries: Queries::new(host.clone()),
+            auditor: Arc::new(Auditor::new(router.clone(), replicas.clone())),
+            feeds: Feeds::new(router.clone(), &replicas),
+            status: Status::new(router.clone(), replicas.clone()),
+            router,
+            replicas,
         });
-        exchange.host.run_vital(token_lease::keep(Arc::downgrade(&exchange)));
-        for desk in exchange.desks.values() {
-            exchange.host.run_vital(desk.clone().follow());
-            exchange.host.run_vital(desk.clone().follow_leadership());
-            exchange.host.run_vital(desk.clone().sweep(Arc::downgrade(&exchange.host)));
+        for (leader, feed) in exchange.leaders.local.iter().zip(exchange.feeds.local.iter()) {
+            host.run_vital(leader.replica.clone().publish_effects(vec![leader.clone(), feed.clone()]));
+            host.run_vital(leader.clone().follow_leadership());
+            host.run_vital(leader::maintenance::run(leader.clone(), Arc::downgrade(&host)));
         }
-        let serving = Arc::downgrade(&exchange);
-        exchange.host.serve(move |_, body, replier| {
-            if let Some(exchange) = serving.upgrade() {
-                // In a box: what is spawned is moved several times, and this is large.
+        let weak = Arc::downgrade(&exchange);
+        host.serve(move |_, body, replier| {
+            if let Some(exchange) = weak.upgrade() {
+                // Boxed: spawning moves the future several times, and it is large.
                 tokio::spawn(Box::pin(async move {
-                    let answer = exchange.answer(&body).await;
-                    replier.reply_with(|frame| encode(&answer, frame));
+                    let response = exchange.serve_peer(&body).await.unwrap_or_else(PeerResponse::Failed);
+                    replier.reply_with(|frame| encode(&response, frame));
                 }));
             }
         });
         exchange
     }
 
-    /// Answers a client's call. Returns by the call's `good_until` and its bet delay, shortly after at the latest.
+    /// Serves a client's call. Returns shortly after its `good_until` plus any bet delay, at the latest.
     ///
     /// # Errors
-    /// A refusal of the rules, or why there is no answer: see [`ApiError`].
+    /// See [`ApiError`].
     pub async fn call(self: &Arc<Self>, call: Call) -> Result<Response, ApiError> {
         self.call_detailed(call).await.map(|(response, _)| response)
     }
@@ -117,465 +91,216 @@ impl Exchange {
     /// As for [`Exchange::call`].
     pub async fn call_detailed(self: &Arc<Self>, call: Call) -> Result<(Response, Details), ApiError> {
         permitted(call.principal, &call.request)?;
-        // What is rare is in a box, or every bet would take the room for it.
-        let response = match &call.request {
-            Request::ListMarkets => Box::pin(self.list_markets(&call)).await,
-            Request::ListOrders { account, market: None } => {
-                let of = |market| Some(Request::ListOrders { account: *account, market: Some(market) });
-                Box::pin(self.orders_everywhere(&call, *account, of, |_| {})).await.map(Response::Orders)
-            }
+        let fan_out = FanOut { router: &self.router, local: &**self, call: &call };
+        let response = match call.request {
+            Request::ListMarkets => Box::pin(fan_out.markets()).await?,
+            Request::ListAccounts { after, limit } => Box::pin(fan_out.accounts(after, limit)).await?,
+            Request::ListOrders { account, market: None } => Box::pin(fan_out.orders(account, None)).await?,
             Request::PageOrders { account, market: None, page } => {
-                let of = |market| {
-                    let request = Request::PageOrders { account: *account, market: Some(market), page: *page };
-                    may_have_after(market, page.after).then_some(request)
-                };
-                let trim = |orders: &mut Vec<OrderView>| {
-                    if !mistake!("orders.page_of_one_market_after_the_other") {
-                        orders.sort_unstable_by_key(|order| order.order);
-                    }
-                    orders.truncate(page.limit as usize);
-                };
-                Box::pin(self.orders_everywhere(&call, *account, of, trim)).await.map(Response::Orders)
+                Box::pin(fan_out.orders(account, Some(page))).await?
             }
-            Request::ListAccounts { after, limit } => Box::pin(self.list_accounts(&call, *after, *limit)).await,
-            Request::Status => Box::pin(self.status()).await,
-            Request::Audit => Box::pin(self.audit(call.good_until)).await,
-            _ => {
-                let cell = self.cell_of(&call.request)?;
-                return self.at_leader_detailed(cell, call).await;
+            Request::Status => Response::Status(Box::new(Box::pin(self.status.cluster()).await)),
+            Request::Audit => Box::pin(self.auditor.audit(call.good_until)).await?,
+            ref request => {
+                let cell = self.router.cell_of(request.spec().key)?;
+                return route(&self.router, &**self, cell, &call).await;
             }
         };
-        Ok((response?, Details::default()))
+        Ok((response, Details::default()))
     }
 
-    /// Follows a market: from this node's replica, or, where there is none or it is behind, through another node.
-    /// Whether there is such a market is found out when it is looked at.
+    /// Subscribes to a market. The feed's first read shows whether the market exists.
     ///
     /// # Errors
-    /// When there is no such cell, or its replica here has long been cut off from the others.
+    /// If the market's cell does not exist, or its replica here has been partitioned for a long time.
     pub fn feed(self: &Arc<Self>, market: MarketId) -> Result<MarketFeed, ApiError> {
-        let cell = self.market_cell(market)?;
-        if let Ok(desk) = self.desk(cell) {
-            if self.host.is_cut_off(cell, OUT_OF_TOUCH) {
-                return Err(ApiError::Unavailable);
+        self.feeds.subscribe(market, self.clone())
+    }
+
+    /// The default deadline of a call that begins now, in milliseconds since the Unix epoch.
+    pub fn usual_deadline(&self) -> u64 {
+        self.router.default_deadline()
+    }
+
+    async fn serve_peer(&self, body: &[u8]) -> Result<PeerResponse, Failure> {
+        use PeerRequest as R;
+        let Some(request) = &decode(body) else { return Err(Failure::unsupported_request()) };
+        match *request {
+            R::Call { cell, ref call } => self.serve(cell, call, None).await.map(PeerResponse::from),
+            R::CallAgain { cell, ref call, first_sent } => {
+                self.serve(cell, call, Some(first_sent)).await.map(PeerResponse::from)
             }
-            if !desk.group().is_behind() || mistake!("feed.from_a_replica_far_behind") {
-                return MarketFeed::here(self, desk, market);
+            R::Fund { cell, ref fund, request_id } => {
+                leader::funding::serve(&self.leaders, cell, fund, request_id).await.map(|()| PeerResponse::Funding)
+            }
+            R::Meta(_) | R::Revoke { .. } | R::MetaIndex => {
+                Box::pin(self.auth.serve_meta(request)).await.map(PeerResponse::Meta)
+            }
+            R::Audit { cell, audit, begin } => {
+                Box::pin(self.auditor.serve_part(cell, audit, begin)).await.map(PeerResponse::Audit)
+            }
+            R::WholeAudit { within_ms } => {
+                Box::pin(self.auditor.coordinate(within_ms)).await.map(PeerResponse::Response)
+            }
+            R::Status => Ok(PeerResponse::Status(self.status.report())),
+            R::Follow { cell, after } => {
+                Box::pin(self.feeds.serve_relay(cell, after)).await.map(PeerResponse::FeedBatch)
             }
         }
-        let relay = self.relays.get(&cell).ok_or(ApiError::Unavailable)?;
-        Ok(MarketFeed::elsewhere(self, relay, market))
     }
+}
 
-    /// Milliseconds since the Unix epoch by which a call without a deadline must have its answer.
-    pub fn usual_deadline(&self) -> u64 {
-        self.world.clock.now_ms() + self.limits.deadline_ms
-    }
-
-    /// Whether a cell of a new cluster still has to be raised to the format that it is founded in.
-    pub fn awaits_founding_format(&self) -> bool {
-        self.desks.values().any(|desk| desk.awaits_founding_format())
-    }
-
-    /// The cell's desk, if there is a live replica here.
-    pub(super) fn desk(&self, cell: CellId) -> Result<&Arc<Desk>, Failure> {
-        self.desks.get(&cell).filter(|desk| !desk.group().is_halted()).ok_or(Failure::NotLeader(None))
-    }
-
-    pub(super) async fn serve(
-        self: &Arc<Self>,
+impl LocalHandler for Exchange {
+    async fn serve(
+        &self,
         cell: CellId,
         call: &Call,
-        came: Option<Stamp>,
-    ) -> Result<Response, Failure> {
-        let desk = self.desk(cell)?;
-        if desk.awaits_founding_format() {
-            return Err(ApiError::Unavailable.into());
-        }
-        let ticket = Ticket { request_id: call.request_id, came, good_until: call.good_until };
-        match call.request {
-            Request::Place { account, market, ref reference, ref orders } => {
-                let instructions = orders.iter().zip(0..).map(|(order, index)| {
-                    Instruction::Place(OrderRequest {
-                        account,
-                        market,
-                        runner: order.runner,
-                        side: order.side,
-                        price: order.price,
-                        size: order.size,
-                        persistence: order.persistence,
-                        fill_or_kill: order.fill_or_kill,
-                        min_fill: order.min_fill,
-                        post_only: order.post_only,
-                        reference: reference.clone(),
-                        index,
-                    })
-                });
-                let replies = self.execute(desk, market, instructions.collect(), ticket)?;
-                let mut landings = Vec::with_capacity(replies.len());
-                for (reply, index) in replies.into_iter().zip(0..) {
-                    // A reply that nobody gives: no actor ever took the order out of its mailbox.
-                    let landing = reply.await.unwrap_or(Err(Failure::NotLeader(None)));
-                    landings.push(landing.map(|outcome| PlaceReport { index, outcome }));
-                }
-                let reports = if mistake!("place.part_is_nothing") {
-                    landings.into_iter().collect::<Result<Vec<_>, _>>()?
-                } else {
-                    all_or_unknown(landings)?
-                };
-                Ok(Response::Placed { market, reference: reference.clone(), reports })
+        first_sent: Option<Stamp>,
+    ) -> Result<(Response, Details), Failure> {
+        let work = pin!(async {
+            let leader = self.leaders.local.live(cell)?;
+            if leader.replica.awaits_founding_format() {
+                return Err(Failure::UNAVAILABLE);
             }
-            Request::Replace { account, market, order, price, ref reference } => {
-                let reference = reference.clone();
-                let instruction = Instruction::Replace(Replacement { account, market, order, price, reference });
-                let replies = self.execute(desk, market, [instruction].into(), ticket)?;
-                let mut outcome = Err(Failure::NotLeader(None));
-                for reply in replies {
-                    outcome = reply.await.map_err(|_| Failure::NotLeader(None))?;
-                }
-                outcome?.map(Response::Order).map_err(refused)
-            }
-            // In a box, or every bet would take the room for it.
-            ref request => Box::pin(self.serve_other(desk, request.clone())).await,
-        }
+            let response = if call.request.is_read() {
+                Box::pin(self.queries.serve(&leader.replica, &call.request)).await?
+            } else {
+                leader::requests::serve(&self.leaders, leader, call, first_sent).await?
+            };
+            let details = leader.replica.read(|cell| details(cell, &call.request, &response));
+            Ok((response, details))
+        });
+        leader::deadline::enforce(&self.leaders, cell, call, work).await
     }
+}
 
-    /// Serves what is neither a new order nor a new price for one.
-    async fn serve_other(self: &Arc<Self>, desk: &Arc<Desk>, request: Request) -> Result<Response, Failure> {
-        match request {
-            Request::CreateMarket { definition, reference } => {
-                self.create_market(desk, definition, MarketOptions::default(), reference).await
+impl BookReader for Exchange {
+    fn book(&self, market: MarketId, good_until: u64) -> BoxFuture<'_, Result<BookView, ApiError>> {
+        let call =
+            Call { principal: Principal::Operator, request_id: 0, good_until, request: Request::Book { market } };
+        Box::pin(async move {
+            match route(&self.router, self, self.router.market_cell(market)?, &call).await? {
+                (Response::Book(book), _) => Ok(book),
+                (other, _) => unreachable!("a book request was answered with {other:?}"),
             }
-            Request::CreateMarketWith { definition, options, reference } => {
-                self.create_market(desk, definition, options, reference).await
-            }
-            Request::Cancel { account, market, orders } => self.cancel(desk, account, market, orders).await,
-            Request::CancelAll { account, market: Some(market) } => {
-                match self.market_command(desk, market, Command::CancelAll { account, market }).await? {
-                    Verdict::CancelledAll { orders, released } => {
-                        let funds_pending = !self.money_is_back(desk, account, released).await;
-                        let reports = orders
-                            .into_iter()
-                            .map(|(order, cancelled)| CancelReport { order: Some(order), outcome: Ok(cancelled) })
-                            .collect();
-                        Ok(Response::Cancelled { reports, funds_pending })
-                    }
-                    verdict => plain(verdict),
-                }
-            }
-            request => match self.command_for(&request) {
-                Some((Owner::Market(market), command)) => {
-                    plain_or_view(self.market_command(desk, market, command).await?, desk, Some(market))
-                }
-                Some((Owner::Wallet(account), command @ Command::CancelEverywhere { .. })) => {
-                    plain(self.wallet_command(desk, account, command).await?)?;
-                    // Each market cancels when the word reaches it. Who is answered and bets again would have that
-                    // cancelled, too, where the word comes later than the bet.
-                    let others = self.cells.all().filter(|cell| *cell != desk.id);
-                    let others = others.filter(|_| !mistake!("cancel.answered_before_all_have_heard"));
-                    futures::future::join_all(others.map(|cell| hears_within(desk, cell, EVERYWHERE_WAIT))).await;
-                    let entered =
-                        desk.read(|cell| cell.account_view(account)).is_some_and(|view| !view.markets.is_empty());
-                    let funds_pending = entered && !mistake!("cancel.everywhere_finds_no_market");
-                    Ok(Response::Cancelled { reports: Vec::new(), funds_pending })
-                }
-                Some((Owner::Wallet(account), command)) => {
-                    let verdict = self.wallet_command(desk, account, command).await?;
-                    let shows_account = matches!(
-                        (&verdict, &request),
-                        (Verdict::Done, Request::CreateAccount { .. })
-                            | (Verdict::Wallet(_), Request::SetAccountCap { .. } | Request::SetAccountDiscount { .. })
-                    );
-                    if shows_account {
-                        return Self::look(desk, &Request::GetAccount { account });
-                    }
-                    plain_or_view(verdict, desk, None)
-                }
-                None => {
-                    if !(matches!(request, Request::ListOrders { .. }) && mistake!("list.without_quorum")) {
-                        desk.fresh().await?;
-                    }
-                    self.look_back(desk, &request).await
-                }
-            },
-        }
-    }
-
-    async fn create_market(
-        &self,
-        desk: &Arc<Desk>,
-        definition: Box<MarketDefinition>,
-        options: MarketOptions,
-        reference: Reference,
-    ) -> Result<Response, Failure> {
-        let command = creation::command(desk, definition, options, reference).await?;
-        // Its number is not known yet; creation is as rare as it is brief.
-        plain_or_view(self.market_command(desk, MarketId(0), command).await?, desk, None)
-    }
-
-    /// The command that carries out a request which is neither an order, a new market nor a read.
-    fn command_for(&self, request: &Request) -> Option<(Owner, Command)> {
-        use Request as R;
-        Some(match request.clone() {
-            R::CreateAccount { account, name } => (Owner::Wallet(account), Command::CreateAccount { account, name }),
-            R::Deposit { account, amount, reference } => {
-                (Owner::Wallet(account), Command::Deposit { account, amount, reference })
-            }
-            R::Withdraw { account, amount, reference } => {
-                (Owner::Wallet(account), Command::Withdraw { account, amount, reference })
-            }
-            R::SetAccountCap { account, cap, reference } => {
-                (Owner::Wallet(account), Command::SetCap { account, cap, reference })
-            }
-            R::SetAccountDiscount { account, discount_bp, reference } => {
-                (Owner::Wallet(account), Command::SetDiscount { account, discount_bp, reference })
-            }
-            R::Heartbeat { account, timeout_ms } => {
-                (Owner::Wallet(account), Command::Heartbeat { account, timeout_ms })
-            }
-            R::CancelAll { account, market: None } => (Owner::Wallet(account), Command::CancelEverywhere { account }),
-            R::OpenMarket { market } => (Owner::Market(market), Command::Open { market }),
-            R::SuspendMarket { market } => (Owner::Market(market), Command::Suspend { market }),
-            R::TurnInPlay { market, bet_delay_s } => {
-                (Owner::Market(market), Command::TurnInPlay { market, bet_delay_s })
-            }
-            R::Settle { market, result, reference } => {
-                (Owner::Market(market), Command::Settle { market, result, reference })
-            }
-            R::Resettle { market, result, reference } => {
-                (Owner::Market(market), Command::Resettle { market, result, reference })
-            }
-            R::Finalise { market } => (Owner::Market(market), Command::Finalise { market }),
-            R::RemoveRunner { market, runner, factor, reference } => {
-                (Owner::Market(market), Command::RemoveRunner { market, runner, factor, reference })
-            }
-            R::SetPersistence { account, market, order, persistence } => {
-                (Owner::Market(market), Command::SetPersistence { account, market, order, persistence })
-            }
-            _ => return None,
         })
     }
+}
 
-    fn execute(
+/// Tokens and the meta cell.
+impl Exchange {
+    /// The owner of the token with this hash, according to this node's replica.
+    pub fn principal(&self, token_hash: &[u8; 32]) -> Option<Principal> {
+        self.auth.principal(token_hash)
+    }
+
+    /// Records a token by its hash.
+    ///
+    /// # Errors
+    /// As for [`Self::change_meta`].
+    pub async fn create_token(self: &Arc<Self>, principal: Principal, token_hash: [u8; 32]) -> Result<(), ApiError> {
+        self.auth.create_token(principal, token_hash).await
+    }
+
+    /// Records a token for a caller that authenticated with the token `by`. Reveal the new token only on success: it
+    /// was then recorded while `by` was valid, and this node accepts it at once.
+    ///
+    /// # Errors
+    /// `Forbidden` if `by` has been revoked; `Unknown` if this node lags too far to tell.
+    pub async fn issue_token(
         self: &Arc<Self>,
-        desk: &Arc<Desk>,
-        market: MarketId,
-        instructions: MostlyOne<Instruction>,
-        ticket: Ticket,
-    ) -> Result<MostlyOne<oneshot::Receiver<Landing>>, Failure> {
-        // An order's first commit may be in its wallet's cell. Without a quorum here that money would be gone until
-        // there is one, and as much again with every retry. And who was deposed unawares would send it on with the
-        // epochs and the bet delay of his time.
-        let group = desk.group();
-        let leads = group.holds_lease()
-            || (mistake!("order.taken_in_by_a_deposed_leader") && group.can_commit())
-            || (mistake!("order.funded_for_a_cell_without_quorum") && group.is_leader());
-        if !leads {
-            return Err(Failure::NotLeader(self.host.leader_of(desk.id).map(|NodeId(n)| n)));
+        principal: Principal,
+        token_hash: [u8; 32],
+        by: [u8; 32],
+    ) -> Result<(), ApiError> {
+        self.auth.issue_token(principal, token_hash, by).await
+    }
+
+    /// Revokes all tokens of a principal except `but`, which is the caller's own.
+    ///
+    /// # Errors
+    /// `Forbidden` if `but` has been revoked. Otherwise as for [`Self::change_meta`], and some tokens may be revoked.
+    pub async fn revoke_tokens(self: &Arc<Self>, principal: Principal, but: Option<[u8; 32]>) -> Result<(), ApiError> {
+        self.auth.revoke_tokens(principal, but).await
+    }
+
+    /// Changes the meta cell through its leader.
+    ///
+    /// # Errors
+    /// The meta cell's refusal, `Unavailable` if it has no leader by the default deadline, or `Unknown`.
+    pub async fn change_meta(self: &Arc<Self>, command: MetaCommand) -> Result<u64, ApiError> {
+        self.auth.change_meta(command).await
+    }
+
+    /// Whether this node's replica of the meta cell is current. Until then, an unknown token may be valid.
+    pub fn knows_tokens(&self) -> bool {
+        self.auth.knows_tokens()
+    }
+
+    /// Whether this node has seen every revocation older than one lease.
+    pub fn has_token_lease(&self) -> bool {
+        self.auth.lease.is_valid()
+    }
+
+    /// Waits for a [token lease](Self::has_token_lease) as long as a call would wait for a leader.
+    ///
+    /// # Errors
+    /// `Unavailable` on timeout.
+    pub async fn wait_for_token_lease(&self) -> Result<(), ApiError> {
+        self.auth.wait_for_token_lease().await
+    }
+}
+
+/// Health and metrics.
+impl Exchange {
+    /// Whether this node can serve: it can check tokens, and every cell that has a quorum has a leader.
+    ///
+    /// # Errors
+    /// A message that names what is missing, and the remedy if one is known.
+    pub fn ready(&self) -> Result<(), String> {
+        // Leaders first: a missing leader also puts the tokens in doubt, and is the cause to report.
+        self.status.check_leaders()?;
+        if !self.knows_tokens() {
+            return Err("the meta cell's records are not here yet".into());
         }
-        self.room_for_orders()?;
-        if !desk.admission.may_delay(instructions.len()) && desk.bet_delay_ms(market) > 0 {
-            return Err(admission::busy().into());
-        }
-        let permits = desk.admission.enter_all(Urgency::NewOrder, instructions.len())?;
-        let line = Line::form(instructions.len());
-        let sent = instructions.into_iter().zip(line).zip(permits).map(|((instruction, line), permit)| {
-            let (reply, receiver) = oneshot::channel();
-            // What cannot be sent drops its reply, and is seen to have done nothing where it is awaited.
-            let _ = desk.to_market(market, |busy| MarketMessage::Execute {
-                exchange: self.clone(),
-                ticket,
-                instruction,
-                line,
-                reply,
-                permit,
-                busy,
-            });
-            receiver
-        });
-        Ok(sent.collect())
-    }
-
-    pub(super) async fn market_command(
-        &self,
-        desk: &Arc<Desk>,
-        market: MarketId,
-        command: Command,
-    ) -> Result<Verdict, Failure> {
-        let permit = desk.admission.enter(Urgency::of(&command))?;
-        self.ask_market(desk, market, command, permit).await
-    }
-
-    async fn ask_market(
-        &self,
-        desk: &Arc<Desk>,
-        market: MarketId,
-        command: Command,
-        permit: Permit,
-    ) -> Result<Verdict, Failure> {
-        if mistake!("disk.full_refuses_cancels") {
-            self.room_for_orders()?;
-        }
-        let (reply, receiver) = oneshot::channel();
-        desk.to_market(market, |busy| MarketMessage::Command { command, reply, permit, busy })?;
-        receiver.await.map_err(|_| Failure::NotLeader(None))?
-    }
-
-    async fn wallet_command(&self, desk: &Arc<Desk>, account: AccountId, command: Command) -> Result<Verdict, Failure> {
-        let permit = desk.admission.enter(Urgency::of(&command))?;
-        Self::ask_wallet(desk, account, command, permit)?.await
-    }
-
-    /// Hands a command to the wallet's actor at once; what is returned waits for its verdict.
-    pub(super) fn ask_wallet(
-        desk: &Arc<Desk>,
-        account: AccountId,
-        command: Command,
-        permit: Permit,
-    ) -> Result<impl Future<Output = Result<Verdict, Failure>> + use<>, Failure> {
-        let (reply, receiver) = oneshot::channel();
-        desk.to_wallet(account, |busy| WalletMessage { command, reply, permit, busy })?;
-        Ok(async { receiver.await.map_err(|_| Failure::NotLeader(None))? })
-    }
-
-    async fn cancel(
-        &self,
-        desk: &Arc<Desk>,
-        account: AccountId,
-        market: MarketId,
-        orders: Vec<crate::api::CancelOrder>,
-    ) -> Result<Response, Failure> {
-        let mut reports = Vec::with_capacity(orders.len());
-        let mut money = crate::domain::types::Minor::ZERO;
-        // A reduction cannot be asked for again: with room for only some, its client would not know which were made.
-        let permits: MostlyOne<_> = if mistake!("cancel.taken_in_by_halves") {
-            orders.iter().map(|_| desk.admission.enter(Urgency::Other)).collect()
+        if self.has_token_lease() {
+            Ok(())
         } else {
-            desk.admission.enter_all(Urgency::Other, orders.len())?.into_iter().map(Ok).collect()
-        };
-        let verdicts = futures::future::join_all(orders.into_iter().zip(permits).map(|(order, permit)| async move {
-            let command =
-                Command::Cancel { account, market, which: order.which, reduction: order.reduction, in_funding: false };
-            self.ask_market(desk, market, command, permit?).await
-        }))
-        .await;
-        let verdicts = if mistake!("cancel.part_is_nothing") {
-            verdicts.into_iter().collect::<Result<Vec<_>, _>>()?
-        } else {
-            all_or_unknown(verdicts)?
-        };
-        for verdict in verdicts {
-            reports.push(match verdict {
-                Verdict::Cancelled { order, cancelled, released } => {
-                    money += released;
-                    CancelReport { order, outcome: Ok(cancelled) }
-                }
-                Verdict::Refused(refusal) => CancelReport { order: None, outcome: Err(refusal) },
-                other => unreachable!("a cancel was answered with {other:?}"),
-            });
-        }
-        let funds_pending = !self.money_is_back(desk, account, money).await;
-        Ok(Response::Cancelled { reports, funds_pending })
-    }
-
-    /// Waits, for a moment, until the wallet's cell has taken in what was released.
-    async fn money_is_back(&self, desk: &Arc<Desk>, account: AccountId, released: crate::domain::types::Minor) -> bool {
-        let wallet = self.wallet_cell(account);
-        if released == crate::domain::types::Minor::ZERO || wallet == desk.id || mistake!("cancel.money_not_awaited") {
-            return true;
-        }
-        self.has_heard(desk, wallet).await && !mistake!("cancel.money_always_pending")
-    }
-
-    /// Waits, for a moment, until another cell has taken in all that this one has sent there by now.
-    pub(super) async fn has_heard(&self, desk: &Desk, to: CellId) -> bool {
-        to == desk.id || hears_within(desk, to, Duration::from_millis(self.limits.cancel_wait_ms)).await
-    }
-}
-
-/// Whether another cell takes in, within this time, all that this one has sent there by now.
-async fn hears_within(desk: &Desk, to: CellId, patience: Duration) -> bool {
-    let sent = desk.group().read(|replica| replica.streams().get(&to).map_or(0, |(_, last, _)| *last));
-    timer::timeout(patience, desk.group().delivered(to, sent)).await.is_ok_and(|delivered| delivered)
-}
-
-/// Whether a market may have orders with greater numbers: those of a cell are greater than those of all cells before.
-fn may_have_after(market: MarketId, after: Option<OrderId>) -> bool {
-    after < market.cell().map(|cell| OrderId::new(cell + 1, 0))
-}
-
-enum Owner {
-    Wallet(AccountId),
-    Market(MarketId),
-}
-
-fn refused(refusal: Refusal) -> Failure {
-    Failure::Api(ApiError::Refused(refusal))
-}
-
-/// The verdicts on what one call asks for, or why there are none. That nothing has happened, and all may be
-/// asked again, is said only where it is so of each: with a part of it done, or perhaps done, the
-/// outcome is open.
-fn all_or_unknown<T>(verdicts: Vec<Result<T, Failure>>) -> Result<Vec<T>, Failure> {
-    let open = Failure::Api(ApiError::Unknown);
-    let done = verdicts.iter().any(|verdict| verdict.as_ref().map_or_else(|why| *why == open, |_| true));
-    verdicts.into_iter().map(|verdict| verdict.map_err(|why| why.if_open(done))).collect()
-}
-
-/// The answer that says no more than the verdict.
-fn plain(verdict: Verdict) -> Result<Response, Failure> {
-    match verdict {
-        Verdict::Done => Ok(Response::Done),
-        Verdict::Refused(refusal) => Err(refused(refusal)),
-        Verdict::Wallet(receipt) => Ok(Response::Wallet(receipt)),
-        Verdict::Order(order) | Verdict::Accepted(order) => Ok(Response::Order(order)),
-        other => unreachable!("a plain command was answered with {other:?}"),
-    }
-}
-
-/// After a change of a market, the answer shows the market.
-fn plain_or_view(verdict: Verdict, desk: &Desk, market: Option<MarketId>) -> Result<Response, Failure> {
-    let market = match verdict {
-        Verdict::MarketCreated(market) => market,
-        Verdict::Done => match market {
-            Some(market) => market,
-            None => return Ok(Response::Done),
-        },
-        verdict => return plain(verdict),
-    };
-    desk.read(|cell| cell.market_view(market))
-        .map(|view| Response::Market(Box::new(view)))
-        .ok_or(refused(Refusal::UnknownMarket))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_market_is_asked_for_later_orders_unless_its_cell_has_none() {
-        let market = MarketId::new(2, 7);
-        for after in [None, Some(OrderId::new(0, 9)), Some(OrderId::new(2, 0)), Some(OrderId::new(2, 1 << 39))] {
-            assert!(may_have_after(market, after), "{after:?}");
-        }
-        for after in [OrderId::new(3, 0), OrderId::new(3, 1), OrderId::new(9, 1), OrderId(u64::MAX)] {
-            assert!(!may_have_after(market, Some(after)), "{after}");
+            Err("no majority has confirmed lately which tokens are good".into())
         }
     }
 
-    #[test]
-    fn a_call_of_which_a_part_is_done_is_not_one_of_which_nothing_has_happened() {
-        let (nowhere, busy) = (Failure::NotLeader(None), Failure::Api(ApiError::Busy { retry_after_ms: 20 }));
-        let unknown = Failure::Api(ApiError::Unknown);
-        let done = || Ok(Verdict::Done);
-        assert_eq!(all_or_unknown(vec![done(), done()]), Ok(vec![Verdict::Done, Verdict::Done]));
-        for (verdicts, why) in [
-            (vec![done(), Err(busy.clone())], &unknown),
-            (vec![Err(nowhere.clone()), done()], &unknown),
-            (vec![Err(nowhere.clone()), Err(unknown.clone())], &unknown),
-            (vec![Err(nowhere.clone()), Err(busy)], &nowhere),
-        ] {
-            assert_eq!(all_or_unknown(verdicts).as_ref(), Err(why));
-        }
+    /// Whether a cell of a new cluster still has to be raised to its founding format.
+    pub fn awaits_founding_format(&self) -> bool {
+        self.replicas.iter().any(|replica| replica.awaits_founding_format())
+    }
+
+    /// Time from proposal to verdict, over all cells that this node has led.
+    pub fn commit_latency(&self) -> LatencyView {
+        gauges::commit_latency(&self.replicas)
+    }
+
+    pub fn cell_gauges(&self) -> Vec<CellGauge> {
+        gauges::cell_gauges(&self.replicas)
+    }
+
+    /// Each condition that keeps a node from leading well, and whether it holds here.
+    pub fn troubles(&self) -> [(&'static str, bool); 7] {
+        troubles(&self.router.host)
+    }
+
+    /// Admitted calls in flight, by cell.
+    pub fn under_way(&self) -> impl Iterator<Item = (CellId, usize)> + '_ {
+        self.leaders.local.iter().map(|leader| (leader.replica.id, leader.admission.in_flight()))
+    }
+
+    pub fn load(&self) -> Load {
+        gauges::load(&self.router.host, &self.leaders.local)
+    }
+}
+
+impl fmt::Debug for Exchange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Exchange").field("node", &self.router.world.node).finish_non_exhaustive()
     }
 }

@@ -1,11 +1,11 @@
-//! The books, summed at a consistent cut while bets flow: markers travel through every stream
-//! between cells, so that each penny is counted exactly once, at rest or on its way.
+//! Sums the ledgers at a consistent cut while bets flow (Chandy-Lamport). Markers travel through every stream between
+//! cells, so each amount is counted exactly once, at rest or in transit.
 //!
-//! Cells remember a few audits only, so audits that ran side by side would push each other out. The leader of the first
-//! cell makes them for the whole cluster, one at a time, and all who have asked meanwhile share the next.
+//! A cell remembers only a few audits, so concurrent audits would evict each other. The leader of the first cell
+//! therefore coordinates them, one at a time, and all callers that arrive during one audit share the next.
 
-#[path = "legacy.rs"]
-mod alone;
+mod legacy;
+mod totals;
 
 use std::{
     pin::pin,
@@ -13,150 +13,151 @@ use std::{
 };
 
 use futures::future::{BoxFuture, FutureExt, Shared, WeakShared};
-use stakehold_raft::{CellId, NodeId, mistake, reached, seldom};
+use stakehold_raft::{CellId, NodeId, reached, seldom, timer};
 
+use self::totals::add_up;
 use super::{
-    desk::Desk,
-    exchange::Exchange,
-    patience::in_time,
-    wire::{Answer, Ask, Failure},
+    failure::Failure,
+    replica::{CellReplica, LocalCells},
+    router::{
+        POLL_PAUSE, Router,
+        rpc::{PeerRequest, PeerResponse},
+    },
 };
 use crate::{
-    api::{ApiError, AuditView, LedgerView, Response},
+    api::{ApiError, Response},
     domain::{
         cell::Cell,
         command::{AuditPart, Command},
     },
 };
 
-/// Audits begin in this cell, and its markers take them to the others: so it knows every number that was used.
+/// Audits begin in this cell, so it knows every audit number in use.
 const FIRST: CellId = CellId(0);
-/// No audit is waited for longer, whatever time its callers have.
-const LONGEST_MS: u64 = 60_000;
-/// The last so many bits of an audit's number name the node that has made it [`alone`], or none.
+/// Limit on one audit, whatever its callers' deadlines.
+const TIMEOUT_MAX_MS: u64 = 60_000;
+/// Low bits of an audit number: the node that ran a [`legacy`] audit, or zero.
 const NODE_BITS: u32 = 12;
 
-type Making = BoxFuture<'static, Result<Response, Failure>>;
+type AuditFuture = BoxFuture<'static, Result<Response, Failure>>;
 
-/// The audits that this node makes: for all, while it leads the first cell.
-#[derive(Default)]
-pub(super) struct Auditor {
-    /// The one that has not begun yet. It belongs to all who wait for it: if it ended with the deadline of the first,
-    /// who has the least time left, a long queue would never see one finished.
-    next: Mutex<Option<WeakShared<Making>>>,
-    /// Held by the one that is under way.
-    turn: tokio::sync::Mutex<()>,
-    /// The least number of the next that it makes [`alone`], without its name.
-    own: AtomicU64,
+pub struct Auditor {
+    router: Arc<Router>,
+    replicas: LocalCells,
+    /// The audit that has not begun yet. All its callers own it: if it ended at the first caller's deadline, a long
+    /// queue would never see one finish.
+    next: Mutex<Option<WeakShared<AuditFuture>>>,
+    /// Held by the running audit.
+    running: tokio::sync::Mutex<()>,
+    /// Lower bound of the next [`legacy`] audit's number, without the node bits.
+    legacy_number: AtomicU64,
 }
 
 impl Auditor {
-    fn next(&self) -> MutexGuard<'_, Option<WeakShared<Making>>> {
+    pub fn new(router: Arc<Router>, replicas: LocalCells) -> Self {
+        Self { router, replicas, next: Mutex::default(), running: Default::default(), legacy_number: AtomicU64::new(0) }
+    }
+
+    fn next(&self) -> MutexGuard<'_, Option<WeakShared<AuditFuture>>> {
         self.next.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
 
-impl Exchange {
-    /// The books at a cut that is made after this was called.
-    pub(super) async fn audit(self: &Arc<Self>, good_until: u64) -> Result<Response, ApiError> {
-        if mistake!("audit.each_makes_his_own") {
-            return self.audit_alone(good_until).await;
-        }
+    /// Sums the ledgers at a cut taken after this call.
+    pub async fn audit(self: &Arc<Self>, good_until: u64) -> Result<Response, ApiError> {
         loop {
-            let within_ms = good_until.saturating_sub(self.world.clock.now_ms());
-            let leader = self.host.leader_of(FIRST);
-            let answer = match leader {
-                Some(node) if node == self.world.node => self.audit_for_all(within_ms).await.map(Answer::Response),
-                _ => self.ask_leader(FIRST, leader, &Ask::WholeAudit { within_ms }, good_until).await,
+            let within_ms = good_until.saturating_sub(self.router.now_ms());
+            let leader = self.router.host.leader_of(FIRST);
+            let response = match leader {
+                Some(node) if node == self.router.world.node => {
+                    self.coordinate(within_ms).await.map(PeerResponse::Response)
+                }
+                _ => self.request_at(FIRST, leader, &PeerRequest::WholeAudit { within_ms }, good_until).await,
             };
-            match answer {
-                Ok(Answer::Response(audit)) => return Ok(audit),
-                // An older program does not know the question.
-                Err(Failure::Api(ApiError::Invalid(_))) => return self.audit_alone(good_until).await,
-                other => self.before_asking_again(FIRST, leader, other.err(), good_until).await?,
+            match response {
+                Ok(PeerResponse::Response(audit)) => return Ok(audit),
+                // The coordinator runs an older release.
+                Err(Failure::Api(ApiError::Invalid(_))) => return self.legacy_audit(good_until).await,
+                other => self.before_retry(FIRST, leader, other.err(), good_until).await?,
             }
         }
     }
 
-    /// As the leader of the first cell: an audit that begins after this was called, whoever begins it.
-    pub(super) async fn audit_for_all(self: &Arc<Self>, within_ms: u64) -> Result<Response, Failure> {
+    /// As the first cell's leader, joins or starts an audit that begins after this call.
+    pub async fn coordinate(self: &Arc<Self>, within_ms: u64) -> Result<Response, Failure> {
         if seldom!("audit.question_not_known") {
-            return Err(Failure::question_not_known());
+            return Err(Failure::unsupported_request());
         }
-        self.led_desk(FIRST)?;
-        let now = self.world.clock.now_ms();
-        in_time(now, now + within_ms.min(LONGEST_MS), pin!(self.next_audit())).await
+        self.led_replica(FIRST)?;
+        self.router.with_deadline(self.router.now_ms() + within_ms.min(TIMEOUT_MAX_MS), pin!(self.next_audit())).await
     }
 
-    fn next_audit(self: &Arc<Self>) -> Shared<Making> {
-        let mut next = self.auditor.next();
+    fn next_audit(self: &Arc<Self>) -> Shared<AuditFuture> {
+        let mut next = self.next();
         let joined = next.as_ref().and_then(WeakShared::upgrade);
         reached!("audit.shared", joined.is_some());
-        let audit = joined.unwrap_or_else(|| self.clone().make_audit().boxed().shared());
+        let audit = joined.unwrap_or_else(|| self.clone().run_audit().boxed().shared());
         *next = audit.downgrade();
         audit
     }
 
-    async fn make_audit(self: Arc<Self>) -> Result<Response, Failure> {
-        let _turn = self.auditor.turn.lock().await;
-        if !mistake!("audit.shared_with_who_came_later") {
-            *self.auditor.next() = None;
-        }
-        let desk = self.led_desk(FIRST)?;
-        desk.fresh().await?;
-        let number = if mistake!("audit.number_used_again") {
-            desk.group().read(|replica| replica.stamp() + 1)
-        } else {
-            number_behind(desk.read(Cell::last_audit))
-        };
-        desk.propose(Command::Marker { audit: number }).await?;
-        let audit = self.collect(number, false, self.world.clock.now_ms() + LONGEST_MS).await;
-        // That another cell has no leader is no reason to doubt this one's.
+    async fn run_audit(self: Arc<Self>) -> Result<Response, Failure> {
+        let _running = self.running.lock().await;
+        *self.next() = None;
+        let replica = self.led_replica(FIRST)?;
+        replica.read_barrier().await?;
+        let number = next_number(replica.read(Cell::last_audit));
+        replica.propose(Command::Marker { audit: number }).await?;
+        let audit = self.collect(number, false, self.router.now_ms() + TIMEOUT_MAX_MS).await;
+        // Not `Unavailable`, which would make the caller doubt this cell's leader for another cell's outage.
         audit.map_err(|_| ApiError::Unknown.into())
     }
 
     async fn collect(&self, audit: u64, begin: bool, good_until: u64) -> Result<Response, ApiError> {
-        let parts = self.cells.all().map(|cell| self.part(cell, audit, begin, good_until));
+        let parts = self.router.cells.all().map(|cell| self.part(cell, audit, begin, good_until));
         Ok(Response::Audit(Box::new(add_up(&futures::future::try_join_all(parts).await?))))
     }
 
-    /// One cell's part: asks until its streams have brought the markers. `begin` starts the audit there.
+    /// Polls one cell for its part until all markers have arrived there. `begin` starts the audit in that cell.
     async fn part(&self, cell: CellId, audit: u64, mut begin: bool, good_until: u64) -> Result<AuditPart, ApiError> {
         loop {
-            let leader = self.host.leader_of(cell);
-            let answer = match leader {
-                Some(node) if node == self.world.node => {
-                    let here = pin!(self.audit_here(cell, audit, begin));
-                    in_time(self.world.clock.now_ms(), good_until, here).await.map(Answer::Audit)
+            let leader = self.router.host.leader_of(cell);
+            let response = match leader {
+                Some(node) if node == self.router.world.node => {
+                    let here = pin!(self.serve_part(cell, audit, begin));
+                    self.router.with_deadline(good_until, here).await.map(PeerResponse::Audit)
                 }
-                _ => self.ask_leader(cell, leader, &Ask::Audit { cell, audit, begin }, good_until).await,
+                _ => self.request_at(cell, leader, &PeerRequest::Audit { cell, audit, begin }, good_until).await,
             };
-            if let Ok(Answer::Audit(Some(part))) = answer {
+            if let Ok(PeerResponse::Audit(Some(part))) = response {
                 return Ok(part);
             }
-            if self.is_overtaken(audit) && !mistake!("audit.waited_for_when_forgotten") {
+            if self.is_overtaken(audit) {
                 return Err(ApiError::Unavailable);
             }
-            begin &= answer.is_err();
-            self.before_asking_again(cell, leader, answer.err(), good_until).await?;
+            begin &= response.is_err();
+            self.before_retry(cell, leader, response.err(), good_until).await?;
         }
     }
 
-    /// While this node stood still or was cut off, another has made audits. To wait on would keep the next from its turn.
+    /// Whether newer audits evicted this one while this node was paused or partitioned. Waiting on would block the
+    /// next.
     fn is_overtaken(&self, audit: u64) -> bool {
-        self.desks.get(&FIRST).is_some_and(|desk| desk.read(|cell| cell.has_forgotten_audit(audit)))
+        self.replicas.get(FIRST).is_some_and(|replica| replica.read(|cell| cell.has_forgotten_audit(audit)))
     }
 
-    async fn ask_leader(&self, cell: CellId, leader: Option<NodeId>, ask: &Ask, until: u64) -> Result<Answer, Failure> {
+    async fn request_at(
+        &self,
+        cell: CellId,
+        leader: Option<NodeId>,
+        request: &PeerRequest,
+        until: u64,
+    ) -> Result<PeerResponse, Failure> {
         let node = leader.ok_or(Failure::NotLeader(None))?;
-        match self.while_leading(cell, node, pin!(self.ask(node, ask, until))).await? {
-            Answer::Failed(failure) => Err(failure),
-            answer => Ok(answer),
-        }
+        self.router.while_leading(cell, node, pin!(self.router.request(node, request, until))).await
     }
 
-    /// Learns what a failure says of who leads, and waits a moment. An error if there is no time left.
-    async fn before_asking_again(
+    /// Updates the known leader from a failure and pauses. Fails once the deadline has passed.
+    async fn before_retry(
         &self,
         cell: CellId,
         asked: Option<NodeId>,
@@ -165,94 +166,39 @@ impl Exchange {
     ) -> Result<(), ApiError> {
         match failure {
             Some(Failure::NotLeader(Some(next))) if asked != Some(NodeId(next)) => {
-                self.remember_leader(cell, NodeId(next));
+                self.router.remember_leader(cell, NodeId(next));
             }
             Some(Failure::NotLeader(_) | Failure::Api(ApiError::Unavailable)) => {
-                asked.into_iter().for_each(|node| self.host.doubt_leader(cell, node));
+                asked.into_iter().for_each(|node| self.router.host.doubt_leader(cell, node));
             }
-            // It leads, and has no room or no answer now.
+            // The node leads, but is busy or has no result yet.
             Some(Failure::Api(_) | Failure::WalletDown) | None => {}
         }
-        if self.world.clock.now_ms() >= good_until {
+        if self.router.now_ms() >= good_until {
             return Err(ApiError::Unavailable);
         }
-        self.breathe().await;
+        timer::sleep(POLL_PAUSE).await;
         Ok(())
     }
 
-    fn led_desk(&self, cell: CellId) -> Result<&Desk, Failure> {
-        let desk = self.desk(cell)?;
-        if !desk.group().is_leader() {
-            return Err(Failure::NotLeader(self.host.leader_of(cell).map(|NodeId(n)| n)));
+    fn led_replica(&self, cell: CellId) -> Result<&CellReplica, Failure> {
+        let replica = self.replicas.live(cell)?;
+        if !replica.group.is_leader() {
+            return Err(Failure::not_leader(self.router.host.leader_of(cell)));
         }
-        Ok(desk)
+        Ok(replica)
     }
 
-    pub(super) async fn audit_here(&self, cell: CellId, audit: u64, begin: bool) -> Result<Option<AuditPart>, Failure> {
-        let desk = self.led_desk(cell)?;
+    pub async fn serve_part(&self, cell: CellId, audit: u64, begin: bool) -> Result<Option<AuditPart>, Failure> {
+        let replica = self.led_replica(cell)?;
         if begin {
-            desk.propose(Command::Marker { audit }).await?;
+            replica.propose(Command::Marker { audit }).await?;
         }
-        Ok(desk.read(|cell| cell.audit(audit)))
+        Ok(replica.read(|cell| cell.audit(audit)))
     }
 }
 
-/// The next number that names no node: one that does may have begun in another cell already.
-fn number_behind(last: u64) -> u64 {
+/// The next number without node bits. A number with them may already be in use in another cell.
+fn next_number(last: u64) -> u64 {
     ((last >> NODE_BITS) + 1) << NODE_BITS
-}
-
-fn add_up(parts: &[AuditPart]) -> AuditView {
-    let total = |pick: fn(&AuditPart) -> i128| parts.iter().map(pick).sum::<i128>();
-    let sum = total(AuditPart::sum);
-    let mut view = AuditView {
-        sum,
-        conserved: sum == 0,
-        available: total(|part| part.totals.wallet),
-        margin: total(|part| part.totals.margin),
-        held: total(|part| part.totals.held),
-        owed: total(|part| part.totals.owed),
-        commission: total(|part| if mistake!("audit.commission_left_out") { 0 } else { part.totals.commission }),
-        rounding: total(|part| part.totals.rounding),
-        clearing: total(|part| part.totals.clearing),
-        in_flight: total(|part| part.in_flight),
-        external: -total(|part| part.totals.external),
-        cells: parts.len() as u32,
-        ledgers: parts.iter().map(|part| LedgerView::of(part.cell, &part.checkpoint)).collect(),
-        problems: Vec::new(),
-    };
-    let mut problem = |wrong: bool, sentence: String| {
-        if wrong {
-            view.problems.push(sentence);
-        }
-    };
-    problem(sum != 0, format!("the sum over all accounts is {sum} minor units, not zero"));
-    for part in parts {
-        problem(part.totals.wallet < 0, format!("the wallets of {} add up to less than nothing", part.cell));
-        problem(part.totals.margin < 0, format!("the margins of {} add up to less than nothing", part.cell));
-        problem(part.totals.held < 0, format!("what {} holds adds up to less than nothing", part.cell));
-        problem(part.totals.owed > 0, format!("{} owes its debtors", part.cell));
-    }
-    view
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::domain::ledger::{Checkpoint, Totals};
-
-    #[test]
-    fn money_from_nowhere_is_as_wrong_as_money_that_is_gone() {
-        let part = |cell, wallet, external| AuditPart {
-            audit: 1,
-            cell: CellId(cell),
-            totals: Totals { wallet, external, ..Totals::default() },
-            checkpoint: Checkpoint::default(),
-            in_flight: 0,
-        };
-        for (wallet, sum) in [(100, 0), (101, 1), (99, -1)] {
-            let view = add_up(&[part(0, 0, -100), part(1, wallet, 0)]);
-            assert_eq!((view.sum, view.conserved, view.problems.len()), (sum, sum == 0, usize::from(sum != 0)));
-        }
-    }
 }

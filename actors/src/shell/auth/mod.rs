@@ -1,198 +1,259 @@
-//! The meta cell from an exchange's side: whose token is whose, and changes of its records through
-//! whichever node leads it. For how long a node may go by what it knows is in [`token_lease`](super::token_lease).
+//! Tokens, and other changes to the meta cell's records.
 //!
-//! What must hold here: whoever holds only tokens that were revoked gets no other, and ends none.
+//! Invariant: a caller that holds only revoked tokens can neither obtain nor revoke a token.
 
-use std::{collections::VecDeque, pin::pin, sync::Arc, time::Duration};
+mod lease;
+pub mod rights;
+
+use std::{
+    collections::VecDeque,
+    pin::pin,
+    sync::{Arc, Weak},
+    time::Duration,
+};
 
 use stakehold_raft::{
     CellId,
     host::Group,
     meta::{MetaCommand, MetaOr, MetaVerdict, Record},
-    mistake, plain, timer,
+    plain, timer,
 };
+use tokio::sync::Mutex;
 
+use self::lease::TokenLease;
 use super::{
-    desk::{ExchangeMachine, failure, unreadable},
-    exchange::{Exchange, RETRY},
-    patience::in_time,
-    wire::{Answer, Ask, Failure},
+    failure::Failure,
+    replica::ExchangeMachine,
+    router::{
+        POLL_PAUSE, RETRY_PAUSE, Router,
+        budget::RetryBudget,
+        rpc::{PeerRequest, PeerResponse},
+    },
 };
 use crate::{
     api::{ApiError, Principal},
     domain::command::Verdict,
 };
 
-/// Name space of the meta cell's records that map a token's hash to a [`Principal`].
+/// Namespace of the meta cell's records that map a token's hash to a [`Principal`].
 const TOKENS: &str = "token";
 
-impl Exchange {
-    /// Who the token with this hash belongs to, as far as this node knows.
+pub struct Auth {
+    router: Arc<Router>,
+    pub lease: TokenLease,
+    /// Held while proposing a change to the meta cell.
+    proposal_lock: Mutex<()>,
+}
+
+impl Auth {
+    pub fn start(router: Arc<Router>) -> Arc<Self> {
+        let lease = TokenLease::new(router.world.clock.clone());
+        let auth = Arc::new(Self { router, lease, proposal_lock: Mutex::default() });
+        auth.router.host.run_vital(keep_token_lease(Arc::downgrade(&auth)));
+        auth
+    }
+
+    /// The owner of the token with this hash, according to the local replica.
     pub fn principal(&self, token_hash: &[u8; 32]) -> Option<Principal> {
-        let meta = self.host.cell(CellId::META)?;
+        let meta = self.router.host.cell(CellId::META)?;
         meta.read(|replica| {
             let meta = replica.machine().meta();
-            let record = match meta.record(TOKENS, token_hash) {
-                None if mistake!("token.unknown_is_the_first") => meta.records(TOKENS).next()?.1,
-                record => record?,
-            };
+            let record = meta.record(TOKENS, token_hash)?;
             plain::read(&record.value).ok()
         })
     }
 
-    /// Remembers a token by its hash.
-    ///
-    /// # Errors
-    /// When the meta cell has no leader within the usual deadline.
-    pub async fn create_token(self: &Arc<Self>, principal: Principal, token_hash: [u8; 32]) -> Result<(), ApiError> {
+    pub async fn create_token(&self, principal: Principal, token_hash: [u8; 32]) -> Result<(), ApiError> {
         let value = postcard::to_stdvec(&principal).expect("plain data");
         let command = MetaCommand::Put { space: TOKENS.into(), key: token_hash.to_vec(), value, expect: None };
         self.change_meta(command).await.map(|_| ())
     }
 
-    /// The same for somebody who has shown the token `by`. Only if this succeeds may he be told the new one: it was
-    /// recorded while his own was good, and can be shown here at once.
-    ///
-    /// # Errors
-    /// Forbidden when his token has ended meanwhile; Unknown when this node lags too far to tell.
-    pub async fn issue_token(
-        self: &Arc<Self>,
-        principal: Principal,
-        token_hash: [u8; 32],
-        by: [u8; 32],
-    ) -> Result<(), ApiError> {
-        let good_until = self.usual_deadline();
+    /// Records a token for a caller that authenticated with the token `by`, and checks that `by` was still valid then.
+    pub async fn issue_token(&self, principal: Principal, token_hash: [u8; 32], by: [u8; 32]) -> Result<(), ApiError> {
+        let good_until = self.router.default_deadline();
         self.create_token(principal, token_hash).await?;
-        let is_still_good = async {
-            // To see the new token is not enough: a second try may have recorded it once more, behind a revocation.
-            while !mistake!("token.second_try_brings_it_back") && self.catch_up_with_meta(good_until).await.is_none() {
-                timer::sleep(RETRY).await;
+        let is_still_valid = async {
+            // Seeing the new token is not enough: a retry may have recorded it again after a revocation.
+            while self.catch_up_with_meta(good_until).await.is_none() {
+                timer::sleep(RETRY_PAUSE).await;
             }
-            // Only under the leader of an older program may it still be missing.
+            // It can still be missing only under a leader of an older release.
             while self.principal(&token_hash).is_none() && self.principal(&by).is_some() {
-                self.breathe().await;
+                timer::sleep(POLL_PAUSE).await;
             }
-            self.principal(&by).is_some() || mistake!("token.issued_to_a_revoked_one")
+            self.principal(&by).is_some()
         };
-        let left = Duration::from_millis(good_until.saturating_sub(self.world.clock.now_ms()));
-        match timer::timeout(left, pin!(is_still_good)).await {
+        match timer::timeout(self.router.time_until(good_until), pin!(is_still_valid)).await {
             Ok(true) => Ok(()),
             Ok(false) => Err(ApiError::Forbidden),
             Err(_) => Err(ApiError::Unknown),
         }
     }
 
-    /// Ends all tokens of a principal but the one with this hash, which is that of whoever asks.
-    ///
-    /// # Errors
-    /// Forbidden when that one has ended itself. Else as for [`change_meta`](Self::change_meta): then some may have ended.
-    pub async fn revoke_tokens(self: &Arc<Self>, principal: Principal, but: Option<[u8; 32]>) -> Result<(), ApiError> {
-        self.at_meta(Ask::Revoke { principal, but }).await.map(|_| ())
+    pub async fn revoke_tokens(&self, principal: Principal, but: Option<[u8; 32]>) -> Result<(), ApiError> {
+        self.at_meta(PeerRequest::Revoke { principal, but }).await.map(|_| ())
     }
 
-    /// Changes the meta cell, through whichever node leads it.
-    ///
-    /// # Errors
-    /// What the meta cell says, that it has no leader within the usual deadline, or that the outcome is open.
-    pub async fn change_meta(self: &Arc<Self>, command: MetaCommand) -> Result<u64, ApiError> {
-        self.at_meta(Ask::Meta(command)).await
+    pub async fn change_meta(&self, command: MetaCommand) -> Result<u64, ApiError> {
+        self.at_meta(PeerRequest::Meta(command)).await
     }
 
-    async fn at_meta(self: &Arc<Self>, ask: Ask) -> Result<u64, ApiError> {
-        let good_until = self.usual_deadline();
-        // What was asked before may have been carried out; a record that has changed may have changed by it.
-        let mut open = false;
+    async fn at_meta(&self, request: PeerRequest) -> Result<u64, ApiError> {
+        let good_until = self.router.default_deadline();
+        // An earlier attempt may have taken effect, and may be the cause of a version conflict.
+        let mut in_doubt = false;
         loop {
-            let failure = match self.host.leader_of(CellId::META) {
-                Some(node) if node == self.world.node => {
-                    match in_time(self.world.clock.now_ms(), good_until, pin!(self.meta_here(&ask))).await {
+            let failure = match self.router.host.leader_of(CellId::META) {
+                Some(node) if node == self.router.world.node => {
+                    match self.router.with_deadline(good_until, pin!(self.serve_meta(&request))).await {
                         Ok(version) => return Ok(version),
                         Err(failure) => failure,
                     }
                 }
-                Some(node) => match self.ask(node, &ask, good_until).await {
-                    Ok(Answer::Meta(version)) => return Ok(version),
-                    Ok(Answer::Failed(failure)) => failure,
+                Some(node) => match self.router.request(node, &request, good_until).await {
+                    Ok(PeerResponse::Meta(version)) => return Ok(version),
                     Ok(_) => Failure::Api(ApiError::Unavailable),
                     Err(failure) => failure,
                 },
                 None => Failure::NotLeader(None),
             };
             match failure {
-                Failure::Api(ApiError::Unknown) => open = true,
+                Failure::Api(ApiError::Unknown) => in_doubt = true,
                 Failure::NotLeader(_) | Failure::WalletDown | Failure::Api(ApiError::Unavailable) => {}
-                Failure::Api(_) if open => return Err(ApiError::Unknown),
+                Failure::Api(_) if in_doubt => return Err(ApiError::Unknown),
                 Failure::Api(error) => return Err(error),
             }
-            if self.world.clock.now_ms() >= good_until {
-                return Err(if open { ApiError::Unknown } else { ApiError::Unavailable });
+            if self.router.now_ms() >= good_until {
+                return Err(if in_doubt { ApiError::Unknown } else { ApiError::Unavailable });
             }
-            timer::sleep(RETRY).await;
+            timer::sleep(RETRY_PAUSE).await;
         }
     }
 
-    /// Does what [`Ask::Meta`], [`Ask::Revoke`] or [`Ask::MetaIndex`] wants, if this node leads the meta cell.
-    pub(super) async fn meta_here(&self, ask: &Ask) -> Result<u64, Failure> {
-        let meta = self.host.cell(CellId::META).ok_or(Failure::NotLeader(None))?;
-        match ask {
-            Ask::Meta(command) => {
+    /// Serves `Meta`, `Revoke` and `MetaIndex` as the meta cell's leader.
+    pub async fn serve_meta(&self, request: &PeerRequest) -> Result<u64, Failure> {
+        let meta = self.router.host.cell(CellId::META).ok_or(Failure::NotLeader(None))?;
+        match request {
+            PeerRequest::Meta(command) => {
                 let proposal = {
-                    let _turn = self.meta_turn.lock().await;
-                    meta.propose(MetaOr::Meta(command.clone())).map_err(failure)?
+                    let _guard = self.proposal_lock.lock().await;
+                    meta.propose(MetaOr::Meta(command.clone()))?
                 };
-                version(proposal.await.map_err(failure)?)
+                version(proposal.await?)
             }
-            Ask::Revoke { principal, but } => self.revoke_here(meta, *principal, *but).await,
-            Ask::MetaIndex => {
-                if !mistake!("token.lease_without_quorum") {
-                    meta.read_index().await.map_err(unreadable)?;
-                }
+            PeerRequest::Revoke { principal, but } => self.revoke_as_leader(meta, *principal, *but).await,
+            PeerRequest::MetaIndex => {
+                meta.read_index().await?;
                 Ok(meta.status().applied)
             }
-            other => unreachable!("the meta cell is not asked {other:?}"),
+            other => unreachable!("not a request for the meta cell: {other:?}"),
         }
     }
 
-    /// Nothing is under way when the tokens are listed, and nothing gets in before their removal. A thief who has
-    /// one token made after the other would keep the last, and two who end each other's would leave none.
-    async fn revoke_here(
+    /// No proposal is in flight while the tokens are listed, and none is queued before their removal. Otherwise a thief
+    /// issuing tokens in a loop would keep the last one, and two callers revoking each other would both succeed.
+    async fn revoke_as_leader(
         &self,
         meta: &Group<ExchangeMachine>,
         principal: Principal,
         but: Option<[u8; 32]>,
     ) -> Result<u64, Failure> {
         let remove = |key| meta.propose(MetaOr::Meta(MetaCommand::Remove { space: TOKENS.into(), key }));
-        let turn = self.meta_turn.lock().await;
-        if !mistake!("token.under_way_outlives_revocation") {
-            // Of no token: when this is applied, so is all that was proposed before.
-            remove(Vec::new()).map_err(failure)?.await.map_err(failure)?;
-        }
-        if but.is_some_and(|own| self.principal(&own).is_none()) && !mistake!("token.revoked_one_revokes") {
+        let guard = self.proposal_lock.lock().await;
+        // A no-op barrier: once it is applied, so is every earlier proposal.
+        remove(Vec::new())?.await?;
+        if but.is_some_and(|own| self.principal(&own).is_none()) {
             return Err(ApiError::Forbidden.into());
         }
-        let ends = |key: &[u8], record: &Record| {
+        let is_revoked = |key: &[u8], record: &Record| {
             but.is_none_or(|but| *key != but) && plain::read(&record.value).ok() == Some(principal)
         };
         let tokens: Vec<Vec<u8>> = meta.read(|replica| {
             let tokens = replica.machine().meta().records(TOKENS);
-            tokens.filter(|(key, record)| ends(key, record)).map(|(key, _)| key.to_vec()).collect()
+            tokens.filter(|(key, record)| is_revoked(key, record)).map(|(key, _)| key.to_vec()).collect()
         });
-        let ended = tokens.len() as u64;
-        // A thief may have made more than the cell's queue holds: then the first have to be through before the next.
+        let revoked = tokens.len() as u64;
+        // There may be more tokens than the cell's queue holds. If it is full, wait for the oldest removal.
         let mut removals = VecDeque::new();
         for key in tokens {
             loop {
                 match remove(key.clone()) {
                     Ok(removal) => break removals.push_back(removal),
-                    Err(error) => removals.pop_front().ok_or_else(|| failure(error))?.await.map_err(failure)?,
+                    Err(error) => removals.pop_front().ok_or(error)?.await?,
                 };
             }
         }
-        drop(turn);
+        drop(guard);
         for removal in removals {
-            removal.await.map_err(failure)?;
+            removal.await?;
         }
-        Ok(ended)
+        Ok(revoked)
+    }
+
+    /// Whether the local replica of the meta cell is current. A leader that is only remembered from before a restart,
+    /// or that has committed nothing yet, does not make it so.
+    pub fn knows_tokens(&self) -> bool {
+        let Some(meta) = self.router.host.cell(CellId::META) else { return false };
+        let status = meta.status();
+        let founded = meta.read(|replica| replica.machine().meta().founding().is_some());
+        founded && meta.is_up_to_date() && status.applied >= status.committed
+    }
+
+    /// Waits for a token lease as long as a call would wait for a leader.
+    pub async fn wait_for_token_lease(&self) -> Result<(), ApiError> {
+        let mut budget = RetryBudget::new(&self.router, CellId::META);
+        while !self.lease.is_valid() {
+            if budget.is_exhausted() {
+                return Err(ApiError::Unavailable);
+            }
+            timer::sleep(RETRY_PAUSE).await;
+        }
+        Ok(())
+    }
+
+    /// Makes one attempt, and returns whether it succeeded.
+    async fn renew_token_lease(&self, lease: Duration) -> bool {
+        let expiry = self.lease.expiry_after(lease);
+        let renewed =
+            matches!(timer::timeout(lease, pin!(self.catch_up_with_meta(expiry.wall_ms))).await, Ok(Some(())));
+        if renewed {
+            self.lease.extend(expiry);
+            self.router.end_outage(CellId::META);
+        }
+        renewed
+    }
+
+    /// Waits until the local replica has applied the meta cell's current commit index. `None` if that index is
+    /// unavailable.
+    async fn catch_up_with_meta(&self, good_until: u64) -> Option<()> {
+        let (meta, leader) = (self.router.host.live_cell(CellId::META)?, self.router.host.leader_of(CellId::META)?);
+        if leader == self.router.world.node {
+            return self.serve_meta(&PeerRequest::MetaIndex).await.ok().map(|_| ());
+        }
+        let response = pin!(self.router.request(leader, &PeerRequest::MetaIndex, good_until));
+        let index = match self.router.while_leading(CellId::META, leader, response).await {
+            Ok(PeerResponse::Meta(index)) => index,
+            // During an upgrade, contact with a leader of an older release has to suffice.
+            Err(failure) if failure == Failure::unsupported_request() => {
+                return self.knows_tokens().then_some(());
+            }
+            _ => return None,
+        };
+        while meta.status().applied < index {
+            timer::sleep(RETRY_PAUSE).await;
+        }
+        Some(())
+    }
+}
+
+async fn keep_token_lease(auth: Weak<Auth>) {
+    while let Some(auth) = auth.upgrade() {
+        let config = auth.router.host.config();
+        let lease = lease::duration(config.election.1);
+        let pause = if auth.renew_token_lease(lease).await { lease / lease::RENEWALS } else { config.heartbeat };
+        drop(auth);
+        timer::sleep(pause).await;
     }
 }
 
@@ -202,7 +263,7 @@ fn version(verdict: MetaOr<MetaVerdict, Verdict>) -> Result<u64, Failure> {
         MetaOr::Meta(MetaVerdict::Conflict(version)) => {
             Err(ApiError::Invalid(format!("the record has changed: its version is {version} now")).into())
         }
-        MetaOr::Meta(MetaVerdict::Refused(sentence)) => Err(ApiError::Invalid(sentence).into()),
+        MetaOr::Meta(MetaVerdict::Refused(message)) => Err(ApiError::Invalid(message).into()),
         MetaOr::Cell(_) => Err(Failure::Api(ApiError::Unavailable)),
     }
 }

@@ -1,56 +1,25 @@
-//! Who may ask for what: asked by every front end before it does anything for a call, and again
-//! by the exchange itself.
+//! Authorisation. Front ends check it before they do any work for a call, and the exchange checks it again.
 
-use stakehold_raft::mistake;
+use crate::api::{Access, ApiError, Kind, Principal, Request};
 
-use crate::api::{ApiError, Principal, Request};
-
-/// An account sees and touches only its own, and may take its money out; only an operator runs
-/// markets and brings money in.
+/// Checks the request's [`Access`] against the principal.
 ///
 /// # Errors
-/// Forbidden.
+/// `Forbidden`.
 pub fn permitted(principal: Principal, request: &Request) -> Result<(), ApiError> {
-    use Request as R;
-    let Principal::Account(own) = principal else { return Ok(()) };
-    let allowed = match request {
-        R::GetAccount { account }
-        | R::Withdraw { account, .. }
-        | R::Statement { account, .. }
-        | R::Heartbeat { account, .. }
-        | R::Place { account, .. }
-        | R::Cancel { account, .. }
-        | R::CancelAll { account, .. }
-        | R::Replace { account, .. }
-        | R::SetPersistence { account, .. }
-        | R::ListOrders { account, .. }
-        | R::PageOrders { account, .. } => *account == own,
-        R::ListMarkets | R::GetMarket { .. } | R::Book { .. } => !mistake!("rights.customers_see_no_book"),
-        R::CreateAccount { .. }
-        | R::Deposit { .. }
-        | R::SetAccountCap { .. }
-        | R::SetAccountDiscount { .. }
-        | R::CreateMarket { .. }
-        | R::CreateMarketWith { .. }
-        | R::OpenMarket { .. }
-        | R::SuspendMarket { .. }
-        | R::TurnInPlay { .. }
-        | R::Settle { .. }
-        | R::Resettle { .. }
-        | R::Finalise { .. }
-        | R::RemoveRunner { .. }
-        | R::Status
-        | R::Audit
-        | R::ListAccounts { .. } => matches!(request, R::Deposit { .. }) && mistake!("rights.account_brings_money_in"),
+    let allowed = match (principal, request.spec().access) {
+        (Principal::Operator, _) => true,
+        (Principal::Account(_), Access::AnyAccount) => true,
+        (Principal::Account(account), Access::Owner(owner)) => account == owner,
+        (Principal::Account(_), Access::Operator) => false,
     };
     if allowed { Ok(()) } else { Err(ApiError::Forbidden) }
 }
 
-/// Whether it may be asked with a token that was perhaps revoked, of a node that [cannot know](super::token_lease): it
-/// only looks, or lowers what is at stake. When a cluster is in trouble, people need just that.
+/// Whether a node without a [token lease](super::lease) may serve the request, although the token may have been
+/// revoked. Reads and requests that lower exposure qualify: users need them most when the cluster is degraded.
 pub fn is_harmless(request: &Request) -> bool {
-    use Request as R;
-    request.is_read() || matches!(request, R::Cancel { .. } | R::CancelAll { .. } | R::SuspendMarket { .. })
+    matches!(request.spec().kind, Kind::Read | Kind::ReducesRisk)
 }
 
 #[cfg(test)]
@@ -59,7 +28,7 @@ mod tests {
     use crate::domain::types::AccountId;
 
     #[test]
-    fn an_account_reaches_only_its_own() {
+    fn an_account_accesses_only_its_own_data() {
         let (own, other) = (AccountId(1), AccountId(2));
         let who = Principal::Account(own);
         let may = |who, request| permitted(who, &request).is_ok();

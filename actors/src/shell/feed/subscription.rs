@@ -1,128 +1,105 @@
-//! A market's changes, from any replica as it applies: an image, then deltas with a sequence
-//! number. Whoever applies them in order has exactly the book. Where no replica keeps up, they come
-//! by a [`Relay`].
+//! One subscriber's position in one market's feed.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex},
-    time::Duration,
-};
+use std::{fmt, sync::Arc, time::Duration};
 
-use stakehold_raft::{limit, mistake, reached, seldom, timer};
+use stakehold_raft::{reached, seldom, timer};
 use tokio::{sync::broadcast, time::Instant};
 
-use super::{
-    desk::Desk,
-    exchange::{Exchange, RETRY},
-    relay::Relay,
-};
+use super::{BookReader, CellFeed, STALE_AFTER, relay::Relay};
 use crate::{
     api::{ApiError, BookView, MarketDelta},
-    domain::types::{MarketId, Refusal},
+    domain::types::MarketId,
+    shell::{
+        replica::CellReplica,
+        router::{RETRY_PAUSE, Router},
+    },
 };
 
-/// Deltas that a subscriber may be behind before it gets a new image instead.
-const KEPT: usize = 1_024;
-/// Out of touch with a cell for longer than any usual election takes, a node may have an old book of its markets.
-pub(super) const OUT_OF_TOUCH: Duration = Duration::from_secs(5);
-/// Between two looks whether it is.
-const LOOK: Duration = Duration::from_secs(1);
+/// Time between checks that the source is current.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What a subscriber sees next.
+/// One subscription to one market.
+pub struct MarketFeed {
+    router: Arc<Router>,
+    leader: Arc<dyn BookReader>,
+    source: Source,
+    market: MarketId,
+    deltas: broadcast::Receiver<Arc<MarketDelta>>,
+    /// The last sequence number delivered. `None` when an image is due.
+    seen: Option<u64>,
+    next_check: Instant,
+    /// Consecutive checks that found the source stale.
+    failed_checks: u32,
+}
+
+/// An item of a [`MarketFeed`].
 #[derive(Clone, Debug)]
 pub enum FeedEvent {
     /// The whole book: at first, and whenever deltas were missed.
     Image(Box<BookView>),
-    /// The change that follows what was seen before.
+    /// The change that follows the previous item.
     Delta(Arc<MarketDelta>),
 }
 
-/// One subscription to one market.
-#[derive(Debug)]
-pub struct MarketFeed {
-    exchange: Arc<Exchange>,
-    source: Source,
-    market: MarketId,
-    deltas: broadcast::Receiver<Arc<MarketDelta>>,
-    /// Sequence of what the subscriber has; `None` before the first image.
-    seen: Option<u64>,
-    /// When it is next looked at whether the node is in touch, and how often in a row it was not.
-    next_look: Instant,
-    looks_in_vain: u32,
-}
-
-#[derive(Debug)]
-enum Source {
-    Here(Arc<Desk>),
-    Elsewhere(Arc<Relay>),
+pub enum Source {
+    Local(Arc<CellFeed>),
+    Relayed(Arc<Relay>),
 }
 
 impl Source {
-    fn channel(&self, exchange: &Arc<Exchange>, market: MarketId) -> broadcast::Receiver<Arc<MarketDelta>> {
+    fn subscribe(&self, market: MarketId) -> broadcast::Receiver<Arc<MarketDelta>> {
         match self {
-            Self::Here(desk) => desk.feeds.channel(market),
-            Self::Elsewhere(relay) => relay.channel(exchange, market),
+            Self::Local(feed) => feed.hub.subscribe(market),
+            Self::Relayed(relay) => relay.subscribe(market),
         }
     }
 
-    /// Whether what changes now would be seen here.
-    fn is_in_touch(&self) -> bool {
+    /// Whether a change made now would arrive here.
+    fn is_current(&self) -> bool {
         match self {
-            Self::Here(desk) => !desk.group().is_halted() && desk.group().is_up_to_date(),
-            Self::Elsewhere(relay) => relay.is_told(),
+            Self::Local(feed) => !feed.replica.group.is_halted() && feed.replica.group.is_up_to_date(),
+            Self::Relayed(relay) => relay.is_current(),
         }
     }
 }
 
 impl MarketFeed {
-    pub(super) fn here(exchange: &Arc<Exchange>, desk: &Arc<Desk>, market: MarketId) -> Result<Self, ApiError> {
-        if mistake!("feed.refused_where_a_replica_is") {
-            return Err(ApiError::Refused(Refusal::UnknownMarket));
-        }
-        Ok(Self::new(exchange, Source::Here(desk.clone()), market))
-    }
-
-    pub(super) fn elsewhere(exchange: &Arc<Exchange>, relay: &Arc<Relay>, market: MarketId) -> Self {
-        Self::new(exchange, Source::Elsewhere(relay.clone()), market)
-    }
-
-    fn new(exchange: &Arc<Exchange>, source: Source, market: MarketId) -> Self {
-        // The image is taken after this: what was applied in between is in both, and skipped.
-        let deltas = source.channel(exchange, market);
+    pub(super) fn new(router: Arc<Router>, leader: Arc<dyn BookReader>, source: Source, market: MarketId) -> Self {
+        // The image is taken later. Deltas that it already contains are skipped.
+        let deltas = source.subscribe(market);
         Self {
-            exchange: exchange.clone(),
+            router,
+            leader,
             source,
             market,
             deltas,
             seen: None,
-            next_look: Instant::now() + LOOK,
-            looks_in_vain: 0,
+            next_check: Instant::now() + CHECK_INTERVAL,
+            failed_checks: 0,
         }
     }
 
-    /// The next image or delta. `None` when there is no such market, or this node has been out of touch with its cell
-    /// for some time: it would show a market as open that others know is not, and the subscriber had better follow
-    /// elsewhere.
+    /// The next image or delta. `None` if the market does not exist, or if this node has lost contact with its cell: it
+    /// might show a suspended market as open, so the subscriber should move to another node.
     pub async fn next(&mut self) -> Option<FeedEvent> {
         if seldom!("feed.image_at_once") {
             self.seen = None;
         }
         loop {
-            let patience = self.patience()?;
+            let time_left = self.time_left()?;
             let Some(seen) = self.seen else {
-                // Changes may go on coming from a follower while the leader, who has the image, is out of reach.
-                let patience = if mistake!("feed.waits_long_for_an_image") { 100 * patience } else { patience };
-                let book = timer::timeout(patience, self.begin_anew()).await.ok()??;
+                // A follower may keep supplying deltas while the leader, which supplies the image, is unreachable.
+                let book = timer::timeout(time_left, self.resubscribe()).await.ok()??;
                 return Some(FeedEvent::Image(Box::new(book)));
             };
-            let Ok(received) = timer::timeout_at(self.next_look, self.deltas.recv()).await else { continue };
+            let Ok(received) = timer::timeout_at(self.next_check, self.deltas.recv()).await else { continue };
             match received {
-                Ok(delta) if delta.sequence <= seen && !mistake!("feed.delta_out_of_order") => {}
-                Ok(delta) if delta.sequence == seen + 1 || mistake!("feed.delta_out_of_order") => {
+                Ok(delta) if delta.sequence <= seen => {}
+                Ok(delta) if delta.sequence == seen + 1 => {
                     self.seen = Some(delta.sequence);
                     return Some(FeedEvent::Delta(delta));
                 }
-                // A gap: the replica jumped (a snapshot was installed), or we were too slow.
+                // A gap: the replica installed a snapshot, or the subscriber was too slow.
                 Ok(_) | Err(broadcast::error::RecvError::Lagged(_) | broadcast::error::RecvError::Closed) => {
                     reached!("feed.lagged");
                     self.seen = None;
@@ -131,98 +108,68 @@ impl MarketFeed {
         }
     }
 
-    /// For how much longer the node may be out of touch, if at all. Looks are counted and not the time: of a
-    /// subscriber's own pauses nothing is known.
-    fn patience(&mut self) -> Option<Duration> {
+    /// Time left before the feed counts as stale. It counts failed checks instead of elapsed time, because the state
+    /// during a subscriber's own pauses is unknown.
+    fn time_left(&mut self) -> Option<Duration> {
         let now = Instant::now();
-        if now >= self.next_look {
-            self.next_look = now + LOOK;
-            let is_in_touch = self.source.is_in_touch() || mistake!("feed.goes_on_out_of_touch");
-            self.looks_in_vain = if is_in_touch { 0 } else { self.looks_in_vain + 1 };
+        if now >= self.next_check {
+            self.next_check = now + CHECK_INTERVAL;
+            let is_current = self.source.is_current();
+            self.failed_checks = if is_current { 0 } else { self.failed_checks + 1 };
         }
-        OUT_OF_TOUCH.checked_sub(LOOK * self.looks_in_vain).filter(|left| !left.is_zero())
+        STALE_AFTER.checked_sub(CHECK_INTERVAL * self.failed_checks).filter(|left| !left.is_zero())
     }
 
-    /// Tries until there is an image; `None` when there is no such market.
-    async fn begin_anew(&mut self) -> Option<BookView> {
+    /// Retries until it has an image. `None` if the market does not exist.
+    async fn resubscribe(&mut self) -> Option<BookView> {
         loop {
-            // Before the image: what was listened to may have ended without a word.
-            self.deltas = self.source.channel(&self.exchange, self.market);
+            // Subscribe first: the old channel may have been closed.
+            self.deltas = self.source.subscribe(self.market);
             match self.image().await {
                 Ok(book) => return Some(book),
                 Err(ApiError::Refused(_)) => return None,
-                // Whoever knows the book cannot be reached.
-                Err(_) => timer::sleep(RETRY).await,
+                // The leader is unreachable.
+                Err(_) => timer::sleep(RETRY_PAUSE).await,
             }
         }
     }
 
-    /// The book as it is now; the next delta is the one that follows it.
+    /// The current book. The next delta follows it.
     ///
     /// # Errors
-    /// When there is no such market, or nobody who can be reached knows its book.
+    /// If the market does not exist, or its leader is needed and unreachable.
     pub async fn image(&mut self) -> Result<BookView, ApiError> {
+        let good_until = self.router.default_deadline();
         let book = match &self.source {
-            Source::Here(desk) => match desk.read(|cell| cell.book(self.market)) {
-                Some(book) => book,
-                None => self.exchange.book_to_come(desk, self.market).await?,
-            },
-            Source::Elsewhere(relay) => relay.image(&self.exchange, self.market).await?,
+            Source::Local(feed) => self.local_book(&feed.replica, good_until).await?,
+            Source::Relayed(relay) => {
+                relay.started().await?;
+                self.leader.book(self.market, good_until).await?
+            }
         };
-        self.seen = Some(book.sequence + u64::from(mistake!("feed.image_skips_one")));
+        self.seen = Some(book.sequence);
         Ok(book)
     }
-}
 
-impl Exchange {
-    /// The book of a market that this replica does not have: if there is one, it was created just now or while the
-    /// replica was away, and will soon be here.
-    async fn book_to_come(self: &Arc<Self>, desk: &Desk, market: MarketId) -> Result<BookView, ApiError> {
-        let good_until = self.usual_deadline();
-        self.book_at_leader(market, good_until).await?;
+    async fn local_book(&self, replica: &CellReplica, good_until: u64) -> Result<BookView, ApiError> {
+        if replica.read(|cell| cell.market(self.market).is_none()) {
+            // If the leader knows the market, this replica is about to apply its creation.
+            self.leader.book(self.market, good_until).await?;
+        }
         loop {
-            if let Some(book) = desk.read(|cell| cell.book(market)) {
+            if let Some(book) = replica.read(|cell| cell.book(self.market)) {
                 return Ok(book);
             }
-            if self.world.clock.now_ms() >= good_until {
+            if self.router.now_ms() >= good_until {
                 return Err(ApiError::Unavailable);
             }
-            timer::sleep(RETRY).await;
+            timer::sleep(RETRY_PAUSE).await;
         }
     }
 }
 
-/// The subscribers of one cell's markets.
-#[derive(Debug, Default)]
-pub(super) struct FeedHub {
-    markets: Mutex<BTreeMap<MarketId, broadcast::Sender<Arc<MarketDelta>>>>,
-}
-
-impl FeedHub {
-    /// Whether anybody follows one of the markets.
-    pub(super) fn followed(&self) -> bool {
-        let markets = self.markets.lock().expect("no panic while held");
-        markets.values().any(|sender| sender.receiver_count() > 0)
-    }
-
-    pub(super) fn channel(&self, market: MarketId) -> broadcast::Receiver<Arc<MarketDelta>> {
-        let mut markets = self.markets.lock().expect("no panic while held");
-        markets.retain(|_, sender| sender.receiver_count() > 0);
-        markets.entry(market).or_insert_with(|| broadcast::channel(limit!(KEPT, miniature = 4)).0).subscribe()
-    }
-
-    pub(super) fn publish(&self, delta: &MarketDelta) {
-        let mut markets = self.markets.lock().expect("no panic while held");
-        if let Some(sender) = markets.get(&delta.market)
-            && sender.send(Arc::new(delta.clone())).is_err()
-        {
-            // Nobody listens any more.
-            markets.remove(&delta.market);
-        }
-    }
-
-    /// Deltas were missed: everyone takes a new image.
-    pub(super) fn reset(&self) {
-        self.markets.lock().expect("no panic while held").clear();
+impl fmt::Debug for MarketFeed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("MarketFeed").field("market", &self.market).field("seen", &self.seen).finish_non_exhaustive()
     }
 }

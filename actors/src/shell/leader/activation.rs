@@ -13,8 +13,8 @@ use std::{
 use ractor::{Actor, ActorRef, ActorStatus};
 use stakehold_raft::reached;
 
-use super::wire::Failure;
 use crate::api::ApiError;
+use crate::shell::failure::Failure;
 
 /// So many actors may stay with whom they have worked for. Beyond that a few that are used again and again are
 /// quicker than thousands that wait for their time, and have left the processor's caches when it comes.
@@ -22,7 +22,7 @@ const CROWD: usize = 8;
 
 /// Travels with each message to an actor, which is busy until it has dropped the last of them.
 #[derive(Clone, Default)]
-pub(super) struct Busy(Arc<()>);
+pub struct Busy(Arc<()>);
 
 struct Process<A: Actor> {
     actor: ActorRef<A::Msg>,
@@ -38,7 +38,7 @@ impl<A: Actor> Process<A> {
 }
 
 /// Those that work for somebody, by whom, and those that are free.
-pub(super) struct Activations<K, A: Actor> {
+pub struct Activations<K, A: Actor> {
     active: BTreeMap<K, Process<A>>,
     /// The last one is the next to be taken.
     spare: Vec<Process<A>>,
@@ -55,12 +55,12 @@ impl<K, A: Actor> Default for Activations<K, A> {
 }
 
 impl<K: Ord, A: Actor> Activations<K, A> {
-    pub(super) fn len(&self) -> usize {
+    pub fn len(&self) -> usize {
         self.active.len()
     }
 
     /// Sends to the actor of `key`, activating one if need be.
-    pub(super) fn send(
+    pub fn send(
         &mut self,
         key: K,
         start: impl FnOnce() -> (A, A::Arguments),
@@ -98,7 +98,7 @@ impl<K: Ord, A: Actor> Activations<K, A> {
 
     /// Passivates the idle actors that were sent nothing since the last time, or `all` idle ones, and stops those that
     /// nobody has needed since.
-    pub(super) fn passivate(&mut self, all: bool) {
+    pub fn passivate(&mut self, all: bool) {
         stop(self.spare.drain(..self.unneeded));
         let crowd = self.crowd;
         self.free(|process| process.is_idle() && (all || !process.needed));
@@ -116,7 +116,7 @@ impl<K: Ord, A: Actor> Activations<K, A> {
     }
 
     /// Stops all of them, whatever is in their mailboxes: it is another node's to carry out.
-    pub(super) fn stop(&mut self) {
+    pub fn stop(&mut self) {
         reached!("actor.let_go_with_its_cell", !self.active.is_empty());
         self.unneeded = 0;
         stop(self.spare.drain(..).chain(std::mem::take(&mut self.active).into_values()));

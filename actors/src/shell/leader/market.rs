@@ -8,25 +8,25 @@ use stakehold_raft::mistake;
 use tokio::sync::oneshot;
 
 use super::{
+    Leaders,
     activation::Busy,
     admission::Permit,
-    desk::Desk,
-    exchange::Exchange,
-    flights::OrderReply,
-    line::Line,
-    order::{Run, Ticket},
-    wire::Failure,
+    cell::CellLeader,
+    in_flight::OrderReply,
+    order::{CallContext, OrderTask},
+    sequencer::BatchSequencer,
 };
 use crate::domain::command::{Command, Instruction, OrderKey, Verdict};
+use crate::shell::failure::Failure;
 
 #[allow(clippy::large_enum_variant, reason = "the whole message is boxed, and orders are the common case")]
-pub(super) enum MarketMessage {
+pub enum MarketMessage {
     /// An order, or a new price for one.
     Execute {
-        exchange: Arc<Exchange>,
-        ticket: Ticket,
+        leaders: Arc<Leaders>,
+        context: CallContext,
         instruction: Instruction,
-        line: Line,
+        sequencer: BatchSequencer,
         reply: OrderReply,
         permit: Permit,
         busy: Busy,
@@ -35,37 +35,41 @@ pub(super) enum MarketMessage {
     Command { command: Command, reply: oneshot::Sender<Result<Verdict, Failure>>, permit: Permit, busy: Busy },
 }
 
-pub(super) struct MarketActor;
+pub struct MarketActor;
 
 impl Actor for MarketActor {
     /// In a box: it is moved a dozen times on its way through a mailbox.
     type Msg = Box<MarketMessage>;
-    type State = Arc<Desk>;
-    type Arguments = Arc<Desk>;
+    type State = Arc<CellLeader>;
+    type Arguments = Arc<CellLeader>;
 
-    async fn pre_start(&self, _: ActorRef<Self::Msg>, desk: Arc<Desk>) -> Result<Self::State, ActorProcessingErr> {
-        Ok(desk)
+    async fn pre_start(
+        &self,
+        _: ActorRef<Self::Msg>,
+        leader: Arc<CellLeader>,
+    ) -> Result<Self::State, ActorProcessingErr> {
+        Ok(leader)
     }
 
     async fn handle(
         &self,
         _: ActorRef<Self::Msg>,
         message: Self::Msg,
-        desk: &mut Arc<Desk>,
+        leader: &mut Arc<CellLeader>,
     ) -> Result<(), ActorProcessingErr> {
         match *message {
-            MarketMessage::Execute { exchange, ticket, instruction, line, reply, mut permit, busy } => {
-                let mut run = Run::begin(desk, ticket, instruction, line);
-                if run.take_off(desk, reply) {
-                    let desk = desk.clone();
+            MarketMessage::Execute { leaders, context, instruction, sequencer, reply, permit, busy } => {
+                let mut run = OrderTask::new(leaders, leader.clone(), context, instruction, sequencer, permit);
+                if leader.in_flight.register(&run.instruction, run.delay.as_millis() as u64, reply) {
+                    let leader = leader.clone();
                     // In a box: what is spawned is moved several times, and this is large.
                     tokio::spawn(Box::pin(async move {
-                        run.fly(&desk, &exchange, &mut permit).await;
-                        if mistake!("market.permit_leaked") {
-                            std::mem::forget(permit);
-                        } else {
-                            drop(permit);
+                        let result = run.run().await;
+                        if result == Err(Failure::UNKNOWN) && !mistake!("cancel.given_up_order_not_found") {
+                            leader.in_flight.abandon(run.key.clone(), run.expires_ms());
                         }
+                        leader.in_flight.complete(&run.key, &result);
+                        run.release().await;
                     }));
                 }
                 drop(busy);
@@ -81,17 +85,17 @@ impl Actor for MarketActor {
                 {
                     let key =
                         OrderKey { account: *account, market: *market, reference: reference.clone(), index: *index };
-                    *in_funding = desk.in_flight(&key)
-                        || (desk.has_lately_taken_over(*market) && !mistake!("cancel.new_leader_finds_nothing"));
+                    *in_funding = leader.in_flight(&key)
+                        || (leader.may_have_inherited_orders(*market) && !mistake!("cancel.new_leader_finds_nothing"));
                 }
-                let desk = desk.clone();
+                let leader = leader.clone();
                 tokio::spawn(async move {
                     // The caller may have gone; the verdict stands all the same.
                     if matches!(command, Command::Suspend { .. }) && mistake!("market.answers_before_commit") {
                         let _ = reply.send(Ok(Verdict::Done));
-                        let _ = desk.propose(command).await;
+                        let _ = leader.replica.propose(command).await;
                     } else {
-                        let verdict = desk.propose(command).await;
+                        let verdict = leader.replica.propose(command).await;
                         if mistake!("admission.who_left_keeps_his_place") && reply.is_closed() {
                             return std::mem::forget(permit);
                         }

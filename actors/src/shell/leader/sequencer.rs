@@ -1,5 +1,4 @@
-//! How the orders of one call keep their sequence, while each goes [its own way](super::order).
-//! What never lives here: what an order does, or how its cost is reckoned.
+//! Keeps the orders of one call in sequence, although each runs as its own [task](super::order).
 
 use std::{
     collections::BTreeSet,
@@ -10,187 +9,183 @@ use std::{
 };
 
 use futures::{FutureExt, future::Shared};
-use stakehold_raft::mistake;
 use tokio::sync::{Notify, oneshot};
 
-use super::{admission::Permit, desk::MostlyOne, wire::Failure};
-use crate::domain::market::Forecast;
+use super::{MostlyOne, admission::Permit, lock};
+use crate::{domain::market::Forecast, shell::failure::Failure};
 
 type Signal = Shared<oneshot::Receiver<()>>;
 
-/// An order's place among those of its call, which are carried out in the order they were given.
+/// One order's link in the chain of its batch.
 ///
-/// Those that need money go to the wallet's cell one behind the other and stay in order by themselves;
-/// one that needs none would overtake them, so it waits until they have landed, or in a long call goes their way.
+/// An order is *sent* once its funding or command is on its way, and *ordered* once no later order can overtake it.
+/// Fundings are pipelined to the wallet's cell and stay in order there. An order that needs no money would overtake
+/// them, so it waits until they are ordered, or in a long batch goes through the wallet too.
 ///
-/// Where there is no room for one, those that have not set out yet stay behind it while it tries again, and are turned
-/// away with it. Those that are on their way to the wallet's cell already are [sent back](super::gaps), if it was that
-/// cell which did not take it in.
+/// While an order retries for lack of capacity, later unsent orders wait, and are rejected with it if it gives up. The
+/// wallet's cell [rejects](super::rejected_fundings) those already sent.
 #[derive(Debug, Default)]
-pub(super) struct Line {
-    /// Of the order before: it is on its way; nothing can come before what follows it any longer.
-    before: Option<(Signal, Signal)>,
-    /// Of the order before: it has room, or its place in the queue for it.
-    before_queued: Option<oneshot::Receiver<()>>,
+pub struct BatchSequencer {
+    /// The predecessor's signals: sent, and ordered. Dropping the sender gives a signal.
+    predecessor: Option<(Signal, Signal)>,
+    /// Signals that the predecessor has capacity, or is queued for it.
+    predecessor_queued: Option<oneshot::Receiver<()>>,
     queued: Option<oneshot::Sender<()>>,
     sent: Option<oneshot::Sender<()>>,
-    passed: Option<oneshot::Sender<()>>,
-    held_up: Option<HeldUp>,
-    /// How many are in front of it.
-    place: usize,
-    /// None for an order that is alone.
+    ordered: Option<oneshot::Sender<()>>,
+    retrying: Option<RetryGuard>,
+    /// Index in the batch.
+    index: usize,
+    /// `None` for a single order.
     progress: Option<Arc<Progress>>,
 }
 
-/// How far a call has got: shared by all its orders.
+/// State shared by the orders of a batch.
 #[derive(Debug, Default)]
 struct Progress {
-    /// The places of those that have found no room, and are to try again.
-    held_up: Mutex<BTreeSet<usize>>,
-    /// One of those has set out again, or given up.
+    /// Indices of the orders that found no capacity and will retry.
+    retrying: Mutex<BTreeSet<usize>>,
+    /// Signalled when one of them is sent or gives up.
     moved: Notify,
-    /// One of them is funded or has its verdict: the call can no longer be refused as a whole.
-    begun: AtomicBool,
-    /// What the first was told that gave up.
-    turned_away: OnceLock<Failure>,
+    /// An order is funded or decided, so the call can no longer be rejected as a whole.
+    has_effect: AtomicBool,
+    /// The failure of the first order that gave up.
+    rejection: OnceLock<Failure>,
     forecast: Mutex<Option<Forecast>>,
 }
 
 impl Progress {
-    fn held_up(&self) -> MutexGuard<'_, BTreeSet<usize>> {
-        self.held_up.lock().expect("nothing panics while it holds this lock")
+    fn retrying(&self) -> MutexGuard<'_, BTreeSet<usize>> {
+        lock(&self.retrying)
     }
 }
 
-/// Keeps those behind an order waiting until it is dropped.
+/// Blocks the later orders until dropped.
 #[derive(Debug)]
-struct HeldUp {
+struct RetryGuard {
     progress: Arc<Progress>,
-    place: usize,
+    index: usize,
 }
 
-impl HeldUp {
-    fn begin(progress: Arc<Progress>, place: usize) -> Self {
-        progress.held_up().insert(place);
-        Self { progress, place }
+impl RetryGuard {
+    fn begin(progress: Arc<Progress>, index: usize) -> Self {
+        progress.retrying().insert(index);
+        Self { progress, index }
     }
 }
 
-impl Drop for HeldUp {
+impl Drop for RetryGuard {
     fn drop(&mut self) {
-        self.progress.held_up().remove(&self.place);
+        self.progress.retrying().remove(&self.index);
         self.progress.moved.notify_waiters();
     }
 }
 
-impl Line {
-    /// Places for so many orders.
-    pub(super) fn form(count: usize) -> MostlyOne<Line> {
+impl BatchSequencer {
+    /// Creates the links for `count` orders.
+    pub fn chain(count: usize) -> MostlyOne<BatchSequencer> {
         let progress = (count > 1).then(Arc::default);
-        let at = |place| Line { place, progress: progress.clone(), ..Line::default() };
-        let mut line: MostlyOne<Line> = (0..count).map(at).collect();
+        let at = |index| BatchSequencer { index, progress: progress.clone(), ..BatchSequencer::default() };
+        let mut chain: MostlyOne<BatchSequencer> = (0..count).map(at).collect();
         for second in 1..count {
-            let ((sent, is_sent), (passed, has_passed)) = (oneshot::channel(), oneshot::channel());
-            (line[second - 1].sent, line[second - 1].passed) = (Some(sent), Some(passed));
-            line[second].before = Some((is_sent.shared(), has_passed.shared()));
+            let ((sent, is_sent), (ordered, is_ordered)) = (oneshot::channel(), oneshot::channel());
+            (chain[second - 1].sent, chain[second - 1].ordered) = (Some(sent), Some(ordered));
+            chain[second].predecessor = Some((is_sent.shared(), is_ordered.shared()));
             let (queued, is_queued) = oneshot::channel();
-            (line[second - 1].queued, line[second].before_queued) = (Some(queued), Some(is_queued));
+            (chain[second - 1].queued, chain[second].predecessor_queued) = (Some(queued), Some(is_queued));
         }
-        line
+        chain
     }
 
-    /// Whether there is an order before this one.
-    pub(super) fn follows_another(&self) -> bool {
-        self.before.is_some()
+    pub fn has_predecessor(&self) -> bool {
+        self.predecessor.is_some()
     }
 
-    /// Whether all orders before this one are out of its way.
-    pub(super) fn is_next(&self) -> bool {
-        self.before.as_ref().is_none_or(|(_, passed)| passed.clone().now_or_never().is_some())
+    /// Whether all earlier orders are ordered.
+    pub fn is_next(&self) -> bool {
+        self.predecessor.as_ref().is_none_or(|(_, ordered)| ordered.clone().now_or_never().is_some())
     }
 
-    /// What will be when those have arrived that have set out. `None` for an order that is alone.
-    pub(super) fn forecast(&self) -> Option<MutexGuard<'_, Option<Forecast>>> {
-        Some(self.progress.as_ref()?.forecast.lock().expect("nothing panics while it holds this lock"))
+    /// The account's expected position once the sent orders have arrived. `None` for a single order.
+    pub fn forecast(&self) -> Option<MutexGuard<'_, Option<Forecast>>> {
+        Some(lock(&self.progress.as_ref()?.forecast))
     }
 
-    /// The order has found no room: until it is [sent](Self::sent) again, none behind it is.
-    pub(super) fn hold_up(&mut self) {
+    /// Blocks the later orders until this one is [sent](Self::sent) again.
+    pub fn begin_retry(&mut self) {
         if let Some(progress) = &self.progress {
-            self.held_up.get_or_insert_with(|| HeldUp::begin(progress.clone(), self.place));
+            self.retrying.get_or_insert_with(|| RetryGuard::begin(progress.clone(), self.index));
         }
     }
 
-    /// Whether an order in front of this one is to try again.
-    pub(super) fn is_held_up(&self) -> bool {
-        let first = self.progress.as_ref().and_then(|progress| progress.held_up().first().copied());
-        first.is_some_and(|first| first < self.place) && !mistake!("order.passes_one_that_tries_again")
+    /// Whether an earlier order is waiting to retry.
+    pub fn is_blocked(&self) -> bool {
+        let first = self.progress.as_ref().and_then(|progress| progress.retrying().first().copied());
+        first.is_some_and(|first| first < self.index)
     }
 
-    pub(super) fn begin(&self) {
+    pub fn record_effect(&self) {
         if let Some(progress) = &self.progress {
-            progress.begun.store(true, Ordering::Relaxed);
+            progress.has_effect.store(true, Ordering::Relaxed);
         }
     }
 
-    pub(super) fn is_begun(&self) -> bool {
-        self.progress.as_ref().is_some_and(|progress| progress.begun.load(Ordering::Relaxed))
+    pub fn has_effect(&self) -> bool {
+        self.progress.as_ref().is_some_and(|progress| progress.has_effect.load(Ordering::Relaxed))
     }
 
-    pub(super) fn turn_away(&self, why: &Failure) {
-        if let Some(progress) = self.progress.as_ref().filter(|_| !mistake!("order.passes_one_without_room")) {
-            progress.turned_away.get_or_init(|| why.clone());
+    pub fn reject(&self, failure: &Failure) {
+        if let Some(progress) = self.progress.as_ref() {
+            progress.rejection.get_or_init(|| failure.clone());
         }
     }
 
-    pub(super) fn why_turned_away(&self) -> Option<Failure> {
-        self.progress.as_ref()?.turned_away.get().cloned()
+    pub fn rejection(&self) -> Option<Failure> {
+        self.progress.as_ref()?.rejection.get().cloned()
     }
 
-    // A signal that is dropped says the same as one that is given: that order is out of the way.
-
-    /// Takes room again after a bet delay, right behind the order before. Sooner, it could keep that one from the room
-    /// it needs; later, it would fall behind all whose delay has ended meanwhile.
-    pub(super) async fn queue(&mut self, permit: &mut Permit) {
-        if let Some(queued) = self.before_queued.take() {
+    /// Takes capacity again after a bet delay, directly behind the predecessor. Earlier, it could take the capacity
+    /// that the predecessor needs; later, it would fall behind other calls.
+    pub async fn queue(&mut self, permit: &mut Permit) {
+        if let Some(queued) = self.predecessor_queued.take() {
             let _ = queued.await;
         }
-        // It has its place before whoever waits for this runs.
+        // This order is in the queue before its successor is polled.
         self.queued.take();
         permit.end_delay().await;
     }
 
-    pub(super) async fn until_sent(&self) {
-        if let Some((sent, _)) = self.before.as_ref().filter(|_| !mistake!("order.sends_without_waiting")) {
+    pub async fn until_sent(&self) {
+        if let Some((sent, _)) = self.predecessor.as_ref() {
             let _ = sent.clone().await;
         }
     }
 
-    pub(super) async fn while_held_up(&self) {
+    pub async fn until_unblocked(&self) {
         let Some(progress) = &self.progress else { return };
         loop {
             let moved = progress.moved.notified();
-            if !self.is_held_up() {
+            if !self.is_blocked() {
                 return;
             }
             moved.await;
         }
     }
 
-    pub(super) async fn until_passed(&self) {
-        if let Some((_, passed)) = self.before.as_ref().filter(|_| !mistake!("order.free_one_goes_ahead")) {
-            let _ = passed.clone().await;
+    pub async fn until_ordered(&self) {
+        if let Some((_, ordered)) = self.predecessor.as_ref() {
+            let _ = ordered.clone().await;
         }
     }
 
-    pub(super) fn sent(&mut self) {
+    pub fn sent(&mut self) {
         self.queued.take();
         self.sent.take();
-        self.held_up.take();
+        self.retrying.take();
     }
 
-    pub(super) fn passed(&mut self) {
+    pub fn ordered(&mut self) {
         self.sent();
-        self.passed.take();
+        self.ordered.take();
     }
 }

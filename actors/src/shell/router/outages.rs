@@ -1,49 +1,48 @@
-//! Cells whose leaders this node has been looking for in vain.
+//! Tracks cells for which this node keeps failing to find a leader.
 //!
-//! Through an election a call waits. But a cell without a quorum has no leader until somebody comes to start a node, and
-//! whoever waits for it takes room from calls for other cells: at the gateway, and on every market where one of its
-//! accounts bets. So what one call has waited counts for those that come after it. Nothing here keeps a call from
-//! asking: the first that is answered ends the outage.
+//! A call waits through an election. A cell without a quorum, however, stays leaderless until an operator acts, and
+//! calls waiting for it hold capacity at the gateway and in every market where its accounts bet. So the time that
+//! earlier calls waited counts for later ones. Every call still tries, and the first response ends the outage.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use stakehold_raft::{CellId, Cells};
 
-/// Tries that came to nothing, one soon after the other, by the steady clock in nanoseconds. Calls that race here cost
-/// each other a wait or spare it, and no more.
+/// A run of failed attempts, in nanoseconds of the monotonic clock. A race between calls only changes how long they
+/// wait.
 #[derive(Debug, Default)]
-pub(super) struct Outage {
+pub struct Outage {
     since: AtomicU64,
-    /// If nobody has tried again by then, nothing is known any more.
+    /// The run ends at this time unless another attempt fails.
     until: AtomicU64,
 }
 
 impl Outage {
-    /// A try came to nothing `now`. Whether all have for as long as `patience`.
-    pub(super) fn has_outlasted(&self, patience: u64, now: u64) -> bool {
-        if self.until.swap(now + patience, Relaxed) <= now {
+    /// Records a failed attempt. Returns whether attempts have been failing for at least `limit`.
+    pub fn has_outlasted(&self, limit: u64, now: u64) -> bool {
+        if self.until.swap(now + limit, Relaxed) <= now {
             self.since.store(now, Relaxed);
         }
-        now >= self.since.load(Relaxed) + patience
+        now >= self.since.load(Relaxed) + limit
     }
 
-    pub(super) fn end(&self) {
+    pub fn end(&self) {
         self.until.store(0, Relaxed);
     }
 }
 
 #[derive(Debug)]
-pub(super) struct Outages {
+pub struct Outages {
     cells: Vec<Outage>,
     meta: Outage,
 }
 
 impl Outages {
-    pub(super) fn new(cells: Cells) -> Self {
+    pub fn new(cells: Cells) -> Self {
         Self { cells: cells.all().map(|_| Outage::default()).collect(), meta: Outage::default() }
     }
 
-    pub(super) fn of(&self, cell: CellId) -> &Outage {
+    pub fn of(&self, cell: CellId) -> &Outage {
         self.cells.get(usize::from(cell.0)).unwrap_or(&self.meta)
     }
 }
@@ -53,11 +52,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_outage_lasts_until_somebody_is_answered_or_nobody_asks() {
+    fn an_outage_ends_with_a_response_or_when_attempts_stop() {
         let outage = Outage::default();
         let tries = |times: [u64; 3]| times.map(|now| outage.has_outlasted(30, now));
         assert_eq!(tries([0, 29, 30]), [false, false, true]);
-        assert_eq!(tries([59, 88, 118]), [true, true, false], "it may have been led meanwhile");
+        assert_eq!(tries([59, 88, 118]), [true, true, false], "the cell may have had a leader in between");
         assert_eq!(tries([130, 147, 148]), [false, false, true]);
         outage.end();
         assert_eq!(tries([149, 178, 179]), [false, false, true]);

@@ -1,9 +1,8 @@
-//! What nodes ask each other, pinned to the byte: while a cluster is upgraded, one that asks and one that
-//! answers are of two versions. What the questions carry is pinned in `tests/golden`.
+//! Pins the encoding of peer messages, which two releases exchange during an upgrade. `tests/golden` pins the payloads.
 
 use super::*;
 use crate::{
-    api::{MarketDelta, Principal, Request},
+    api::{ApiError, MarketDelta, Principal, Request},
     domain::{
         command::{Admission, Instruction, Replacement},
         ledger::{Checkpoint, Totals},
@@ -60,7 +59,7 @@ fn report() -> NodeReport {
     NodeReport { node, cells: vec![cell] }
 }
 
-fn told() -> Told {
+fn feed_batch() -> FeedBatch {
     let delta = MarketDelta {
         market: MARKET,
         sequence: 601,
@@ -70,11 +69,11 @@ fn told() -> Told {
         levels: Default::default(),
         trades: Default::default(),
     };
-    Told { through: 1_000, gap: true, deltas: vec![delta] }
+    FeedBatch { through: 1_000, gap: true, deltas: vec![delta] }
 }
 
 #[test]
-fn a_question_is_what_it_ever_was() {
+fn request_encoding_is_stable() {
     let call = Call {
         principal: Principal::Account(ACCOUNT),
         request_id: 0x0123_4567_89ab_cdef,
@@ -83,17 +82,17 @@ fn a_question_is_what_it_ever_was() {
     };
     let meta = MetaCommand::Remove { space: "token".into(), key: vec![1] };
     check("asks.txt", include_str!("../../../../tests/golden/asks.txt"), |lines| {
-        variants!(lines, Ask {
-            "call": Ask::Call { .. } => Ask::Call { cell: CELL, call: call.clone() },
-            "fund": Ask::Fund { .. } => Ask::Fund { cell: CELL, fund: fund(), request_id: 5 },
-            "meta": Ask::Meta(_) => Ask::Meta(meta.clone()),
-            "audit": Ask::Audit { .. } => Ask::Audit { cell: CELL, audit: 300, begin: true },
-            "status": Ask::Status => Ask::Status,
-            "follow": Ask::Follow { .. } => Ask::Follow { cell: CELL, after: Some(1_000) },
-            "revoke": Ask::Revoke { .. } => Ask::Revoke { principal: Principal::Account(ACCOUNT), but: Some([7; 32]) },
-            "whole audit": Ask::WholeAudit { .. } => Ask::WholeAudit { within_ms: 300 },
-            "meta index": Ask::MetaIndex => Ask::MetaIndex,
-            "call again": Ask::CallAgain { .. } => Ask::CallAgain { cell: CELL, call: call.clone(), came: 300 },
+        variants!(lines, PeerRequest {
+            "call": PeerRequest::Call { .. } => PeerRequest::Call { cell: CELL, call: call.clone() },
+            "fund": PeerRequest::Fund { .. } => PeerRequest::Fund { cell: CELL, fund: fund(), request_id: 5 },
+            "meta": PeerRequest::Meta(_) => PeerRequest::Meta(meta.clone()),
+            "audit": PeerRequest::Audit { .. } => PeerRequest::Audit { cell: CELL, audit: 300, begin: true },
+            "status": PeerRequest::Status => PeerRequest::Status,
+            "follow": PeerRequest::Follow { .. } => PeerRequest::Follow { cell: CELL, after: Some(1_000) },
+            "revoke": PeerRequest::Revoke { .. } => PeerRequest::Revoke { principal: Principal::Account(ACCOUNT), but: Some([7; 32]) },
+            "whole audit": PeerRequest::WholeAudit { .. } => PeerRequest::WholeAudit { within_ms: 300 },
+            "meta index": PeerRequest::MetaIndex => PeerRequest::MetaIndex,
+            "call again": PeerRequest::CallAgain { .. } => PeerRequest::CallAgain { cell: CELL, call: call.clone(), first_sent: 300 },
         });
     });
 }
@@ -104,18 +103,18 @@ fn details() -> crate::api::Details {
 }
 
 #[test]
-fn an_answer_is_what_it_ever_was() {
+fn response_encoding_is_stable() {
     check("answers.txt", include_str!("../../../../tests/golden/answers.txt"), |lines| {
-        variants!(lines, Answer {
-            "response": Answer::Response(_) => Answer::Response(Response::Done),
-            "funding": Answer::Funding => Answer::Funding,
-            "meta": Answer::Meta(_) => Answer::Meta(6),
-            "audit": Answer::Audit(_) => Answer::Audit(Some(part())),
-            "audit begun": Answer::Audit(_) => Answer::Audit(None),
-            "status": Answer::Status(_) => Answer::Status(report()),
-            "failed": Answer::Failed(_) => Answer::Failed(Failure::NotLeader(None)),
-            "told": Answer::Told(_) => Answer::Told(told()),
-            "detailed": Answer::Detailed(..) => Answer::Detailed(Response::Done, details()),
+        variants!(lines, PeerResponse {
+            "response": PeerResponse::Response(_) => PeerResponse::Response(Response::Done),
+            "funding": PeerResponse::Funding => PeerResponse::Funding,
+            "meta": PeerResponse::Meta(_) => PeerResponse::Meta(6),
+            "audit": PeerResponse::Audit(_) => PeerResponse::Audit(Some(part())),
+            "audit begun": PeerResponse::Audit(_) => PeerResponse::Audit(None),
+            "status": PeerResponse::Status(_) => PeerResponse::Status(report()),
+            "failed": PeerResponse::Failed(_) => PeerResponse::Failed(Failure::NotLeader(None)),
+            "told": PeerResponse::FeedBatch(_) => PeerResponse::FeedBatch(feed_batch()),
+            "detailed": PeerResponse::Detailed(..) => PeerResponse::Detailed(Response::Done, details()),
         });
         variants!(lines, Failure {
             "error": Failure::Api(_) => Failure::Api(ApiError::Refused(Refusal::InsufficientFunds)),

@@ -1,0 +1,117 @@
+//! Market feeds: an image of the book, then numbered deltas that reproduce it exactly.
+//!
+//! Any replica serves them as it applies entries. A node without a current replica gets them through a [`relay`].
+
+mod hub;
+mod recent;
+mod relay;
+pub mod subscription;
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use futures::future::BoxFuture;
+use stakehold_raft::CellId;
+
+use self::{
+    hub::FeedHub,
+    recent::RecentDeltas,
+    relay::Relay,
+    subscription::{MarketFeed, Source},
+};
+use super::{
+    failure::Failure,
+    replica::{CellReplica, EffectObserver, LocalCells},
+    router::{Router, rpc::FeedBatch},
+};
+use crate::{
+    api::{ApiError, BookView, MarketDelta},
+    domain::{command::Effect, types::MarketId},
+};
+
+/// Time without contact to a cell after which its books count as stale. Longer than a normal election.
+const STALE_AFTER: Duration = Duration::from_secs(5);
+
+pub struct Feeds {
+    router: Arc<Router>,
+    pub local: LocalCells<CellFeed>,
+    /// One for every cell. A relay is idle until it has a subscriber.
+    relays: BTreeMap<CellId, Arc<Relay>>,
+}
+
+/// Reads a market's book at its cell's leader.
+pub trait BookReader: Send + Sync {
+    fn book(&self, market: MarketId, good_until: u64) -> BoxFuture<'_, Result<BookView, ApiError>>;
+}
+
+impl Feeds {
+    pub fn new(router: Arc<Router>, replicas: &LocalCells) -> Self {
+        let local = replicas.map(|replica| {
+            Arc::new(CellFeed { replica: replica.clone(), hub: FeedHub::default(), recent: RecentDeltas::default() })
+        });
+        let relays = router.cells.all().map(|cell| (cell, Arc::new(Relay::new(router.clone(), cell)))).collect();
+        Self { router, local, relays }
+    }
+
+    pub fn subscribe(&self, market: MarketId, leader: Arc<dyn BookReader>) -> Result<MarketFeed, ApiError> {
+        let cell = self.router.market_cell(market)?;
+        let source = match self.local.live(cell) {
+            Ok(_) if self.router.host.is_cut_off(cell, STALE_AFTER) => return Err(ApiError::Unavailable),
+            Ok(feed) if !feed.replica.group.is_behind() => Source::Local(feed.clone()),
+            _ => Source::Relayed(self.relays.get(&cell).ok_or(ApiError::Unavailable)?.clone()),
+        };
+        Ok(MarketFeed::new(self.router.clone(), leader, source, market))
+    }
+
+    /// Serves another node's relay. Fails if this replica is behind, or has no deltas and cannot be sure that there
+    /// are none.
+    pub async fn serve_relay(&self, cell: CellId, after: Option<u64>) -> Result<FeedBatch, Failure> {
+        let feed = self.local.live(cell)?;
+        let group = &feed.replica.group;
+        if group.is_behind() {
+            return Err(Failure::NotLeader(None));
+        }
+        let was_up_to_date = group.is_up_to_date();
+        let batch = feed.recent.since(after).await;
+        if after == Some(batch.through) && !was_up_to_date && !group.is_up_to_date() {
+            return Err(Failure::NotLeader(None));
+        }
+        Ok(batch)
+    }
+}
+
+/// Publishes a local replica's deltas to subscribers and relays.
+pub struct CellFeed {
+    replica: Arc<CellReplica>,
+    hub: FeedHub,
+    recent: RecentDeltas,
+}
+
+impl AsRef<CellReplica> for CellFeed {
+    fn as_ref(&self) -> &CellReplica {
+        &self.replica
+    }
+}
+
+impl EffectObserver for CellFeed {
+    fn effect(&self, effect: &Effect) {
+        if let Some(delta) = market_delta(effect) {
+            self.hub.publish(delta);
+        }
+    }
+
+    fn entry_applied(&self, index: u64, effects: &[Effect]) {
+        self.recent.record(index, effects.iter().filter_map(market_delta));
+    }
+
+    fn skipped_to(&self, applied: u64) {
+        self.hub.reset();
+        self.recent.restart_at(applied);
+    }
+}
+
+fn market_delta(effect: &Effect) -> Option<&MarketDelta> {
+    match effect {
+        Effect::Market(delta) => Some(delta),
+        _ => None,
+    }
+}

@@ -1,0 +1,79 @@
+//! Periodic work for one cell: passivation, the outbox's age, format upgrades and making results final.
+
+use std::{
+    sync::{Arc, Weak},
+    time::Duration,
+};
+
+use futures::FutureExt;
+use stakehold_raft::{meta::MetaOr, reached, timer};
+
+use super::cell::CellLeader;
+use crate::{
+    domain::{cell::Cell, command::Command, types::MarketId},
+    shell::replica::{CellReplica, ExchangeHost, RaftProposal},
+};
+
+const FINALISE_EVERY_TICKS: u64 = 10;
+/// Markets made final at a time.
+const FINALISE_BATCH: usize = 16;
+
+/// Runs until the host is dropped.
+pub async fn run(leader: Arc<CellLeader>, host: Weak<ExchangeHost>) {
+    let replica = &leader.replica;
+    let interval = Duration::from_millis(leader.limits.idle_ms.max(10));
+    let mut raising = None;
+    for tick in 1_u64.. {
+        leader.sweep();
+        sample_outbox(replica);
+        raising = raise_format(replica, raising);
+        if tick.is_multiple_of(FINALISE_EVERY_TICKS) {
+            let Some(host) = host.upgrade() else { return };
+            // The host's time is checked against its peers, so a clock that jumps a month ahead makes nothing final.
+            let now = host.now_ms();
+            if let Some(before) = leader.limits.final_after_ms.and_then(|after| now.checked_sub(after)) {
+                finalise_settled(replica, before);
+            }
+        }
+        timer::sleep(interval).await;
+    }
+}
+
+fn sample_outbox(replica: &CellReplica) {
+    let streams = replica.group.read(|state| state.streams());
+    let has_backlog = streams.values().any(|(acknowledged, last, _)| acknowledged < last);
+    let acknowledged = streams.values().map(|(acknowledged, ..)| acknowledged).sum();
+    replica.outbox_age.sample(has_backlog, acknowledged, replica.clock.now_ms());
+}
+
+/// Proposes a newer format once all nodes support it, unless the last proposal is still pending.
+fn raise_format(replica: &CellReplica, pending: Option<RaftProposal>) -> Option<RaftProposal> {
+    if let Some(mut raising) = pending
+        && (&mut raising).now_or_never().is_none()
+    {
+        return Some(raising);
+    }
+    let founding = replica.group.founding_format().filter(|_| replica.awaits_founding_format());
+    let format = founding.unwrap_or_else(|| replica.group.agreed_format());
+    if !replica.group.is_leader() || replica.read(Cell::format) >= format {
+        return None;
+    }
+    // A rejected proposal is repeated on the next tick.
+    let raising = replica.group.propose(MetaOr::Cell(Command::Raise { format })).ok()?;
+    tracing::info!(cell = %replica.id, format, "all nodes know a newer format: the cell is to be raised to it");
+    Some(raising)
+}
+
+/// Makes final the markets settled before `before`. A correction that is already in the queue still applies.
+fn finalise_settled(replica: &CellReplica, before: u64) {
+    if !replica.group.is_leader() {
+        return;
+    }
+    let settled: Vec<MarketId> = replica.read(|cell| cell.settled_since(before).take(FINALISE_BATCH).collect());
+    for market in settled {
+        reached!("settle.final_by_itself");
+        tracing::debug!(cell = %replica.id, %market, "was settled long ago: its result is to be final");
+        // A market whose proposal fails is found again next time.
+        drop(replica.group.propose(MetaOr::Cell(Command::Finalise { market })));
+    }
+}

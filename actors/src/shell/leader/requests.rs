@@ -1,0 +1,178 @@
+//! Maps each write request to the orders or the command that execute it.
+
+use std::sync::Arc;
+
+use stakehold_raft::machine::Stamp;
+use tokio::sync::oneshot;
+
+use super::{
+    Leaders, MostlyOne,
+    admission::{self, Priority},
+    cancel,
+    cell::CellLeader,
+    creation,
+    market::MarketMessage,
+    order::{CallContext, OrderResult},
+    sequencer::BatchSequencer,
+    verdicts,
+};
+use crate::{
+    api::{Call, PlaceReport, Request, Response},
+    domain::{
+        command::{Command, Instruction, Replacement},
+        options::MarketOptions,
+        types::{AccountId, MarketId, OrderRequest},
+    },
+    shell::failure::Failure,
+};
+
+/// A market has no id until it is created, so all creations in a cell go through the actor with this key.
+const NEW_MARKET: MarketId = MarketId(0);
+
+pub async fn serve(
+    leaders: &Arc<Leaders>,
+    leader: &Arc<CellLeader>,
+    call: &Call,
+    first_sent: Option<Stamp>,
+) -> Result<Response, Failure> {
+    let context = CallContext { request_id: call.request_id, first_sent, good_until: call.good_until };
+    match call.request {
+        Request::Place { account, market, ref reference, ref orders } => {
+            let instructions = orders.iter().zip(0..).map(|(order, index)| {
+                Instruction::Place(OrderRequest {
+                    account,
+                    market,
+                    runner: order.runner,
+                    side: order.side,
+                    price: order.price,
+                    size: order.size,
+                    persistence: order.persistence,
+                    fill_or_kill: order.fill_or_kill,
+                    min_fill: order.min_fill,
+                    post_only: order.post_only,
+                    reference: reference.clone(),
+                    index,
+                })
+            });
+            let replies = submit(leaders, leader, market, instructions.collect(), context)?;
+            let mut results = Vec::with_capacity(replies.len());
+            for (reply, index) in replies.into_iter().zip(0..) {
+                results.push(
+                    reply.await.unwrap_or(Err(Failure::NotLeader(None))).map(|outcome| PlaceReport { index, outcome }),
+                );
+            }
+            Ok(Response::Placed { market, reference: reference.clone(), reports: verdicts::all_or_unknown(results)? })
+        }
+        Request::Replace { account, market, order, price, ref reference } => {
+            let replacement = Replacement { account, market, order, price, reference: reference.clone() };
+            let reply = submit(leaders, leader, market, [Instruction::Replace(replacement)].into(), context)?.remove(0);
+            Ok(Response::Order(reply.await.unwrap_or(Err(Failure::NotLeader(None)))??))
+        }
+        // Boxed: this rare branch would enlarge the future of every order.
+        ref request => Box::pin(serve_command(leaders, leader, request.clone())).await,
+    }
+}
+
+/// Admits all orders of a call or none, and hands them to the market's actor.
+fn submit(
+    leaders: &Arc<Leaders>,
+    leader: &Arc<CellLeader>,
+    market: MarketId,
+    instructions: MostlyOne<Instruction>,
+    context: CallContext,
+) -> Result<MostlyOne<oneshot::Receiver<OrderResult>>, Failure> {
+    // An order's first commit may be in the wallet's cell. Without a quorum here, each attempt would strand that money
+    // until the quorum returns. A deposed leader would also stamp the order with stale epochs and a stale bet delay.
+    let replica = &leader.replica;
+    if !replica.group.holds_lease() {
+        return Err(Failure::not_leader(leaders.router.host.leader_of(replica.id)));
+    }
+    leaders.check_disk_space()?;
+    if !leader.admission.may_delay(instructions.len()) && replica.bet_delay_ms(market) > 0 {
+        return Err(admission::busy().into());
+    }
+    let permits = leader.admission.admit_all(Priority::NewOrder, instructions.len())?;
+    let sequencers = BatchSequencer::chain(instructions.len());
+    let sent = instructions.into_iter().zip(sequencers).zip(permits).map(|((instruction, sequencer), permit)| {
+        let (reply, receiver) = oneshot::channel();
+        let _ = leader.to_market(market, |busy| MarketMessage::Execute {
+            leaders: leaders.clone(),
+            context,
+            instruction,
+            sequencer,
+            reply,
+            permit,
+            busy,
+        });
+        receiver
+    });
+    Ok(sent.collect())
+}
+
+/// The actor that proposes a command, and what the response shows.
+enum Target {
+    /// The response shows the market.
+    Market(MarketId),
+    /// The response is the wallet's receipt.
+    Wallet(AccountId),
+    /// The wallet's actor too, but the response shows the account.
+    Account(AccountId),
+}
+
+async fn serve_command(leaders: &Leaders, leader: &Arc<CellLeader>, request: Request) -> Result<Response, Failure> {
+    use Request as R;
+    use Target::{Account, Market, Wallet};
+    let (target, command) = match request {
+        R::CreateAccount { account, name } => (Account(account), Command::CreateAccount { account, name }),
+        R::Deposit { account, amount, reference } => (Wallet(account), Command::Deposit { account, amount, reference }),
+        R::Withdraw { account, amount, reference } => {
+            (Wallet(account), Command::Withdraw { account, amount, reference })
+        }
+        R::SetAccountCap { account, cap, reference } => (Account(account), Command::SetCap { account, cap, reference }),
+        R::SetAccountDiscount { account, discount_bp, reference } => {
+            (Account(account), Command::SetDiscount { account, discount_bp, reference })
+        }
+        R::Heartbeat { account, timeout_ms } => (Wallet(account), Command::Heartbeat { account, timeout_ms }),
+        R::CreateMarket { definition, reference } => {
+            (Market(NEW_MARKET), creation::command(leader, definition, MarketOptions::default(), reference).await?)
+        }
+        R::CreateMarketWith { definition, options, reference } => {
+            (Market(NEW_MARKET), creation::command(leader, definition, options, reference).await?)
+        }
+        R::OpenMarket { market } => (Market(market), Command::Open { market }),
+        R::SuspendMarket { market } => (Market(market), Command::Suspend { market }),
+        R::TurnInPlay { market, bet_delay_s } => (Market(market), Command::TurnInPlay { market, bet_delay_s }),
+        R::Settle { market, result, reference } => (Market(market), Command::Settle { market, result, reference }),
+        R::Resettle { market, result, reference } => (Market(market), Command::Resettle { market, result, reference }),
+        R::Finalise { market } => (Market(market), Command::Finalise { market }),
+        R::RemoveRunner { market, runner, factor, reference } => {
+            (Market(market), Command::RemoveRunner { market, runner, factor, reference })
+        }
+        R::SetPersistence { account, market, order, persistence } => {
+            (Market(market), Command::SetPersistence { account, market, order, persistence })
+        }
+        R::Cancel { account, market, orders } => return cancel::orders(leaders, leader, account, market, orders).await,
+        R::CancelAll { account, market: Some(market) } => {
+            return cancel::in_market(leaders, leader, account, market).await;
+        }
+        R::CancelAll { account, market: None } => return cancel::everywhere(leaders, leader, account).await,
+        R::Place { .. }
+        | R::Replace { .. }
+        | R::GetAccount { .. }
+        | R::Statement { .. }
+        | R::ListAccounts { .. }
+        | R::ListMarkets
+        | R::GetMarket { .. }
+        | R::Book { .. }
+        | R::ListOrders { .. }
+        | R::PageOrders { .. }
+        | R::Status
+        | R::Audit => unreachable!("orders and reads are dispatched earlier"),
+    };
+    let replica = &leader.replica;
+    match target {
+        Market(market) => verdicts::with_market(leader.market_command(market, command).await?, replica, market),
+        Wallet(account) => verdicts::plain(leader.wallet_command(account, command).await?),
+        Account(account) => verdicts::with_account(leader.wallet_command(account, command).await?, replica, account),
+    }
+}

@@ -1,0 +1,37 @@
+//! The settings of an exchange node.
+
+use crate::domain::options::NonRunners;
+
+/// Capacity limits, timeouts and defaults.
+#[derive(Clone, Debug)]
+pub struct Limits {
+    /// Calls in flight per cell on its leader. New orders may use half, fundings three quarters and other calls all, so
+    /// a cancel is admitted when an order no longer is. Fundings rank above orders because cells full of orders would
+    /// otherwise deadlock waiting for each other's money. Operator calls get an eighth more.
+    pub calls_per_cell: usize,
+    /// Milliseconds after which an idle actor is passivated; it stops if it stays unused for as long again. Kept short
+    /// because an idle actor costs 7 KB. Under load, idle actors are reused sooner.
+    pub idle_ms: u64,
+    /// Deadline of a call that names none, in milliseconds.
+    pub deadline_ms: u64,
+    /// Milliseconds that a cancel's response waits for the wallet to confirm the released money.
+    pub cancel_wait_ms: u64,
+    /// Milliseconds after which a settled market becomes final and can no longer be corrected. With `None`, only the
+    /// operator makes it final.
+    pub final_after_ms: Option<u64>,
+    /// The policy of a new market that names none.
+    pub default_non_runners: NonRunners,
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        Self {
+            calls_per_cell: 4_096,
+            idle_ms: 200,
+            deadline_ms: 10_000,
+            cancel_wait_ms: 250,
+            final_after_ms: Some(30 * 24 * 3_600_000),
+            default_non_runners: NonRunners::Uncovered,
+        }
+    }
+}
