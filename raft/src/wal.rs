@@ -25,11 +25,11 @@
 //! entries in memory (the adapter keeps those).
 
 mod batch;
-mod book;
-mod fold;
 mod frame;
+mod index;
 mod labels;
 mod recover;
+mod replay;
 mod scrub;
 mod writer;
 

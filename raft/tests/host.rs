@@ -1,9 +1,9 @@
 //! A group host of several nodes in one process, with a snapshot every 50 entries.
 
 mod catching_up;
-mod clearing_up;
+mod compaction;
+mod interrupted_recovery;
 mod rejoin;
-mod shrinking;
 mod support;
 
 use std::{sync::atomic::Ordering, time::Duration};
@@ -575,7 +575,7 @@ async fn requests_reach_the_layer_above_on_another_node() {
 #[tokio::test(start_paused = true)]
 async fn a_node_starts_on_a_disk_without_room_for_its_snapshots_once_more() {
     let mut cluster = Cluster::start(Cluster::config(1, 3)).await;
-    shrinking::fill(&cluster, CELL, 0..200).await;
+    compaction::fill(&cluster, CELL, 0..200).await;
     let leader = cluster.preferred_leader(CELL).await;
     let away = *cluster.hosts.keys().find(|node| **node != leader).unwrap();
     cluster.within(Duration::from_secs(20), "it has a snapshot", |c| c.group(away, CELL).status().snapshot > 0).await;

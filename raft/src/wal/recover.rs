@@ -27,8 +27,8 @@ use bytes::Bytes;
 use super::{
     Recovered, WalConfig, WalError,
     batch::{self, BLOCK, Bad, Seed, UNREADABLE, segment_file},
-    fold::{Fold, Tail},
     labels::{self, Mark, SLOTS, Slots, mark_file},
+    replay::{Fold, Tail},
     writer::{Active, Start},
 };
 use crate::{

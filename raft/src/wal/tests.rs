@@ -1,14 +1,14 @@
 //! Tests of the log, on a disk in memory that loses and breaks what it may, and on a real one.
 
-mod busy;
-mod crumbling;
-mod cuts;
+mod combined_faults;
 mod damage;
-mod dying;
 mod golden;
-mod life;
+mod lifecycle;
 mod model;
+mod repeated_faults;
 mod scrub;
+mod stale_mark;
+mod torn_writes;
 
 use std::{
     collections::BTreeMap,

@@ -4,8 +4,8 @@
 //! Records are encoded where they are submitted, straight into the batch that is gathering.
 
 mod health;
-mod keeper;
-mod pace;
+mod housekeeper;
+mod latency;
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -20,12 +20,12 @@ use std::{
 use futures::future::BoxFuture;
 use tokio::{sync::Notify, task::JoinHandle, time::Instant};
 
-use self::{keeper::Keeper, pace::Pace};
+use self::{housekeeper::Keeper, latency::Pace};
 use super::{
     Done, Group, Position, Record, WalConfig, WalStats,
     batch::{self, BLOCK, HEADER, Seed, segment_file},
-    book::{Book, Op},
     frame,
+    index::{Book, Op},
     labels::{Mark, Slots, mark_file},
 };
 use crate::{mistake, reached, seam::World, seldom, timer};

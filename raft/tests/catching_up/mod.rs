@@ -7,7 +7,7 @@ use tokio::time::{Instant, interval, sleep};
 
 use crate::{
     CELL,
-    shrinking::fill,
+    compaction::fill,
     support::{Cluster, tally::Command},
 };
 

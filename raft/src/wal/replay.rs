@@ -11,8 +11,8 @@ use bytes::Bytes;
 use super::{
     Group, GroupState, Position, Record,
     batch::{BLOCK, Bad, Header, Item, Stray, segment_file},
-    book::{Book, Op},
     frame::{self, Checkpoint, Frame},
+    index::{Book, Op},
     labels::{Mark, SLOTS},
 };
 use crate::{mistake, reached};

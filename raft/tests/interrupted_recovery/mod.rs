@@ -11,7 +11,7 @@ use tokio::time::timeout;
 
 use crate::{
     CELL,
-    shrinking::fill,
+    compaction::fill,
     support::{Cluster, tally::Tally},
 };
 
