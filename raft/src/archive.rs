@@ -1,6 +1,7 @@
-//! The closed volumes of machines' [histories](crate::history), one file each: `archive/<group>-<number>.volume`,
-//! its bytes and nothing else. What they must be, the machine's state knows by hash. So a file is never trusted
-//! because it is there, and one that is not what it must be counts as missing: other replicas have it, too.
+//! On-disk storage for the closed volumes of each machine's [history](crate::history).
+//!
+//! A volume is stored without a header in `archive/<group>-<number>.volume`. Every read is verified against the hash in
+//! the machine's state. A file that does not match counts as missing and is fetched from another replica.
 
 mod volume_set;
 
@@ -29,51 +30,52 @@ const DIR: &str = "archive";
 #[derive(Clone)]
 pub struct Archive {
     disk: Arc<dyn Disk>,
-    there: Arc<Mutex<BTreeMap<Group, VolumeSet>>>,
+    present: Arc<Mutex<BTreeMap<Group, VolumeSet>>>,
     damage_found: Arc<AtomicU64>,
 }
 
 impl fmt::Debug for Archive {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Archive").field("there", &*self.there()).finish_non_exhaustive()
+        f.debug_struct("Archive").field("present", &*self.present()).finish_non_exhaustive()
     }
 }
 
 impl Archive {
-    /// Lists what is there.
+    /// Lists the volumes on disk.
     ///
     /// # Errors
-    /// When the disk does.
+    /// Returns any disk error.
     pub async fn open(disk: Arc<dyn Disk>) -> io::Result<Self> {
-        let mut there: BTreeMap<Group, VolumeSet> = BTreeMap::new();
+        let mut present: BTreeMap<Group, VolumeSet> = BTreeMap::new();
         for name in disk.list(DIR).await? {
             if let Some((group, volume)) = parse(&name) {
-                there.entry(group).or_default().insert(volume);
+                present.entry(group).or_default().insert(volume);
             }
         }
-        Ok(Self { disk, there: Arc::new(Mutex::new(there)), damage_found: Arc::default() })
+        Ok(Self { disk, present: Arc::new(Mutex::new(present)), damage_found: Arc::default() })
     }
 
-    fn there(&self) -> MutexGuard<'_, BTreeMap<Group, VolumeSet>> {
-        self.there.lock().unwrap_or_else(PoisonError::into_inner)
+    fn present(&self) -> MutexGuard<'_, BTreeMap<Group, VolumeSet>> {
+        self.present.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Makes a volume durable, over whatever is there: a process that was killed may have left a name that is not.
+    /// Writes a volume durably. It always replaces an existing file, since a killed process may have left a directory
+    /// entry that is not durable.
     ///
     /// # Errors
-    /// When the disk does.
+    /// Returns any disk error.
     pub async fn write(&self, group: Group, volume: u32, body: Bytes) -> io::Result<()> {
         self.disk.replace(&file(group, volume), body).await?;
-        self.there().entry(group).or_default().insert(volume);
+        self.present().entry(group).or_default().insert(volume);
         Ok(())
     }
 
-    /// The volume, if it is there and has this hash. One that has another, or that the disk has lost, is not there any
-    /// more.
+    /// Reads a volume and verifies its hash. Returns `None` if it is absent, corrupt or unreadable, after which it
+    /// counts as missing.
     ///
     /// # Errors
-    /// When the disk fails in a way that says nothing about the file.
-    pub async fn read(&self, group: Group, volume: u32, must: &VolumeHash) -> io::Result<Option<Bytes>> {
+    /// Returns disk errors that do not indicate damage to the file.
+    pub async fn read(&self, group: Group, volume: u32, expected: &VolumeHash) -> io::Result<Option<Bytes>> {
         if !self.has(group, volume) {
             return Ok(None);
         }
@@ -82,34 +84,37 @@ impl Archive {
             self.disk.uncache(&file);
         }
         let what = match self.disk.read(&file, 0, u64::MAX).await {
-            Ok(body) if hash(&body) == *must || mistake!("history.rot_is_believed") => return Ok(Some(body.into())),
+            Ok(body) if hash(&body) == *expected || mistake!("history.rot_is_believed") => {
+                return Ok(Some(body.into()));
+            }
             Ok(_) => "its hash does not match".to_owned(),
             Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::InvalidData) => {
                 error.to_string()
             }
             Err(error) => return Err(error),
         };
-        // Several may have read it at once.
-        if self.there().entry(group).or_default().remove(volume) {
+        // Report the damage once, even with concurrent readers.
+        if self.present().entry(group).or_default().remove(volume) {
             self.damage_found.fetch_add(1, Ordering::Relaxed);
             tracing::error!("{file} is damaged ({what}): the other replicas are asked for it; look at the disk");
         }
         Ok(None)
     }
 
-    /// How often a volume was read and found damaged or gone.
+    /// Number of times a read has found a volume damaged or deleted.
     pub fn damage_found(&self) -> u64 {
         self.damage_found.load(Ordering::Relaxed)
     }
 
-    /// Whether the volume has a file of which nothing bad is known.
+    /// Whether the volume has a file that is not known to be damaged.
     pub fn has(&self, group: Group, volume: u32) -> bool {
-        self.there().get(&group).is_some_and(|volumes| volumes.contains(volume))
+        self.present().get(&group).is_some_and(|volumes| volumes.contains(volume))
     }
 
-    /// The group's first volume, from this one on, that is not there. It takes no longer for millions than for a few.
+    /// Returns the group's first missing volume at or after `from`. The cost does not grow with the number of
+    /// consecutive volumes.
     pub fn first_missing(&self, group: Group, from: u32) -> u32 {
-        self.there().get(&group).map_or(from, |volumes| volumes.first_missing(from))
+        self.present().get(&group).map_or(from, |volumes| volumes.first_missing(from))
     }
 }
 
@@ -154,26 +159,26 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_was_written_is_read_again_and_what_is_missing_is_named() {
+    async fn volumes_round_trip_and_gaps_are_reported() {
         round_trip(Arc::new(MemDisk::new(1).boot())).await;
         let dir = tempfile::tempdir().unwrap();
         round_trip(Arc::new(RealDisk::open(dir.path().to_owned()).unwrap())).await;
     }
 
     #[tokio::test]
-    async fn a_volume_that_has_rotted_is_missing_until_it_is_written_again() {
+    async fn a_corrupt_volume_is_missing_until_rewritten() {
         let disk = MemDisk::new(1);
         let archive = Archive::open(Arc::new(disk.boot())).await.unwrap();
         archive.write(7, 0, body(0)).await.unwrap();
         disk.flip("archive/7-0.volume", 50, 1);
-        assert_eq!(archive.first_missing(7, 0), 1, "nobody has looked");
+        assert_eq!(archive.first_missing(7, 0), 1, "the damage is not detected yet");
         assert!(!has(&archive, 0).await);
         assert_eq!(archive.first_missing(7, 0), 0);
         archive.write(7, 0, body(0)).await.unwrap();
         assert!(has(&archive, 0).await && archive.first_missing(7, 0) == 1);
         disk.set_faults(Faults { fail_read: Some(1), ..Faults::default() });
         assert!(archive.read(7, 0, &hash(&body(0))).await.is_err());
-        assert_eq!(archive.first_missing(7, 0), 1, "who cannot read does not know");
+        assert_eq!(archive.first_missing(7, 0), 1, "a failed read is not damage");
         assert_eq!(archive.damage_found(), 1);
     }
 }

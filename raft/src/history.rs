@@ -1,11 +1,11 @@
-//! What a machine will never change again and seldom reads: entries behind each other, in volumes that are closed
-//! when they are full. The machine keeps where an entry begins ([`Place`]); its state keeps of each closed volume
-//! only the hash. So the state stays small however long the history grows, replicas that agree on the state
-//! agree on all of it, and whoever holds the state can tell whether a volume that he is given is the right one.
+//! Append-only storage for a machine's immutable, rarely read data.
 //!
-//! Pure, like every machine. Closed volumes are in memory until a snapshot is written that names them: just before
-//! that they are put into the [archive](crate::archive), from where [`Host::volume`](crate::Host::volume) reads
-//! them. What must never be here: anything that is still to change.
+//! Entries are appended to a volume, which is closed when it is full. The machine refers to an entry by its [`Place`].
+//! Replicated state holds only the hash of each closed volume. The state therefore stays small, equal states imply
+//! equal histories, and a replica can verify any volume that it receives.
+//!
+//! This module does no I/O. A closed volume stays in memory until the host writes it to the [archive](crate::archive),
+//! just before the first snapshot that refers to it. [`Host::volume`](crate::Host::volume) reads it from there.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -14,43 +14,42 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::DeserializeOwn
 
 use crate::{mistake, plain, reached};
 
-/// What is known of a closed volume.
+/// The BLAKE3 hash of a closed volume.
 pub type VolumeHash = [u8; 32];
 
-/// Where an entry begins.
+/// The location of an entry: its volume and byte offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Place {
     pub volume: u32,
     pub at: u32,
 }
 
-/// Something that is put together from entries of a history, one after the other: where the next one is, the one
-/// before says.
+/// Builds a result from a chain of history entries, in which each entry locates the next.
 pub trait Gather {
     type Entry: DeserializeOwned;
 
-    /// Where the entry is that [`take`](Self::take) must be given next; none when nothing is missing.
+    /// The location of the next entry to pass to [`take`](Self::take), or `None` when the result is complete.
     fn wants(&mut self) -> Option<Place>;
 
     fn take(&mut self, entry: Self::Entry);
 }
 
-/// See the [module](self).
+/// A machine's append-only history. See the [module documentation](self).
 #[derive(Clone, Debug, Default)]
 pub struct History {
-    /// Of the volumes that are closed, the oldest first.
+    /// Hashes of the closed volumes, oldest first.
     hashes: Arc<Vec<VolumeHash>>,
     /// The volume that is being written.
     open: Arc<Vec<u8>>,
-    /// The newest closed volumes, as long as they may not be on this node's disk. No part of the state.
+    /// Closed volumes that may not be on this node's disk yet. Not part of the replicated state.
     unsaved: BTreeMap<u32, Bytes>,
 }
 
 impl History {
-    /// Writes an entry behind the others. The volume is closed once it has `volume_bytes`.
+    /// Appends an entry, and closes the volume if it has reached `volume_bytes`.
     ///
     /// # Panics
-    /// When there are 2³² volumes.
+    /// Panics if there are 2³² volumes.
     pub fn put<T: Serialize>(&mut self, entry: &T, volume_bytes: usize) -> Place {
         let place = Place { volume: self.closed(), at: self.open.len() as u32 };
         let open = Arc::make_mut(&mut self.open);
@@ -64,7 +63,7 @@ impl History {
         place
     }
 
-    /// The entry there, unless its volume is not in memory any more.
+    /// Returns the entry at `place` if its volume is still in memory.
     pub fn get<T: DeserializeOwned>(&self, place: Place) -> Option<T> {
         if place.volume == self.closed() {
             return entry(&self.open, place);
@@ -72,24 +71,24 @@ impl History {
         entry(self.unsaved.get(&place.volume)?, place)
     }
 
-    /// Gives what is in memory, up to the first entry that is not.
+    /// Feeds entries to `gather` until it is complete or wants one that is not in memory.
     pub fn give(&self, gather: &mut impl Gather) {
         while let Some(entry) = gather.wants().and_then(|place| self.get(place)) {
             gather.take(entry);
         }
     }
 
-    /// How many volumes are closed: their numbers are lower.
+    /// Number of closed volumes, which is also the number of the open volume.
     pub fn closed(&self) -> u32 {
-        u32::try_from(self.hashes.len()).expect("a volume takes longer to fill than there is time for so many")
+        u32::try_from(self.hashes.len()).expect("fewer than 2^32 volumes")
     }
 
-    /// What a closed volume must be.
+    /// The expected hash of a closed volume.
     pub fn hash(&self, volume: u32) -> Option<VolumeHash> {
         self.hashes.get(volume as usize).copied()
     }
 
-    /// A closed volume, if it is in memory still.
+    /// Returns a closed volume if it is still in memory.
     pub fn volume(&self, volume: u32) -> Option<&Bytes> {
         self.unsaved.get(&volume)
     }
@@ -104,20 +103,20 @@ impl History {
         (0..self.closed()).filter(|volume| !self.unsaved.contains_key(volume))
     }
 
-    /// Keeps what an earlier state of the same history has in memory.
+    /// Adopts the unsaved volumes of an earlier state of this history, where their hashes match.
     pub fn take_over(&mut self, earlier: &History) {
         let same = |volume: &u32| self.hash(*volume) == earlier.hash(*volume);
         let volumes = earlier.unsaved.iter().filter(|(volume, _)| same(volume));
         self.unsaved = volumes.map(|(volume, body)| (*volume, body.clone())).collect();
     }
 
-    /// All volumes with lower numbers are on this node's disk.
+    /// Drops the volumes below `volume` from memory. They must be on this node's disk.
     pub fn forget_before(&mut self, volume: u32) {
         self.unsaved = self.unsaved.split_off(&volume);
     }
 }
 
-/// The entry that begins there in its volume; none if there is no such.
+/// Decodes the entry at `place` from its volume. Returns `None` if there is no valid entry.
 pub fn entry<T: DeserializeOwned>(volume: &[u8], place: Place) -> Option<T> {
     let (entry, _) = postcard::take_from_bytes(volume.get(place.at as usize..)?).ok()?;
     Some(entry)
@@ -146,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn entries_are_found_where_they_were_put_and_the_state_has_hashes_alone() {
+    fn entries_round_trip_and_closed_volumes_are_serialised_as_hashes() {
         let mut history = History::default();
         let places: Vec<Place> = (0..100_u64).map(|n| history.put(&(n, "text"), 50)).collect();
         let closed = history.closed();
@@ -179,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_place_that_is_none_has_no_entry() {
+    fn an_invalid_place_has_no_entry() {
         let mut history = History::default();
         let place = history.put(&7_u64, 50);
         assert_eq!(history.get::<u64>(Place { at: 1, ..place }), None);

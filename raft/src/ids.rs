@@ -1,6 +1,7 @@
-//! The names of things that are replicated, and the hash that gives every key its cell.
-//! Nothing here may ever change its result for a given input: an entity's deduplication state
-//! lives in its cell, so a key that moved would be a key that forgot.
+//! Identifiers of nodes, replicas and cells, and the hash that maps a key to its cell.
+//!
+//! These mappings must never change: an entity's deduplication state is in its cell, and would be lost if its key
+//! moved.
 
 use std::fmt;
 
@@ -18,8 +19,8 @@ impl fmt::Display for NodeId {
     }
 }
 
-/// A voter: a node and its incarnation in one group. A replica that lost anything it had
-/// acknowledged comes back under the next incarnation and never votes under the old one.
+/// A replica's Raft id: its node and its incarnation in one group. A replica that has lost acknowledged data rejoins
+/// under a higher incarnation and never votes under the old one.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct RaftId(u64);
@@ -74,14 +75,14 @@ impl fmt::Display for CellId {
     }
 }
 
-/// How many cells the cluster was founded with: a power of two, fixed for its life.
+/// The number of cells in the cluster: a power of two, fixed at founding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Cells(u16);
 
 impl Cells {
     /// # Errors
-    /// Says so when `n` is not a power of two between 1 and 1024.
+    /// Fails unless `n` is a power of two between 1 and 1024.
     pub fn new(n: u16) -> Result<Self, String> {
         if n.is_power_of_two() && n <= 1024 {
             Ok(Self(n))
@@ -127,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn only_powers_of_two_are_cells() {
+    fn the_cell_count_must_be_a_power_of_two() {
         for n in [0, 3, 12, 1025, 2048] {
             assert!(Cells::new(n).is_err(), "{n}");
         }

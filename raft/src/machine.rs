@@ -1,6 +1,7 @@
-//! What a cell replicates: a pure, deterministic state machine.
-//! An implementation has no clock, no I/O, no randomness and no hash-order dependence: time comes in
-//! with the command, everything else comes out as data.
+//! The deterministic state machine that a cell replicates.
+//!
+//! An implementation must not depend on clocks, I/O, randomness or hash order. Time arrives with each command, and all
+//! output is returned as data.
 
 use std::{collections::BTreeSet, fmt::Debug};
 
@@ -11,34 +12,33 @@ use crate::{history::History, ids::CellId, mistake};
 /// Milliseconds since the Unix epoch, as agreed in the cell's log: never decreases within a cell.
 pub type Stamp = u64;
 
-/// A pure machine, replicated by one Raft group.
+/// A deterministic state machine, replicated by one Raft group.
 ///
-/// The calls, and who makes them: [`apply`](Machine::apply) for a command someone proposed and
-/// [`receive`](Machine::receive) for a message from another cell, both from the log;
-/// [`fire`](Machine::fire) just before either, for deadlines that have come;
-/// [`snapshot`](Machine::snapshot) and [`restore`](Machine::restore) around restarts.
+/// For each committed entry, the replica calls [`apply`](Machine::apply) for commands and [`receive`](Machine::receive)
+/// for messages from other cells. Before either, it calls [`fire`](Machine::fire) if a deadline is due.
+/// [`snapshot`](Machine::snapshot) and [`restore`](Machine::restore) save and load the state.
 pub trait Machine: Sized + Send + 'static {
     type Command: Serialize + DeserializeOwned + Debug + Send + 'static;
-    /// The answer to a command, given to whoever proposed it.
+    /// The result of a command, returned to its proposer.
     type Verdict: Debug + Send + 'static;
-    /// What travels to another cell.
+    /// A message to another cell.
     type Message: Serialize + DeserializeOwned + Debug + Send + 'static;
-    /// What others may want to know (feeds, waiting clients): plain data, the same on every replica.
+    /// An event for subscribers, such as feeds and waiting clients. Every replica emits the same effects.
     type Effect: Debug + Send + Sync + 'static;
-    /// A cheap copy of the state that applies no longer touch; serialised while applies go on.
+    /// A cheap immutable copy of the state, which is serialised while later entries are applied.
     type Frozen: Send + Sync + 'static;
 
     fn apply(&mut self, stamp: Stamp, command: Self::Command, out: &mut Out<Self>) -> Self::Verdict;
 
-    /// Takes in a message, whatever the business says of it: a refusal is a message back or an
-    /// effect, so that the stream between two cells cannot be blocked.
+    /// Handles a message from another cell. This cannot fail, so no business rule can block a stream. Express a refusal
+    /// as a reply or an effect.
     fn receive(&mut self, stamp: Stamp, from: CellId, message: Self::Message, out: &mut Out<Self>);
 
-    /// These come next, [`LOOK_AHEAD`] at most, and may not come after all: the machine can have the memory fetched
-    /// that they will need. Nothing that it does may depend on this.
+    /// Announces up to [`LOOK_AHEAD`] upcoming inputs, so that the machine can prefetch memory. This is only a hint:
+    /// the inputs may never arrive, and behaviour must not depend on it.
     fn look_ahead<'a>(&self, _coming: impl Iterator<Item = Coming<'a, Self::Command, Self::Message>>) {}
 
-    /// The earliest deadline in the state, if any. Whoever leads proposes a tick when it is due.
+    /// The earliest deadline in the state, if any. The leader proposes a tick when it is due.
     fn next_deadline(&self) -> Option<Stamp>;
 
     /// Fires every deadline ≤ `stamp`, in key order.
@@ -47,18 +47,20 @@ pub trait Machine: Sized + Send + 'static {
     /// A copy-on-write view: cheap to take, independent of later applies.
     fn freeze(&self) -> Self::Frozen;
 
-    /// A frozen view as bytes, in chunks of bounded size. Each is made when it is asked for, so that
-    /// whoever takes them can let others run in between.
+    /// Serialises a frozen view in chunks of bounded size. They are produced lazily, so that the caller can yield
+    /// between them.
     fn snapshot(frozen: &Self::Frozen) -> Chunks<'_>;
 
+    /// Builds a machine from the concatenated chunks of a snapshot.
+    ///
     /// # Errors
-    /// A sentence when the bytes (the chunks of one snapshot, joined) are not a snapshot.
+    /// Returns a message if the bytes are not a valid snapshot.
     fn restore(&self, bytes: &[u8]) -> Result<Self, String>;
 
     /// A hash of the whole state: equal on replicas with the same applied log id (invariant I7).
     fn digest(&self) -> [u8; 32];
 
-    /// What the machine will never change again, if it keeps that apart.
+    /// The machine's append-only history, if it has one.
     fn history(&self) -> Option<&History> {
         None
     }
@@ -67,27 +69,27 @@ pub trait Machine: Sized + Send + 'static {
         None
     }
 
-    /// The same as it was when the state was frozen.
+    /// The history of a frozen view.
     fn frozen_history(_frozen: &Self::Frozen) -> Option<&History> {
         None
     }
 }
 
-/// So many commands or messages are [announced](Machine::look_ahead) together: enough to keep the memory busy, and what
-/// they need fits in a processor's own cache.
+/// Maximum number of inputs per [`Machine::look_ahead`] call: enough to overlap memory fetches, and few enough that
+/// their data fits in a core's cache.
 pub const LOOK_AHEAD: usize = 32;
 
-/// What a machine is about to be given.
+/// An upcoming input to a machine.
 #[derive(Debug)]
 pub enum Coming<'a, C, M> {
     Command(&'a C),
     Message(&'a M),
 }
 
-/// A snapshot's bytes, piece by piece.
+/// A snapshot's bytes, in chunks.
 pub type Chunks<'a> = Box<dyn Iterator<Item = Vec<u8>> + Send + 'a>;
 
-/// What one apply sends out: messages to other cells and effects to whoever listens.
+/// Collects a machine's output: messages to other cells and effects for subscribers.
 #[derive(Debug)]
 pub struct Out<M: Machine> {
     pub messages: Vec<(CellId, M::Message)>,
@@ -100,17 +102,17 @@ impl<M: Machine> Out<M> {
         Self { messages: Vec::new(), effects: Vec::new(), congested }
     }
 
-    /// Whether the stream to `to` is at its bound: funding is refused, credits still go.
+    /// Whether the stream to `to` has reached its limit. New fundings are then refused, but credits are still sent.
     pub fn congested(&self, to: CellId) -> bool {
         self.congested.contains(&to)
     }
 
-    /// Runs a step of an inner machine that speaks the same.
+    /// Runs a step of a wrapped machine that has the same message and effect types.
     pub fn within<I, R>(&mut self, step: impl FnOnce(&mut Out<I>) -> R) -> R
     where
         I: Machine<Message = M::Message, Effect = M::Effect>,
     {
-        // What was sent before is there to be joined by what is sent now.
+        // The inner machine must see the queued messages, so that it can merge new ones into them.
         let mut inner = Out {
             messages: std::mem::take(&mut self.messages),
             effects: std::mem::take(&mut self.effects),

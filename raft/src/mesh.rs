@@ -1,11 +1,13 @@
-//! Requests, replies and their gathering: many small messages to one peer become one frame.
+//! Request-reply messaging between nodes, which coalesces small messages into frames.
 //!
-//! Messages are written into a buffer per peer and class; [`Mesh::flush`], called once per turn of
-//! the node's scheduler, sends each buffer as one frame. So the appends of all groups to a peer
-//! travel together, and all their replies too. Whoever asks hears of it when a request could not be sent; whoever
-//! waits for a reply does not, so replies are kept until the transport has room for them, or the connection
-//! breaks. What must never live here: what a message means
-//! ([`crate::consensus`], [`crate::pump`], [`crate::host`] know), and sockets ([`crate::seam`]).
+//! Messages are buffered per peer and class. The host calls [`Mesh::flush`] once per round to send each buffer as
+//! one frame, so all groups' appends to a peer travel together, as do their replies.
+//!
+//! A request that cannot be sent fails locally. A peer would not notice a dropped reply, so replies are kept until the
+//! transport accepts them or the connection breaks.
+//!
+//! Message bodies are opaque here: [`crate::consensus`], [`crate::host`] and the `outbox` module interpret them.
+//! Sockets are behind [`crate::seam`].
 
 mod frame;
 
@@ -33,12 +35,12 @@ use crate::{
     seldom,
 };
 
-/// A buffer is sent without waiting for the end of the turn when it has grown to so many bytes.
+/// Size in bytes at which a buffer is sent without waiting for the next flush.
 fn full_frame() -> usize {
     limit!(1 << 20, miniature = 256)
 }
 
-/// What has gone through a node's mesh so far.
+/// Traffic counters of a node's mesh.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct MeshStatus {
     pub frames_sent: u64,
@@ -46,20 +48,20 @@ pub struct MeshStatus {
     pub bytes_sent: u64,
     pub frames_received: u64,
     pub messages_received: u64,
-    /// Requests waiting for an answer.
+    /// Requests awaiting a reply.
     pub pending: usize,
-    /// Frames that the transport did not take.
+    /// Frames that the transport rejected.
     pub dropped: u64,
 }
 
-/// A request had no answer, and never will.
+/// Why a request will never get a reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Lost {
-    /// It was not sent: no connection.
+    /// Not sent: there is no connection, or the transport rejected the frame.
     NotConnected,
-    /// It was not sent: too many are under way.
+    /// Not sent: too many requests are in flight.
     Busy,
-    /// It may have arrived: the connection broke.
+    /// The connection broke. The request may have arrived.
     Broken,
 }
 
@@ -77,7 +79,7 @@ impl std::error::Error for Lost {}
 
 type Done = Box<dyn FnOnce(Result<Bytes, Lost>) + Send>;
 
-/// A request under way.
+/// A request in flight, which resolves to its reply.
 pub(crate) struct Call {
     mesh: Arc<Mesh>,
     to: NodeId,
@@ -87,8 +89,8 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    /// Whether the peer has answered something that was sent behind it. Until then the request may still be waiting
-    /// for a link that is full, where another like it would only make the queue longer.
+    /// Whether the peer has replied to a later request of the same class. Until then this request may still be queued
+    /// on a saturated link, where a retry would only lengthen the queue.
     pub fn is_overtaken(&self) -> bool {
         self.mesh.lock().peers.get(&self.to).is_some_and(|peer| peer.answered[self.class as usize] > self.id)
     }
@@ -104,14 +106,14 @@ impl Future for Call {
 
 impl Drop for Call {
     fn drop(&mut self) {
-        // Whoever has heard the answer is no longer known there.
+        // A completed request has already left the pending map.
         if !self.answer.is_terminated() {
             self.mesh.forget(self.to, self.id);
         }
     }
 }
 
-/// What another node asks of this one.
+/// A request from another node.
 #[derive(Debug)]
 pub(crate) struct Incoming {
     pub from: NodeId,
@@ -121,7 +123,8 @@ pub(crate) struct Incoming {
     pub reply: ReplyTo,
 }
 
-/// Where an answer goes: back the way its request came, so that one broken connection tells of the loss of either.
+/// The return address of a request. The reply uses the request's class, so that one disconnect signals the loss of
+/// either.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReplyTo {
     to: NodeId,
@@ -131,8 +134,8 @@ pub(crate) struct ReplyTo {
     id: u64,
 }
 
-/// Bytes that most frames fit in, to ask for memory once.
-const USUAL_FRAME: usize = 512;
+/// Initial buffer capacity in bytes, enough for most frames.
+const TYPICAL_FRAME_BYTES: usize = 512;
 
 #[derive(Default)]
 struct Buffer {
@@ -140,7 +143,7 @@ struct Buffer {
     messages: u64,
     /// Requests in the buffer, to be failed if the transport does not take the frame.
     requests: Vec<u64>,
-    /// Frames of replies that the transport had no room for: they go first.
+    /// Reply frames that the transport rejected. They are retried before new frames.
     kept: VecDeque<Bytes>,
 }
 
@@ -150,12 +153,12 @@ impl Buffer {
     }
 }
 
-/// All by class: clients' calls may wait for a bet delay, and replication must not wait for them.
+/// State for one peer, split by class so that replication never waits for client requests in a bet delay.
 #[derive(Default)]
 struct Peer {
     buffers: [Buffer; Class::ALL.len()],
     pending: [BTreeMap<u64, Done>; Class::ALL.len()],
-    /// The number of the latest request that it has answered, whether or not anybody still waited.
+    /// Highest request id that the peer has replied to, including abandoned requests.
     answered: [u64; Class::ALL.len()],
 }
 
@@ -167,19 +170,19 @@ struct Inner {
 }
 
 impl Inner {
-    /// A reply has come. Who waits for it, if anybody does.
+    /// Records a reply and returns its callback, if the request is still pending.
     fn take_reply(&mut self, from: NodeId, class: Class, header: Header) -> Option<Done> {
         let (peer, class) = (self.peers.get_mut(&from)?, class as usize);
-        // Any higher number is of an earlier life.
+        // A higher id belongs to a request from before this node restarted.
         if header.id <= self.next {
             peer.answered[class] = peer.answered[class].max(header.id);
         }
-        // An older program answers every kind in its usual class.
+        // Older releases reply in the kind's default class, even to a request sent as bulk.
         peer.pending[class].remove(&header.id).or_else(|| peer.pending[Class::Bulk as usize].remove(&header.id))
     }
 }
 
-/// One node's messages to its peers.
+/// A node's endpoint for messages to and from its peers.
 pub(crate) struct Mesh {
     net: Arc<dyn Transport>,
     wake: Arc<Notify>,
@@ -194,11 +197,10 @@ impl fmt::Debug for Mesh {
 }
 
 impl Mesh {
-    /// `wake` is notified when there is something to [`flush`](Self::flush). `life` is a random
-    /// number of this life of the node: a peer's late answer to a request of the life before must
-    /// not be taken for the answer to one of this life.
-    pub fn new(net: Arc<dyn Transport>, wake: Arc<Notify>, max_pending: usize, life: u64) -> Self {
-        let first = if mistake!("mesh.same_numbers_in_every_life") { 0 } else { life >> 1 };
+    /// `wake` is notified when there is something to [`flush`](Self::flush). `boot_nonce` is random for each start of
+    /// the node and sets the first request id, so that a late reply from before a restart matches no new request.
+    pub fn new(net: Arc<dyn Transport>, wake: Arc<Notify>, max_pending: usize, boot_nonce: u64) -> Self {
+        let first = if mistake!("mesh.same_numbers_in_every_life") { 0 } else { boot_nonce >> 1 };
         let inner = Inner { next: first, ..Inner::default() };
         Self { net, wake, max_pending, inner: Mutex::new(inner) }
     }
@@ -211,8 +213,8 @@ impl Mesh {
         self.net.connected(to)
     }
 
-    /// Asks `to`; `done` is called exactly once, perhaps at once. Returns a number to
-    /// [`forget`](Self::forget) the request by.
+    /// Sends a request and returns its id, for [`forget`](Self::forget). `done` is called exactly once, possibly before
+    /// this returns.
     pub fn request(
         &self,
         to: NodeId,
@@ -258,19 +260,19 @@ impl Mesh {
         id
     }
 
-    /// Gives up waiting for an answer: `done` is dropped without being called.
+    /// Abandons a request. Its `done` is dropped without being called.
     pub fn forget(&self, to: NodeId, id: u64) {
         let find = |peer: &mut Peer| peer.pending.iter_mut().find_map(|pending| pending.remove(&id));
         let done = self.lock().peers.get_mut(&to).and_then(find);
         drop(done);
     }
 
-    /// Asks `to` and waits. Dropping what is returned gives up.
+    /// Sends a request and returns a future of the reply. Dropping the future abandons the request.
     pub fn call(self: &Arc<Self>, to: NodeId, kind: Kind, group: u16, write: impl FnOnce(&mut Vec<u8>)) -> Call {
         self.call_as(kind.class(), to, kind, group, write)
     }
 
-    /// The same, in the usual class of its kind or as bulk.
+    /// Like [`call`](Self::call), in `class`, which must be the kind's default class or [`Class::Bulk`].
     pub fn call_as(
         self: &Arc<Self>,
         class: Class,
@@ -287,8 +289,8 @@ impl Mesh {
         Call { mesh: self.clone(), to, class, id, answer }
     }
 
-    /// Answers a request. An answer that is larger than any frame may be goes without its body: otherwise whoever has
-    /// asked would wait for it in vain.
+    /// Replies to a request. A reply that exceeds the maximum frame size is sent with an empty body, so that the
+    /// requester is not left waiting.
     pub fn reply(&self, to: ReplyTo, write: impl FnOnce(&mut Vec<u8>)) {
         let mut guard = self.lock();
         let inner = &mut *guard;
@@ -311,7 +313,7 @@ impl Mesh {
         fail(failed, Lost::NotConnected);
     }
 
-    /// Sends what has gathered, one frame per peer and class.
+    /// Sends the buffered messages, one frame per peer and class.
     pub fn flush(&self) {
         let mut failed = Vec::new();
         {
@@ -328,7 +330,7 @@ impl Mesh {
         fail(failed, Lost::NotConnected);
     }
 
-    /// Takes a frame apart: answers go to whoever waits, the rest to `sink`, in order.
+    /// Dispatches a frame's messages in order: replies to their callbacks, and requests to `sink`.
     pub fn receive(&self, from: NodeId, class: Class, frame: Bytes, mut sink: impl FnMut(Incoming)) {
         self.lock().stats.frames_received += 1;
         let mut count = 0;
@@ -347,7 +349,7 @@ impl Mesh {
         self.lock().stats.messages_received += count;
     }
 
-    /// The connection to `peer` for these classes is gone: nobody waits for answers on it any longer.
+    /// Handles a lost connection: clears the buffers of these classes and fails their pending requests.
     pub fn disconnected(&self, peer: NodeId, classes: &[Class]) {
         let mut gone = Vec::new();
         if let Some(peer) = self.lock().peers.get_mut(&peer) {
@@ -366,17 +368,17 @@ impl Mesh {
     }
 }
 
-/// Writes a message; true if the buffer should go out now.
+/// Buffers a message. Returns `true` if the buffer should be sent now.
 fn append(buffer: &mut Buffer, header: Header, write: impl FnOnce(&mut Vec<u8>)) -> bool {
     if buffer.bytes.is_empty() {
-        buffer.bytes.reserve(USUAL_FRAME);
+        buffer.bytes.reserve(TYPICAL_FRAME_BYTES);
     }
     header.write(&mut buffer.bytes, write);
     buffer.messages += 1;
     buffer.bytes.len() >= full_frame()
 }
 
-/// Sends a buffer; the requests that were lost with it.
+/// Sends a buffer, and returns the callbacks of requests that could not be sent.
 fn send(net: &dyn Transport, to: NodeId, class: Class, peer: &mut Peer, stats: &mut MeshStatus) -> Vec<Done> {
     let buffer = &mut peer.buffers[class as usize];
     let mut push = |frame: Bytes, messages: u64| {
@@ -399,8 +401,8 @@ fn send(net: &dyn Transport, to: NodeId, class: Class, peer: &mut Peer, stats: &
     }
     let bytes = Bytes::from(mem::take(&mut buffer.bytes));
     let messages = mem::take(&mut buffer.messages);
-    let has_turn = !bytes.is_empty() && buffer.kept.is_empty();
-    if has_turn && push(bytes.clone(), messages) {
+    let can_send = !bytes.is_empty() && buffer.kept.is_empty();
+    if can_send && push(bytes.clone(), messages) {
         buffer.requests.clear();
         return Vec::new();
     }
@@ -415,7 +417,8 @@ fn send(net: &dyn Transport, to: NodeId, class: Class, peer: &mut Peer, stats: &
     requests.iter().filter_map(|id| peer.pending[class as usize].remove(id)).collect()
 }
 
-/// The replies in a frame, in frames that the transport may take, none much fuller than a buffer gets.
+/// Extracts a frame's replies and repacks them into frames within `largest` and [`full_frame`] bytes. A larger reply
+/// gets its own frame.
 fn replies_of(frame: Bytes, largest: usize) -> Vec<Bytes> {
     let mut frames: Vec<Vec<u8>> = Vec::new();
     for (header, body) in Messages::of(frame).filter(|(header, _)| header.reply) {

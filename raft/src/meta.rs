@@ -1,8 +1,7 @@
-//! The meta cell's machine: members, placement, and small records (keys, roles, settings), each
-//! change of which is a command in a log. Pure, like every machine.
+//! The meta cell's state machine: members, placement, and small records such as keys, roles and settings.
 //!
-//! [`WithMeta`] lets one host carry the meta cell beside the cells of any machine. What never lives
-//! here: money, and anything that changes with every bet.
+//! [`WithMeta`] lets one host run the meta cell alongside the cells of any machine. Money, and any state that changes
+//! with each bet, belongs in those cells.
 
 use std::{collections::BTreeMap, iter};
 
@@ -17,10 +16,10 @@ use crate::{
     mistake, plain,
 };
 
-/// What the cluster was founded with; the first entry of the meta cell.
+/// The cluster's initial configuration, which is the meta cell's first command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Founding {
-    /// Random, in every node's certificate and data directory.
+    /// The random cluster id, also stored in each node's certificate and data directory.
     pub cluster: String,
     pub cells: Cells,
     pub members: BTreeMap<NodeId, Member>,
@@ -28,12 +27,12 @@ pub struct Founding {
     pub placement: BTreeMap<CellId, Vec<NodeId>>,
 }
 
-/// A node as the cluster knows it.
+/// A node's membership record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// Rises each time the node comes back without what it had acknowledged.
+    /// Increases each time the node rejoins after losing acknowledged data.
     pub incarnation: u32,
-    /// Where replicas should be spread over, such as a rack or a datacentre.
+    /// The node's failure domain, such as a rack or a datacentre.
     pub zone: String,
     /// Share of the cells, relative to the others; 0 drains the node.
     pub weight: u32,
@@ -48,11 +47,11 @@ pub struct Record {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MetaCommand {
-    /// Takes effect once; the same founding again is fine, another one is refused.
+    /// Founds the cluster. Repeating the same founding succeeds, and a different one is refused.
     Found(Founding),
     SetMember(NodeId, Member),
     SetPlacement(CellId, Vec<NodeId>),
-    /// Writes a record if its version is `expect` (0: must not exist; `None`: whatever it is).
+    /// Writes a record if its version equals `expect`. 0 requires that it does not exist, and `None` skips the check.
     Put {
         space: String,
         key: Vec<u8>,
@@ -67,11 +66,11 @@ pub enum MetaCommand {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MetaVerdict {
-    /// The record's version now, or the number of changes so far.
+    /// The record's new version (0 after a removal). For other commands, the number of changes so far.
     Done(u64),
-    /// The record's version is this, not what was expected.
+    /// The version check failed. Holds the record's current version.
     Conflict(u64),
-    /// A sentence: the command makes no sense here.
+    /// The command is invalid in this state, for the given reason.
     Refused(String),
 }
 
@@ -82,7 +81,7 @@ pub struct Meta {
     records: BTreeMap<Name, Record>,
 }
 
-/// A record's space and key. One is made for each request that shows a token: a hash fits without an allocation.
+/// A record's space and key. Every token lookup builds one, so a 32-byte hash is stored inline.
 type Name = (SmolStr, SmallVec<[u8; 32]>);
 
 fn name(space: &str, key: &[u8]) -> Name {
@@ -98,7 +97,7 @@ impl Meta {
         self.records.get(&name(space, key))
     }
 
-    /// How many records there are, in all spaces.
+    /// Number of records in all spaces.
     pub fn count(&self) -> u64 {
         self.records.len() as u64
     }
@@ -114,8 +113,8 @@ impl Meta {
     fn apply(&mut self, command: MetaCommand) -> MetaVerdict {
         let verdict = match command {
             MetaCommand::Found(founding) => match &self.founding {
-                Some(there) if *there != founding && !mistake!("meta.founded_twice") => {
-                    return MetaVerdict::Refused(format!("the cluster {} was founded already", there.cluster));
+                Some(current) if *current != founding && !mistake!("meta.founded_twice") => {
+                    return MetaVerdict::Refused(format!("the cluster {} was founded already", current.cluster));
                 }
                 Some(_) => return MetaVerdict::Done(self.changes),
                 None => {
@@ -138,11 +137,11 @@ impl Meta {
                 MetaVerdict::Done(self.changes + 1)
             }
             MetaCommand::Put { space, key, value, expect } => {
-                let there = self.record(&space, &key).map_or(0, |r| r.version);
-                if expect.is_some_and(|expected| expected != there) && !mistake!("meta.written_over") {
-                    return MetaVerdict::Conflict(there);
+                let current = self.record(&space, &key).map_or(0, |r| r.version);
+                if expect.is_some_and(|expected| expected != current) && !mistake!("meta.written_over") {
+                    return MetaVerdict::Conflict(current);
                 }
-                let version = if there > 0 && mistake!("meta.version_stays") { there } else { there + 1 };
+                let version = if current > 0 && mistake!("meta.version_stays") { current } else { current + 1 };
                 self.records.insert(name(&space, &key), Record { version, value });
                 MetaVerdict::Done(version)
             }
@@ -156,7 +155,7 @@ impl Meta {
     }
 }
 
-/// The machine of a host that carries the meta cell and the cells of `M`.
+/// The machine of a host that runs both the meta cell and cells of `M`.
 #[derive(Debug)]
 pub enum WithMeta<M> {
     Meta(Meta),
@@ -177,10 +176,10 @@ pub enum FrozenWithMeta<F> {
 }
 
 impl<M: Machine> WithMeta<M> {
-    /// The machine of a cell.
+    /// The machine of an ordinary cell.
     ///
     /// # Panics
-    /// When this is the meta cell: a wiring mistake.
+    /// Panics if this is the meta cell.
     pub fn cell(&self) -> &M {
         match self {
             WithMeta::Cell(machine) => machine,
@@ -191,7 +190,7 @@ impl<M: Machine> WithMeta<M> {
     /// The meta cell's state.
     ///
     /// # Panics
-    /// When this is an ordinary cell: a wiring mistake.
+    /// Panics if this is an ordinary cell.
     pub fn meta(&self) -> &Meta {
         match self {
             WithMeta::Meta(meta) => meta,
@@ -204,7 +203,7 @@ impl<M: Machine> Machine for WithMeta<M> {
     type Command = MetaOr<MetaCommand, M::Command>;
     type Verdict = MetaOr<MetaVerdict, M::Verdict>;
     type Message = M::Message;
-    /// The meta cell has none: nobody waits for them.
+    /// The meta cell emits no effects.
     type Effect = M::Effect;
     type Frozen = FrozenWithMeta<M::Frozen>;
 

@@ -1,8 +1,7 @@
-//! Which nodes hold which cell: weighted rendezvous hashing with bounded load, as a pure function.
+//! Assigns cells to nodes by weighted rendezvous hashing with bounded load.
 //!
-//! What must never live here: anything that looks at the live cluster. The same members give the
-//! same placement on every node, in every process, for ever; a member that comes or goes moves
-//! little more than its own share.
+//! Placement is a pure function of the members and must never depend on the live cluster, so that every node and every
+//! release computes the same result. Adding or removing a member moves little more than its own share.
 
 use std::collections::BTreeMap;
 
@@ -25,17 +24,17 @@ impl From<NodeId> for Member {
     }
 }
 
-/// Each cell's replicas; the first is the one that should lead.
+/// Each cell's replicas, the preferred leader first.
 pub type Placement = BTreeMap<CellId, Vec<NodeId>>;
 
-/// How far above its fair share of replicas a node may go, in percent, before the next in the
-/// cell's order is taken. Leaders are spread exactly: nobody leads more than its share, rounded up.
+/// Limit on a node's replicas, as a percentage of its fair share. Beyond it, a cell takes its next-ranked node. The
+/// limit for leaders has no slack: it is the fair share, rounded up.
 const REPLICA_SLACK_PERCENT: u64 = 115;
 
-/// Places `cells` on `members`, `replicas` each (or as many as there are members with a weight).
+/// Gives each cell `replicas` nodes, or all members with a non-zero weight if there are fewer.
 ///
-/// Every cell ranks the members by its own hash of each, stretched by the weights (rendezvous
-/// hashing), and takes the best that are not over their bound.
+/// Each cell ranks the members by a weighted hash of cell and node, and takes the best ones that are below their load
+/// limit.
 pub fn place(cells: impl IntoIterator<Item = CellId>, members: &[Member], replicas: usize) -> Placement {
     let cells: Vec<CellId> = cells.into_iter().collect();
     let members: Vec<Member> = members.iter().copied().filter(|m| m.weight > 0).collect();
@@ -53,11 +52,11 @@ pub fn place(cells: impl IntoIterator<Item = CellId>, members: &[Member], replic
     for cell in cells {
         let ranked = rank(cell, &members);
         let mut chosen: Vec<Member> = Vec::with_capacity(replicas);
-        let room = |m: &Member, held: &BTreeMap<NodeId, u64>| {
+        let has_capacity = |m: &Member, held: &BTreeMap<NodeId, u64>| {
             held.get(&m.node).copied().unwrap_or(0) < bound(slots, m.weight, REPLICA_SLACK_PERCENT)
         };
-        chosen.extend(ranked.iter().filter(|m| room(m, &held)).take(replicas));
-        // With few members the bounds can leave too few: then the cell's own order decides.
+        chosen.extend(ranked.iter().filter(|m| has_capacity(m, &held)).take(replicas));
+        // In a small cluster the limits can leave too few candidates. Fill up in rank order.
         for m in &ranked {
             if chosen.len() < replicas && !chosen.contains(m) {
                 chosen.push(*m);
@@ -65,7 +64,7 @@ pub fn place(cells: impl IntoIterator<Item = CellId>, members: &[Member], replic
         }
         let count = placement.len() as u64 + 1;
         let leads = |m: &Member| led.get(&m.node).copied().unwrap_or(0);
-        // A leader is the best ranked that leads no more than its share of the cells so far.
+        // Prefer as leader the best-ranked replica that is below its share of the cells placed so far.
         let first = chosen.iter().position(|m| leads(m) < bound(count, m.weight, 100)).unwrap_or(0);
         chosen[..=first].rotate_right(1);
         *led.entry(chosen[0].node).or_default() += 1;
@@ -84,8 +83,8 @@ fn rank(cell: CellId, members: &[Member]) -> Vec<Member> {
     ranked.into_iter().map(|(_, m)| m).collect()
 }
 
-/// Lower is better: an exponential variate with the weight as its rate, in integers, so that every
-/// machine computes the same (−ln(hash) ∕ weight, by way of log2 in fixed point).
+/// The rendezvous score −log2(hash) / weight, an exponential variate. Lower is better. Fixed-point arithmetic makes it
+/// identical on every platform.
 fn score(cell: CellId, member: Member) -> u64 {
     let mut key = [0u8; 4];
     key[..2].copy_from_slice(&cell.0.to_le_bytes());
@@ -157,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_comes_or_goes_moves_little() {
+    fn adding_a_node_moves_few_replicas() {
         let before = place(cells(256), &nodes(8), 3);
         let after = place(cells(256), &nodes(9), 3);
         let kept: usize = before.iter().map(|(c, old)| old.iter().filter(|n| after[c].contains(n)).count()).sum();
@@ -186,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn placement_is_the_same_for_ever() {
+    fn leaders_match_the_golden_placement() {
         let placement = place(cells(4), &nodes(3), 3);
         let leaders: Vec<u16> = placement.values().map(|r| r[0].0).collect();
         assert_eq!(leaders, GOLDEN, "golden: changing this moves every cell of every cluster");
@@ -194,9 +193,9 @@ mod tests {
 
     const GOLDEN: [u16; 4] = [3, 1, 2, 2];
 
-    /// Where not every node holds every cell, the bounds decide too.
+    /// The load limits affect the result only when there are more nodes than replicas.
     #[test]
-    fn so_is_who_holds_what_in_larger_clusters() {
+    fn replicas_match_the_golden_placement_in_larger_clusters() {
         let replicas = |node_count| {
             let placement = place(cells(16), &nodes(node_count), 3);
             let nodes = placement.values().map(|r| r.iter().map(|node| node.0.to_string()).collect::<String>());
@@ -205,7 +204,7 @@ mod tests {
         assert_eq!([5, 6, 7].map(replicas), LARGER, "golden, as above");
     }
 
-    /// Which nodes hold each of 16 cells, of five, six and seven nodes.
+    /// The replicas of 16 cells in clusters of five, six and seven nodes.
     const LARGER: [&str; 3] = [
         "432 512 243 152 412 143 213 542 312 325 524 125 425 351 154 345",
         "463 512 642 265 142 341 621 542 123 362 254 612 465 561 156 345",
@@ -213,7 +212,7 @@ mod tests {
     ];
 
     #[test]
-    fn the_logarithm_is_one() {
+    fn the_fixed_point_logarithm_is_accurate() {
         assert_eq!(minus_log2(1 << 63) >> 40, 1);
         assert_eq!(minus_log2(1) >> 40, 64);
         let third = minus_log2(u64::MAX / 3) as f64 / (1u64 << 40) as f64;

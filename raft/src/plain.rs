@@ -1,22 +1,23 @@
-//! Plain data as it stands in logs and on wires: postcard, read to its last byte. What is left over is not
-//! ignored: it is what a newer program has added, and whoever left it out would do something else with the
-//! same bytes.
+//! Strict postcard encoding for logs and the wire.
+//!
+//! Trailing bytes are an error. They may be fields added by a newer release, and a replica that ignored them would
+//! diverge.
 
 use postcard::ser_flavors::Flavor;
 use serde::{Deserialize, Serialize};
 
-/// Writes a value behind what is in `bytes`.
+/// Appends the encoded value to `bytes`.
 ///
 /// # Panics
-/// When the value is no plain data: a map in it that does not know its length.
+/// Panics if postcard cannot encode the value, for example a map of unknown length.
 pub fn write<T: Serialize + ?Sized>(value: &T, bytes: Vec<u8>) -> Vec<u8> {
-    postcard::serialize_with_flavor(value, Behind(bytes)).expect("a value is plain data")
+    postcard::serialize_with_flavor(value, Append(bytes)).expect("a value is plain data")
 }
 
-/// Postcard's own way to write behind something goes byte by byte.
-struct Behind(Vec<u8>);
+/// Appends whole slices, where postcard's own appending flavour copies byte by byte.
+struct Append(Vec<u8>);
 
-impl Flavor for Behind {
+impl Flavor for Append {
     type Output = Vec<u8>;
 
     #[inline]
@@ -27,7 +28,7 @@ impl Flavor for Behind {
 
     #[inline]
     fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
-        // Most are numbers, and most numbers are small: a copy whose length is known is no call.
+        // Most slices are short varints, and a fixed-length copy avoids a call to `memcpy`.
         match *bytes {
             [a] => self.0.push(a),
             [a, b] => self.0.extend_from_slice(&[a, b]),
@@ -43,8 +44,10 @@ impl Flavor for Behind {
     }
 }
 
+/// Decodes one value.
+///
 /// # Errors
-/// A sentence, when the bytes are not one value, and no more.
+/// Returns a message if the bytes are malformed or any are left over.
 pub fn read<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, String> {
     match postcard::take_from_bytes(bytes) {
         Ok((value, [])) => Ok(value),
@@ -64,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_over_is_not_ignored() {
+    fn trailing_bytes_are_an_error() {
         let bytes = postcard::to_stdvec(&(7_u64, 300_u64)).unwrap();
         assert_eq!(read::<(u64, u64)>(&bytes), Ok((7, 300)));
         assert_eq!(read::<u64>(&bytes), Err("it has 2 bytes too many".into()));

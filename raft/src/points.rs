@@ -1,18 +1,23 @@
-//! Points in the code where a simulation looks in, or lends a hand: known mistakes that it switches
-//! on one at a time ([`mistake!`](crate::mistake)), things that happen seldom and that it makes
-//! happen often ([`seldom!`](crate::seldom)), limits that it would never come up to and so makes small
-//! ([`limit!`](crate::limit)), marks that say a place was reached
-//! ([`reached!`](crate::reached)), every timer that goes off ([`crate::timer`]), and every entry as it is
-//! applied ([`Witness`]). Some mistakes need what pure code must not have:
-//! [`wall_clock!`](crate::wall_clock) and [`node_random!`](crate::node_random).
+//! Instrumentation points for the simulator.
 //!
-//! All of it is there only with the feature `simulation`, which only the simulator's crate asks for:
-//! without it the macros are `false`, the real limit or nothing, and no name of a point is in the binary.
-//! A test builds the node alone and looks.
+//! Production code uses these to mark legal behaviour:
+//!
+//! - [`seldom!`](crate::seldom) lets the simulator force a rare path.
+//! - [`limit!`](crate::limit) shrinks a limit that a simulation would otherwise never reach.
+//! - [`reached!`](crate::reached) is a coverage mark.
+//! - [`kept!`](crate::kept), [`taken_in!`](crate::taken_in), [`crate::timer`] and [`Witness`] report log writes,
+//!   admitted requests, timers and applied entries.
+//!
+//! Only the overlay in `sim/mutants/` uses [`mistake!`](crate::mistake), [`wall_clock!`](crate::wall_clock) and
+//! [`node_random!`](crate::node_random). It patches deliberate bugs into a copy of the sources, and the simulator
+//! enables one at a time.
+//!
+//! The points are active only with the `simulation` feature, which only the simulator enables. Without it the macros
+//! expand to a constant or to nothing, and a test checks that the node's binary contains no point's name.
 
 use crate::ids::RaftId;
 
-/// Whether the known mistake of this name is to be made here. Never in a node that is built alone.
+/// Whether the named mutant is enabled. For the overlay only. Always `false` outside the simulator.
 #[cfg(not(feature = "simulation"))]
 #[macro_export]
 macro_rules! mistake {
@@ -21,7 +26,7 @@ macro_rules! mistake {
     };
 }
 
-/// Whether something that happens seldom is to happen now. Never in a node that is built alone.
+/// Whether to take a rare but legal path now. Always `false` outside the simulator.
 #[cfg(not(feature = "simulation"))]
 #[macro_export]
 macro_rules! seldom {
@@ -30,8 +35,8 @@ macro_rules! seldom {
     };
 }
 
-/// How much is taken at once, or kept: the real limit, or the small one in a simulation in miniature. Which it is, is
-/// the same on all nodes and from beginning to end, so pure code may ask, too.
+/// Evaluates to the real limit, or to the small one in a miniature simulation. The choice is the same on all nodes for
+/// the whole run, so state machines may use it.
 #[cfg(not(feature = "simulation"))]
 #[macro_export]
 macro_rules! limit {
@@ -40,8 +45,7 @@ macro_rules! limit {
     };
 }
 
-/// Says that a place was reached that a simulation must reach; with a condition, only where it holds
-/// (a node that is built alone does not look at it).
+/// Records a coverage mark, if the optional condition holds. Outside the simulator the condition is not evaluated.
 #[cfg(not(feature = "simulation"))]
 #[macro_export]
 macro_rules! reached {
@@ -53,7 +57,7 @@ macro_rules! reached {
     };
 }
 
-/// What a wall clock says on this node, in milliseconds: for mistakes only.
+/// This node's wall clock in milliseconds. For the overlay only.
 #[cfg(not(feature = "simulation"))]
 #[macro_export]
 macro_rules! wall_clock {
@@ -62,7 +66,7 @@ macro_rules! wall_clock {
     };
 }
 
-/// A number that is another one on every node, as the order of a hash map is: for mistakes only.
+/// A number that differs between nodes, as hash-map order does. For the overlay only.
 #[cfg(not(feature = "simulation"))]
 #[macro_export]
 macro_rules! node_random {
@@ -108,8 +112,8 @@ macro_rules! reached {
     };
 }
 
-/// Says what a replica's log has acknowledged, or found (see [`Kept`](crate::points::Kept)); a node that
-/// is built alone does not look at it.
+/// Reports what a replica's log has acknowledged or recovered (see [`Kept`](crate::points::Kept)). Outside the
+/// simulator the arguments are not evaluated.
 #[cfg(not(feature = "simulation"))]
 #[macro_export]
 macro_rules! kept {
@@ -128,7 +132,7 @@ macro_rules! kept {
     };
 }
 
-/// Says that a leader has taken in the request with this number, of which no log knows yet.
+/// Reports that a leader has admitted the request with this number, before it reaches any log.
 #[cfg(not(feature = "simulation"))]
 #[macro_export]
 macro_rules! taken_in {
@@ -162,7 +166,7 @@ macro_rules! node_random {
 /// Term and index of an entry.
 pub type EntryId = (u64, u64);
 
-/// A vote. That of a leader who has won is `elected`, and replaces whatever a replica had given in that term.
+/// A Raft vote. The vote of an election's winner is `elected`, and supersedes any other vote in that term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Vote {
     pub term: u64,
@@ -170,20 +174,19 @@ pub struct Vote {
     pub elected: bool,
 }
 
-/// What a replica's log has said to consensus, and so perhaps to others: it is on the disk.
+/// State that a replica's log has reported to Raft as durable, and that peers may therefore rely on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kept {
     Vote(Vote),
-    /// All entries through this one; None if it was cut off again before it was on the disk.
+    /// Entries are durable up to `through`. `None` if they were truncated before the write completed.
     Entries {
         through: Option<EntryId>,
     },
-    /// No entry behind this one need be there any more.
+    /// Entries above `after` may be discarded.
     Truncated {
         after: Option<u64>,
     },
-    /// What the log has when it is opened: the vote, the last entry (or the last that was purged), and
-    /// up to where it is purged.
+    /// The state recovered at start-up: the vote, the last entry (or the last purged one) and the purge point.
     Opened {
         vote: Option<Vote>,
         last: Option<EntryId>,
@@ -211,16 +214,16 @@ mod simulated {
     use super::Kept;
     use crate::ids::{CellId, RaftId};
 
-    /// An entry that a replica applies, before and right after.
+    /// An entry as reported to the hooks just before and just after a replica applies it.
     #[derive(Clone, Copy)]
     pub struct Witness<'a> {
         pub replica: RaftId,
         pub cell: CellId,
         pub term: u64,
         pub index: u64,
-        /// The [`Batch`](crate::replica::Batch) as postcard; None for entries of consensus itself.
+        /// The postcard-encoded [`Batch`](crate::replica::Batch). `None` for Raft's own entries.
         pub batch: Option<&'a [u8]>,
-        /// The [`Applied`](crate::replica::Applied) of the machine at hand, if there was a batch and it is through.
+        /// The [`Applied`](crate::replica::Applied) result, once a batch has been applied.
         pub applied: Option<&'a dyn Any>,
     }
 
@@ -230,15 +233,15 @@ mod simulated {
         }
     }
 
-    /// What a simulation attaches to its thread.
+    /// Callbacks that a simulation attaches to its thread.
     pub trait Hooks {
-        /// The known mistake that is to be made, for as long as they are attached.
+        /// The enabled mutant. Must not change while the hooks are attached.
         fn mistake(&self) -> Option<&str>;
-        /// Whether [limits](crate::limit) are small, likewise.
+        /// Whether [limits](crate::limit) are miniature. Must not change while the hooks are attached.
         fn is_miniature(&self) -> bool;
         fn seldom(&self, name: &'static str) -> bool;
         fn reached(&self, name: &'static str);
-        /// Whether an assertion is to fail in the entry that this replica applies now, as when its memory is bad.
+        /// Whether to fail an assertion in the entry that this replica is applying, as faulty memory would.
         fn halts(&self, _replica: (CellId, RaftId)) -> bool {
             false
         }
@@ -247,14 +250,14 @@ mod simulated {
         fn kept(&self, replica: (CellId, RaftId), kept: Kept);
         /// See [`taken_in!`](crate::taken_in).
         fn taken_in(&self, _request: u64) {}
-        /// Somebody waits for a timer that is due then.
+        /// A task is waiting for a timer that expires at `until`.
         fn waits(&self, until: Instant);
-        /// A timer went off; where in the code it was set.
+        /// A timer fired. `set` is the source location that created it.
         fn timer(&self, set: &'static Location<'static>);
-        /// What a wall clock would say on the node that is being run: only mistakes ask.
+        /// The wall clock of the running node. Used only by mutants.
         fn now_ms(&self) -> u64;
-        /// A number that differs between the nodes: only mistakes ask. Whoever runs the same on all
-        /// nodes at different times need not say more than this.
+        /// A number that differs between nodes. Used only by mutants. The default suffices if nodes apply the same
+        /// entry at different times.
         fn node_random(&self) -> u64 {
             self.now_ms()
         }
@@ -262,35 +265,35 @@ mod simulated {
 
     thread_local! {
         static HOOKS: RefCell<Option<Rc<dyn Hooks>>> = const { RefCell::new(None) };
-        /// Whether any mistake is to be made. The code asks at every step, and most runs have none.
-        static MISTAKEN: Cell<bool> = const { Cell::new(false) };
+        /// Whether any mutant is enabled. Cached because it is checked on hot paths and is usually false.
+        static HAS_MUTANT: Cell<bool> = const { Cell::new(false) };
         static MINIATURE: Cell<bool> = const { Cell::new(false) };
     }
 
     pub fn attach(hooks: Rc<dyn Hooks>) {
-        MISTAKEN.set(hooks.mistake().is_some());
+        HAS_MUTANT.set(hooks.mistake().is_some());
         MINIATURE.set(hooks.is_miniature());
         HOOKS.set(Some(hooks));
     }
 
     pub fn detach() {
-        MISTAKEN.set(false);
+        HAS_MUTANT.set(false);
         MINIATURE.set(false);
         HOOKS.set(None);
     }
 
     fn hooks() -> Option<Rc<dyn Hooks>> {
-        // Whatever is dropped while the thread ends reaches nothing.
+        // Destructors may call this during thread exit, after the hooks are gone.
         HOOKS.try_with(|hooks| hooks.borrow().clone()).ok().flatten()
     }
 
     #[inline]
     pub fn mistake(name: &'static str) -> bool {
-        MISTAKEN.get() && is_the_mistake(name)
+        HAS_MUTANT.get() && is_enabled(name)
     }
 
     #[cold]
-    fn is_the_mistake(name: &str) -> bool {
+    fn is_enabled(name: &str) -> bool {
         hooks().is_some_and(|hooks| hooks.mistake() == Some(name))
     }
 

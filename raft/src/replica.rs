@@ -1,11 +1,13 @@
-//! A machine with its streams to other cells: pure, and small enough to read in one sitting.
+//! Wraps a state machine with ordered, exactly-once message streams to other cells.
 //!
-//! What must hold here (invariants I3 and half of I4): messages from one cell to another carry
-//! dense sequence numbers; the receiver takes in exactly `watermark + 1` and nothing else; the
-//! sender forgets a message only when its receiver's *committed* watermark says so. Sender and
-//! receiver keep a rolling hash, so that two histories that differ are found at the first message.
+//! The protocol upholds invariant I3 and part of I4 (`docs/architecture.md`, section 3):
 //!
-//! No I/O, no clock, no randomness: [`crate::host`] feeds it from the log.
+//! - Messages from one cell to another are numbered without gaps.
+//! - The receiver applies only message `watermark + 1`.
+//! - The sender keeps a message until the receiver's *committed* watermark covers it.
+//! - Both ends keep a rolling hash, which exposes diverging histories at the next message.
+//!
+//! There is no I/O, clock or randomness here: [`crate::host`] feeds the replica from the log.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -20,29 +22,29 @@ use crate::{
     mistake, plain, reached,
 };
 
-/// Unacknowledged messages to one cell above which [`Out::congested`] names it: new funding is
-/// refused then, while credits and collections still go out (architecture, section 2.6).
+/// Number of unacknowledged messages to one cell at which [`Out::congested`] reports it. New fundings are then refused,
+/// while credits and collections are still sent (`docs/architecture.md`, section 2).
 pub const CONGESTED_AT: usize = 8_192;
-/// Bytes of most messages between cells.
-const USUAL_MESSAGE: usize = 128;
-/// An outbox asks for so many bytes at a time.
-const OUTBOX_ROOM: usize = 16 * USUAL_MESSAGE;
-/// Effects of most commands and messages, to ask for memory once.
-const USUAL_EFFECTS: usize = 2;
+/// Size in bytes that most messages between cells fit in.
+const TYPICAL_MESSAGE_BYTES: usize = 128;
+/// Bytes that an outbox allocates at a time.
+const OUTBOX_BUFFER_BYTES: usize = 16 * TYPICAL_MESSAGE_BYTES;
+/// Expected effects per command or message, for preallocation.
+const TYPICAL_EFFECTS: usize = 2;
 
-/// One log entry: everything that had gathered for the cell.
+/// One log entry: the commands, deliveries and acknowledgements that accumulated for the cell.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Batch<C> {
     /// The proposing leader's clock; the cell's stamp is the larger of this and the last one.
     pub stamp: Stamp,
-    /// Who proposed it, so that the proposer finds its waiting clients when it applies.
+    /// Lets the proposer find its waiting clients when it applies the entry.
     pub origin: Origin,
-    /// Watermarks that receivers committed; they ride along, never in an entry of their own.
+    /// Watermarks that receivers have committed, piggybacked on this entry.
     pub acks: Vec<Ack>,
     pub items: Vec<Item<C>>,
 }
 
-/// Identifies a proposal of one life of one node.
+/// Identifies a proposal within one run of one node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Origin {
     pub node: u64,
@@ -53,7 +55,7 @@ pub struct Origin {
 pub enum Item<C> {
     Command(C),
     Deliver(Delivery),
-    /// Nothing but the passing of time: deadlines fire.
+    /// Advances time, so that due deadlines fire.
     Tick,
 }
 
@@ -62,7 +64,7 @@ impl<C> Item<C> {
         if let Item::Command(command) = self { Some(command) } else { None }
     }
 
-    /// How many commands or messages it is.
+    /// Number of commands or messages in this item.
     fn parts(&self) -> usize {
         match self {
             Item::Command(_) => 1,
@@ -72,7 +74,7 @@ impl<C> Item<C> {
     }
 }
 
-/// A run of messages of one stream.
+/// Consecutive messages of one stream.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Delivery {
     pub from: CellId,
@@ -80,27 +82,27 @@ pub struct Delivery {
     pub first: u64,
     /// The sender's rolling hash after the last message.
     pub hash: u64,
-    #[serde(deserialize_with = "in_one_piece")]
+    #[serde(deserialize_with = "deserialize_contiguous")]
     pub messages: Vec<Bytes>,
 }
 
-/// Reads messages so that they share one allocation.
-fn in_one_piece<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Bytes>, D::Error> {
+/// Deserialises the messages into one shared allocation.
+fn deserialize_contiguous<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Bytes>, D::Error> {
     let messages = Vec::<&[u8]>::deserialize(deserializer)?;
     let mut all = Bytes::from(messages.concat());
     Ok(messages.iter().map(|message| all.split_to(message.len())).collect())
 }
 
-/// "I have committed everything from you up to `through`, and then my rolling hash was `hash`."
+/// A receiver's confirmation that it has committed all messages up to `through`, with its rolling hash at that point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ack {
-    /// The cell that received.
+    /// The receiving cell.
     pub by: CellId,
     pub through: u64,
     pub hash: u64,
 }
 
-/// What became of an [`Item`].
+/// The result of applying an [`Item`].
 #[derive(Debug)]
 pub enum Outcome<M: Machine> {
     Verdict(M::Verdict),
@@ -108,18 +110,18 @@ pub enum Outcome<M: Machine> {
     Ticked,
 }
 
-/// The receiver's side of a delivery, accepted or not: the sender goes on from the watermark.
+/// The receiver's reply to a delivery. Whether or not it was accepted, the sender continues from the watermark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
     pub watermark: u64,
     pub hash: u64,
-    /// How many messages of this delivery were new and taken in.
+    /// Number of messages in the delivery that were new and have been applied.
     pub taken: u64,
-    /// The delivery began after `watermark + 1`, or its hash did not fit: nothing was taken.
+    /// Nothing was applied: the delivery began after `watermark + 1`, had the wrong hash or could not be decoded.
     pub refused: bool,
 }
 
-/// Everything one entry did.
+/// The result of applying one entry.
 #[derive(Debug)]
 pub struct Applied<M: Machine> {
     pub origin: Origin,
@@ -131,13 +133,13 @@ pub struct Applied<M: Machine> {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Outbox {
-    /// Number of the last message ever put in.
+    /// Sequence number of the last message queued.
     last: u64,
     hash: u64,
     waiting: VecDeque<Waiting>,
-    /// Empty, and where the next bodies go: those that leave together share their memory.
+    /// Spare capacity for the next bodies, so that consecutive messages share an allocation.
     #[serde(skip)]
-    room: BytesMut,
+    buffer: BytesMut,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -160,11 +162,11 @@ impl Outbox {
     fn push(&mut self, body: &[u8]) {
         self.last += 1;
         self.hash = roll(self.hash, body);
-        if self.room.capacity() < body.len() {
-            self.room = BytesMut::with_capacity(body.len().max(OUTBOX_ROOM));
+        if self.buffer.capacity() < body.len() {
+            self.buffer = BytesMut::with_capacity(body.len().max(OUTBOX_BUFFER_BYTES));
         }
-        self.room.extend_from_slice(body);
-        self.waiting.push_back(Waiting { hash: self.hash, body: self.room.split().freeze() });
+        self.buffer.extend_from_slice(body);
+        self.waiting.push_back(Waiting { hash: self.hash, body: self.buffer.split().freeze() });
     }
 
     fn trim(&mut self, id: CellId, ack: Ack) {
@@ -190,8 +192,8 @@ fn roll(hash: u64, body: &[u8]) -> u64 {
     xxh3_64_with_seed(body, hash)
 }
 
-/// A cell's machine, its stamp and its streams. Feed it committed entries with
-/// [`apply`](Self::apply); read what must travel with [`outgoing`](Self::outgoing).
+/// A cell's machine, its time and its streams. Feed it committed entries with [`apply`](Self::apply), and get the
+/// messages to send from [`outgoing`](Self::outgoing).
 #[derive(Debug)]
 pub struct Replica<M: Machine> {
     id: CellId,
@@ -202,7 +204,7 @@ pub struct Replica<M: Machine> {
     congested_at: usize,
 }
 
-/// The wire form of everything but the machine.
+/// The serialised form of all state except the machine.
 #[derive(Serialize, Deserialize)]
 struct Head {
     id: CellId,
@@ -211,7 +213,7 @@ struct Head {
     inn: BTreeMap<CellId, Inbox>,
 }
 
-/// A cheap copy that applies no longer touch.
+/// A cheap immutable copy of a replica, for snapshots.
 pub struct FrozenReplica<M: Machine> {
     head: Vec<u8>,
     machine: M::Frozen,
@@ -228,7 +230,7 @@ impl<M: Machine> Replica<M> {
         Self { id, stamp: 0, out: BTreeMap::new(), inn: BTreeMap::new(), machine, congested_at: CONGESTED_AT }
     }
 
-    /// The same, with another bound than [`CONGESTED_AT`]. Every replica of a cell must be made with the same.
+    /// Overrides [`CONGESTED_AT`]. All replicas of a cell must use the same value.
     #[must_use]
     pub fn with_bound(self, congested_at: usize) -> Self {
         Self { congested_at, ..self }
@@ -246,7 +248,7 @@ impl<M: Machine> Replica<M> {
         self.stamp
     }
 
-    /// This node's disk has all volumes of the machine's history with lower numbers.
+    /// Drops the history volumes below `before` from memory, once they are on this node's disk.
     pub(crate) fn saved_history(&mut self, before: u32) {
         if let Some(history) = self.machine.history_mut() {
             let before = if mistake!("history.closed_meanwhile_forgotten") { history.closed() } else { before };
@@ -254,11 +256,10 @@ impl<M: Machine> Replica<M> {
         }
     }
 
-    /// Applies one committed entry. The same entry on the same state gives the same result, on
-    /// every replica.
+    /// Applies one committed entry, deterministically.
     ///
     /// # Panics
-    /// When an invariant is broken: the host halts this replica of the cell.
+    /// Panics if an invariant is violated. The host then halts this replica.
     pub fn apply(&mut self, batch: Batch<M::Command>) -> Applied<M> {
         self.stamp = if mistake!("apply.time_goes_back") { batch.stamp } else { self.stamp.max(batch.stamp) };
         for ack in batch.acks {
@@ -275,10 +276,10 @@ impl<M: Machine> Replica<M> {
             effects: Vec::new(),
             sent_to: BTreeSet::new(),
         };
-        // As the entry found it: an entry adds far less to a stream than the bound leaves.
+        // Congestion is evaluated once per entry, since one entry adds little relative to the limit.
         let mut out = Out::new(self.congested());
-        out.effects.reserve(USUAL_EFFECTS * batch.items.iter().map(Item::parts).sum::<usize>());
-        let mut body = Vec::with_capacity(USUAL_MESSAGE);
+        out.effects.reserve(TYPICAL_EFFECTS * batch.items.iter().map(Item::parts).sum::<usize>());
+        let mut body = Vec::with_capacity(TYPICAL_MESSAGE_BYTES);
         let mut items = batch.items.into_iter();
         loop {
             if applied.outcomes.len().is_multiple_of(LOOK_AHEAD) {
@@ -286,7 +287,7 @@ impl<M: Machine> Replica<M> {
                 self.machine.look_ahead(next.filter_map(Item::command).map(Coming::Command));
             }
             let Some(item) = items.next() else { break };
-            // A deadline ≤ the stamp comes before the command, whatever the order in the log.
+            // Due deadlines fire before the item, even if their tick comes later in the log.
             if self.machine.next_deadline().is_some_and(|due| due <= self.stamp) {
                 match &item {
                     Item::Command(_) if mistake!("apply.deadline_after_command") => {}
@@ -330,7 +331,7 @@ impl<M: Machine> Replica<M> {
         let known = if mistake!("stream.overlap_taken_twice") { 0 } else { before.watermark + 1 - delivery.first };
         reached!("stream.overlap_skipped", known > 0);
         let fresh = &delivery.messages[known as usize..];
-        // Decode and hash everything before anything is taken in: half a delivery is none.
+        // Decode and hash all messages before applying any, so that a delivery is atomic.
         let mut hash = before.hash;
         let mut messages = Vec::with_capacity(fresh.len());
         for body in fresh {
@@ -347,7 +348,7 @@ impl<M: Machine> Replica<M> {
         if hash != delivery.hash && !mistake!("stream.hash_not_checked") {
             return refused;
         }
-        if mistake!("stream.long_one_refused") && fresh.iter().any(|body| body.len() > USUAL_MESSAGE / 2) {
+        if mistake!("stream.long_one_refused") && fresh.iter().any(|body| body.len() > TYPICAL_MESSAGE_BYTES / 2) {
             return refused;
         }
         *inbox = Inbox { watermark: end - 1, hash };
@@ -366,8 +367,8 @@ impl<M: Machine> Replica<M> {
         self.out.iter().filter(full).filter(|_| !mistake!("outbox.has_no_bound")).map(|(to, _)| *to).collect()
     }
 
-    /// The messages to `to` that follow `after` (or the acknowledged watermark, if that is higher),
-    /// at most `max`: what the pump sends. None if there is nothing.
+    /// Returns the next delivery for `to`: up to `max` messages after `after` or the acknowledged watermark, whichever
+    /// is higher. `None` if there are none.
     pub fn outgoing(&self, to: CellId, after: u64, max: usize) -> Option<Delivery> {
         let outbox = self.out.get(&to)?;
         let acked = outbox.acked();
@@ -382,7 +383,7 @@ impl<M: Machine> Replica<M> {
         })
     }
 
-    /// Cells with unacknowledged messages, how many, and the number of the last.
+    /// For each non-empty outbox: the destination, the number of unacknowledged messages and the last sequence number.
     pub fn outbox_depths(&self) -> impl Iterator<Item = (CellId, usize, u64)> + '_ {
         self.out.iter().filter(|(_, o)| !o.waiting.is_empty()).map(|(to, o)| (*to, o.waiting.len(), o.last))
     }
@@ -393,7 +394,7 @@ impl<M: Machine> Replica<M> {
         Ack { by: self.id, through: inbox.watermark, hash: inbox.hash }
     }
 
-    /// How far `to` has acknowledged this cell's messages, by committed entries here.
+    /// The highest sequence number for which this cell has committed an acknowledgement from `to`.
     pub fn acknowledged(&self, to: CellId) -> u64 {
         self.out.get(&to).map_or(0, Outbox::acked)
     }
@@ -422,8 +423,10 @@ impl<M: Machine> Replica<M> {
         FrozenReplica { head: postcard::to_stdvec(&head).expect("plain data"), machine: self.machine.freeze() }
     }
 
+    /// Builds a replica from a snapshot.
+    ///
     /// # Errors
-    /// A sentence when the bytes are not a snapshot of this cell.
+    /// Returns a message if the bytes are not a snapshot of this cell.
     pub fn restore(&self, bytes: &[u8]) -> Result<Self, String> {
         let (head, rest): (Head, &[u8]) =
             postcard::take_from_bytes(bytes).map_err(|e| format!("the snapshot's head is unreadable: {e}"))?;
@@ -435,7 +438,7 @@ impl<M: Machine> Replica<M> {
         Ok(Self { id, stamp, out, inn, machine, congested_at: self.congested_at })
     }
 
-    /// Equal on replicas with the same applied log id (I7).
+    /// A hash of the state, equal on replicas with the same applied log id (invariant I7).
     pub fn digest(&self) -> [u8; 32] {
         let head = Head { id: self.id, stamp: self.stamp, out: self.out.clone(), inn: self.inn.clone() };
         let mut hasher = blake3::Hasher::new();
@@ -446,7 +449,7 @@ impl<M: Machine> Replica<M> {
 }
 
 impl<M: Machine> FrozenReplica<M> {
-    /// The snapshot in chunks of bounded size, each made when it is asked for.
+    /// Serialises the snapshot lazily, in chunks of bounded size.
     pub fn snapshot(&self) -> Chunks<'_> {
         Box::new(std::iter::once_with(|| self.head.clone()).chain(M::snapshot(&self.machine)))
     }

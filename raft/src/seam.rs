@@ -1,9 +1,8 @@
-//! The seam: clock, disk, network and randomness. Everything in this program that touches the
-//! world goes through here, so that the simulator can replace the world and nothing else.
+//! The seam: traits for the clock, disk, network and randomness. All access to the environment goes through them, so
+//! that the simulator can replace it and run the remaining code unchanged.
 //!
-//! The runtime is tokio on one thread, `tokio::time` included: with its clock paused it is
-//! virtual. What must never be named outside the implementations of these traits: `std::time`
-//! clocks, `std::fs`, `tokio::fs`, `tokio::net`, `std::thread`, `rand::rng`.
+//! The runtime is single-threaded tokio, whose time is virtual when its clock is paused. Only implementations of these
+//! traits may use `std::time` clocks, `std::fs`, `tokio::fs`, `tokio::net`, `std::thread` or `rand::rng`.
 
 use std::{fmt, io, sync::Arc};
 
@@ -12,7 +11,7 @@ use futures::future::BoxFuture;
 
 use crate::ids::NodeId;
 
-/// Wall-clock time. Who waits for time to pass uses [`crate::timer`].
+/// Wall-clock time. For sleeps and timeouts, use [`crate::timer`].
 pub trait Clock: Send + Sync + 'static {
     /// Milliseconds since the Unix epoch.
     fn now_ms(&self) -> u64;
@@ -20,7 +19,7 @@ pub trait Clock: Send + Sync + 'static {
     fn monotonic_ns(&self) -> u64;
 }
 
-/// Randomness that a seed can decide.
+/// A source of randomness, which the simulator seeds.
 pub trait Entropy: Send + Sync + 'static {
     fn next_u64(&self) -> u64;
 }
@@ -29,42 +28,42 @@ pub trait Entropy: Send + Sync + 'static {
 /// data directory and contain no `..`. Every call may fail, and a failed write or sync leaves the
 /// bytes undefined: the caller must stop using the file.
 pub trait Disk: Send + Sync + 'static {
-    /// Makes sure that there is a file of at least `len` bytes: what is added is zeros, allocated
-    /// and durable. So are then the names of all files in its directory, whoever gave them: a process
-    /// that was killed may have left one that is not. A new file is there completely or not at all.
-    /// `StorageFull` changes nothing.
+    /// Creates or extends a file to at least `len` bytes, adding allocated, durable zeros. It also syncs the directory,
+    /// which makes entries left by a killed process durable. A new file appears atomically, and `StorageFull` changes
+    /// nothing.
     fn create(&self, name: &str, len: u64) -> BoxFuture<'static, io::Result<()>>;
-    /// Writes at `offset` of an existing file and, with `sync`, makes all of the file durable
-    /// (`fdatasync`) before it returns; no `data` and `sync` is a sync alone. The order is fixed
-    /// by the call, not by the first poll, and a dropped future does not stop it. `StorageFull` from a log's file
-    /// means that nothing was synced: the same bytes may be written there again once there is room.
+    /// Writes at `offset` of an existing file. With `sync`, the whole file is durable (`fdatasync`) on completion, even
+    /// if `data` is empty.
+    ///
+    /// Writes are ordered by call, not by first poll, and dropping the future does not cancel one. For a log file,
+    /// `StorageFull` means that nothing was synced and that the same write may be retried.
     fn write(&self, name: &str, offset: u64, data: Bytes, sync: bool) -> BoxFuture<'static, io::Result<()>>;
-    /// Reads up to `len` bytes; fewer at the end of the file. `InvalidData` if the disk has lost what some of them
-    /// were: reading once more does not help. Any other error says nothing about what is there.
+    /// Reads up to `len` bytes, or fewer at the end of the file. `InvalidData` means that the disk has permanently lost
+    /// some of them. Other errors imply nothing about the contents.
     fn read(&self, name: &str, offset: u64, len: u64) -> BoxFuture<'static, io::Result<Vec<u8>>>;
-    /// Lets go of what is in memory of this file: the next read finds out what the disk itself has under its name.
+    /// Evicts the file's cached pages and handles, so that the next read goes to the disk.
     fn uncache(&self, name: &str);
-    /// The file's length; `NotFound` if it is not there.
+    /// The file's length in bytes, or `NotFound`.
     fn len(&self, name: &str) -> BoxFuture<'static, io::Result<u64>>;
-    /// Replaces `name` by the given bytes: temporary file, sync, rename, sync of the directory.
+    /// Replaces the file atomically and durably: temporary file, sync, rename, directory sync.
     fn replace(&self, name: &str, data: Bytes) -> BoxFuture<'static, io::Result<()>>;
-    /// Renames over whatever is there; durable when it returns.
+    /// Renames a file durably, replacing any file at `to`.
     fn rename(&self, from: &str, to: &str) -> BoxFuture<'static, io::Result<()>>;
-    /// Removes a file; durable when it returns. Absent is fine.
+    /// Removes a file durably. Succeeds if it does not exist.
     fn remove(&self, name: &str) -> BoxFuture<'static, io::Result<()>>;
     /// Names of the files directly in `dir` ("" for the root), sorted; none if there is no `dir`.
     fn list(&self, dir: &str) -> BoxFuture<'static, io::Result<Vec<String>>>;
-    /// How many `fdatasync`-like calls were made so far (for metrics).
+    /// Number of `fsync` and `fdatasync` calls so far, for metrics.
     fn syncs(&self) -> u64;
 }
 
-/// Which of the connection's streams a frame travels on; each is ordered, none blocks another.
+/// A traffic class. Each has its own ordered stream, so that no class blocks another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Class {
     /// Raft, heartbeats, messages between cells.
     Raft = 0,
-    /// Requests of clients and their answers.
+    /// Client requests and their replies.
     Request = 1,
     /// Snapshots, volumes, and entries that a follower has missed.
     Bulk = 2,
@@ -74,15 +73,15 @@ impl Class {
     pub const ALL: [Class; 3] = [Class::Raft, Class::Request, Class::Bulk];
 }
 
-/// Framed messages between nodes. Frames of one class to one peer arrive in order, or not at all:
-/// a broken connection loses a suffix, and what follows on the next connection is new.
+/// Sends frames between nodes. Frames of one class to one peer arrive in order. A broken connection loses a suffix of
+/// them, which the next connection does not resend.
 pub trait Transport: Send + Sync + 'static {
-    /// Queues a frame; never waits. False if the peer is not connected or its queue is full: the
-    /// frame is gone, and whoever sent it retries on its own terms.
+    /// Queues a frame without blocking. Returns `false` and drops the frame if the peer is disconnected or its queue is
+    /// full. Retrying is up to the caller.
     fn send(&self, to: NodeId, class: Class, frame: Bytes) -> bool;
     /// Whether a connection to the peer is up now.
     fn connected(&self, to: NodeId) -> bool;
-    /// No frame of more bytes is ever taken.
+    /// Maximum frame size in bytes.
     fn largest(&self) -> usize {
         usize::MAX
     }
@@ -91,16 +90,16 @@ pub trait Transport: Send + Sync + 'static {
 /// Receives what [`Transport`] delivers. Called on the node's runtime thread; must not block.
 pub trait Inbound: Send + Sync + 'static {
     fn frame(&self, from: NodeId, class: Class, frame: Bytes);
-    /// The connection for these classes is gone, and with it what was under way on it.
+    /// The connection for these classes has closed, and its frames in flight are lost.
     fn disconnected(&self, from: NodeId, classes: &[Class]);
 }
 
-/// Ends this node, and only this one, when it may not go on (a failed fsync, a corrupt file).
+/// Terminates this node after a fatal error, such as a failed fsync or a corrupt file.
 pub trait Fate: Send + Sync + 'static {
     fn end(&self, reason: &str);
 }
 
-/// One node's world.
+/// A node's environment: its implementations of the seam.
 #[derive(Clone)]
 pub struct World {
     pub node: NodeId,

@@ -1,6 +1,5 @@
-//! The snapshots of this node's groups, one file each. A file is there completely and verified, or
-//! it is an error with a name; it is never half a snapshot. What a snapshot's bytes mean is the
-//! machine's business, what its log id and membership mean is the Raft adapter's.
+//! Snapshot files for this node's groups. A read returns a complete, verified snapshot or an error that names the file.
+//! The contents are opaque here: the machine interprets the body, and the Raft adapter the log id and membership.
 //!
 //! ```text
 //! snapshots/<group>-<index>-<term>.snap, all integers little-endian:
@@ -11,11 +10,11 @@
 //!    and 16..80 + ids          body, 32 bytes
 //! ```
 //!
-//! Written as `.tmp`: body first, header last, sync, rename, sync of the directory. Only when
-//! [`Writer::finish`] has returned may the log purge what the snapshot replaces.
+//! A snapshot is written to a `.tmp` file, body first and header last. It is then synced and renamed, and the directory
+//! is synced. The log may purge the entries that it covers only after [`Writer::finish`] has returned.
 //!
-//! A body can have hundreds of megabytes, and the node has one thread: it is read, hashed and flushed in pieces, and
-//! others run in between.
+//! A body can be hundreds of megabytes and the runtime has one thread, so it is read, hashed and flushed in chunks,
+//! yielding in between.
 
 use std::{
     collections::BTreeMap,
@@ -41,18 +40,18 @@ const MAGIC: &[u8; 8] = b"STAKESNP";
 const VERSION: u16 = 1;
 const FIXED: usize = 80;
 const BLOCK: u64 = 4096;
-/// No log id and no membership is longer; a header that claims so is damaged.
+/// Limit on the combined size of log id and membership. A header that claims more is corrupt.
 const IDS_BYTES_MAX: usize = 1 << 20;
-/// So much of a body is flushed at once: one long flush would hold up the log's short ones.
-const BETWEEN_SYNCS: u64 = 1 << 20;
+/// Body bytes written between syncs. One large sync would delay the log's syncs.
+const SYNC_INTERVAL_BYTES: u64 = 1 << 20;
 
-/// What is known of a snapshot besides its body.
+/// A snapshot's metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SnapshotMeta {
     /// Index and term of the last log entry it contains.
     pub index: u64,
     pub term: u64,
-    /// The same as the adapter encodes it.
+    /// That entry's log id, as the adapter encodes it.
     pub log_id: Bytes,
     /// The membership at that entry, as the adapter encodes it.
     pub membership: Bytes,
@@ -70,46 +69,47 @@ pub enum SnapshotError {
     Newer { file: String, found: u16 },
 }
 
-/// Snapshots that are there completely, by group, index and term.
+/// Completed snapshots, by group, index and term.
 type Listing = BTreeMap<Group, BTreeMap<(u64, u64), Listed>>;
 
 #[derive(Clone, Debug, Default)]
 struct Listed {
-    /// What its header says, and the bytes of its body: None and 0 until somebody has looked.
+    /// The metadata and body size. `None` and 0 until the header has been read or written.
     meta: Option<SnapshotMeta>,
     bytes: u64,
-    /// Shared by all who [hold](Held) it.
+    /// Read-locked by each [`Held`].
     holders: Arc<RwLock<()>>,
 }
 
-/// A snapshot whose file stays until this is read or dropped: newer ones may come faster than the disk reads. Whoever
-/// would remove it waits, so there are no more files than while any other snapshot is written.
+/// Keeps a snapshot's file from being removed until it is read or this guard is dropped, since new snapshots may arrive
+/// faster than the disk reads one. Pruning waits for the guard, so old files do not accumulate.
 #[derive(Debug)]
 pub(crate) struct Held {
     pub meta: SnapshotMeta,
     store: SnapshotStore,
     group: Group,
-    _stays: OwnedRwLockReadGuard<()>,
+    _guard: OwnedRwLockReadGuard<()>,
 }
 
 impl Held {
-    /// Its body, verified.
+    /// Reads and verifies the body.
     ///
     /// # Errors
-    /// As for [`SnapshotStore::read`].
+    /// See [`SnapshotStore::read`].
     pub async fn read(self) -> Result<Vec<u8>, SnapshotError> {
-        let read = self.store.whole(self.group, (self.meta.index, self.meta.term), Purpose::Use).await;
+        let read = self.store.read_file(self.group, (self.meta.index, self.meta.term), Purpose::Use).await;
         read.map(|(_, body)| body).map_err(|error| self.store.count_damage(error))
     }
 }
 
-/// What a snapshot is read for.
+/// Why a snapshot is being read.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Purpose {
-    /// Its body is needed.
+    /// Verify the body and return it.
     Use,
+    /// Verify the body and discard it.
     Verify,
-    /// The same, and nobody waits for it.
+    /// Like `Verify`, at a limited rate.
     Scrub,
 }
 
@@ -118,29 +118,30 @@ enum Purpose {
 pub struct SnapshotStore {
     disk: Arc<dyn Disk>,
     dir: Arc<str>,
-    there: Arc<Mutex<Listing>>,
+    listing: Arc<Mutex<Listing>>,
     attempts: Arc<AtomicU64>,
     damage_found: Arc<AtomicU64>,
 }
 
 impl SnapshotStore {
-    /// Lists the directory, and removes what was never finished. What is listed is durable.
+    /// Lists the snapshots, syncs their directory entries and removes unfinished files.
     ///
     /// # Errors
-    /// When the disk does.
+    /// Returns any disk error.
     pub async fn open(disk: Arc<dyn Disk>, dir: &str) -> Result<Self, SnapshotError> {
         let names = disk.list(dir).await.map_err(failed(dir))?;
-        // Who finished the last one may have been killed before its name was durable; one call is for all names.
+        // A killed process may have renamed a snapshot without syncing the directory. Calling `create` on any file
+        // syncs it.
         if let Some(any) =
             names.iter().find(|name| parse(name).is_some() && !mistake!("snapshot.name_taken_for_durable"))
         {
             let file = format!("{dir}/{any}");
             disk.create(&file, 0).await.map_err(failed(&file))?;
         }
-        let mut there = Listing::new();
+        let mut listing = Listing::new();
         for name in names {
             if let Some((group, id)) = parse(&name) {
-                there.entry(group).or_default().insert(id, Listed::default());
+                listing.entry(group).or_default().insert(id, Listed::default());
             } else if name.ends_with(".tmp") && !mistake!("snapshot.remains_stay") {
                 let file = format!("{dir}/{name}");
                 disk.remove(&file).await.map_err(failed(&file))?;
@@ -149,7 +150,7 @@ impl SnapshotStore {
         Ok(Self {
             disk,
             dir: dir.into(),
-            there: Arc::new(Mutex::new(there)),
+            listing: Arc::new(Mutex::new(listing)),
             attempts: Arc::default(),
             damage_found: Arc::default(),
         })
@@ -160,10 +161,10 @@ impl SnapshotStore {
         Ok(disk.list(dir).await?.iter().any(|name| parse(name).is_some()))
     }
 
-    /// Begins to write a snapshot; nobody sees it before [`Writer::finish`].
+    /// Starts writing a snapshot, which is invisible until [`Writer::finish`].
     ///
     /// # Errors
-    /// When the disk does.
+    /// Returns any disk error.
     pub async fn begin(&self, group: Group, meta: SnapshotMeta) -> Result<Writer, SnapshotError> {
         let attempt = self.attempts.fetch_add(1, Ordering::Relaxed);
         let file = format!("{}/{group}-{}-{}.{attempt}.tmp", self.dir, meta.index, meta.term);
@@ -173,10 +174,10 @@ impl SnapshotStore {
         Ok(Writer { store: self.clone(), group, meta, file, body_at, written: 0, synced: 0, hasher })
     }
 
-    /// The group's newest snapshot, its header verified; the body is verified when it is read.
+    /// Returns the metadata of the group's newest snapshot, verifying only the header.
     ///
     /// # Errors
-    /// When the header is damaged or of a newer format, or the disk fails.
+    /// Fails if the header is damaged or has a newer format, or on a disk error.
     pub async fn latest(&self, group: Group) -> Result<Option<SnapshotMeta>, SnapshotError> {
         let Some(id) = self.newest(group) else { return Ok(None) };
         let header = self.header(group, id).await?;
@@ -188,66 +189,70 @@ impl SnapshotStore {
         self.newest(group) == Some((snapshot.index, snapshot.term))
     }
 
-    /// The group's newest snapshot, to be read later; the disk is not asked. None if there is none, or if it was neither
-    /// written nor looked at since the store was opened.
+    /// Holds the group's newest snapshot for a later read, without I/O. Returns `None` if there is none, or if its
+    /// header has not been read or written since the store was opened.
     pub(crate) fn hold(&self, group: Group) -> Option<Held> {
-        let Listed { meta, holders, .. } = self.there().get(&group)?.values().next_back()?.clone();
-        Some(Held { meta: meta?, store: self.clone(), group, _stays: holders.try_read_owned().ok()? })
+        let Listed { meta, holders, .. } = self.listing().get(&group)?.values().next_back()?.clone();
+        Some(Held { meta: meta?, store: self.clone(), group, _guard: holders.try_read_owned().ok()? })
     }
 
-    /// The group's newest snapshot with its body, all of it verified.
+    /// Reads and verifies the group's newest snapshot.
     ///
     /// # Errors
-    /// When anything of it is damaged or of a newer format, or the disk fails.
+    /// Fails if the snapshot is damaged or has a newer format, or on a disk error.
     pub async fn read(&self, group: Group) -> Result<Option<(SnapshotMeta, Vec<u8>)>, SnapshotError> {
-        self.verified(group, Purpose::Use).await
+        self.read_newest(group, Purpose::Use).await
     }
 
-    /// The same without its body, of which only a piece at a time is in memory.
+    /// Verifies the group's newest snapshot, keeping only one chunk of the body in memory at a time.
     ///
     /// # Errors
-    /// As for [`read`](Self::read).
+    /// See [`read`](Self::read).
     pub async fn verify(&self, group: Group) -> Result<Option<SnapshotMeta>, SnapshotError> {
-        Ok(self.verified(group, Purpose::Verify).await?.map(|(meta, _)| meta))
+        Ok(self.read_newest(group, Purpose::Verify).await?.map(|(meta, _)| meta))
     }
 
-    /// Reads the group's newest snapshot back from the disk itself, slowly. One that takes its place meanwhile is left
-    /// for the next time: they may come faster than this reads.
+    /// Verifies the group's newest snapshot at a limited rate, bypassing the page cache. A snapshot that replaces it
+    /// meanwhile is left for the next scrub, since new ones may arrive faster than this reads.
     ///
     /// # Errors
-    /// As for [`read`](Self::read).
+    /// See [`read`](Self::read).
     pub async fn scrub(&self, group: Group) -> Result<(), SnapshotError> {
         let Some(id) = self.newest(group) else { return Ok(()) };
         let file = self.file(group, id);
         self.disk.uncache(&file);
-        let read = self.unless_replaced(group, id, Purpose::Scrub).await;
+        let read = self.read_unless_replaced(group, id, Purpose::Scrub).await;
         self.disk.uncache(&file);
         read.map(|_| ())
     }
 
-    /// How often a snapshot was read and found damaged or gone.
+    /// Number of times a read has found a snapshot damaged or deleted.
     pub fn damage_found(&self) -> u64 {
         self.damage_found.load(Ordering::Relaxed)
     }
 
-    /// The body stays empty unless it is to be used.
-    async fn verified(&self, group: Group, purpose: Purpose) -> Result<Option<(SnapshotMeta, Vec<u8>)>, SnapshotError> {
+    /// Reads the newest snapshot, retrying if it is replaced. The body is empty except for [`Purpose::Use`].
+    async fn read_newest(
+        &self,
+        group: Group,
+        purpose: Purpose,
+    ) -> Result<Option<(SnapshotMeta, Vec<u8>)>, SnapshotError> {
         while let Some(id) = self.newest(group) {
-            if let Some(read) = self.unless_replaced(group, id, purpose).await? {
+            if let Some(read) = self.read_unless_replaced(group, id, purpose).await? {
                 return Ok(Some(read));
             }
         }
         Ok(None)
     }
 
-    /// None if a newer one was finished meanwhile, and this one removed. The newer one was listed before.
-    async fn unless_replaced(
+    /// Reads a snapshot, or returns `None` if it was pruned meanwhile. Its replacement is then already listed.
+    async fn read_unless_replaced(
         &self,
         group: Group,
         id: (u64, u64),
         purpose: Purpose,
     ) -> Result<Option<(SnapshotMeta, Vec<u8>)>, SnapshotError> {
-        match self.whole(group, id, purpose).await {
+        match self.read_file(group, id, purpose).await {
             Err(SnapshotError::Io { source, .. })
                 if source.kind() == io::ErrorKind::NotFound && self.newest(group) != Some(id) =>
             {
@@ -257,7 +262,7 @@ impl SnapshotStore {
         }
     }
 
-    /// Of a file that has to be there: it is damaged, too, if it is gone.
+    /// Counts the error if it indicates damage. The file is expected to exist, so `NotFound` becomes damage too.
     fn count_damage(&self, error: SnapshotError) -> SnapshotError {
         let damage = match error {
             SnapshotError::Io { file, source } if source.kind() == io::ErrorKind::NotFound => {
@@ -270,7 +275,7 @@ impl SnapshotStore {
         damage
     }
 
-    async fn whole(
+    async fn read_file(
         &self,
         group: Group,
         id: (u64, u64),
@@ -279,7 +284,7 @@ impl SnapshotStore {
         let keep_body = purpose == Purpose::Use;
         let header = self.header(group, id).await?;
         let file = self.file(group, id);
-        // At its full length at once: to grow it would copy all that is there.
+        // Allocate the full length, because growing would copy a large buffer.
         let mut body = Vec::with_capacity(if keep_body { header.body_len as usize } else { 0 });
         let mut hasher = Box::new(blake3::Hasher::new());
         let mut read = 0;
@@ -310,25 +315,25 @@ impl SnapshotStore {
     /// Removes all of the group's snapshots but the newest.
     ///
     /// # Errors
-    /// When the disk does.
+    /// Returns any disk error.
     pub async fn prune(&self, group: Group) -> Result<(), SnapshotError> {
         let newest = self.newest(group);
         self.remove(group, |id| Some(id) != newest || mistake!("snapshot.newest_removed_too")).await
     }
 
-    /// Removes all of the group's snapshots: it leaves this node, or begins anew.
+    /// Removes all of the group's snapshots, when its replica is removed or rebuilt.
     ///
     /// # Errors
-    /// When the disk does.
+    /// Returns any disk error.
     pub async fn forget(&self, group: Group) -> Result<(), SnapshotError> {
         self.remove(group, |_| true).await
     }
 
     async fn remove(&self, group: Group, which: impl Fn((u64, u64)) -> bool) -> Result<(), SnapshotError> {
-        let all = self.there().get(&group).cloned().unwrap_or_default();
+        let all = self.listing().get(&group).cloned().unwrap_or_default();
         for (id, listed) in all.into_iter().filter(|(id, _)| which(*id)) {
-            // Unlisted first: nobody is to begin reading what is about to go.
-            self.there().entry(group).or_default().remove(&id);
+            // Unlist the snapshot first, so that no new read starts.
+            self.listing().entry(group).or_default().remove(&id);
             if listed.holders.try_write().is_err() && !mistake!("snapshot.removed_under_its_reader") {
                 reached!("snapshot.kept_for_its_reader");
                 drop(listed.holders.write().await);
@@ -339,19 +344,19 @@ impl SnapshotStore {
         Ok(())
     }
 
-    fn there(&self) -> MutexGuard<'_, Listing> {
-        self.there.lock().unwrap_or_else(PoisonError::into_inner)
+    fn listing(&self) -> MutexGuard<'_, Listing> {
+        self.listing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// One that is written anew under its old name keeps its holders.
+    /// Adds a snapshot to the listing. One that was rewritten under the same name keeps its holders.
     fn list(&self, Header { group, meta, body_len, .. }: &Header) {
-        let mut there = self.there();
-        let listed = there.entry(*group).or_default().entry((meta.index, meta.term)).or_default();
+        let mut listing = self.listing();
+        let listed = listing.entry(*group).or_default().entry((meta.index, meta.term)).or_default();
         (listed.meta, listed.bytes) = (Some(meta.clone()), *body_len);
     }
 
     fn newest(&self, group: Group) -> Option<(u64, u64)> {
-        self.there().get(&group)?.last_key_value().map(|(id, _)| *id)
+        self.listing().get(&group)?.last_key_value().map(|(id, _)| *id)
     }
 
     /// Whether no group has a snapshot, good or damaged.
@@ -359,14 +364,14 @@ impl SnapshotStore {
         self.is_empty_without(&[])
     }
 
-    /// Whether no group but these has one.
+    /// Whether no group outside `groups` has a snapshot.
     pub(crate) fn is_empty_without(&self, groups: &[Group]) -> bool {
-        self.there().iter().all(|(group, listed)| listed.is_empty() || groups.contains(group))
+        self.listing().iter().all(|(group, listed)| listed.is_empty() || groups.contains(group))
     }
 
-    /// How large the newest snapshots of all groups are together.
+    /// Total body size of each group's newest snapshot.
     pub fn bytes(&self) -> u64 {
-        self.there().values().filter_map(|group| group.values().next_back()).map(|listed| listed.bytes).sum()
+        self.listing().values().filter_map(|group| group.values().next_back()).map(|listed| listed.bytes).sum()
     }
 
     fn file(&self, group: Group, (index, term): (u64, u64)) -> String {
@@ -382,7 +387,7 @@ impl SnapshotStore {
         if header.group != group || (header.meta.index, header.meta.term) != id {
             return Err(SnapshotError::Damaged { file, what: "its header belongs to another snapshot".into() });
         }
-        if let Some(listed) = self.there().get_mut(&group).and_then(|group| group.get_mut(&id)) {
+        if let Some(listed) = self.listing().get_mut(&group).and_then(|group| group.get_mut(&id)) {
             (listed.meta, listed.bytes) = (Some(header.meta.clone()), header.body_len);
         }
         Ok(header)
@@ -391,12 +396,14 @@ impl SnapshotStore {
 
 impl std::fmt::Debug for SnapshotStore {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("SnapshotStore").field("dir", &self.dir).field("there", &*self.there()).finish_non_exhaustive()
+        f.debug_struct("SnapshotStore")
+            .field("dir", &self.dir)
+            .field("listing", &*self.listing())
+            .finish_non_exhaustive()
     }
 }
 
-/// A snapshot on its way to the disk. Dropped unfinished it leaves a file that the next
-/// [`SnapshotStore::open`] removes.
+/// A snapshot being written. Dropping it leaves a temporary file, which the next [`SnapshotStore::open`] removes.
 #[derive(Debug)]
 pub struct Writer {
     store: SnapshotStore,
@@ -405,7 +412,7 @@ pub struct Writer {
     file: String,
     body_at: u64,
     written: u64,
-    /// So many bytes of the body are durable.
+    /// Number of body bytes that are durable.
     synced: u64,
     hasher: Box<blake3::Hasher>,
 }
@@ -414,12 +421,12 @@ impl Writer {
     /// Appends to the body.
     ///
     /// # Errors
-    /// When the disk does; the snapshot cannot be finished then, for `self` must be dropped.
+    /// Returns any disk error, after which the writer must be dropped or abandoned.
     pub async fn push(&mut self, chunk: Bytes) -> Result<(), SnapshotError> {
         self.hasher.update(&chunk);
         let offset = self.body_at + self.written;
         self.written += chunk.len() as u64;
-        let sync = self.written - self.synced >= limit!(BETWEEN_SYNCS, miniature = 2 * BLOCK);
+        let sync = self.written - self.synced >= limit!(SYNC_INTERVAL_BYTES, miniature = 2 * BLOCK);
         self.store.disk.write(&self.file, offset, chunk, sync).await.map_err(failed(&self.file))?;
         if sync {
             self.synced = self.written;
@@ -427,24 +434,24 @@ impl Writer {
         Ok(())
     }
 
-    /// Gives the snapshot up, and its space back.
+    /// Discards the snapshot and frees its space.
     ///
     /// # Errors
-    /// When the disk does.
+    /// Returns any disk error.
     pub async fn abandon(self) -> Result<(), SnapshotError> {
         self.store.disk.remove(&self.file).await.map_err(failed(&self.file))
     }
 
-    /// Makes the snapshot durable and visible, and removes the group's older ones once nobody holds them.
+    /// Makes the snapshot durable and visible, then removes the group's older ones once they are no longer held.
     ///
     /// # Errors
-    /// When the disk does; the older snapshot is still there then.
+    /// Returns any disk error. The older snapshot is never removed before the new one is durable.
     pub async fn finish(self) -> Result<SnapshotMeta, SnapshotError> {
         let Self { store, group, meta, file, body_at, written, hasher, .. } = self;
         let header = Header { group, meta, body_at, body_len: written, hash: hasher.finalize() };
         let disk = &store.disk;
         if let Err(error) = disk.write(&file, 0, header.encode(), !mistake!("snapshot.not_synced")).await {
-            // Some file systems find out only now that there is no room, and the next try needs what there is.
+            // Some file systems report a full disk only on sync. Free the space for the next attempt.
             disk.remove(&file).await.map_err(failed(&file))?;
             return Err(failed(&file)(error));
         }

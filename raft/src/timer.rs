@@ -1,15 +1,17 @@
-//! Waiting for time to pass. In a node these are tokio's timers and nothing else; a simulation is told
-//! until when one is waited for, when it goes off, and where in the code it was set. No other code that a simulation
-//! runs sets a timer, or the node would sleep through it there: a test reads the sources.
+//! Sleeps and timeouts.
+//!
+//! In production these are tokio's timers. In a simulation they also report their deadline, their expiry and the source
+//! location that created them. All simulated code must use this module, or the simulator would not wake the node in
+//! time. `node/tests/structure.rs` enforces this.
 
 #[cfg(not(feature = "simulation"))]
 pub use tokio::time::{Sleep, Timeout, sleep, sleep_until, timeout, timeout_at};
 
 #[cfg(feature = "simulation")]
-pub use told::{Sleep, Timeout, sleep, sleep_until, timeout, timeout_at};
+pub use simulated::{Sleep, Timeout, sleep, sleep_until, timeout, timeout_at};
 
 #[cfg(feature = "simulation")]
-mod told {
+mod simulated {
     use std::{
         future::Future,
         panic::Location,
@@ -22,15 +24,15 @@ mod told {
 
     use crate::points;
 
-    /// What is told of a timer.
+    /// Reports a timer to the simulator.
     #[derive(Debug)]
-    struct Told {
+    struct Reporter {
         set: &'static Location<'static>,
-        /// When it is due, until somebody has had to wait for that.
+        /// The deadline, until the first pending poll reports it.
         due: Option<Instant>,
     }
 
-    impl Told {
+    impl Reporter {
         #[track_caller]
         fn new(due: Option<Instant>) -> Self {
             Self { set: Location::caller(), due }
@@ -46,14 +48,14 @@ mod told {
 
     #[derive(Debug)]
     pub struct Sleep {
-        told: Told,
+        reporter: Reporter,
         timer: Pin<Box<time::Sleep>>,
     }
 
     impl Sleep {
         pub fn reset(mut self: Pin<&mut Self>, deadline: Instant) {
             self.timer.as_mut().reset(deadline);
-            // Whoever waits already need not look again.
+            // Report now, because a task that is already waiting may not poll again.
             points::waits(deadline);
         }
     }
@@ -62,9 +64,9 @@ mod told {
         type Output = ();
 
         fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
-            let Self { told, timer } = self.get_mut();
-            ready!(told.polled(timer.as_mut().poll(cx)));
-            points::timer(told.set);
+            let Self { reporter, timer } = self.get_mut();
+            ready!(reporter.polled(timer.as_mut().poll(cx)));
+            points::timer(reporter.set);
             Poll::Ready(())
         }
     }
@@ -72,18 +74,18 @@ mod told {
     #[track_caller]
     pub fn sleep(duration: Duration) -> Sleep {
         let timer = Box::pin(time::sleep(duration));
-        Sleep { told: Told::new(Some(timer.deadline())), timer }
+        Sleep { reporter: Reporter::new(Some(timer.deadline())), timer }
     }
 
     #[track_caller]
     pub fn sleep_until(deadline: Instant) -> Sleep {
-        Sleep { told: Told::new(Some(deadline)), timer: Box::pin(time::sleep_until(deadline)) }
+        Sleep { reporter: Reporter::new(Some(deadline)), timer: Box::pin(time::sleep_until(deadline)) }
     }
 
-    /// What may take no longer than until a timer goes off.
+    /// A future with a deadline.
     #[derive(Debug)]
     pub struct Timeout<F> {
-        told: Told,
+        reporter: Reporter,
         work: Pin<Box<time::Timeout<F>>>,
     }
 
@@ -91,10 +93,10 @@ mod told {
         type Output = Result<F::Output, Elapsed>;
 
         fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-            let Self { told, work } = self.get_mut();
-            let result = ready!(told.polled(work.as_mut().poll(cx)));
+            let Self { reporter, work } = self.get_mut();
+            let result = ready!(reporter.polled(work.as_mut().poll(cx)));
             if result.is_err() {
-                points::timer(told.set);
+                points::timer(reporter.set);
             }
             Poll::Ready(result)
         }
@@ -102,11 +104,14 @@ mod told {
 
     #[track_caller]
     pub fn timeout<F: IntoFuture>(duration: Duration, work: F) -> Timeout<F::IntoFuture> {
-        Timeout { told: Told::new(Instant::now().checked_add(duration)), work: Box::pin(time::timeout(duration, work)) }
+        Timeout {
+            reporter: Reporter::new(Instant::now().checked_add(duration)),
+            work: Box::pin(time::timeout(duration, work)),
+        }
     }
 
     #[track_caller]
     pub fn timeout_at<F: IntoFuture>(deadline: Instant, work: F) -> Timeout<F::IntoFuture> {
-        Timeout { told: Told::new(Some(deadline)), work: Box::pin(time::timeout_at(deadline, work)) }
+        Timeout { reporter: Reporter::new(Some(deadline)), work: Box::pin(time::timeout_at(deadline, work)) }
     }
 }

@@ -1,28 +1,27 @@
-//! The node's one write-ahead log, shared by all its groups: one write and one `fdatasync` for
-//! whatever has gathered while the previous batch was on its way to the disk.
+//! The node's write-ahead log, shared by all its Raft groups. It uses group commit: records submitted while one batch
+//! is being synced form the next batch, which costs one write and one `fdatasync`.
 //!
-//! | module | what lives there |
+//! | Module | Contents |
 //! |---|---|
-//! | `batch` | how a batch lies on the disk, and what can be said about a damaged one |
-//! | `frame` | how records lie within a batch |
-//! | `book` | what each group has in the log: last vote, purge point, live entries by segment |
-//! | `labels` | superblock (whose log is this) and mark (how far is it durable) |
-//! | `recover` | reads it all back; tells a torn tail from bit rot |
-//! | `fold` | what was read, batch by batch: what each group has, what is missing and whose it was |
-//! | `scrub` | reads it back while it is in use, and gives up segments that are damaged |
-//! | `writer` | the one task that writes, and the one that prepares and unlinks segments |
+//! | `batch` | On-disk format of a batch, and classification of damaged batches |
+//! | `frame` | Encoding of the records within a batch |
+//! | `index` | Each group's vote, purge point and live entry ranges per segment |
+//! | `labels` | The superblock (the log's owner) and the mark (its durable position) |
+//! | `recover` | Reads the log at start-up and prepares it for writing |
+//! | `replay` | Rebuilds group state from batches, and attributes missing batches to groups |
+//! | `scrub` | Verifies the log while it is in use, and retires damaged segments |
+//! | `writer` | The task that writes batches, and the task that preallocates and unlinks segments |
 //!
-//! Promises:
-//! - Records become durable in the order in which they were submitted, over all groups. There is
-//!   never more than one batch on its way, so an intact batch proves all earlier ones durable.
-//! - `done` is called once, after the record's batch is durable, or with the error.
-//! - After one failed write or sync nothing is written again, and the node is ended. But a write that finds no room
-//!   on the disk waits for it.
-//! - What recovery returns is exactly a prefix of what was submitted, at least to the last `Ok`
-//!   that was answered; for a group of which that cannot be said, it says so by name.
+//! Guarantees:
+//! - Records become durable in submission order, across all groups. At most one batch is in flight, so an intact batch
+//!   proves that all earlier ones were durable.
+//! - `done` is called once, after the record's batch is durable or has failed.
+//! - A failed write or sync stops all further writes and terminates the node. The exception is a write to a full disk,
+//!   which waits for space.
+//! - Recovery returns a prefix of the submitted records that includes every acknowledged one. Any group for which it
+//!   cannot guarantee this is reported as damaged.
 //!
-//! What must never live here: what a record's bytes mean (openraft's types are the adapter's), and
-//! entries in memory (the adapter keeps those).
+//! The log treats payloads as opaque and caches no entries. The openraft adapter decodes and caches them.
 
 mod batch;
 mod frame;
@@ -50,35 +49,34 @@ use tokio::{sync::Mutex, task::JoinHandle};
 use self::{scrub::Scrubber, writer::Shared};
 use crate::seam::World;
 
-/// A group's number: its cell, `u16::MAX` for the meta cell.
+/// A Raft group's id: the number of its cell, or `u16::MAX` for the meta cell.
 pub type Group = u16;
 
-/// Called once a record is durable, or with the reason why it never will be.
+/// Completion callback, called when a record is durable or its write has failed.
 pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
 
-/// How the log is kept.
+/// Settings of the write-ahead log.
 #[derive(Clone, Debug)]
 pub struct WalConfig {
-    /// Directory below the node's data directory.
+    /// Directory of the log, relative to the node's data directory.
     pub dir: String,
-    /// Bytes of a segment; a batch that is larger gets a segment of its own size.
+    /// Size of a segment. A larger batch gets a segment of its own size.
     pub segment_bytes: u64,
-    /// How long to wait for company before a batch is written. Zero writes at once.
+    /// How long to wait for more records before writing a batch. Zero writes immediately.
     pub linger: Duration,
-    /// From when on a sync counts as [slow](Wal::slow_for).
+    /// A sync that takes at least this long counts as [slow](Wal::slow_for).
     pub slow_sync: Duration,
     /// A batch takes no more records once it holds this many bytes.
     pub max_batch_bytes: usize,
-    /// Bytes that are kept prepared ahead (at least one segment): the room that is left for
-    /// cancels and settlement when the disk is full.
+    /// Bytes to preallocate as spare segments (at least one segment). This reserve lets cancels and settlement continue
+    /// when the disk is full.
     pub reserve_bytes: u64,
-    /// Who owns the directory: the cluster's id. With the node's number it is in the superblock,
-    /// and it is part of every checksum.
+    /// The cluster's id. It is stored in the superblock with the node id, and seeds the checksums.
     pub identity: [u8; 32],
 }
 
 impl WalConfig {
-    /// What a node in production uses.
+    /// Returns the production defaults.
     pub fn new(identity: [u8; 32]) -> Self {
         Self {
             dir: "wal".into(),
@@ -92,7 +90,7 @@ impl WalConfig {
     }
 }
 
-/// One entry of a group's Raft log. The log never looks into the body.
+/// One entry of a group's Raft log. The body is opaque to the WAL.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogEntry {
     pub index: u64,
@@ -100,16 +98,16 @@ pub struct LogEntry {
     pub body: Bytes,
 }
 
-/// What a group can ask the log to remember.
+/// A change to a group's persistent state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Record {
     /// Replaces the group's vote.
     Vote { vote: Bytes },
-    /// Appends consecutive entries. The first must follow the group's last entry or purge point,
-    /// or lie at or below its last entry, and then replaces everything from there on.
+    /// Appends consecutive entries. The first must directly follow the group's last entry or purge point, or else
+    /// overlap existing entries, in which case it replaces all entries from its index on.
     Append { entries: Vec<LogEntry> },
-    /// Has consecutive entries that are in the log written once more, at its end, so that no older segment has to
-    /// stay for them. Nothing else changes, least of all the entries behind them.
+    /// Copies consecutive live entries to the end of the log, so that they no longer pin an older segment. Unlike
+    /// `Append`, it leaves later entries in place.
     Carry { entries: Vec<LogEntry> },
     /// Drops every entry above `after`; all of them if `None`. (Entry 0 exists, so 0 keeps it.)
     Truncate { after: Option<u64> },
@@ -118,14 +116,13 @@ pub enum Record {
     Purge { through: u64, id: Bytes },
     /// Replaces the group's committed log id.
     Committed { id: Bytes },
-    /// The group is no longer on this node: everything of it is dropped, damage included.
+    /// Removes the group from this node, dropping all its state and clearing its damaged status.
     Forget,
-    /// A small fact about the group (its incarnation, the name of its snapshot). An empty value
-    /// removes it.
+    /// Sets a small key-value pair for the group, such as its incarnation. An empty value removes the key.
     Note { key: String, value: Bytes },
 }
 
-/// A place in the log.
+/// A byte position in the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
     pub segment: u64,
@@ -138,42 +135,40 @@ pub struct WalStats {
     /// Bytes written, headers and padding included.
     pub bytes: u64,
     pub batches: u64,
-    /// `fdatasync`s this log asked for (one a batch).
+    /// Number of `fdatasync` calls for batches (one each).
     pub fsyncs: u64,
     pub records: u64,
-    /// Entries in those records: `entries / batches` is how well the log gathers.
+    /// Number of entries appended. `entries / batches` measures the efficiency of group commit.
     pub entries: u64,
     /// Segments that hold records.
     pub segments: u64,
-    /// Segments prepared ahead.
+    /// Preallocated segments that are not in use yet.
     pub spares: u64,
     /// Everything before this is durable.
     pub durable: Position,
-    /// The next segment could not be prepared, for lack of space. What is prepared (and the rest
-    /// of the current segment) still takes records: refuse new orders, let the rest through.
+    /// The disk has no space for another segment, or for the current write. The current segment and the spares may
+    /// still take records, so callers should refuse new orders and let other commands through.
     pub full: bool,
-    /// How often a [scrub](Wal::scrub) has found a segment damaged.
+    /// Number of times a [scrub](Wal::scrub) has found a damaged segment.
     pub damage_found: u64,
-    /// A segment that was given up for that is still there: a node that stopped now would miss what it held.
+    /// A damaged segment has not been replaced yet. If the node stopped now, recovery would report data loss.
     pub mending: bool,
 }
 
-/// What was found when the log was opened.
+/// The result of recovery.
 #[derive(Clone, Debug, Default)]
 pub struct Recovered {
-    /// Every group that is not forgotten. For a damaged one, as far as it could be read: good for
-    /// its notes (which incarnation is next), not for its entries.
+    /// Every group that has not been forgotten. A damaged group's state is partial: its notes can be used to choose the
+    /// next incarnation, but its entries must not be used.
     pub groups: BTreeMap<Group, GroupState>,
-    /// Bytes of a batch that was still being written when the node stopped. Nobody was told that
-    /// it was durable; it is cut off.
+    /// Size of the torn write discarded at the end of the log. It was never acknowledged.
     pub cut_bytes: u64,
-    /// Groups that have lost something they may have acknowledged, with a sentence that names the
-    /// place. They must not vote under their old id again: submit [`Record::Forget`], for all of them
-    /// before anything else and in one go, and join under a new incarnation. Until then no segment is
-    /// unlinked.
+    /// Groups that may have lost acknowledged records, each with a message that locates the damage. They must not vote
+    /// under their old Raft id again. Submit [`Record::Forget`] for all of them together, before any other record, and
+    /// rejoin under a new incarnation. No segment is unlinked until then.
     pub damaged: BTreeMap<Group, String>,
-    /// Damage at a place whose groups cannot be told. All groups are in `damaged` then, and a
-    /// group that is *not* in `groups` must be treated as if it were.
+    /// Describes damage that cannot be attributed to particular groups. All known groups are then in `damaged`, and a
+    /// group that is absent from `groups` must be treated as damaged too.
     pub lost: Option<String>,
 }
 
@@ -184,11 +179,11 @@ impl Recovered {
     }
 }
 
-/// A group as the log remembers it.
+/// A group's recovered state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupState {
     pub vote: Option<Bytes>,
-    /// Consecutive, the first following the purge point.
+    /// Consecutive entries, starting right after the purge point.
     pub entries: VecDeque<LogEntry>,
     pub purged: Option<(u64, Bytes)>,
     pub committed: Option<Bytes>,
@@ -223,12 +218,12 @@ pub struct Wal {
 }
 
 impl Wal {
-    /// Reads the log in `config.dir`, or founds one in an empty directory, and starts its tasks on
-    /// the current tokio runtime.
+    /// Recovers the log in `config.dir`, or creates one if the directory is empty, and spawns its tasks on the current
+    /// tokio runtime.
     ///
     /// # Errors
-    /// When the directory belongs to another cluster, another node or a newer program, or cannot
-    /// be read; nothing is changed then. Damaged records are not an error: see [`Recovered`].
+    /// Fails without changing anything if the directory is unreadable, belongs to another cluster or node, or has a
+    /// newer format. Damaged records are not an error: see [`Recovered`].
     pub async fn open(world: &World, config: WalConfig) -> Result<(Self, Recovered), WalError> {
         let opened = recover::open(world, &config).await?;
         let recovered = opened.recovered;
@@ -237,16 +232,15 @@ impl Wal {
         Ok((Self { shared, scrubber, tasks: Arc::new(Mutex::new(tasks)) }, recovered))
     }
 
-    /// Queues a record. Order is kept over all groups. A record without `done` forces no sync: it
-    /// rides on the next batch that somebody waits for.
+    /// Queues a record, preserving order across all groups. A record without `done` triggers no sync and is written
+    /// with the next batch.
     ///
-    /// `done` runs on the log's task and must not block. It may run within this call, when the log
-    /// is closed or has failed.
+    /// `done` runs on the writer task and must not block. If the log is closed or has failed, it runs within this call.
     pub fn submit(&self, group: Group, record: Record, done: Option<Done>) {
         self.shared.submit(group, &record, done);
     }
 
-    /// Has what is queued written, though nobody waits for it.
+    /// Starts writing the queued records, even if none has a completion callback.
     pub fn write_out(&self) {
         self.shared.write_out();
     }
@@ -255,41 +249,42 @@ impl Wal {
         self.shared.stats()
     }
 
-    /// For how long every sync has been [slow](WalConfig::slow_sync), if the last one was or the present one is.
+    /// How long syncs have been continuously [slow](WalConfig::slow_sync). `None` unless the last or the current sync
+    /// is slow.
     pub fn slow_for(&self) -> Option<Duration> {
         self.shared.slow_for()
     }
 
-    /// Whether the disk has had no room at any moment within so long.
+    /// Whether the disk was full at any point during the last `time`.
     pub fn was_full_within(&self, time: Duration) -> bool {
         self.shared.last_full().is_some_and(|at| at.elapsed() < time)
     }
 
-    /// The groups whose live entries keep the oldest segments from being unlinked, once more than
-    /// `keep` sealed segments are there or a [scrub](Self::scrub) has given one up: the host lets them take a snapshot
-    /// and purge, or carry forward what they cannot let go.
+    /// Returns the groups whose live entries pin the oldest segments, if there are more than `keep` sealed segments or
+    /// a [scrub](Self::scrub) has retired one. The host makes these groups snapshot and purge, or carry forward the
+    /// entries that they still need.
     pub fn pinning(&self, keep: usize) -> Vec<Group> {
         self.shared.pinning(keep)
     }
 
-    /// The group's first live entry in the oldest segment that has any of them: where to begin with
-    /// [`Record::Carry`].
+    /// Index of the group's first live entry in the oldest segment that it pins. [`Record::Carry`] should start there.
     pub fn oldest_entry(&self, group: Group) -> Option<u64> {
         self.shared.oldest_entry(group)
     }
 
-    /// Reads every segment back from the disk, slowly, while writing goes on. One that is damaged or gone is given up,
-    /// unless the disk is full: the log goes on in a new one, and unlinks it when nobody is [pinning](Self::pinning) it.
+    /// Verifies every segment at a limited rate while writes continue. Unless the disk is full, a damaged or missing
+    /// segment is retired: the log moves to a new segment, and unlinks the old one once no group is
+    /// [pinning](Self::pinning) it.
     pub async fn scrub(&self) {
         self.scrubber.scrub().await;
     }
 
-    /// Takes nothing more. What waits for room on a full disk fails at once.
+    /// Stops accepting records. Writes that are waiting for disk space fail.
     pub fn begin_close(&self) {
         self.shared.begin_close();
     }
 
-    /// Writes what is queued, makes it durable, notes so, and stops.
+    /// Flushes the queued records, syncs the mark and stops the log's tasks.
     pub async fn close(&self) {
         self.shared.begin_close();
         for task in self.tasks.lock().await.drain(..) {

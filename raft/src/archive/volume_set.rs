@@ -1,14 +1,14 @@
-//! The numbers of the volumes that are on a disk. A busy cell comes to millions, with hardly a gap between them, and
-//! each second it is asked where the first gap is, while nothing else can be done with the cell.
+//! An interval set of the volume numbers on disk. A busy cell has millions of volumes with few gaps, and the host looks
+//! up the first gap every second while it blocks the cell.
 
 use std::collections::BTreeMap;
 
-/// Runs of numbers: the first of each, and the one behind its last. No two touch, and none is empty.
+/// Maps each run's first number to its exclusive end. Runs are never empty or adjacent.
 #[derive(Debug, Default)]
 pub(super) struct VolumeSet(BTreeMap<u32, u32>);
 
 impl VolumeSet {
-    /// The run that has this number.
+    /// The run that contains `number`.
     fn run_of(&self, number: u32) -> Option<(u32, u32)> {
         let (first, end) = self.0.range(..=number).next_back()?;
         (number < *end).then_some((*first, *end))
@@ -22,7 +22,7 @@ impl VolumeSet {
         self.run_of(from).map_or(from, |(_, end)| end)
     }
 
-    /// No closed volume has the highest number there is: that one is never taken.
+    /// Adds a number. Ignores `u32::MAX`, which no closed volume can have.
     pub fn insert(&mut self, number: u32) {
         let Some(next) = number.checked_add(1).filter(|_| !self.contains(number)) else { return };
         let before = number.checked_sub(1).and_then(|before| self.run_of(before));
@@ -30,7 +30,7 @@ impl VolumeSet {
         self.0.insert(before.map_or(number, |(first, _)| first), end);
     }
 
-    /// Whether it was there.
+    /// Removes a number and returns whether it was present.
     pub fn remove(&mut self, number: u32) -> bool {
         let Some((first, end)) = self.run_of(number) else { return false };
         self.0.remove(&first);
@@ -49,7 +49,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_a_set_with_one_entry_a_run(steps in vec((prop::bool::weighted(0.7), 0..12_u32), 0..60)) {
+        fn matches_a_plain_set_and_stores_one_entry_per_run(steps in vec((prop::bool::weighted(0.7), 0..12_u32), 0..60)) {
             let (mut numbers, mut plain) = (VolumeSet::default(), BTreeSet::new());
             numbers.insert(u32::MAX);
             for (comes, number) in steps {

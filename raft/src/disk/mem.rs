@@ -1,12 +1,14 @@
-//! Memory that behaves like a disk, decided by a seed. What it does that a real one may do:
-//! lose, at a crash, any subset of the 512-byte sectors that were written and not synced; leave a
-//! rename, a new file or a removal done or undone when a crash comes before its answer, and take a
-//! name back that a killed process has left; fail a write or a sync, after which the sectors stay as
-//! uncertain as they are, whatever later syncs say; run out of space; take its time ([`timer`], so
-//! virtual in the simulator).
+//! An in-memory disk with deterministic fault injection. Like a real disk, it can:
 //!
-//! What it never does: lose or change what a successful sync answered for. [`MemDisk::flip`],
-//! [`MemDisk::cut`], [`MemDisk::take`] and [`MemDisk::spoil`] do, on demand.
+//! - lose any subset of the unsynced 512-byte sectors in a crash;
+//! - apply or drop a create, rename or remove that a crash interrupts;
+//! - lose a directory entry that a killed process left unsynced;
+//! - fail a write or a sync (after a failed sync, later syncs do not make the affected sectors durable);
+//! - run out of space;
+//! - add latency, using [`timer`] and therefore virtual time in the simulator.
+//!
+//! Synced data is lost or changed only on request, by methods such as [`MemDisk::flip`], [`MemDisk::cut`],
+//! [`MemDisk::take`] and [`MemDisk::spoil`].
 
 mod contents;
 
@@ -20,40 +22,39 @@ use std::{
 use bytes::Bytes;
 use futures::future::BoxFuture;
 
-use self::contents::{Contents, Earlier, SECTOR};
+use self::contents::{Contents, SECTOR, SavedSector};
 use crate::{seam::Disk, timer};
 
-/// What is to go wrong. Counts are of calls from now on: 1 is the next one.
+/// Faults to inject. Calls are counted from when the faults are set: 1 is the next call.
 #[derive(Clone, Debug, Default)]
 pub struct Faults {
-    /// The write with this number fails, having written an unknown part.
+    /// The nth write fails after writing a random prefix.
     pub fail_write: Option<u64>,
-    /// The sync with this number fails.
+    /// The nth sync fails.
     pub fail_sync: Option<u64>,
-    /// The read with this number fails.
+    /// The nth read fails.
     pub fail_read: Option<u64>,
-    /// The write with this number lands elsewhere in its file: what was there is gone, and what was to
-    /// be written is not where it should be.
+    /// The nth write goes to a random sector of its file, overwriting the data there.
     pub misdirect: Option<u64>,
-    /// Bytes that all files together may have; more is `StorageFull`.
+    /// Limit in bytes on the total size of all files. Exceeding it gives `StorageFull`.
     pub capacity: Option<u64>,
-    /// A write needs room for all its bytes, whatever it writes over: as on a file system that copies on write.
+    /// Simulates copy-on-write: a write needs free space for all its bytes, even when it overwrites.
     pub copies: bool,
-    /// A read takes between these, and finds what was there at first.
+    /// Minimum and maximum read latency. A read returns the contents as of its start.
     pub read_delay: (Duration, Duration),
-    /// A write takes between these.
+    /// Minimum and maximum latency of an unsynced write.
     pub write_delay: (Duration, Duration),
-    /// A sync takes between these; so does everything that is durable when it returns.
+    /// Minimum and maximum latency of a sync, and of any operation that is durable on return.
     pub sync_delay: (Duration, Duration),
 }
 
-/// A node's disk in memory; clones share it. It outlives the node: after [`crash`](Self::crash) or
-/// [`kill`](Self::kill) a handle does nothing more, and the node's next life begins with
-/// [`boot`](Self::boot). What is not of [`Disk`] works through any handle.
+/// A node's in-memory disk, shared by its clones. It outlives the node: after [`crash`](Self::crash) or
+/// [`kill`](Self::kill), [`Disk`] operations on existing handles fail, and [`boot`](Self::boot) gives a handle for the
+/// restarted node. The inherent methods work on any handle.
 #[derive(Clone)]
 pub struct MemDisk {
     inner: Arc<Mutex<Inner>>,
-    life: u64,
+    generation: u64,
 }
 
 #[derive(Clone, Default)]
@@ -62,50 +63,50 @@ struct Inner {
     faults: Faults,
     random: u64,
     syncs: u64,
-    /// Rises with each crash: what was begun before has no effect after.
-    life: u64,
-    /// Files of which a write or a sync has failed in this life.
+    /// Incremented by each crash or kill, which invalidates older handles and their operations in flight.
+    generation: u64,
+    /// Files with a failed write or sync in this generation.
     failed: BTreeSet<String>,
-    /// New names of files that are not known to be durable: the life that gave them, and the old name if there
-    /// was one.
+    /// Directory entries that are not yet durable, each with the generation that created it and, after a rename, the
+    /// old name.
     new_names: BTreeMap<String, (u64, Option<String>)>,
 }
 
-/// Contents as a running program sees them, and what the platter has where that differs.
+/// A file's visible contents, and its durable contents where those differ.
 #[derive(Clone, Default)]
 struct MemFile {
     data: Contents,
-    /// Sector → what it held when last synced.
-    unsynced: BTreeMap<usize, Earlier>,
-    /// The same, for sectors whose sync failed: nobody will ever know.
-    uncertain: BTreeMap<usize, Earlier>,
+    /// Sector → its contents at the last sync.
+    unsynced: BTreeMap<usize, SavedSector>,
+    /// Like `unsynced`, for sectors whose sync failed. Later syncs do not clear them.
+    uncertain: BTreeMap<usize, SavedSector>,
     /// Sectors that cannot be read until they are written again.
-    spoilt: BTreeSet<usize>,
-    /// What reads find in the place of `data`: see [`MemDisk::cache`].
+    unreadable: BTreeSet<usize>,
+    /// If set, reads return this instead of `data`. See [`MemDisk::cache`].
     cached: Option<Contents>,
 }
 
 impl MemDisk {
     pub fn new(seed: u64) -> Self {
-        Self { inner: Arc::new(Mutex::new(Inner { random: seed, ..Inner::default() })), life: 0 }
+        Self { inner: Arc::new(Mutex::new(Inner { random: seed, ..Inner::default() })), generation: 0 }
     }
 
-    /// A handle for the node's present life.
+    /// Returns a handle that is valid until the next crash or kill.
     pub fn boot(&self) -> Self {
-        let life = self.inner().life;
-        Self { inner: self.inner.clone(), life }
+        let generation = self.inner().generation;
+        Self { inner: self.inner.clone(), generation }
     }
 
-    /// The machine loses power: of every sector that was not synced, `seed` decides whether it made
-    /// it. Calls that have not returned are lost, and answer with an error. Faults are lifted.
+    /// Simulates a power failure. `seed` decides which unsynced sectors survive. Operations in flight fail, and the
+    /// injected faults are cleared.
     pub fn crash(&self, seed: u64) {
         let mut inner = self.inner();
-        inner.begin_life();
+        inner.next_generation();
         inner.random ^= seed;
-        let Inner { files, random, new_names, life, .. } = &mut *inner;
-        for (name, (given_in, before)) in std::mem::take(new_names) {
-            // Whether those of the life that ends now are there was decided when they were given.
-            if given_in + 1 < *life
+        let Inner { files, random, new_names, generation, .. } = &mut *inner;
+        for (name, (created_in, before)) in std::mem::take(new_names) {
+            // For names from the generation that ends now, `durable_change` has already made the random choice.
+            if created_in + 1 < *generation
                 && next(random).is_multiple_of(2)
                 && let Some(file) = files.remove(&name)
                 && let Some(before) = before
@@ -124,37 +125,37 @@ impl MemDisk {
         }
     }
 
-    /// The process is killed, the machine goes on: everything that was written is kept.
+    /// Simulates killing the process. The machine stays up, so all written data is kept.
     pub fn kill(&self) {
-        self.inner().begin_life();
+        self.inner().next_generation();
     }
 
     pub fn set_faults(&self, faults: Faults) {
         self.inner().faults = faults;
     }
 
-    /// Sets [`Faults::read_delay`] alone: what else is to go wrong still will.
+    /// Sets [`Faults::read_delay`] without changing the other faults.
     pub fn delay_reads(&self, delay: (Duration, Duration)) {
         self.inner().faults.read_delay = delay;
     }
 
-    /// A disk of its own with the same contents, of which nothing is [cached](Self::cache).
+    /// Returns an independent disk with the same contents and an empty [cache](Self::cache).
     pub fn copy(&self) -> Self {
         let mut inner = self.inner().clone();
         inner.drop_caches();
-        let life = inner.life;
-        Self { inner: Arc::new(Mutex::new(inner)), life }
+        let generation = inner.generation;
+        Self { inner: Arc::new(Mutex::new(inner)), generation }
     }
 
-    /// The file is in the page cache as it is now. Reads show nothing of what [rots](Self::flip) or is
-    /// [spoilt](Self::spoil) under it, until it is [let go](Disk::uncache) or the node ends.
+    /// Loads the file into the simulated page cache. This hides later [corruption](Self::flip) and [bad
+    /// sectors](Self::spoil) from reads until the file is [evicted](Disk::uncache) or the node stops.
     pub fn cache(&self, name: &str) {
-        if let Some(file) = self.inner().files.get_mut(name).filter(|file| file.spoilt.is_empty()) {
+        if let Some(file) = self.inner().files.get_mut(name).filter(|file| file.unreadable.is_empty()) {
             file.cached.get_or_insert_with(|| file.data.clone());
         }
     }
 
-    /// Bit rot: changes a byte by `mask`. False if there is no such byte.
+    /// Corrupts a byte by XOR with `mask`. Returns `false` if the byte does not exist.
     pub fn flip(&self, name: &str, offset: usize, mask: u8) -> bool {
         let mut inner = self.inner();
         let Some(file) = inner.files.get_mut(name).filter(|file| offset < file.data.len()) else { return false };
@@ -162,19 +163,19 @@ impl MemDisk {
         true
     }
 
-    /// The sector with this byte cannot be read any more, until it is written again.
+    /// Makes the sector that contains `offset` unreadable until it is rewritten.
     pub fn spoil(&self, name: &str, offset: usize) {
         if let Some(file) = self.inner().files.get_mut(name) {
-            file.spoilt.insert(offset / SECTOR);
+            file.unreadable.insert(offset / SECTOR);
         }
     }
 
-    /// Every sector that was [spoilt](Self::spoil) can be read again.
+    /// Undoes [`spoil`](Self::spoil) for all sectors.
     pub fn unspoil(&self) {
-        self.inner().files.values_mut().for_each(|file| file.spoilt.clear());
+        self.inner().files.values_mut().for_each(|file| file.unreadable.clear());
     }
 
-    /// Everything from `offset` on becomes zeros, as if it had never been written.
+    /// Zeroes the file from `offset` on, keeping its length.
     pub fn cut(&self, name: &str, offset: usize) {
         if let Some(file) = self.inner().files.get_mut(name) {
             let len = file.data.len();
@@ -183,7 +184,7 @@ impl MemDisk {
         }
     }
 
-    /// The file ends at `offset`, as if it had never been longer.
+    /// Truncates the file at `offset`. A later crash does not restore the removed part.
     pub fn shorten(&self, name: &str, offset: usize) {
         let mut inner = self.inner();
         let Some(file) = inner.files.get_mut(name) else { return };
@@ -196,7 +197,7 @@ impl MemDisk {
         }
     }
 
-    /// These files are gone, to a disk of their own.
+    /// Moves the matching files to a new disk and returns it.
     pub fn take(&self, which: impl Fn(&str) -> bool) -> Self {
         let (taken, mut inner) = (Self::new(0), self.inner());
         (taken.inner().files, inner.files) =
@@ -205,23 +206,23 @@ impl MemDisk {
         taken
     }
 
-    /// What was [taken](Self::take) is here again.
+    /// Restores the files removed by [`take`](Self::take).
     pub fn put_back(&self, taken: &Self) {
         let mut files = std::mem::take(&mut taken.inner().files);
         self.inner().files.append(&mut files);
     }
 
-    /// What a running program would read, unless the file is [cached](Self::cache).
+    /// Returns the file's contents, including unsynced writes and bypassing the [cache](Self::cache).
     pub fn contents(&self, name: &str) -> Option<Vec<u8>> {
         self.inner().files.get(name).map(|file| file.data.read(0..usize::MAX))
     }
 
-    /// Bytes of all files together.
+    /// Total size of all files in bytes.
     pub fn used(&self) -> u64 {
         self.inner().files.values().map(|file| file.data.len() as u64).sum()
     }
 
-    /// Files of which a write or a sync has failed since the last [`crash`](Self::crash) or [`kill`](Self::kill).
+    /// Files with a failed write or sync since the last [`crash`](Self::crash) or [`kill`](Self::kill).
     pub fn failed(&self) -> Vec<String> {
         self.inner().failed.iter().cloned().collect()
     }
@@ -235,15 +236,15 @@ impl MemDisk {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The contents, if this handle's life has not ended.
-    fn living(&self) -> io::Result<MutexGuard<'_, Inner>> {
+    /// Locks the disk, or fails if a crash or kill has invalidated this handle.
+    fn lock_if_current(&self) -> io::Result<MutexGuard<'_, Inner>> {
         let inner = self.inner();
-        inner.still(self.life)?;
+        inner.check_generation(self.generation)?;
         Ok(inner)
     }
 
-    /// Something that is durable when it returns, as is then every name in the directory of `name`. A crash
-    /// before that finds it done or not. Where a file gets this name by it, `before` is the old one.
+    /// Applies `change` and syncs the directory of `name`. A crash before completion leaves the change either applied
+    /// or not. For a rename, `before` is the old name.
     fn durable_change(
         &self,
         name: &str,
@@ -251,8 +252,8 @@ impl MemDisk {
         change: impl FnOnce(&mut Inner) -> io::Result<()> + Send + 'static,
     ) -> BoxFuture<'static, io::Result<()>> {
         let disk = self.clone();
-        let life = self.life;
-        let mut inner = match self.living() {
+        let generation = self.generation;
+        let mut inner = match self.lock_if_current() {
             Ok(inner) => inner,
             Err(error) => return Box::pin(async move { Err(error) }),
         };
@@ -263,14 +264,14 @@ impl MemDisk {
         let is_new = !inner.files.contains_key(name);
         let (done, change) = if early { (Some(change(&mut inner)), None) } else { (None, Some(change)) };
         if is_new && inner.files.contains_key(name) {
-            inner.new_names.insert(name.to_owned(), (life, before.map(str::to_owned)));
+            inner.new_names.insert(name.to_owned(), (generation, before.map(str::to_owned)));
         }
         drop(inner);
         let dir = dir_of(name).to_owned();
         Box::pin(async move {
             wait(delay).await;
             let mut inner = disk.inner();
-            inner.still(life)?;
+            inner.check_generation(generation)?;
             inner.new_names.retain(|name, _| dir_of(name) != dir);
             match (done, change) {
                 (Some(done), _) => done,
@@ -280,12 +281,13 @@ impl MemDisk {
         })
     }
 
-    fn look<T: Send + 'static>(
+    fn with_file<T: Send + 'static>(
         &self,
         name: &str,
         what: impl FnOnce(&MemFile) -> T,
     ) -> BoxFuture<'static, io::Result<T>> {
-        let found = self.living().and_then(|inner| inner.files.get(name).map(what).ok_or_else(|| missing(name)));
+        let found =
+            self.lock_if_current().and_then(|inner| inner.files.get(name).map(what).ok_or_else(|| missing(name)));
         Box::pin(async move { found })
     }
 }
@@ -297,12 +299,12 @@ impl Inner {
         least + Duration::from_nanos(extra)
     }
 
-    fn still(&self, life: u64) -> io::Result<()> {
-        if self.life == life { Ok(()) } else { Err(io::Error::other("this node has crashed")) }
+    fn check_generation(&self, generation: u64) -> io::Result<()> {
+        if self.generation == generation { Ok(()) } else { Err(io::Error::other("this node has crashed")) }
     }
 
-    fn begin_life(&mut self) {
-        self.life += 1;
+    fn next_generation(&mut self) {
+        self.generation += 1;
         self.faults = Faults::default();
         self.failed.clear();
         self.drop_caches();
@@ -312,7 +314,7 @@ impl Inner {
         self.files.values_mut().for_each(|file| file.cached = None);
     }
 
-    fn room_for(&self, more: usize) -> io::Result<()> {
+    fn check_space(&self, more: usize) -> io::Result<()> {
         let used = || self.files.values().map(|file| file.data.len()).sum::<usize>();
         match self.faults.capacity {
             Some(capacity) if more > 0 && (used() + more) as u64 > capacity => Err(io::ErrorKind::StorageFull.into()),
@@ -322,11 +324,11 @@ impl Inner {
 
     fn write(&mut self, name: &str, offset: usize, data: &[u8]) -> io::Result<()> {
         let failing = counted_down(&mut self.faults.fail_write);
-        let there = self.files.get(name).ok_or_else(|| missing(name))?.data.len();
+        let old_len = self.files.get(name).ok_or_else(|| missing(name))?.data.len();
         let copied = if self.faults.copies { data.len() } else { 0 };
-        self.room_for((offset + data.len()).saturating_sub(there).max(copied))?;
-        let offset = if counted_down(&mut self.faults.misdirect) && there > data.len() {
-            next(&mut self.random) as usize % (there - data.len()) / SECTOR * SECTOR
+        self.check_space((offset + data.len()).saturating_sub(old_len).max(copied))?;
+        let offset = if counted_down(&mut self.faults.misdirect) && old_len > data.len() {
+            next(&mut self.random) as usize % (old_len - data.len()) / SECTOR * SECTOR
         } else {
             offset
         };
@@ -365,11 +367,11 @@ impl MemFile {
         let end = offset + data.len();
         self.data.grow(end);
         for sector in offset / SECTOR..=(end - 1) / SECTOR {
-            self.spoilt.remove(&sector);
+            self.unreadable.remove(&sector);
             if !self.unsynced.contains_key(&sector) {
-                // Written again, a sector whose sync failed has another chance.
-                let platter = self.uncertain.remove(&sector);
-                self.unsynced.insert(sector, platter.unwrap_or_else(|| self.data.keep(sector)));
+                // Rewriting a sector whose sync failed lets the next sync make it durable.
+                let durable = self.uncertain.remove(&sector);
+                self.unsynced.insert(sector, durable.unwrap_or_else(|| self.data.keep(sector)));
             }
         }
         self.copies().for_each(|copy| copy.write(offset, data));
@@ -384,8 +386,8 @@ impl Disk for MemDisk {
     fn create(&self, name: &str, len: u64) -> BoxFuture<'static, io::Result<()>> {
         let file = name.to_owned();
         self.durable_change(name, None, move |inner| {
-            let there = inner.files.get(&file).map_or(0, |file| file.data.len());
-            inner.room_for((len as usize).saturating_sub(there))?;
+            let old_len = inner.files.get(&file).map_or(0, |file| file.data.len());
+            inner.check_space((len as usize).saturating_sub(old_len))?;
             inner.files.entry(file).or_default().copies().for_each(|copy| copy.grow(len as usize));
             Ok(())
         })
@@ -394,20 +396,20 @@ impl Disk for MemDisk {
     fn write(&self, name: &str, offset: u64, data: Bytes, sync: bool) -> BoxFuture<'static, io::Result<()>> {
         let disk = self.clone();
         let name = name.to_owned();
-        let life = self.life;
-        let mut inner = match self.living() {
+        let generation = self.generation;
+        let mut inner = match self.lock_if_current() {
             Ok(inner) => inner,
             Err(error) => return Box::pin(async move { Err(error) }),
         };
         let spread = if sync { inner.faults.sync_delay } else { inner.faults.write_delay };
         let delay = inner.delay(spread);
-        // Written at once and durable later: a crash in between finds some of it.
+        // The write is visible now and durable after the delay. A crash in between tears it.
         let written = inner.write(&name, offset as usize, &data);
         drop(inner);
         Box::pin(async move {
             wait(delay).await;
             let mut inner = disk.inner();
-            inner.still(life)?;
+            inner.check_generation(generation)?;
             written?;
             if sync { inner.sync(&name) } else { Ok(()) }
         })
@@ -415,20 +417,20 @@ impl Disk for MemDisk {
 
     fn read(&self, name: &str, offset: u64, len: u64) -> BoxFuture<'static, io::Result<Vec<u8>>> {
         let mut delay = Duration::ZERO;
-        if let Ok(mut inner) = self.living() {
+        if let Ok(mut inner) = self.lock_if_current() {
             if counted_down(&mut inner.faults.fail_read) {
                 return Box::pin(async { Err(io::Error::other("injected: the read failed")) });
             }
             let spread = inner.faults.read_delay;
             delay = inner.delay(spread);
         }
-        let read = self.look(name, |file| {
+        let read = self.with_file(name, |file| {
             let from = (offset as usize).min(file.data.len());
             let to = from.saturating_add(len as usize).min(file.data.len());
             if let Some(cached) = &file.cached {
                 return Ok(cached.read(from..to));
             }
-            if file.spoilt.range(from / SECTOR..to.div_ceil(SECTOR)).next().is_some() {
+            if file.unreadable.range(from / SECTOR..to.div_ceil(SECTOR)).next().is_some() {
                 return Err(io::Error::new(io::ErrorKind::InvalidData, "injected: the disk has lost a sector"));
             }
             Ok(file.data.read(from..to))
@@ -440,7 +442,7 @@ impl Disk for MemDisk {
     }
 
     fn uncache(&self, name: &str) {
-        if let Ok(mut inner) = self.living()
+        if let Ok(mut inner) = self.lock_if_current()
             && let Some(file) = inner.files.get_mut(name)
         {
             file.cached = None;
@@ -448,13 +450,13 @@ impl Disk for MemDisk {
     }
 
     fn len(&self, name: &str) -> BoxFuture<'static, io::Result<u64>> {
-        self.look(name, |file| file.data.len() as u64)
+        self.with_file(name, |file| file.data.len() as u64)
     }
 
     fn replace(&self, name: &str, data: Bytes) -> BoxFuture<'static, io::Result<()>> {
         let file = name.to_owned();
         self.durable_change(name, None, move |inner| {
-            inner.room_for(data.len())?;
+            inner.check_space(data.len())?;
             let mut new = MemFile::default();
             new.data.write(0, &data);
             inner.files.insert(file, new);
@@ -481,7 +483,7 @@ impl Disk for MemDisk {
 
     fn list(&self, dir: &str) -> BoxFuture<'static, io::Result<Vec<String>>> {
         let prefix = if dir.is_empty() { String::new() } else { format!("{dir}/") };
-        let names = self.living().map(|inner| {
+        let names = self.lock_if_current().map(|inner| {
             let below = inner.files.keys().filter_map(|name| name.strip_prefix(prefix.as_str()));
             below.filter(|name| !name.contains('/')).map(str::to_owned).collect()
         });
@@ -519,7 +521,7 @@ fn counted_down(counter: &mut Option<u64>) -> bool {
     due
 }
 
-/// splitmix64: the same on every machine, for ever.
+/// splitmix64, which gives the same sequence on every platform and in every release.
 fn next(state: &mut u64) -> u64 {
     *state = state.wrapping_add(0x9E37_79B9_7F4A_7C15);
     let mut z = *state;

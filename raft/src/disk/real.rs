@@ -1,6 +1,7 @@
-//! A directory of real files. Three threads do the blocking work, each its calls in order:
-//! one the writes below `wal/`, so that a batch costs one wake-up and waits for nothing else; one
-//! the preparation of new files, which is long; one everything else.
+//! A [`Disk`] backed by a directory of real files.
+//!
+//! Three threads do the blocking I/O, each in call order. One writes to `wal/`, so that a batch costs one wake-up and
+//! never queues behind other work. One preallocates files, which is slow. The third does everything else.
 
 mod platform;
 
@@ -28,13 +29,13 @@ use crate::seam::Disk;
 
 /// Writes below this directory have a thread of their own.
 const LOG_DIR: &str = "wal/";
-/// Zeros are written so many bytes at a time, and made durable in between: a sync of the log waits for all that the
-/// disk has been given before, which for a few megabytes is as long as dozens of its own take.
-const ZEROS: usize = 256 << 10;
-/// Handles that a thread keeps open.
+/// Bytes zero-filled between syncs. A log sync waits for all earlier writes to the disk, and a few megabytes of them
+/// take as long as dozens of log syncs.
+const ZERO_FILL_BYTES: usize = 256 << 10;
+/// Maximum number of file handles that each thread caches.
 const OPEN_FILES: usize = 8;
-/// Behind a file's name until all of it is there.
-const UNFINISHED: &str = ".new";
+/// Suffix of a temporary file, which is renamed once it is complete.
+const TEMP_SUFFIX: &str = ".new";
 
 /// Why a data directory cannot be used.
 #[derive(Debug, Error)]
@@ -51,7 +52,7 @@ pub struct RealDisk {
     inner: Arc<Inner>,
 }
 
-/// The lanes come first: they finish their work, and then the lock is given back.
+/// Field order matters: the lanes finish their work on drop before the lock is released.
 #[derive(Debug)]
 struct Inner {
     log: Lane,
@@ -62,10 +63,10 @@ struct Inner {
 }
 
 impl RealDisk {
-    /// Creates the directory if it is not there, locks it, and removes what a process that was killed had not finished.
+    /// Creates the directory if necessary, locks it, and removes temporary files left by a killed process.
     ///
     /// # Errors
-    /// When another process holds it (and which), or it cannot be created or locked.
+    /// Fails if another process holds the lock, or if the directory cannot be created or locked.
     pub fn open(root: PathBuf) -> Result<Self, OpenError> {
         let shown = root.display().to_string();
         let failed = |source| OpenError::Io { root: shown.clone(), source };
@@ -82,7 +83,7 @@ impl RealDisk {
             }
             Err(TryLockError::Error(source)) => return Err(failed(source)),
         }
-        // Over the one before: on a full disk there might be no block for it once the old one is given back.
+        // Overwrite before truncating: on a full disk, a freed block might not be available again.
         let pid = std::process::id().to_string();
         lock.write_all(pid.as_bytes()).and_then(|()| lock.set_len(pid.len() as u64)).map_err(failed)?;
         remove_unfinished(&root);
@@ -92,7 +93,7 @@ impl RealDisk {
         Ok(Self { inner: Arc::new(Inner { log, files, prepare, syncs, _lock: lock }) })
     }
 
-    /// The process that holds the directory now, if one does. Changes nothing.
+    /// Returns the id of the process that holds the directory's lock, if any. Changes nothing.
     pub fn holder(root: &Path) -> Option<String> {
         let path = root.join("LOCK");
         let lock = File::open(&path).ok()?;
@@ -106,8 +107,8 @@ impl RealDisk {
         if name.starts_with(LOG_DIR) { &self.inner.log } else { &self.inner.files }
     }
 
-    /// Whoever keeps a handle on what is behind this name lets go of it.
-    fn let_go(&self, name: &str) {
+    /// Makes the threads close their cached handles for `name`.
+    fn close_handles(&self, name: &str) {
         for lane in [&self.inner.log, &self.inner.files] {
             let name = name.to_owned();
             lane.post(Box::new(move |worker| worker.open.retain(|(open, _)| *open != name)));
@@ -115,13 +116,13 @@ impl RealDisk {
     }
 }
 
-/// In the directory and those in it. What cannot be read or removed (a file system's `lost+found`) is left: it only
-/// takes room.
+/// Removes temporary files from `root` and its direct subdirectories. Errors, such as an unreadable `lost+found`, are
+/// ignored because leftovers only waste space.
 fn remove_unfinished(root: &Path) {
     let entries = |dir: &Path| fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
     let below = entries(root).filter(|path| path.is_dir()).flat_map(|dir| entries(&dir));
     for path in entries(root).chain(below) {
-        if path.as_os_str().as_encoded_bytes().ends_with(UNFINISHED.as_bytes()) {
+        if path.as_os_str().as_encoded_bytes().ends_with(TEMP_SUFFIX.as_bytes()) {
             let _ = fs::remove_file(path);
         }
     }
@@ -147,10 +148,10 @@ impl Disk for RealDisk {
     fn uncache(&self, name: &str) {
         let name = name.to_owned();
         self.inner.files.post(Box::new(move |worker| {
-            // A handle would go on reading a file that somebody has removed.
+            // A cached handle would hide that the file has been deleted.
             worker.open.retain(|(open, _)| *open != name);
             if let Ok(file) = File::open(worker.path(&name)) {
-                // A file system that does not heed this loses nothing.
+                // Only a hint, which the file system may ignore.
                 worker.platform.uncache(&file, 0);
             }
         }));
@@ -162,14 +163,14 @@ impl Disk for RealDisk {
     }
 
     fn replace(&self, name: &str, data: Bytes) -> BoxFuture<'static, io::Result<()>> {
-        self.let_go(name);
+        self.close_handles(name);
         let name = name.to_owned();
         self.inner.files.run(move |worker| worker.replace(&name, &data))
     }
 
     fn rename(&self, from: &str, to: &str) -> BoxFuture<'static, io::Result<()>> {
-        self.let_go(from);
-        self.let_go(to);
+        self.close_handles(from);
+        self.close_handles(to);
         let (from, to) = (from.to_owned(), to.to_owned());
         self.inner.files.run(move |worker| {
             fs::rename(worker.path(&from), worker.path(&to))?;
@@ -179,7 +180,7 @@ impl Disk for RealDisk {
     }
 
     fn remove(&self, name: &str) -> BoxFuture<'static, io::Result<()>> {
-        self.let_go(name);
+        self.close_handles(name);
         let name = name.to_owned();
         self.inner.files.run(move |worker| match fs::remove_file(worker.path(&name)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -214,7 +215,7 @@ impl Disk for RealDisk {
 
 type Job = Box<dyn FnOnce(&mut Worker) + Send>;
 
-/// A thread and its queue. Dropped, it waits until what is queued is done.
+/// An I/O thread and its queue. Dropping it waits for the queued jobs.
 #[derive(Debug)]
 struct Lane {
     jobs: Option<mpsc::Sender<Job>>,
@@ -235,7 +236,7 @@ impl Lane {
 
     fn post(&self, job: Job) {
         if let Some(jobs) = &self.jobs {
-            // Only a panic in the thread can have closed the queue; who waits is told by `run`.
+            // The queue closes only if the thread panics, which `run` reports to the caller.
             let _ = jobs.send(job);
         }
     }
@@ -246,8 +247,8 @@ impl Lane {
     ) -> BoxFuture<'static, io::Result<T>> {
         let (answer, result) = oneshot::channel();
         self.post(Box::new(move |worker| {
-            // Nobody waiting is fine: the work was to be done all the same.
-            let _ = answer.send(work(worker).map_err(no_room));
+            // The operation must run even if the caller has dropped its future.
+            let _ = answer.send(work(worker).map_err(quota_as_full));
         }));
         Box::pin(async move { result.await.unwrap_or_else(|_| Err(io::Error::other("the disk's thread is gone"))) })
     }
@@ -262,17 +263,17 @@ impl Drop for Lane {
     }
 }
 
-/// A quota that is used up is a full disk like any other: whoever waits for room is to wait then, too.
-fn no_room(error: io::Error) -> io::Error {
+/// Maps an exceeded quota to `StorageFull`, so that callers wait for space in both cases.
+fn quota_as_full(error: io::Error) -> io::Error {
     match error.kind() {
         io::ErrorKind::QuotaExceeded => io::Error::new(io::ErrorKind::StorageFull, error),
         _ => error,
     }
 }
 
-/// A disk that has taken bytes and finds no room for them when they are synced has lost them. A log cannot wait for
-/// room then: it does not know what else is gone.
-fn too_late(error: io::Error) -> io::Error {
+/// Makes an out-of-space error from a log sync fatal. The file system has dropped data that it had accepted, and the
+/// log cannot tell how much, so it must not wait and retry.
+fn full_as_fatal(error: io::Error) -> io::Error {
     match error.kind() {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => io::Error::other(format!(
             "the disk has no room for what it had already taken ({error}): make room, then start this node again"
@@ -281,17 +282,19 @@ fn too_late(error: io::Error) -> io::Error {
     }
 }
 
-/// Whether a read failed because the disk no longer has what was written there.
+/// Whether a read error indicates lost data (`EIO`).
 fn is_lost(error: &io::Error) -> bool {
     Errno::from_io_error(error) == Some(Errno::IO)
 }
 
-/// Reads until `data` is full or the file ends, and says how much there was. A disk that is gone for a moment fails
-/// every read and has lost nothing: it is asked once more when it `takes` what is written, and only then believed.
+/// Reads until `data` is full or the file ends, and returns the number of bytes read.
+///
+/// A briefly detached disk fails every read without having lost data. `EIO` therefore counts as data loss only if it
+/// recurs after `probe_write` has shown that the disk works.
 fn fill(
     data: &mut [u8],
     read_at: impl Fn(&mut [u8], usize) -> io::Result<usize>,
-    takes: impl Fn() -> io::Result<()>,
+    probe_write: impl Fn() -> io::Result<()>,
 ) -> io::Result<usize> {
     let (mut read, mut failed) = (0, false);
     while read < data.len() {
@@ -300,7 +303,7 @@ fn fill(
             Ok(n) => read += n,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) if is_lost(&error) && !failed => {
-                takes()?;
+                probe_write()?;
                 failed = true;
             }
             Err(error) if is_lost(&error) => return Err(io::Error::new(io::ErrorKind::InvalidData, error)),
@@ -310,8 +313,8 @@ fn fill(
     Ok(read)
 }
 
-/// Writes to the lock's file what is there, down to the disk.
-fn write_lock_again(lock: &Path) -> io::Result<()> {
+/// Probes the disk by rewriting and syncing the lock file.
+fn rewrite_lock(lock: &Path) -> io::Result<()> {
     let file = OpenOptions::new().write(true).open(lock)?;
     file.write_all_at(std::process::id().to_string().as_bytes(), 0)?;
     file.sync_all()
@@ -320,7 +323,7 @@ fn write_lock_again(lock: &Path) -> io::Result<()> {
 struct Worker {
     root: PathBuf,
     syncs: Arc<AtomicU64>,
-    /// The most recently opened last.
+    /// Cached handles, in the order in which they were opened.
     open: Vec<(String, File)>,
     platform: &'static dyn Platform,
 }
@@ -357,7 +360,7 @@ impl Worker {
         self.sync_all(&File::open(path.parent().unwrap_or(&self.root))?)
     }
 
-    /// Creates the directories above a file, each durable in its own.
+    /// Creates the file's missing parent directories, syncing each new directory entry.
     fn make_parent(&self, name: &str) -> io::Result<()> {
         let path = self.path(name);
         let parent = path.parent().unwrap_or(&self.root);
@@ -378,12 +381,12 @@ impl Worker {
         if sync {
             syncs.fetch_add(1, Ordering::Relaxed);
             if name.starts_with(LOG_DIR) {
-                return file.sync_data().map_err(too_late);
+                return file.sync_data().map_err(full_as_fatal);
             }
-            // Anything else is written whole once more, and may wait for room even then.
+            // Other files are rewritten in full after a failure, so `StorageFull` stays retryable.
             file.sync_data()?;
-            // It is seldom read again. Kept, a snapshot would take as much fresh memory as it is long, which costs
-            // more than to write it. A file system that does not heed this loses nothing.
+            // These files are rarely read again. Caching a snapshot would take its size in fresh pages, which costs
+            // more than writing it. The file system may ignore the hint.
             platform.uncache(file, 0);
         }
         Ok(())
@@ -392,10 +395,10 @@ impl Worker {
     fn read(&mut self, name: &str, offset: u64, len: u64) -> io::Result<Vec<u8>> {
         let lock = self.path("LOCK");
         let file = self.handle(name)?;
-        let there = file.metadata()?.len().saturating_sub(offset).min(len);
-        let mut data = vec![0; there as usize];
+        let existing = file.metadata()?.len().saturating_sub(offset).min(len);
+        let mut data = vec![0; existing as usize];
         let read_at = |to: &mut [u8], at: usize| file.read_at(to, offset + at as u64);
-        let read = fill(&mut data, read_at, || write_lock_again(&lock))?;
+        let read = fill(&mut data, read_at, || rewrite_lock(&lock))?;
         data.truncate(read);
         Ok(data)
     }
@@ -403,13 +406,13 @@ impl Worker {
     fn replace(&mut self, name: &str, data: &[u8]) -> io::Result<()> {
         self.make_parent(name)?;
         let path = self.path(name);
-        let temporary = self.path(&format!("{name}{UNFINISHED}"));
+        let temporary = self.path(&format!("{name}{TEMP_SUFFIX}"));
         let written = File::create(&temporary).and_then(|mut file| {
             file.write_all(data)?;
             self.sync_all(&file)
         });
         if let Err(error) = written.and_then(|()| fs::rename(&temporary, &path)) {
-            // Gives the space back; the error that matters is the first one.
+            // Free the space, but report the original error.
             let _ = fs::remove_file(&temporary);
             return Err(error);
         }
@@ -421,18 +424,18 @@ impl Worker {
         let path = self.path(name);
         match OpenOptions::new().read(true).write(true).open(&path) {
             Ok(file) => {
-                let there = file.metadata()?.len();
-                if there < len
-                    && let Err(error) = self.zeros(&file, there, len)
+                let existing = file.metadata()?.len();
+                if existing < len
+                    && let Err(error) = self.zeros(&file, existing, len)
                 {
-                    file.set_len(there)?;
+                    file.set_len(existing)?;
                     return Err(error);
                 }
-                // Whoever gave it its name may have been killed before that was durable.
+                // The process that created the file may have been killed before it synced the directory.
                 self.sync_parent(name)
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                let temporary = self.path(&format!("{name}{UNFINISHED}"));
+                let temporary = self.path(&format!("{name}{TEMP_SUFFIX}"));
                 let filled = File::create(&temporary).and_then(|file| {
                     if name.starts_with(LOG_DIR) {
                         self.platform.write_in_place(&file);
@@ -449,14 +452,14 @@ impl Worker {
         }
     }
 
-    /// Written, not only allocated: on a block that was never written the first write changes
-    /// the file's metadata, and every sync pays for it.
+    /// Zero-fills `from..to`. Allocating is not enough: the first write to an unwritten extent changes the file's
+    /// metadata, which would slow down every sync.
     fn zeros(&self, file: &File, from: u64, to: u64) -> io::Result<()> {
-        self.platform.ensure_room(file, from, to - from)?;
-        let zeros = vec![0; ZEROS];
+        self.platform.ensure_space(file, from, to - from)?;
+        let zeros = vec![0; ZERO_FILL_BYTES];
         let mut at = from;
         while at < to {
-            let n = (to - at).min(ZEROS as u64);
+            let n = (to - at).min(ZERO_FILL_BYTES as u64);
             file.write_all_at(&zeros[..n as usize], at)?;
             at += n;
             if at < to {
@@ -464,8 +467,8 @@ impl Worker {
             }
         }
         self.sync_all(file)?;
-        // Linux may cache the zeros in pieces as large as they were written, and then looks through a whole piece
-        // for each block that is written over and synced. A file system that does not heed this loses nothing.
+        // Linux may cache the zeros in folios as large as the writes, and then scans a whole folio for each block that
+        // is overwritten and synced. The file system may ignore the hint.
         self.platform.uncache(file, from);
         Ok(())
     }
@@ -488,33 +491,33 @@ mod tests {
     }
 
     #[test]
-    fn a_log_does_not_wait_for_room_when_a_sync_finds_none() {
+    fn a_full_disk_during_a_log_sync_is_fatal() {
         for errno in [Errno::NOSPC, Errno::DQUOT] {
-            let error = too_late(errno.into());
+            let error = full_as_fatal(errno.into());
             assert_eq!(error.kind(), io::ErrorKind::Other);
             assert!(error.to_string().contains("make room"), "{error}");
         }
-        assert_eq!(too_late(Errno::ROFS.into()).kind(), io::ErrorKind::ReadOnlyFilesystem);
+        assert_eq!(full_as_fatal(Errno::ROFS.into()).kind(), io::ErrorKind::ReadOnlyFilesystem);
     }
 
     #[test]
-    fn a_disk_that_is_gone_for_a_moment_has_lost_nothing() {
-        let read = |failures: u32, takes: bool| {
+    fn a_transient_read_failure_is_not_data_loss() {
+        let read = |failures: u32, probe_write: bool| {
             let left = std::cell::Cell::new(failures);
             let read_at = |to: &mut [u8], _: usize| match left.replace(left.get().saturating_sub(1)) {
                 0 => Ok(to.len()),
                 _ => Err(io::Error::from(Errno::IO)),
             };
-            let write = || if takes { Ok(()) } else { Err(io::Error::from(Errno::IO)) };
+            let write = || if probe_write { Ok(()) } else { Err(io::Error::from(Errno::IO)) };
             fill(&mut [0; 4], read_at, write).map_err(|error| error.kind())
         };
-        assert_eq!(read(1, true), Ok(4), "it is back");
-        assert_eq!(read(2, true), Err(io::ErrorKind::InvalidData), "it works, and does not have this");
-        assert!(read(2, false).is_err_and(|kind| kind != io::ErrorKind::InvalidData), "it is still gone");
+        assert_eq!(read(1, true), Ok(4), "a transient failure");
+        assert_eq!(read(2, true), Err(io::ErrorKind::InvalidData), "the data is lost");
+        assert!(read(2, false).is_err_and(|kind| kind != io::ErrorKind::InvalidData), "the disk is detached");
     }
 
     #[test]
-    fn only_what_the_disk_has_lost_counts_as_lost() {
+    fn only_eio_counts_as_data_loss() {
         assert!(is_lost(&Errno::IO.into()));
         for errno in [Errno::ACCESS, Errno::MFILE, Errno::NOMEM, Errno::NODEV] {
             assert!(!is_lost(&errno.into()), "{errno}");

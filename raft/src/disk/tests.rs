@@ -1,4 +1,4 @@
-//! What [`Disk`] promises, on both implementations; and what only one of them does.
+//! Tests of the [`Disk`] contract on both implementations, and of behaviour specific to each.
 
 use std::{future::Future, io, sync::Arc};
 
@@ -35,7 +35,7 @@ fn a_file_is_created_zeroed_grown_and_never_shortened() {
 }
 
 #[test]
-fn what_is_not_there_is_not_found_and_may_be_removed() {
+fn a_missing_file_gives_not_found_except_on_remove() {
     both(async |disk| {
         let missing = |error: io::Error| assert_eq!(error.kind(), io::ErrorKind::NotFound);
         missing(disk.len("no").await.unwrap_err());
@@ -48,7 +48,7 @@ fn what_is_not_there_is_not_found_and_may_be_removed() {
 }
 
 #[test]
-fn a_name_means_the_newest_file_of_that_name() {
+fn cached_handles_do_not_outlive_a_rename_or_remove() {
     both(async |disk| {
         for dir in ["wal", "snap"] {
             let (a, b) = (format!("{dir}/a"), format!("{dir}/b"));
@@ -67,7 +67,7 @@ fn a_name_means_the_newest_file_of_that_name() {
 }
 
 #[test]
-fn writes_happen_in_the_order_of_the_calls_even_if_nobody_waits() {
+fn writes_run_in_call_order_even_if_their_futures_are_dropped() {
     both(async |disk| {
         disk.create("wal/a", 1).await.unwrap();
         for n in 0..100_u8 {
@@ -92,7 +92,7 @@ fn a_held_directory_is_free_again_when_the_last_handle_is_gone() {
 }
 
 #[test]
-fn what_a_killed_process_had_not_finished_is_gone_at_the_next_start() {
+fn open_removes_temporary_files() {
     let dir = tempfile::tempdir().unwrap();
     let (label, segment, snapshot) = ("label", "wal/1.wal", "snapshots/1.tmp");
     run(async {
@@ -125,7 +125,7 @@ fn a_sector_that_is_lost_cannot_be_read_until_it_is_written_again() {
 }
 
 #[test]
-fn a_crash_takes_some_of_what_was_not_synced_and_nothing_else() {
+fn a_crash_loses_only_unsynced_sectors() {
     run(async {
         let mut kept = [0; 8];
         for seed in 0..64 {
@@ -139,7 +139,7 @@ fn a_crash_takes_some_of_what_was_not_synced_and_nothing_else() {
                 assert!(sector.iter().all(|b| *b == sector[0]));
                 *count += usize::from(sector[0] == 2);
             }
-            assert!(disk.read("a", 0, 1).await.is_err(), "the handle's life is over");
+            assert!(disk.read("a", 0, 1).await.is_err(), "the crash invalidated the handle");
             assert!(disk.boot().read("a", 0, 1).await.is_ok());
         }
         assert!(kept[..6].iter().all(|n| (10..54).contains(n)) && kept[6..] == [0, 0], "{kept:?}");
@@ -147,7 +147,7 @@ fn a_crash_takes_some_of_what_was_not_synced_and_nothing_else() {
 }
 
 #[test]
-fn a_cache_hides_rot_and_no_write_until_it_is_let_go() {
+fn the_cache_shows_writes_and_hides_corruption_until_evicted() {
     run(async {
         for let_go in [MemDisk::kill, |disk: &MemDisk| disk.uncache("a")] {
             let disk = MemDisk::new(0);

@@ -1,8 +1,8 @@
-//! The frame: messages end to end, each a fixed header and a body. A body's meaning is elsewhere.
+//! The mesh's wire format. A frame is a sequence of messages, each a fixed header and an opaque body.
 //!
-//! `kind` (1 byte; the top bit marks a reply), `group` (2), `id` (8), `length` (4), body; integers
-//! little-endian. A frame that ends inside a message, or names an unknown kind, is a peer of
-//! another version or a bug: the rest of it is dropped, and its senders' deadlines deal with it.
+//! A message is `kind` (1 byte; the top bit marks a reply), `group` (2), `id` (8), `length` (4) and the body. Integers
+//! are little-endian. A truncated message or an unknown kind indicates a version mismatch or a bug. The rest of the
+//! frame is then dropped, and the affected requests time out.
 
 use bytes::{Buf, Bytes};
 
@@ -18,16 +18,16 @@ pub(crate) enum Kind {
     Append = 1,
     Vote = 2,
     PreVote = 3,
-    /// "You lead from now on."
+    /// Transfers leadership to the receiver.
     Transfer = 4,
     SnapshotChunk = 5,
     /// A run of messages from one cell to another; the reply is its receipt.
     Deliver = 6,
-    /// What the layer above asks of another node.
+    /// An application request, opaque to this crate.
     Request = 7,
-    /// A replica that lost what it had acknowledged asks to be taken in under a new incarnation.
+    /// A replica that lost acknowledged data asks to rejoin under a new incarnation.
     Join = 8,
-    /// What time it is on the other's clock.
+    /// Asks for the peer's wall-clock time.
     Time = 9,
     /// A closed volume of a cell's history, for a replica that lacks it.
     Volume = 10,
@@ -50,7 +50,7 @@ impl Kind {
         })
     }
 
-    /// In which it usually travels.
+    /// The default traffic class of this kind.
     pub fn class(self) -> Class {
         match self {
             Kind::Append | Kind::Vote | Kind::PreVote | Kind::Transfer | Kind::Deliver | Kind::Join | Kind::Time => {

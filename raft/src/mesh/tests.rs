@@ -9,11 +9,11 @@ struct Wire {
     sent: Mutex<Vec<(NodeId, Class, Bytes)>>,
     down: Mutex<bool>,
     full: Mutex<bool>,
-    /// Frames are small.
+    /// Limits frames to `SMALL` bytes.
     small: Mutex<bool>,
 }
 
-/// What a small frame has room for.
+/// A low limit on the frame size, in bytes.
 const SMALL: usize = 64;
 
 impl Transport for Wire {
@@ -53,7 +53,7 @@ fn ask(mesh: &Mesh, answers: &Answers, group: u16, kind: Kind) {
 }
 
 #[test]
-fn what_gathers_in_a_turn_is_one_frame_per_class() {
+fn a_flush_sends_one_frame_per_class() {
     let (wire, mesh) = mesh();
     let answers = Answers::default();
     ask(&mesh, &answers, 7, Kind::Append);
@@ -65,7 +65,7 @@ fn what_gathers_in_a_turn_is_one_frame_per_class() {
     let sent = mem::take(&mut *wire.sent.lock().unwrap());
     assert_eq!(sent.iter().map(|s| s.1).collect::<Vec<_>>(), [Class::Raft, Class::Request]);
 
-    // The other side answers in its own order, and both answers travel together.
+    // The peer replies in reverse order, and replies of one class share a frame.
     let (other_wire, other) = self::mesh();
     let mut got = Vec::new();
     for (_, class, frame) in &sent {
@@ -107,7 +107,7 @@ fn every_request_is_answered_whatever_happens_to_the_connection() {
 }
 
 #[test]
-fn with_the_connection_for_bulk_only_its_own_requests_are_lost() {
+fn losing_the_bulk_connection_fails_only_bulk_requests() {
     let (wire, mesh) = mesh();
     let answers = Answers::default();
     ask(&mesh, &answers, 1, Kind::Request);
@@ -119,11 +119,11 @@ fn with_the_connection_for_bulk_only_its_own_requests_are_lost() {
     assert_eq!(mesh.status().pending, 2);
     mesh.flush();
     let sent: Vec<Class> = wire.sent.lock().unwrap().iter().map(|(_, class, _)| *class).collect();
-    assert_eq!(sent, [Class::Request, Class::Bulk, Class::Raft], "what had not left yet still does");
+    assert_eq!(sent, [Class::Request, Class::Bulk, Class::Raft], "other buffers are still sent");
 }
 
 #[test]
-fn replies_are_kept_until_there_is_room_for_them() {
+fn replies_are_kept_until_the_transport_accepts_them() {
     let (wire, mesh) = mesh();
     let (other_wire, other) = self::mesh();
     let answers = Answers::default();
@@ -137,7 +137,7 @@ fn replies_are_kept_until_there_is_room_for_them() {
         other.receive(NodeId(1), class, frame, |incoming| got.push(incoming));
     }
     full(&other_wire, true);
-    // Replies and requests are in one frame, and only these are lost with it.
+    // A rejected frame holds both replies and a request. Only the request is lost.
     let lost = Answers::default();
     ask(&other, &lost, 9, Kind::Append);
     for incoming in &got[..2] {
@@ -154,7 +154,7 @@ fn replies_are_kept_until_there_is_room_for_them() {
     let answered = [0, 1, 2].map(|group| (group, Ok(Bytes::from(vec![group as u8]))));
     assert_eq!(answers.lock().unwrap()[..], answered);
 
-    // With the connection goes what was kept for it.
+    // A disconnect drops the kept replies.
     full(&other_wire, true);
     other.reply(got[0].reply, |_| ());
     other.flush();
@@ -166,7 +166,7 @@ fn replies_are_kept_until_there_is_room_for_them() {
 }
 
 #[test]
-fn a_reply_that_no_frame_has_room_for_goes_without_its_body_and_is_in_nobodys_way() {
+fn an_oversized_reply_is_sent_empty_and_blocks_no_other() {
     let (wire, mesh) = mesh();
     let (other_wire, other) = self::mesh();
     let answers = Answers::default();
@@ -195,7 +195,7 @@ fn a_reply_that_no_frame_has_room_for_goes_without_its_body_and_is_in_nobodys_wa
 }
 
 #[test]
-fn requests_under_way_are_bounded_and_can_be_given_up() {
+fn requests_in_flight_are_bounded_and_can_be_abandoned() {
     let (_wire, mesh) = mesh();
     let answers = Answers::default();
     for group in 0..4 {
@@ -212,7 +212,7 @@ fn requests_under_way_are_bounded_and_can_be_given_up() {
 }
 
 #[test]
-fn a_frame_that_is_not_understood_does_no_harm() {
+fn a_malformed_frame_is_ignored() {
     let (_wire, mesh) = mesh();
     for frame in [vec![], vec![1; 14], vec![99; 40], [vec![1; 11], vec![255; 4], vec![0; 3]].concat()] {
         mesh.receive(NodeId(2), Class::Raft, frame.into(), |incoming| panic!("{incoming:?}"));
@@ -220,7 +220,7 @@ fn a_frame_that_is_not_understood_does_no_harm() {
 }
 
 #[test]
-fn a_call_is_overtaken_only_by_a_later_one_of_its_class_and_of_this_life() {
+fn a_call_is_overtaken_only_by_a_later_one_of_the_same_class_and_boot() {
     let (_, mesh) = mesh();
     let ask = |kind| mesh.call(NodeId(2), kind, 0, |_| {});
     let (earlier, call) = (ask(Kind::Append).id, ask(Kind::Append));
@@ -236,10 +236,10 @@ fn a_call_is_overtaken_only_by_a_later_one_of_its_class_and_of_this_life() {
 }
 
 #[test]
-fn what_is_asked_as_bulk_is_answered_and_lost_as_bulk() {
+fn a_bulk_request_is_answered_and_failed_in_the_bulk_class() {
     let ((wire, mesh), (other_wire, other)) = (mesh(), mesh());
     let ask = || mesh.call_as(Class::Bulk, NodeId(2), Kind::Append, 0, |_| {});
-    // The second is how an older program answers.
+    // Older releases reply in the Raft class.
     for answered_as in [Class::Bulk, Class::Raft] {
         let call = ask();
         mesh.flush();

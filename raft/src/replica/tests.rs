@@ -1,4 +1,4 @@
-//! A toy machine that hands counters around: every value sent must arrive once, in order.
+//! Tests of the streams, using a toy machine that sends numbers. Each must arrive once and in order.
 
 use std::sync::{Arc, Mutex};
 
@@ -10,7 +10,7 @@ struct Counter {
     sum: u64,
     seen: Vec<u64>,
     due: Option<Stamp>,
-    /// The values that were announced together.
+    /// The values of each `look_ahead` call.
     #[serde(skip)]
     announced: Arc<Mutex<Vec<Vec<u64>>>>,
 }
@@ -104,7 +104,7 @@ fn messages_arrive_once_and_in_order_however_often_they_are_sent() {
 }
 
 #[test]
-fn what_comes_is_announced_once_and_a_part_at_a_time() {
+fn look_ahead_announces_each_input_once_in_chunks() {
     let (mut a, mut b) = (cell(1), cell(2));
     let values: Vec<u64> = (1..100).collect();
     send(&mut a, 2, 1..100);
@@ -142,7 +142,7 @@ fn only_an_acknowledgement_trims() {
 }
 
 #[test]
-fn a_stream_is_congested_by_what_waits_and_not_by_what_has_arrived() {
+fn only_unacknowledged_messages_congest_a_stream() {
     let (mut a, mut b) = (cell(1), cell(2));
     send(&mut a, 2, 1..CONGESTED_AT as u64);
     assert!(a.congested().is_empty());

@@ -53,7 +53,7 @@ async fn round_trip(store: &SnapshotStore) {
 }
 
 #[test]
-fn the_newest_is_read_back_and_older_ones_go() {
+fn the_newest_snapshot_is_read_and_older_ones_are_pruned() {
     run(async {
         let disk = MemDisk::new(1);
         round_trip(&store(&disk).await).await;
@@ -69,11 +69,11 @@ fn the_newest_is_read_back_and_older_ones_go() {
 }
 
 #[test]
-fn a_large_one_is_flushed_and_read_in_pieces() {
+fn a_large_snapshot_is_flushed_and_read_in_chunks() {
     run(async {
         let disk = MemDisk::new(1);
         let store = store(&disk).await;
-        let body: Vec<u8> = (0..=2 * BETWEEN_SYNCS).map(|n| (n / 4_099) as u8).collect();
+        let body: Vec<u8> = (0..=2 * SYNC_INTERVAL_BYTES).map(|n| (n / 4_099) as u8).collect();
         let mut writer = store.begin(5, meta(9)).await.unwrap();
         let before = disk.syncs();
         for chunk in body.chunks(1 << 18) {
@@ -81,7 +81,7 @@ fn a_large_one_is_flushed_and_read_in_pieces() {
         }
         assert_eq!(disk.syncs() - before, 2);
         writer.finish().await.unwrap();
-        // The header takes two reads, and the body one a piece: it is the last that fails.
+        // Fail the last read: the header takes two, and the body one per chunk.
         let pieces = (body.len() as u64).div_ceil(PIECE);
         disk.set_faults(Faults { fail_read: Some(2 + pieces), ..Faults::default() });
         assert!(store.read(5).await.is_err());
@@ -90,7 +90,7 @@ fn a_large_one_is_flushed_and_read_in_pieces() {
 }
 
 #[test]
-fn it_works_on_real_files() {
+fn snapshots_round_trip_on_real_files() {
     let dir = tempfile::tempdir().unwrap();
     run(async {
         let disk = RealDisk::open(dir.path().to_owned()).unwrap();
@@ -99,7 +99,7 @@ fn it_works_on_real_files() {
 }
 
 #[test]
-fn what_was_not_finished_was_never_there() {
+fn an_unfinished_snapshot_is_invisible_and_removed() {
     run(async {
         let disk = MemDisk::new(1);
         let first = store(&disk).await;
@@ -116,8 +116,8 @@ fn what_was_not_finished_was_never_there() {
     });
 }
 
-/// A disk with the 9th snapshot of a group and the 10th all but finished, which takes its time from here on.
-async fn nearly(seed: u64) -> (MemDisk, SnapshotStore, Writer) {
+/// A slow disk with a snapshot at index 9, and a writer at index 10 that only needs to finish.
+async fn about_to_finish(seed: u64) -> (MemDisk, SnapshotStore, Writer) {
     let disk = MemDisk::new(seed);
     let store = store(&disk).await;
     write(&store, 5, 9).await.unwrap();
@@ -129,10 +129,10 @@ async fn nearly(seed: u64) -> (MemDisk, SnapshotStore, Writer) {
 }
 
 #[test]
-fn one_that_goes_while_it_is_read_gives_way_to_the_next() {
+fn a_read_retries_if_its_snapshot_is_pruned() {
     run(async {
         for seed in 0..64 {
-            let (_, store, writer) = nearly(seed).await;
+            let (_, store, writer) = about_to_finish(seed).await;
             let (read, finished) = tokio::join!(store.read(5), writer.finish());
             assert_eq!(finished.unwrap(), meta(10));
             let (found, bytes) = read.unwrap().expect("there is always one");
@@ -142,12 +142,12 @@ fn one_that_goes_while_it_is_read_gives_way_to_the_next() {
 }
 
 #[test]
-fn one_that_is_held_goes_when_it_has_been_read_or_dropped() {
+fn a_held_snapshot_is_pruned_only_after_release() {
     run(async {
         for seed in 0..64 {
-            let (disk, store, writer) = nearly(seed).await;
+            let (disk, store, writer) = about_to_finish(seed).await;
             let [first, second] = [(); 2].map(|()| store.hold(5).unwrap());
-            // Written anew under its name, as a damaged one is.
+            // Rewrite the snapshot under the same name, as a repair does.
             write(&store, 5, 9).await.unwrap();
             let holders = async {
                 assert_eq!(first.read().await.unwrap(), body(9));
@@ -161,12 +161,12 @@ fn one_that_is_held_goes_when_it_has_been_read_or_dropped() {
 }
 
 #[test]
-fn one_that_a_killed_process_left_outlives_a_power_loss() {
+fn a_snapshot_found_after_a_kill_survives_a_power_failure() {
     run(async {
         for seed in 0..64 {
-            let (disk, _, writer) = nearly(seed).await;
+            let (disk, _, writer) = about_to_finish(seed).await;
             let killed = tokio::time::timeout(Duration::from_millis(3), writer.finish());
-            // However far it came.
+            // The writer may or may not have finished.
             let _ = killed.await;
             disk.kill();
             let found = store(&disk).await.read(5).await.unwrap();
@@ -211,7 +211,7 @@ fn a_full_disk_is_an_error_and_keeps_the_old_one() {
 }
 
 #[test]
-fn every_flipped_byte_is_named_or_lies_between_header_and_body() {
+fn every_flipped_byte_outside_the_padding_is_detected() {
     run(async {
         let disk = MemDisk::new(1);
         write(&store(&disk).await, 5, 9).await.unwrap();
@@ -257,7 +257,7 @@ fn a_newer_format_is_refused() {
 }
 
 #[test]
-fn a_file_is_what_it_ever_was() {
+fn a_snapshot_matches_the_golden_bytes() {
     run(async {
         let name = "snap/513-1000-7.snap";
         let meta = SnapshotMeta {

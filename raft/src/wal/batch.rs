@@ -1,8 +1,8 @@
-//! How a batch lies on the disk, and what can be said about one that does not read back.
-//! All integers are little-endian. A batch starts on a 4 KiB boundary and fills whole 4 KiB blocks
-//! of a segment that was zero-filled before its first batch; blocks are never written twice, but that recovery
-//! makes durable what it has judged: it writes the last batch again, whole, and what is damaged as it is. And a
-//! batch that found no room is written again where it was to be.
+//! The on-disk format of a batch, and the classification of batches that fail verification.
+//!
+//! All integers are little-endian. A batch starts on a 4 KiB boundary and fills whole 4 KiB blocks of a zero-filled
+//! segment. Blocks are written once, with two exceptions. Recovery rewrites the last batch, and damaged blocks as it
+//! found them, to make its findings durable. A write that hit a full disk is retried in place.
 //!
 //! ```text
 //! | header 80 | body: frames, see `frame` | filler 0xA5 ... | group ids u16 ... | footer 80 |
@@ -18,21 +18,24 @@
 //!                                76  "EOH."
 //! ```
 //!
-//! Checksums are crc32c, seeded with the log's identity (and the body's with segment and offset):
-//! a block of another log, or one that was written to the wrong place, does not pass. Magic,
-//! version and the header's checksum keep their places in every later format.
+//! Checksums are crc32c, seeded with the log's identity. The body's also covers segment and offset, so a block from
+//! another log or a misdirected write fails verification. Magic, version and header checksum keep their offsets in all
+//! future formats.
 //!
-//! Batch numbers are dense. Batch n + 1 is written only when n is durable, so any header of batch
-//! n + 1 proves n durable. For the last batch there is no such proof but the mark (`labels`), so a
-//! batch tells by itself whether a stopped write can have left it like this: disks write whole
-//! sectors, over zeros; a stopped write leaves *missing sectors* (more all-zero ones than the
-//! header counted, hence filler that is not zero) or *a prefix* (then the last byte is zero, which
-//! in a whole batch is the `.` of the footer). Anything else is damage, even in the last batch.
-//! A batch whose header is found at another place was written there by mistake, and its own place
-//! does not have it.
+//! # Torn writes and corruption
 //!
-//! What cannot be told apart without the mark: a stopped write, and damage that zeroes exactly
-//! whole sectors, or everything to the end, of the very last batch.
+//! Batch numbers have no gaps. Batch n + 1 is written only after n is durable, so any header of n + 1 proves that n was
+//! durable. Only the mark (see `labels`) can prove this for the last batch, so the format also makes torn writes
+//! recognisable. Disks write whole sectors, here over zeros, so a torn write leaves one of two patterns:
+//!
+//! - *Missing sectors*: more all-zero sectors than the header counts. This is why the filler is not zero.
+//! - *A prefix*: the last byte is zero instead of the footer's `.`.
+//!
+//! Anything else is corruption, even in the last batch. A header found at another position than the one it states is a
+//! misdirected write, and the batch is missing from its own position.
+//!
+//! Without the mark, corruption that zeroes whole sectors or a suffix of the last batch is indistinguishable from a
+//! torn write.
 
 use std::{collections::BTreeSet, ops::Range};
 
@@ -43,8 +46,8 @@ use crate::mistake;
 
 pub(super) const BLOCK: u64 = 4096;
 pub(super) const HEADER: usize = 80;
-/// The newest version that is known. Only batches with a record that the first did not have are written in it: an older
-/// program then says that it is too old for them, where it would otherwise take the record for damage.
+/// The newest batch format. It is used only for batches with a record kind that version 1 lacks, so that an older
+/// release reports an unknown format instead of mistaking the record for corruption.
 pub(super) const VERSION: u16 = 2;
 pub(super) const FIRST_VERSION: u16 = 1;
 
@@ -52,15 +55,15 @@ const SECTOR: usize = 512;
 const MAGIC: &[u8; 8] = b"STAKEWAL";
 const END: &[u8; 4] = b"EOH.";
 const FILLER: u8 = 0xA5;
-/// Stands in for each byte of a block that the disk cannot read. Not zero: nobody knows whether anything was written
-/// there, so it must not look like a stopped write.
+/// Substituted for each byte of an unreadable block. It is not zero, because the block may have held data and must not
+/// look like a torn write.
 pub(super) const UNREADABLE: u8 = 0xEE;
 
 pub(super) fn segment_file(dir: &str, segment: u64) -> String {
     format!("{dir}/{segment:016}.wal")
 }
 
-/// The checksum of nothing, which carries the log's identity into every other.
+/// The initial CRC state, which ties checksums to the log's identity.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Seed(pub u32);
 
@@ -92,8 +95,8 @@ impl Header {
         extent(self.body_len as usize, self.groups as usize)
     }
 
-    /// Puts back what was between the records and the end, and is in no checksum: of a stopped write of which
-    /// only that is missing, the batch is whole, and is not to look like one that is not.
+    /// Restores the filler, which no checksum covers. A torn write that lost only filler is a valid batch. If it kept
+    /// looking torn, later corruption in it would be mistaken for a torn write.
     pub fn fill(&self, batch: &mut [u8]) {
         let ids_at = batch.len() - HEADER - 2 * self.groups as usize;
         if !mistake!("wal.filler_stays_lost") {
@@ -150,12 +153,12 @@ enum Parsed {
     Header(Header),
 }
 
-/// Bytes on the disk of a batch with such a body and so many groups.
+/// On-disk size in bytes of a batch with `body` bytes of frames and `groups` group ids.
 pub(super) fn extent(body: usize, groups: usize) -> u64 {
     ((2 * HEADER + body + 2 * groups) as u64).next_multiple_of(BLOCK)
 }
 
-/// Completes a buffer of [`HEADER`] spare bytes and a body into what is written.
+/// Turns `buf`, which holds [`HEADER`] reserved bytes and the body, into a complete batch.
 pub(super) fn seal(
     mut buf: Vec<u8>,
     groups: &BTreeSet<Group>,
@@ -181,7 +184,7 @@ pub(super) fn seal(
         body_crc,
         groups: groups.len() as u32,
         groups_crc: seed.checksum(&[&buf[ids_at..total - HEADER]]),
-        // Header and footer lie in the first and the last sector, which so are never zero.
+        // The first and last sectors hold the header and footer, so they are never zero.
         zero_sectors: zero_sectors(&buf[SECTOR..total - SECTOR]),
     };
     let encoded = header.encode(seed, version);
@@ -207,7 +210,7 @@ fn is_unreadable(block: &[u8]) -> bool {
     block.iter().all(|byte| *byte == UNREADABLE)
 }
 
-/// Where the zeros begin that nothing follows. By the block first: a segment is mostly zeros.
+/// Returns the offset at which the trailing zeros begin. Compares whole blocks first, as a segment is mostly zeros.
 pub(super) fn zeros_from(data: &[u8]) -> usize {
     let block = BLOCK as usize;
     let blocks = data.chunks(block).rposition(|block| !is_zero(block)).map_or(0, |at| at + 1);
@@ -215,49 +218,50 @@ pub(super) fn zeros_from(data: &[u8]) -> usize {
     used.iter().rposition(|b| *b != 0).map_or(0, |at| at + 1)
 }
 
-/// What lies at one place of a segment.
+/// A region of a scanned segment.
 #[derive(Debug)]
 pub(super) enum Item {
     Good { header: Header, body: Range<usize>, groups: BTreeSet<Group> },
     Bad(Bad),
 }
 
-/// A stretch of blocks that holds something, but no intact batch.
+/// A run of blocks that holds data but no intact batch.
 #[derive(Clone, Debug)]
 pub(super) struct Bad {
     pub offset: u64,
     pub end: u64,
-    /// The number of the batch here if its header or footer could still be read, and its groups if those could.
+    /// The batch's number, if its header or footer is intact, and its groups, if those are readable too.
     pub batch: Option<(u64, Option<BTreeSet<Group>>)>,
-    /// Batches of other places of which the beginning lies here: a write that went to the wrong place. They
-    /// may be nowhere else.
-    pub strays: Vec<Stray>,
+    /// Batches that start in this region but belong elsewhere. There may be no other copy of them.
+    pub misdirected: Vec<Misdirected>,
     pub bytes: Bytes,
-    /// A stopped write can have left it like this.
+    /// Whether the damage is consistent with a torn write.
     pub torn: bool,
     pub what: String,
 }
 
-/// A batch whose beginning lies at another place than its own.
+/// A batch that was written to the wrong position.
 #[derive(Clone, Debug)]
-pub(super) struct Stray {
+pub(super) struct Misdirected {
     pub number: u64,
-    /// Where it belongs.
+    /// The segment that it belongs in.
     pub segment: u64,
-    /// If they can be read.
+    /// `None` if the group ids are unreadable.
     pub groups: Option<BTreeSet<Group>>,
 }
 
-/// A segment, read through.
+/// The result of scanning a segment.
 #[derive(Debug)]
 pub(super) struct Scan {
     pub items: Vec<Item>,
-    /// Where the next batch would begin; nothing but zeros follows.
+    /// Offset for the next batch. Only zeros follow.
     pub end: u64,
 }
 
+/// Splits a segment into intact batches and damaged regions.
+///
 /// # Errors
-/// The version of a batch in a newer format.
+/// Returns the format version of a batch that is too new to read.
 pub(super) fn scan(data: &mut Vec<u8>, segment: u64, seed: Seed) -> Result<Scan, u16> {
     data.resize(data.len().next_multiple_of(BLOCK as usize), 0);
     let zeros_from = zeros_from(data);
@@ -272,7 +276,7 @@ pub(super) fn scan(data: &mut Vec<u8>, segment: u64, seed: Seed) -> Result<Scan,
                 if end > data.len() {
                     data.resize(end, 0);
                 }
-                items.push(judge(&data[..end], at, header, seed));
+                items.push(verify_batch(&data[..end], at, header, seed));
                 end
             }
             Parsed::Header(header) => {
@@ -280,20 +284,20 @@ pub(super) fn scan(data: &mut Vec<u8>, segment: u64, seed: Seed) -> Result<Scan,
                     "it holds a batch that belongs to segment {} offset {}",
                     header.place.segment, header.place.offset
                 );
-                let bad = skip(data, at, zeros_from, seed, place, &what);
+                let bad = scan_headerless(data, at, zeros_from, seed, place, &what);
                 let end = bad.end as usize;
                 items.push(Item::Bad(bad));
                 end
             }
             Parsed::Nothing => {
-                let bad = skip(data, at, zeros_from, seed, place, "the header's checksum does not match");
+                let bad = scan_headerless(data, at, zeros_from, seed, place, "the header's checksum does not match");
                 let end = bad.end as usize;
                 items.push(Item::Bad(bad));
                 end
             }
         };
         if let Some(Item::Bad(bad)) = items.last_mut() {
-            bad.strays = strays(data, place, end, seed);
+            bad.misdirected = misdirected(data, place, end, seed);
             bad.bytes = Bytes::copy_from_slice(&data[at..end]);
             if bad.bytes.chunks(BLOCK as usize).any(is_unreadable) {
                 bad.what = "the disk cannot read it".into();
@@ -304,11 +308,12 @@ pub(super) fn scan(data: &mut Vec<u8>, segment: u64, seed: Seed) -> Result<Scan,
     Ok(Scan { items, end: at as u64 })
 }
 
-/// How many bytes the batches take that are all there in a piece of a segment, which begins with the one at `place`.
+/// Verifies the complete batches in `piece` and returns their total size in bytes. `piece` must start with the batch at
+/// `place`.
 ///
 /// # Errors
-/// The offset in the segment of one that is damaged.
-pub(super) fn whole(piece: &[u8], place: Position, seed: Seed) -> Result<usize, u64> {
+/// Returns the segment offset of the first damaged batch.
+pub(super) fn verified_len(piece: &[u8], place: Position, seed: Seed) -> Result<usize, u64> {
     let mut at = 0;
     while let Some(header) = piece.get(at..at + HEADER) {
         let offset = place.offset + at as u64;
@@ -317,7 +322,7 @@ pub(super) fn whole(piece: &[u8], place: Position, seed: Seed) -> Result<usize, 
             _ => return Err(offset),
         };
         let Some(through) = piece.get(..at + header.extent() as usize) else { break };
-        if let Item::Bad(_) = judge(through, at, header, seed) {
+        if let Item::Bad(_) = verify_batch(through, at, header, seed) {
             return Err(offset);
         }
         at = through.len();
@@ -325,22 +330,22 @@ pub(super) fn whole(piece: &[u8], place: Position, seed: Seed) -> Result<usize, 
     Ok(at)
 }
 
-/// Headers from `place` to `end` that belong elsewhere: disks write whole sectors, wherever they write them.
-fn strays(data: &[u8], place: Position, end: usize, seed: Seed) -> Vec<Stray> {
-    let mut strays = Vec::new();
+/// Finds headers between `place` and `end` that belong elsewhere. Even a misdirected write is sector-aligned.
+fn misdirected(data: &[u8], place: Position, end: usize, seed: Seed) -> Vec<Misdirected> {
+    let mut misdirected = Vec::new();
     for at in (place.offset as usize..end).step_by(SECTOR) {
         if let Parsed::Header(header) = Header::decode(&data[at..at + HEADER], seed)
             && header.place != (Position { segment: place.segment, offset: at as u64 })
         {
             let groups = group_ids(data, at + header.extent() as usize, &header, seed);
-            strays.push(Stray { number: header.number, segment: header.place.segment, groups });
+            misdirected.push(Misdirected { number: header.number, segment: header.place.segment, groups });
         }
     }
-    strays
+    misdirected
 }
 
-/// A batch whose header is intact.
-fn judge(data: &[u8], at: usize, header: Header, seed: Seed) -> Item {
+/// Verifies a batch whose header is intact.
+fn verify_batch(data: &[u8], at: usize, header: Header, seed: Seed) -> Item {
     let end = data.len();
     let body = at + HEADER..at + HEADER + header.body_len as usize;
     let groups = group_ids(data, end, &header, seed);
@@ -365,7 +370,7 @@ fn judge(data: &[u8], at: usize, header: Header, seed: Seed) -> Item {
                 offset: at as u64,
                 end: end as u64,
                 batch: Some((header.number, groups)),
-                strays: Vec::new(),
+                misdirected: Vec::new(),
                 bytes: Bytes::new(),
                 torn: zeros > header.zero_sectors || data[end - 1] == 0,
                 what: what.into(),
@@ -374,11 +379,11 @@ fn judge(data: &[u8], at: usize, header: Header, seed: Seed) -> Item {
     }
 }
 
-/// A stretch without a header at its start: up to the next intact header, or a single batch whose footer is intact.
-/// What lies before such a batch is a stretch of its own, of which nothing is known.
-fn skip(data: &[u8], at: usize, zeros_from: usize, seed: Seed, place: Position, what: &str) -> Bad {
+/// Delimits a region that starts without a valid header. It is either one batch identified by its footer, or
+/// unidentified data that extends to the next batch with an intact header or footer.
+fn scan_headerless(data: &[u8], at: usize, zeros_from: usize, seed: Seed, place: Position, what: &str) -> Bad {
     let block = BLOCK as usize;
-    // Blocks of zeros at the end were never written, or never arrived.
+    // Trailing zero blocks were never written, or never reached the disk.
     let limit = zeros_from.next_multiple_of(block);
     let mut batch = None;
     let mut end = at;
@@ -408,12 +413,20 @@ fn skip(data: &[u8], at: usize, zeros_from: usize, seed: Seed, place: Position, 
     }
     let header_sector_missing = is_zero(&data[at..at + SECTOR]);
     let cut_within_header = zeros_from < at + HEADER;
-    // Amid zeros an unreadable block is a bad sector where nothing was yet. Beside anything else it may be a batch
-    // behind one that went astray.
+    // An unreadable block among zeros is a bad sector in unused space. Next to other data, it may be a batch that
+    // followed a misdirected one.
     let blocks = || data[at..end].chunks(block).filter(|block| !is_zero(block));
     let may_hide_a_batch = batch.is_none() && blocks().any(is_unreadable) && !blocks().all(is_unreadable);
     let torn = (header_sector_missing || cut_within_header) && !may_hide_a_batch;
-    Bad { offset: at as u64, end: end as u64, batch, strays: Vec::new(), bytes: Bytes::new(), torn, what: what.into() }
+    Bad {
+        offset: at as u64,
+        end: end as u64,
+        batch,
+        misdirected: Vec::new(),
+        bytes: Bytes::new(),
+        torn,
+        what: what.into(),
+    }
 }
 
 fn group_ids(data: &[u8], end: usize, header: &Header, seed: Seed) -> Option<BTreeSet<Group>> {

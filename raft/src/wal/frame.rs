@@ -1,5 +1,5 @@
-//! How records lie within a batch: frames, one after the other, all integers little-endian.
-//! The batch's checksum guards them; a frame has none of its own.
+//! The encoding of records within a batch: consecutive frames, with little-endian integers. The batch's checksum covers
+//! them, so frames have none of their own.
 //!
 //! ```text
 //! frame       kind u8 | group u16 | length u32 | payload
@@ -17,7 +17,7 @@
 //! 9 carry      as append; only in batches of version 2
 //! ```
 //!
-//! What must never happen here: a panic on what was read. A frame that makes no sense is an error.
+//! Decoding must never panic: a malformed frame is an error.
 
 use std::collections::BTreeMap;
 
@@ -25,14 +25,14 @@ use bytes::Bytes;
 
 use super::{Group, LogEntry, Record};
 
-/// What a group had in the log when a segment was begun: all that is needed once the segments
-/// before it are gone, but for the live entries.
+/// A group's state at the start of a segment. Apart from the live entries, it is all that recovery needs from earlier
+/// segments.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Checkpoint {
     pub vote: Option<Bytes>,
     pub committed: Option<Bytes>,
     pub purged: Option<(u64, Bytes)>,
-    /// First and last live entry.
+    /// Indexes of the first and last live entry.
     pub live: Option<(u64, u64)>,
     pub notes: BTreeMap<String, Bytes>,
 }
@@ -56,7 +56,7 @@ const CARRY: u8 = 9;
 /// Bytes before a frame's payload.
 const HEAD: usize = 7;
 
-/// Bytes that [`encode`] will write, or a few more.
+/// An upper bound on the bytes that [`encode`] writes.
 pub(super) fn size_hint(record: &Record) -> usize {
     HEAD + match record {
         Record::Vote { vote } => vote.len(),
@@ -155,7 +155,7 @@ fn short(out: &mut Vec<u8>, key: &str) {
     out.extend_from_slice(key.as_bytes());
 }
 
-/// All frames of a body; `None` if they make no sense.
+/// Decodes all frames of a batch body. Returns `None` if any is malformed.
 pub(super) fn decode(mut body: &[u8]) -> Option<Vec<(Group, Frame)>> {
     let mut frames = Vec::new();
     while !body.is_empty() {

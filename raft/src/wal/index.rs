@@ -1,6 +1,6 @@
-//! What each group has in the log, without the entries themselves: enough to begin a new segment
-//! with a checkpoint, and to say which of the old ones nobody needs any more. Recovery and writer
-//! keep it by the same rules. Pure: no disk, no clock.
+//! An in-memory index of each group's state in the log, without the entry bodies. It supplies the checkpoints that
+//! start a new segment, and decides which old segments can be unlinked. Recovery and the writer update it through the
+//! same code. It does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,73 +39,75 @@ impl Op {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Book {
+pub(super) struct Index {
     groups: BTreeMap<Group, Checkpoint>,
-    /// Segment → group → its live entries there, first and last. Where some were carried forward, others between
-    /// them may lie elsewhere. A segment with records has a line here.
+    /// Segment → group → first and last index of the group's live entries in that segment. After a carry, entries
+    /// within such a range may be in other segments. Every segment that holds records has a key.
     segments: BTreeMap<u64, BTreeMap<Group, (u64, u64)>>,
-    /// Groups that lost something; while there are any, nothing is unlinked.
+    /// Groups that lost records. No segment is unlinked while there are any.
     damaged: BTreeSet<Group>,
-    /// The newest segment in which, or behind which, something is missing; 0 if nothing is.
+    /// The newest segment that contains or directly precedes missing batches, or 0.
     hole: u64,
-    /// The newest segment that is to go as soon as it can, with all before it; 0 if none is.
-    given_up: u64,
+    /// Segments up to and including this one are to be unlinked as soon as possible. 0 if there are none.
+    retired_through: u64,
 }
 
-impl Book {
+impl Index {
+    /// Applies an operation that is stored in `segment`.
+    ///
     /// # Errors
-    /// A sentence, when an append leaves a gap, or what is carried forward is not there: the log would not be a log.
+    /// Fails if an append leaves a gap or overlaps purged entries, or if carried entries are not live.
     pub fn apply(&mut self, segment: u64, group: Group, op: &Op) -> Result<(), String> {
         if let Op::Forget = op {
             self.groups.remove(&group);
             self.damaged.remove(&group);
-            self.for_live(group, |_| None);
+            self.update_ranges(group, |_| None);
             return Ok(());
         }
-        let book = self.groups.entry(group).or_default();
+        let state = self.groups.entry(group).or_default();
         match op {
-            Op::Vote(vote) => book.vote = Some(vote.clone()),
-            Op::Committed(id) => book.committed = Some(id.clone()),
+            Op::Vote(vote) => state.vote = Some(vote.clone()),
+            Op::Committed(id) => state.committed = Some(id.clone()),
             Op::Note(key, value) if value.is_empty() => {
-                book.notes.remove(key);
+                state.notes.remove(key);
             }
             Op::Note(key, value) => {
-                book.notes.insert(key.clone(), value.clone());
+                state.notes.insert(key.clone(), value.clone());
             }
             Op::Truncate(after) => self.truncate(group, *after),
             Op::Purge(through, id) => {
-                book.purged = Some((*through, id.clone()));
-                book.live = book.live.filter(|(_, last)| last > through).map(|(f, l)| (f.max(through + 1), l));
-                self.for_live(group, |(f, l)| (l > *through).then_some((f.max(through + 1), l)));
+                state.purged = Some((*through, id.clone()));
+                state.live = state.live.filter(|(_, last)| last > through).map(|(f, l)| (f.max(through + 1), l));
+                self.update_ranges(group, |(f, l)| (l > *through).then_some((f.max(through + 1), l)));
             }
             Op::Append { first, last } => {
-                let next = match (book.live, &book.purged) {
+                let next = match (state.live, &state.purged) {
                     (Some((_, last)), _) => last + 1,
                     (None, Some((through, _))) => through + 1,
                     (None, None) => *first,
                 };
-                if *first > next || book.purged.as_ref().is_some_and(|(through, _)| first <= through) {
+                if *first > next || state.purged.as_ref().is_some_and(|(through, _)| first <= through) {
                     return Err(format!("group {group}: entry {first} was appended where {next} comes next"));
                 }
                 if *first < next {
                     self.truncate(group, first.checked_sub(1));
                 }
-                let book = self.groups.entry(group).or_default();
-                book.live = Some((book.live.map_or(*first, |(f, _)| f), *last));
-                let line = self.segments.entry(segment).or_default();
-                line.entry(group).and_modify(|(_, l)| *l = *last).or_insert((*first, *last));
+                let state = self.groups.entry(group).or_default();
+                state.live = Some((state.live.map_or(*first, |(f, _)| f), *last));
+                let ranges = self.segments.entry(segment).or_default();
+                ranges.entry(group).and_modify(|(_, l)| *l = *last).or_insert((*first, *last));
             }
             Op::Carry { first, last } => {
-                if !book.live.is_some_and(|(f, l)| f <= *first && *last <= l) {
+                if !state.live.is_some_and(|(f, l)| f <= *first && *last <= l) {
                     return Err(format!("group {group}: entries {first} to {last} are carried forward and not there"));
                 }
-                // A line that begins before these stays as it is, until its own first entry is carried forward.
-                self.for_live(group, |(f, l)| {
+                // A range that starts earlier stays unchanged until its own first entry is carried forward.
+                self.update_ranges(group, |(f, l)| {
                     if f < *first { Some((f, l)) } else { (l > *last).then_some((f.max(last + 1), l)) }
                 });
-                let line = self.segments.entry(segment).or_default();
+                let ranges = self.segments.entry(segment).or_default();
                 let widen = |(f, l): &mut (u64, u64)| (*f, *l) = ((*f).min(*first), (*l).max(*last));
-                line.entry(group).and_modify(widen).or_insert((*first, *last));
+                ranges.entry(group).and_modify(widen).or_insert((*first, *last));
             }
             Op::Forget => {}
         }
@@ -117,24 +119,24 @@ impl Book {
             let after = after?;
             (f <= after).then_some((f, l.min(after)))
         };
-        if let Some(book) = self.groups.get_mut(&group) {
-            book.live = book.live.and_then(keep);
+        if let Some(state) = self.groups.get_mut(&group) {
+            state.live = state.live.and_then(keep);
         }
-        self.for_live(group, keep);
+        self.update_ranges(group, keep);
     }
 
-    fn for_live(&mut self, group: Group, keep: impl Fn((u64, u64)) -> Option<(u64, u64)>) {
-        for line in self.segments.values_mut() {
-            if let Some(range) = line.get(&group) {
+    fn update_ranges(&mut self, group: Group, keep: impl Fn((u64, u64)) -> Option<(u64, u64)>) {
+        for ranges in self.segments.values_mut() {
+            if let Some(range) = ranges.get(&group) {
                 match keep(*range) {
-                    Some(range) => line.insert(group, range),
-                    None => line.remove(&group),
+                    Some(range) => ranges.insert(group, range),
+                    None => ranges.remove(&group),
                 };
             }
         }
     }
 
-    /// Notes that the segment holds records.
+    /// Registers a segment that holds records.
     pub fn touch(&mut self, segment: u64) {
         self.segments.entry(segment).or_default();
     }
@@ -151,51 +153,53 @@ impl Book {
         self.groups.iter().map(|(group, checkpoint)| (*group, checkpoint))
     }
 
-    /// Takes over what a checkpoint says of a group that is not known: the segments before are gone.
+    /// Initialises an unknown group from a checkpoint, when the earlier segments are gone.
     pub fn adopt(&mut self, group: Group, checkpoint: Checkpoint) {
         self.groups.insert(group, checkpoint);
     }
 
-    /// Something is missing in this segment, or behind it. What is known of that rests on the segments before.
-    pub fn hole(&mut self, segment: u64) {
+    /// Records missing batches in or directly after `segment`. Recovery needs the earlier segments to interpret the
+    /// hole.
+    pub fn record_hole(&mut self, segment: u64) {
         self.hole = self.hole.max(segment);
     }
 
-    /// Whether something is missing in this segment: what is written behind it would be lost with it, were
-    /// those before it gone.
+    /// Whether the newest hole is in `segment`. Batches appended after it would be lost once the earlier segments were
+    /// unlinked.
     pub fn has_hole(&self, segment: u64) -> bool {
         self.hole == segment
     }
 
-    /// The segment is damaged, and what it holds is still known: whoever has entries in it, or before, is
-    /// [in the way](Self::pinning).
-    pub fn give_up(&mut self, segment: u64) {
-        self.given_up = self.given_up.max(segment);
+    /// Retires a damaged segment whose contents are still in memory. Groups with live entries in it, or in an earlier
+    /// segment, are then reported by [`pinning`](Self::pinning).
+    pub fn retire(&mut self, segment: u64) {
+        self.retired_through = self.retired_through.max(segment);
     }
 
-    pub fn is_given_up(&self, segment: u64) -> bool {
-        segment <= self.given_up
+    pub fn is_retired(&self, segment: u64) -> bool {
+        segment <= self.retired_through
     }
 
-    /// How many segments are given up, and still there.
-    pub fn given_up(&self) -> usize {
-        self.segments.range(..=self.given_up).count()
+    /// Number of retired segments that are still in the log.
+    pub fn retired_count(&self) -> usize {
+        self.segments.range(..=self.retired_through).count()
     }
 
     pub fn damage(&mut self, group: Group) {
         self.damaged.insert(group);
     }
 
-    /// The oldest segment, if it can be unlinked: it is not the `current` one, which begins with
-    /// a durable checkpoint, and no live entry is in it. Only ever the oldest, for a segment may
-    /// truncate what an older one holds. Those up to a hole go one right after the other: what cannot be
-    /// read is not to be the oldest for longer than that takes.
+    /// Removes and returns the oldest segment if it can be unlinked: it has no live entries and precedes `current`,
+    /// which starts with durable checkpoints.
+    ///
+    /// Segments go oldest first, because one may truncate entries in an older one. All segments up to a hole are
+    /// released together, so that the log starts with the damaged segment as briefly as possible.
     pub fn pop_unneeded(&mut self, current: u64) -> Option<u64> {
-        let (segment, line) = self.segments.first_key_value()?;
+        let (segment, ranges) = self.segments.first_key_value()?;
         let segment = *segment;
-        let mut unit = self.segments.range(..=self.hole).filter(|_| !mistake!("wal.hole_left_alone"));
-        let needed =
-            !line.is_empty() && !mistake!("wal.unlink_needed_segment") || unit.any(|(_, line)| !line.is_empty());
+        let mut through_hole = self.segments.range(..=self.hole).filter(|_| !mistake!("wal.hole_left_alone"));
+        let needed = !ranges.is_empty() && !mistake!("wal.unlink_needed_segment")
+            || through_hole.any(|(_, ranges)| !ranges.is_empty());
         if segment >= current || needed || !self.damaged.is_empty() {
             return None;
         }
@@ -203,21 +207,21 @@ impl Book {
         Some(segment)
     }
 
-    /// The group's first live entry in the oldest segment that has any of them.
+    /// Index of the group's first live entry in the oldest segment that it pins.
     pub fn oldest_entry(&self, group: Group) -> Option<u64> {
-        self.segments.values().find_map(|line| line.get(&group)).map(|(first, _)| *first)
+        self.segments.values().find_map(|ranges| ranges.get(&group)).map(|(first, _)| *first)
     }
 
-    /// Nobody, unless more than `keep` segments lie before the newest, or some are given up. Then the groups with live
-    /// entries in those that are too many, and at least in the oldest that has any.
+    /// Returns the groups with live entries in excess segments: those that are retired, or older than the newest `keep`
+    /// sealed ones. If there is any excess, the oldest segment with live entries always counts.
     pub fn pinning(&self, keep: usize) -> Vec<Group> {
-        let too_many = self.segments.len().saturating_sub(keep + 1).max(self.given_up());
-        if too_many == 0 {
+        let excess = self.segments.len().saturating_sub(keep + 1).max(self.retired_count());
+        if excess == 0 {
             return Vec::new();
         }
-        let unneeded = self.segments.values().take_while(|line| line.is_empty()).count();
-        let old = self.segments.values().take(too_many.max(unneeded + 1));
-        let mut groups: Vec<Group> = old.flat_map(|line| line.keys().copied()).collect();
+        let unneeded = self.segments.values().take_while(|ranges| ranges.is_empty()).count();
+        let old = self.segments.values().take(excess.max(unneeded + 1));
+        let mut groups: Vec<Group> = old.flat_map(|ranges| ranges.keys().copied()).collect();
         groups.sort_unstable();
         groups.dedup();
         groups

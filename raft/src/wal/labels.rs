@@ -1,18 +1,21 @@
-//! The two small files beside the segments. Each holds its content twice, so that one damaged
-//! copy harms nothing.
+//! The log's two metadata files. Both are redundant, so that one damaged block is harmless.
 //!
-//! `superblock`: whose log this is. Written when the log is founded, and again if a copy is damaged.
+//! `superblock` identifies the log's owner. It is written when the log is created, and rewritten if a copy is damaged.
 //! ```text
 //! two copies, at 0 and 4096:
 //!  0 magic "STAKESUP" | 8 version u16 | 10 node u16 | 12 identity 32 | 44 checksum of 0..44
 //! ```
-//! `mark`: how far the log is durable, for the last batch, after which no other one tells. Written
-//! in place when the log has been idle for a moment (not synced: it outlives a killed process, and
-//! a power cut loses nothing but the proof) and synced when it is opened or closed, and before the
-//! first batch of a segment is answered: so the newest segment is missed, too, if it is gone or cut short.
+//!
+//! `mark` records the durable position. It proves that the last batch was durable, which no later batch can do.
+//!
+//! - It is written without a sync after a short idle period. That survives a killed process, and a power failure loses
+//!   only the proof.
+//! - It is synced on open, on close, and before the first batch of a segment is acknowledged. Recovery can therefore
+//!   detect that the newest segment is missing or truncated.
+//!
+//! A write spares the last synced slot and any slot that names the groups of a missing batch.
 //! ```text
-//! two slots, at 0 and 4096, of which the last that was synced is spared, and any that alone says whose a
-//! missing batch was; more, from 8192 on, only once all before them are:
+//! up to 16 slots of 4096 bytes; a slot is used only if all earlier ones are spared:
 //!  0 magic "STAKEMRK" | 8 checksum of 12..end | 12 segment u64 | 20 offset u64 | 28 batch number u64
 //! | 36 count u16 | 38 group ids u16 ... (the last batch's groups) | the segment's length u64, or 0
 //! ```
@@ -35,12 +38,12 @@ pub(super) fn mark_file(dir: &str) -> String {
     format!("{dir}/mark")
 }
 
-/// Places for a mark: each loss may keep one more. Older programs know the first two or three.
+/// Number of mark slots. Each data loss may reserve another one. Older releases read only the first two or three.
 pub(super) const SLOTS: usize = 16;
 
-/// Makes the mark's file, durably, with room for all its places: when one more is needed the disk may be full. If it is
-/// now, the two that older programs make must do.
-pub(super) async fn make_room_for_marks(disk: &dyn Disk, file: &str) -> io::Result<()> {
+/// Durably preallocates all mark slots, because the disk may be full by the time another is needed. If it is full
+/// already, falls back to the two slots that older releases create.
+pub(super) async fn preallocate_marks(disk: &dyn Disk, file: &str) -> io::Result<()> {
     const LEAST: u64 = 2 * BLOCK;
     let all = if mistake!("wal.no_room_kept_for_marks") { LEAST } else { SLOTS as u64 * BLOCK };
     match disk.create(file, all).await {
@@ -61,7 +64,7 @@ pub(super) fn superblock(identity: &[u8; 32], node: NodeId) -> Bytes {
 }
 
 /// # Errors
-/// When neither copy is intact, or an intact one names another owner or a newer format.
+/// Fails if neither copy is intact, or if an intact one names another owner or a newer format.
 pub(super) fn check_superblock(data: &[u8], file: &str, identity: &[u8; 32], node: NodeId) -> Result<(), WalError> {
     let intact = |copy: &[u8]| {
         copy.len() >= 48 && &copy[..8] == SUPERBLOCK_MAGIC && crc32c::crc32c(&copy[..44]).to_le_bytes() == copy[44..48]
@@ -94,32 +97,32 @@ pub(super) struct Mark {
     pub durable: Position,
     pub number: u64,
     pub groups: BTreeSet<Group>,
-    /// Up to which byte of this segment the log may have gone on since. 0 if it writes no more there, and from older
-    /// programs.
+    /// Offset in this segment up to which later batches may have been written. 0 if the segment is closed, or if an
+    /// older release wrote the mark.
     pub open_to: u64,
 }
 
-/// The places in the mark's file, and which of them are not to be written over.
+/// Tracks which slots of the mark file must not be overwritten.
 #[derive(Debug)]
 pub(super) struct Slots {
-    /// Those that say whose a missing batch was.
-    pub telling: [bool; SLOTS],
-    /// That of the last mark that was synced, or of the newest that was found. A write that fails or is stopped may
-    /// leave nothing in its place, and older marks do not know the newest segment.
+    /// Slots that name the groups of a missing batch.
+    pub evidence: [bool; SLOTS],
+    /// The slot of the last synced mark, or of the newest one that recovery found. A failed or torn write may destroy a
+    /// slot, and older marks do not cover the newest segment.
     pub relied_on: Option<usize>,
 }
 
 impl Slots {
-    /// The first that is neither telling nor `spared`, or else the last whatever that says: without an old mark more
-    /// groups may be rebuilt than have to be, but without a new one nobody would miss the newest segment.
+    /// Returns the first slot that is neither evidence nor `spared`, or else the last slot. Overwriting evidence may
+    /// rebuild more groups than necessary, but without a new mark the loss of the newest segment would go undetected.
     fn free(&self, spared: Option<usize>) -> usize {
-        (0..SLOTS).find(|slot| !self.telling[*slot] && Some(*slot) != spared).unwrap_or(SLOTS - 1)
+        (0..SLOTS).find(|slot| !self.evidence[*slot] && Some(*slot) != spared).unwrap_or(SLOTS - 1)
     }
 
-    /// Writes an [encoded](Mark::encode) mark. Where the file cannot grow for it, it takes the place of the one that is
-    /// relied on. Where there is no room at all, nothing is missing but a proof.
+    /// Writes an [encoded](Mark::encode) mark. If the file cannot grow, overwrites the slot in `relied_on`. If there is
+    /// no space for that either, skips the mark, which loses only the proof of durability.
     pub async fn write(&mut self, disk: &dyn Disk, dir: &str, mark: Bytes, sync: bool) -> io::Result<()> {
-        if self.telling[0] && self.telling[1] && mistake!("wal.no_mark_after_two_losses") {
+        if self.evidence[0] && self.evidence[1] && mistake!("wal.no_mark_after_two_losses") {
             return Ok(());
         }
         for slot in [self.free(self.relied_on), self.free(None)] {
@@ -144,7 +147,7 @@ impl Mark {
         out.extend_from_slice(&self.durable.segment.to_le_bytes());
         out.extend_from_slice(&self.durable.offset.to_le_bytes());
         out.extend_from_slice(&self.number.to_le_bytes());
-        // A batch of more groups than fit keeps the proof and loses the names.
+        // If the group ids do not fit, omit them. The mark still proves durability.
         let named = if self.groups.len() <= 1024 { self.groups.len() as u16 } else { 0 };
         out.extend_from_slice(&named.to_le_bytes());
         for group in self.groups.iter().take(named as usize) {
@@ -157,7 +160,7 @@ impl Mark {
         Bytes::from(out)
     }
 
-    /// What is intact in each place.
+    /// Decodes each slot, giving `None` for an empty or damaged one.
     pub fn read(data: &[u8], seed: Seed) -> [Option<Self>; SLOTS] {
         let mut slots = data.chunks_exact(BLOCK as usize).map(|slot| Self::decode(slot, seed));
         std::array::from_fn(|_| slots.next().flatten())
@@ -184,38 +187,39 @@ mod tests {
     use super::*;
     use crate::disk::{Faults, MemDisk};
 
-    /// Where a mark goes in a file of `blocks`, of which the first are `telling` and the next is relied on.
-    async fn place_of_a_mark(blocks: u64, telling: usize, has_room: bool) -> Option<usize> {
+    /// Returns the slot that a mark is written to in a file of `blocks` slots, where the first `evidence` slots are
+    /// evidence and the next is relied on.
+    async fn written_slot(blocks: u64, evidence: usize, has_space: bool) -> Option<usize> {
         let disk = MemDisk::new(1).boot();
         disk.create("wal/mark", blocks * BLOCK).await.unwrap();
-        disk.set_faults(Faults { capacity: (!has_room).then(|| disk.used()), ..Faults::default() });
-        let mut slots = Slots { telling: std::array::from_fn(|slot| slot < telling), relied_on: Some(telling) };
+        disk.set_faults(Faults { capacity: (!has_space).then(|| disk.used()), ..Faults::default() });
+        let mut slots = Slots { evidence: std::array::from_fn(|slot| slot < evidence), relied_on: Some(evidence) };
         slots.write(&disk, "wal", vec![1; BLOCK as usize].into(), true).await.unwrap();
         disk.contents("wal/mark").unwrap().chunks(BLOCK as usize).position(|slot| slot[0] == 1)
     }
 
     #[tokio::test]
-    async fn every_mark_that_tells_is_spared_while_there_is_another_place() {
-        for telling in 0..SLOTS - 1 {
-            assert_eq!(place_of_a_mark(telling as u64 + 1, telling, true).await, Some(telling + 1));
+    async fn evidence_slots_are_spared_while_another_is_free() {
+        for evidence in 0..SLOTS - 1 {
+            assert_eq!(written_slot(evidence as u64 + 1, evidence, true).await, Some(evidence + 1));
         }
-        assert_eq!(place_of_a_mark(SLOTS as u64, SLOTS, true).await, Some(SLOTS - 1));
+        assert_eq!(written_slot(SLOTS as u64, SLOTS, true).await, Some(SLOTS - 1));
     }
 
     #[tokio::test]
-    async fn the_file_of_an_older_program_does_on_a_full_disk_and_grows_when_there_is_room() {
+    async fn a_two_slot_file_works_on_a_full_disk_and_grows_later() {
         let disk = MemDisk::new(1).boot();
         disk.create("wal/mark", 2 * BLOCK).await.unwrap();
         for (capacity, blocks) in [(Some(0), 2), (None, SLOTS as u64)] {
             disk.set_faults(Faults { capacity, ..Faults::default() });
-            make_room_for_marks(&disk, "wal/mark").await.unwrap();
+            preallocate_marks(&disk, "wal/mark").await.unwrap();
             assert_eq!(disk.used(), blocks * BLOCK);
         }
     }
 
     #[tokio::test]
-    async fn on_a_full_disk_a_mark_takes_the_place_of_the_last_and_of_none_that_tells() {
-        assert_eq!(place_of_a_mark(2, 1, false).await, Some(1));
-        assert_eq!(place_of_a_mark(2, 2, false).await, None);
+    async fn on_a_full_disk_a_mark_overwrites_the_previous_one_but_no_evidence() {
+        assert_eq!(written_slot(2, 1, false).await, Some(1));
+        assert_eq!(written_slot(2, 2, false).await, None);
     }
 }

@@ -1,21 +1,24 @@
-//! Reads the log back. The question at every place that does not read back is: was this ever
-//! durable? If a later batch, the mark, or the shape of the damage itself says so (`batch`), it is
-//! bit rot, and the groups that had records there are named; if not, it is a stopped write, of
-//! which nobody was told, and it is cut. After a cut the next batch takes the same number again,
-//! after rot the number stays missing for ever, so that every later recovery judges alike.
+//! Crash recovery: reads the log and prepares it for writing.
 //!
-//! Two more things say so. A batch whose header lies where another batch belongs was written to the wrong
-//! place, and is missing in its own. And a segment that is gone was unlinked when the batch that made it
-//! superfluous was durable; groups whose live entries were in it have lost that batch (`fold`).
+//! For each region that fails verification, recovery decides whether it was ever durable. Any of these proves that it
+//! was:
 //!
-//! A block that the disk cannot read counts as damage, too, and so does a newest segment that is gone or cut short.
-//! What nobody can tell: zeros in place of all that was written since the last mark, or the end of the log gone
-//! together with the mark that told of it.
+//! - A later batch, or the mark.
+//! - Damage that a torn write cannot cause (see `batch`).
+//! - The batch's header at another position, which shows a misdirected write.
+//! - An unlinked segment that still seems to hold live entries. The batch that released them must have been durable
+//!   (see `replay`).
 //!
-//! Nothing is written before all of it is read and judged. What the judgement rests on is made durable then,
-//! and kept until nobody needs the segments around what is missing: the last batch, what is left of what
-//! does not read back, the mark that says whose it was. The next recovery finds the same, whatever a power
-//! loss takes in between.
+//! A durable region is corrupt, and the groups with records in it are reported as damaged. Its batch number is never
+//! reused, so that every later recovery reaches the same result. Any other region is an unacknowledged torn write: it
+//! is discarded, and the next batch reuses its number.
+//!
+//! Unreadable blocks and a missing or truncated newest segment also count as damage. Two losses are undetectable: zeros
+//! in place of everything written since the last mark, and loss of the log's end together with its mark.
+//!
+//! Recovery writes nothing until it has classified the whole log. It then syncs its evidence: the last batch, the
+//! damaged regions, and the marks that name their groups. The evidence is kept until the surrounding segments are
+//! unlinked, so a power failure cannot change the next recovery's result.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -28,7 +31,7 @@ use super::{
     Recovered, WalConfig, WalError,
     batch::{self, BLOCK, Bad, Seed, UNREADABLE, segment_file},
     labels::{self, Mark, SLOTS, Slots, mark_file},
-    replay::{Fold, Tail},
+    replay::{Replay, Tail},
     writer::{Active, Start},
 };
 use crate::{
@@ -46,7 +49,7 @@ fn failed(what: &str) -> impl FnOnce(io::Error) -> WalError {
     move |source| WalError::Io { what, source }
 }
 
-/// Reads the first `len` bytes of a file. Of what the disk has lost, whole blocks are [`UNREADABLE`].
+/// Reads the first `len` bytes of a file, filling blocks that the disk cannot read with [`UNREADABLE`].
 async fn read(disk: &dyn Disk, file: &str, len: u64) -> Result<Vec<u8>, WalError> {
     match disk.read(file, 0, len).await {
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
@@ -77,11 +80,11 @@ pub(super) async fn open(world: &World, config: &WalConfig) -> Result<Opened, Wa
     let super_file = format!("{dir}/superblock");
     let founded = names.iter().any(|name| name == "superblock");
     let superblock = labels::superblock(&config.identity, world.node);
-    let mut label_whole = false;
+    let mut superblock_intact = false;
     if founded {
         let data = read(disk, &super_file, 2 * BLOCK).await?;
         labels::check_superblock(&data, &super_file, &config.identity, world.node)?;
-        label_whole = data == superblock;
+        superblock_intact = data == superblock;
     } else if !ids.is_empty() {
         return Err(WalError::Superblock { file: super_file });
     }
@@ -93,7 +96,7 @@ pub(super) async fn open(world: &World, config: &WalConfig) -> Result<Opened, Wa
         _ => Default::default(),
     };
 
-    let mut fold = Fold::new(dir, marks);
+    let mut replay = Replay::new(dir, marks);
     let mut files = Vec::new();
     for segment in ids {
         let file = segment_file(dir, segment);
@@ -105,15 +108,15 @@ pub(super) async fn open(world: &World, config: &WalConfig) -> Result<Opened, Wa
             known: batch::VERSION,
         })?;
         files.push(Segment { id: segment, len, end: scan.end, empty: scan.items.is_empty() });
-        fold.segment(segment, scan.items, data);
+        replay.segment(segment, scan.items, data);
     }
-    let tail = fold.finish(is_cut_short(&fold, &files) && !mistake!("wal.short_file_not_noticed"));
+    let tail = replay.finish(is_cut_short(&replay, &files) && !mistake!("wal.short_file_not_noticed"));
 
-    if !label_whole || mistake!("log.label_written_at_every_start") {
+    if !superblock_intact || mistake!("log.label_written_at_every_start") {
         if founded {
             tracing::warn!(file = super_file, "one of two copies was damaged and is written again");
         }
-        // One copy will do until a start finds room.
+        // On a full disk, one intact copy suffices until a later start.
         let can_wait = founded && !mistake!("log.label_written_at_every_start");
         match disk.replace(&super_file, superblock).await {
             Err(error) if can_wait && error.kind() == io::ErrorKind::StorageFull => {}
@@ -121,17 +124,17 @@ pub(super) async fn open(world: &World, config: &WalConfig) -> Result<Opened, Wa
         }
     }
     let mark_file = mark_file(dir);
-    // With its own name those of the segments are durable: a spare one may be from a process that was killed
-    // before that was so, and what is written to it now is to be found after a power loss.
-    labels::make_room_for_marks(disk, &mark_file).await.map_err(failed(&mark_file))?;
-    settle(disk, config, seed, fold, files, tail).await
+    // This also syncs the directory. A killed process may have left a spare segment whose directory entry is not
+    // durable, and batches written to it must survive a power failure.
+    labels::preallocate_marks(disk, &mark_file).await.map_err(failed(&mark_file))?;
+    prepare_for_writing(disk, config, seed, replay, files, tail).await
 }
 
 async fn write(disk: &dyn Disk, file: &str, offset: u64, bytes: Bytes) -> Result<(), WalError> {
     disk.write(file, offset, bytes, true).await.map_err(failed(file))
 }
 
-/// A segment's file, and where its records end.
+/// A segment file's length and the offset at which its records end.
 struct Segment {
     id: u64,
     len: u64,
@@ -139,65 +142,65 @@ struct Segment {
     empty: bool,
 }
 
-/// The mark of the latest batch, and its slot. Of two for the same batch, the one by which more may have followed.
-fn newest_mark<'a>(fold: &'a Fold<'_>) -> Option<(usize, &'a Mark)> {
-    let marks = fold.marks.iter().enumerate().filter_map(|(slot, mark)| Some((slot, mark.as_ref()?)));
+/// Returns the slot and mark with the highest batch number. Ties go to the mark that allows more later writes.
+fn newest_mark<'a>(replay: &'a Replay<'_>) -> Option<(usize, &'a Mark)> {
+    let marks = replay.marks.iter().enumerate().filter_map(|(slot, mark)| Some((slot, mark.as_ref()?)));
     marks.max_by_key(|(_, mark)| (mark.number, mark.open_to))
 }
 
-/// Whether the segment that was being written has lost its end, or everything. A busy log's mark is old: nobody knows
-/// what was behind it. Segments have their whole length before they are written to, so no crash does that.
-fn is_cut_short(fold: &Fold<'_>, files: &[Segment]) -> bool {
-    let Some((_, mark)) = newest_mark(fold) else { return false };
+/// Whether the active segment is missing or truncated. No crash causes this, because segments are preallocated. A busy
+/// log's mark is stale, so the extent of the loss is unknown.
+fn is_cut_short(replay: &Replay<'_>, files: &[Segment]) -> bool {
+    let Some((_, mark)) = newest_mark(replay) else { return false };
     let segment = mark.durable.segment;
-    // A later batch may be in a segment with a lower number: older programs take the names of lost ones again.
-    let went_on = fold.expected.is_some_and(|next| next > mark.number + 1);
-    let went_elsewhere = went_on && fold.last_good.is_some_and(|last| last.segment != segment);
-    let was_written = mark.open_to > 0 && !went_elsewhere;
-    // A block that was never written says that none behind it was.
+    // A later batch may be in a lower-numbered segment, because older releases reuse the ids of lost segments.
+    let has_later_batch = replay.expected.is_some_and(|next| next > mark.number + 1);
+    let moved_on = has_later_batch && replay.last_good.is_some_and(|last| last.segment != segment);
+    let was_written = mark.open_to > 0 && !moved_on;
+    // One blank block after the records proves that no later block was written.
     let has_its_end = |file: &Segment| !file.empty && file.len >= mark.open_to.min(file.end + BLOCK);
     was_written && !files.iter().any(|file| file.id == segment && has_its_end(file))
 }
 
-/// Makes the end of the log fit to be written on.
-async fn settle(
+/// Syncs the evidence, removes unusable trailing segments and decides where the writer resumes.
+async fn prepare_for_writing(
     disk: &dyn Disk,
     config: &WalConfig,
     seed: Seed,
-    mut fold: Fold<'_>,
+    mut replay: Replay<'_>,
     files: Vec<Segment>,
     tail: Tail,
 ) -> Result<Opened, WalError> {
     let dir = config.dir.as_str();
-    let last = fold.last_good;
-    // The last batch may be whole in the page cache and nowhere else, even behind a sync that
-    // failed: before anyone relies on it, the same bytes are written again and synced.
+    let last = replay.last_good;
+    // The last batch may exist only in the page cache, even after a failed sync. Rewrite and sync it before it is
+    // relied on.
     if let Some(place) = last.filter(|_| !mistake!("wal.last_batch_not_synced_again")) {
-        let bytes = Bytes::from(std::mem::take(&mut fold.last_batch));
+        let bytes = Bytes::from(std::mem::take(&mut replay.last_batch));
         write(disk, &segment_file(dir, place.segment), place.offset - bytes.len() as u64, bytes).await?;
     }
-    // And so is what says that something is missing, and whose it was: the next recovery is to judge alike.
+    // Sync the evidence of missing batches too, so that the next recovery reaches the same result.
     if !tail.cut && !mistake!("wal.verdict_not_synced") {
-        for (segment, Bad { offset, mut bytes, .. }) in std::mem::take(&mut fold.pending) {
+        for (segment, Bad { offset, mut bytes, .. }) in std::mem::take(&mut replay.pending) {
             let len = files.iter().find(|file| file.id == segment).map_or(0, |file| file.len);
-            // What was read behind the end of the file is zeros, and needs no room.
+            // The scan padded the file with zeros. Writing those would need disk space.
             bytes.truncate(len.saturating_sub(offset) as usize);
             write(disk, &segment_file(dir, segment), offset, bytes).await?;
         }
     }
-    for (slot, mark) in fold.marks.iter().enumerate().filter(|(slot, _)| fold.telling[*slot]) {
+    for (slot, mark) in replay.marks.iter().enumerate().filter(|(slot, _)| replay.evidence[*slot]) {
         if let Some(mark) = mark {
             write(disk, &mark_file(dir), slot as u64 * BLOCK, mark.encode(seed)).await?;
         }
     }
     let mut active = None;
     let mut spares = VecDeque::new();
-    // That the mark's segment is gone or blank may be all that says how much is missing. Its name is not taken again: a
-    // stopped write there would make it look as if it had its end.
-    let marked = newest_mark(&fold).map_or(0, |(_, mark)| mark.durable.segment);
+    // That the marked segment is missing or blank may be the only evidence of a loss. Never reuse its id: a torn write
+    // there would make the segment look complete.
+    let marked = newest_mark(&replay).map_or(0, |(_, mark)| mark.durable.segment);
     let first_free = if mistake!("wal.lost_segment_named_again") { 1 } else { marked + 1 };
     let mut next_segment = first_free;
-    // Damage stays, and what is written from now on must lie behind it: not in an older segment that has lost everything.
+    // Damaged segments are kept. New batches must follow them, not go into an older segment that was zeroed.
     let newest_kept = if tail.cut {
         last.map(|place| place.segment)
     } else {
@@ -214,34 +217,34 @@ async fn settle(
                 continue;
             }
         } else if let Some(place) = last.filter(|place| file.id == place.segment) {
-            // A file that has lost only blank blocks would look cut short once it is full.
+            // A file that lost only blank blocks would look truncated once it was filled.
             let was_longer = |mark: &Mark| mark.durable.segment == file.id && mark.open_to > file.len;
-            let is_whole = file.end <= file.len && !fold.marks.iter().flatten().any(was_longer);
+            let is_whole = file.end <= file.len && !replay.marks.iter().flatten().any(was_longer);
             if mistake!("wal.remains_written_over") {
                 active = Some(Active { id: file.id, len: file.len, next: place.offset });
-            } else if tail.clean && is_whole && !fold.book.has_hole(file.id) {
+            } else if tail.clean && is_whole && !replay.index.has_hole(file.id) {
                 active = Some(Active { id: file.id, len: file.len, next: file.end });
             }
         }
         let is_spare = file.empty && (beyond || mistake!("wal.emptied_segment_left"));
         if !is_spare && !mistake!("wal.rotten_segment_left") {
-            // Nothing in it may be good, and it goes all the same when those before it go: were it to stay,
-            // all that lay beside it would be missed each time the log is opened.
-            fold.book.touch(file.id);
+            // Index even a segment with no intact batch, so that it is unlinked in turn. If it stayed, every recovery
+            // would report its unlinked neighbours as lost.
+            replay.index.touch(file.id);
         }
         next_segment = first_free.max(file.id + 1);
     }
-    let mut slots = Slots { telling: fold.telling, relied_on: newest_mark(&fold).map(|(slot, _)| slot) };
-    // The last life may have ended between a segment's first batch and the mark that tells of it.
+    let mut slots = Slots { evidence: replay.evidence, relied_on: newest_mark(&replay).map(|(slot, _)| slot) };
+    // The previous process may have died between a segment's first batch and its mark.
     if let Some(durable) = last.filter(|_| tail.cut && !mistake!("wal.segment_found_and_not_marked")) {
         let open_to = active.as_ref().map_or(0, |active| active.len);
-        let mark = Mark { durable, number: tail.next - 1, groups: fold.last_groups.clone(), open_to };
+        let mark = Mark { durable, number: tail.next - 1, groups: replay.last_groups.clone(), open_to };
         slots.write(disk, dir, mark.encode(seed), true).await.map_err(failed(&mark_file(dir)))?;
     }
-    let Fold { groups, book, ends, last_groups, damaged, lost, .. } = fold;
+    let Replay { groups, index, ends, last_groups, damaged, lost, .. } = replay;
     let recovered = Recovered { groups, cut_bytes: tail.cut_bytes, damaged, lost };
     let start = Start {
-        book,
+        index,
         ends,
         active,
         spares,

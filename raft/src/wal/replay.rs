@@ -1,5 +1,6 @@
-//! The log as recovery takes it in, batch by batch: what each group has, what is missing and whose it was.
-//! Nothing is read or written here; `recover` says why it is judged as it is.
+//! Replays scanned batches to rebuild each group's state, find missing batches and attribute them to groups.
+//!
+//! This module does no I/O. `recover` explains the rules that it applies.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -10,80 +11,79 @@ use bytes::Bytes;
 
 use super::{
     Group, GroupState, Position, Record,
-    batch::{BLOCK, Bad, Header, Item, Stray, segment_file},
+    batch::{BLOCK, Bad, Header, Item, Misdirected, segment_file},
     frame::{self, Checkpoint, Frame},
-    index::{Book, Op},
+    index::{Index, Op},
     labels::{Mark, SLOTS},
 };
 use crate::{mistake, reached};
 
-/// What was decided about the end of the log.
+/// The classification of the end of the log.
 pub(super) struct Tail {
     /// Number of the next batch.
     pub next: u64,
     pub cut_bytes: u64,
-    /// What follows the last intact batch is a stopped write.
+    /// Anything after the last intact batch is a torn write and is discarded.
     pub cut: bool,
     /// Nothing follows the last intact batch.
     pub clean: bool,
 }
 
-/// The log, batch by batch.
-pub(super) struct Fold<'a> {
+/// The state of a replay. Pass the segments in order to [`segment`](Self::segment), then call [`finish`](Self::finish).
+pub(super) struct Replay<'a> {
     dir: &'a str,
     pub groups: BTreeMap<Group, GroupState>,
-    pub book: Book,
-    /// Number of the next batch, once there was one.
+    pub index: Index,
+    /// Number of the next batch. `None` until an intact batch has been seen.
     pub expected: Option<u64>,
     /// The end of the last intact batch.
     pub last_good: Option<Position>,
-    /// The same of each segment.
+    /// Offset at which each segment's last intact batch ends.
     pub ends: BTreeMap<u64, u64>,
     pub last_groups: BTreeSet<Group>,
     pub last_batch: Vec<u8>,
-    /// What did not read back since the last intact batch.
+    /// Damaged regions since the last intact batch, each with its segment.
     pub pending: Vec<(u64, Bad)>,
-    /// Batches that were found at another place than their own.
-    strays: Vec<Stray>,
-    /// Segments without a readable beginning, while nothing good was found.
+    /// Batches found at the wrong position.
+    misdirected: Vec<Misdirected>,
+    /// Leading segments whose first batch, which holds the checkpoints, is damaged.
     headless: Vec<(u64, Vec<Item>, Vec<u8>)>,
     pub marks: [Option<Mark>; SLOTS],
-    /// Marks that say whose something was that is missing. Perhaps nothing else does.
-    pub telling: [bool; SLOTS],
+    /// Mark slots that name the groups of a missing batch. They may be the only record of this.
+    pub evidence: [bool; SLOTS],
     pub damaged: BTreeMap<Group, String>,
     pub lost: Option<String>,
-    /// Groups that were forgotten, and so began anew, after `lost`.
+    /// Groups that were forgotten after the damage in `lost`, and so are unaffected by it.
     renewed: BTreeSet<Group>,
 }
 
-impl<'a> Fold<'a> {
+impl<'a> Replay<'a> {
     pub fn new(dir: &'a str, marks: [Option<Mark>; SLOTS]) -> Self {
         Self {
             dir,
             groups: BTreeMap::new(),
-            book: Book::default(),
+            index: Index::default(),
             expected: None,
             last_good: None,
             ends: BTreeMap::new(),
             last_groups: BTreeSet::new(),
             last_batch: Vec::new(),
             pending: Vec::new(),
-            strays: Vec::new(),
+            misdirected: Vec::new(),
             headless: Vec::new(),
             marks,
-            telling: [false; SLOTS],
+            evidence: [false; SLOTS],
             damaged: BTreeMap::new(),
             lost: None,
             renewed: BTreeSet::new(),
         }
     }
 
-    /// Takes in a segment. One with nothing good before it and a beginning that is damaged has its
-    /// checkpoints no more: where a later one has them, it does not matter ([`Fold::check_entries`] misses
-    /// entries that are still needed).
+    /// Replays a segment. A leading segment with a damaged first batch has lost its checkpoints, and is skipped if a
+    /// later segment has them. [`Replay::check_entries`] detects any live entries lost that way.
     pub fn segment(&mut self, segment: u64, items: Vec<Item>, data: Vec<u8>) {
-        // Whether its number can be read must not count: it is judged alike when the segments before it are gone.
-        // Only the very first batch has no checkpoints.
+        // Every segment starts with checkpoints, except the one with batch 1. The outcome must not depend on whether
+        // the batch number is readable, so that it stays the same after earlier segments are unlinked.
         let had_checkpoints =
             |bad: &Bad| bad.batch.as_ref().is_none_or(|(number, _)| *number > 1 && !mistake!("wal.beginning_missed"));
         if self.expected.is_none() && self.pending.is_empty() {
@@ -96,21 +96,21 @@ impl<'a> Fold<'a> {
                 _ => {}
             }
         }
-        self.take(segment, items, &data);
+        self.replay_items(segment, items, &data);
     }
 
-    fn take(&mut self, segment: u64, items: Vec<Item>, data: &[u8]) {
+    fn replay_items(&mut self, segment: u64, items: Vec<Item>, data: &[u8]) {
         let last_good = items.iter().rposition(|item| matches!(item, Item::Good { .. }));
         for (n, item) in items.into_iter().enumerate() {
             match item {
                 Item::Bad(mut bad) => {
-                    self.strays.append(&mut bad.strays);
+                    self.misdirected.append(&mut bad.misdirected);
                     self.pending.push((segment, bad));
                 }
                 Item::Good { header, body, groups } => match frame::decode(&data[body]) {
                     Some(frames) => {
                         let end = header.place.offset + header.extent();
-                        self.good(&header, end, frames);
+                        self.intact_batch(&header, end, frames);
                         self.last_groups = groups;
                         if last_good == Some(n) {
                             let mut batch = data[header.place.offset as usize..end as usize].to_vec();
@@ -121,44 +121,47 @@ impl<'a> Fold<'a> {
                     None => {
                         let offset = header.place.offset;
                         let batch = Some((header.number, Some(groups)));
-                        let (strays, what) = (Vec::new(), "its records make no sense".into());
+                        let (misdirected, what) = (Vec::new(), "its records make no sense".into());
                         let end = offset + header.extent();
                         let bytes = Bytes::copy_from_slice(&data[offset as usize..end as usize]);
-                        self.pending.push((segment, Bad { offset, end, batch, strays, bytes, torn: false, what }));
+                        self.pending.push((segment, Bad { offset, end, batch, misdirected, bytes, torn: false, what }));
                     }
                 },
             }
         }
     }
 
-    fn good(&mut self, header: &Header, end: u64, frames: Vec<(Group, Frame)>) {
+    fn intact_batch(&mut self, header: &Header, end: u64, frames: Vec<(Group, Frame)>) {
         let Header { number, place, durable, .. } = *header;
         let base = self.expected.is_none() && self.pending.is_empty();
         let expected =
             self.expected.unwrap_or(if base { number } else { self.first_pending().min(number.saturating_sub(1)) });
         if number > expected {
-            self.missing(expected, number - 1, Some(durable.segment));
+            self.attribute_missing(expected, number - 1, Some(durable.segment));
         } else if number < expected {
-            self.lose(format!("{}: batch {number} lies where batch {expected} belongs", self.at(place)));
+            self.damage_all(format!("{}: batch {number} lies where batch {expected} belongs", self.at(place)));
         } else if self.last_good.is_some_and(|last| last < durable) {
-            // A stopped write that was cut reads back after all, and the batch that took its number does not.
-            self.lose(format!("{}: batch {number} followed another batch than the one before it", self.at(place)));
+            // A discarded torn write now verifies, while the batch that reused its number does not.
+            self.damage_all(format!(
+                "{}: batch {number} followed another batch than the one before it",
+                self.at(place)
+            ));
         }
-        // Whatever else did not read back here was cut by an earlier recovery: no number is missing.
+        // Pending regions that account for no missing number are torn writes, discarded by an earlier recovery.
         self.pending.clear();
         self.expected = Some(number + 1);
         self.last_good = Some(Position { segment: place.segment, offset: end });
         self.ends.insert(place.segment, end);
-        self.book.touch(place.segment);
+        self.index.touch(place.segment);
         for (group, frame) in frames {
             self.frame(place, base, group, frame);
         }
     }
 
-    /// The first number that what is pending can have had, where nothing good lies before it.
+    /// Estimates the number of the first pending batch when no intact batch precedes it.
     fn first_pending(&self) -> u64 {
         let known = self.pending.iter().flat_map(|(_, bad)| &bad.batch).map(|(number, _)| *number).min();
-        // What cannot be read is one batch at least.
+        // Each unidentified region is at least one batch.
         let unread = self.pending.iter().take_while(|(_, bad)| bad.batch.is_none()).count() as u64;
         known.map_or(1, |known| known.saturating_sub(unread).max(1))
     }
@@ -181,7 +184,7 @@ impl<'a> Fold<'a> {
         }
         match frame {
             Frame::Checkpoint(checkpoint) => self.checkpoint(place, base, group, checkpoint),
-            // Of a damaged group only what helps to begin anew is kept up.
+            // A damaged group keeps only the state that it needs to rejoin.
             Frame::Record(record)
                 if matches!(record, Record::Vote { .. } | Record::Note { .. })
                     || !self.damaged.contains_key(&group) =>
@@ -193,11 +196,11 @@ impl<'a> Fold<'a> {
     }
 
     fn checkpoint(&mut self, place: Position, base: bool, group: Group, checkpoint: Checkpoint) {
-        match self.book.checkpoint(group) {
+        match self.index.checkpoint(group) {
             Some(known) if *known == checkpoint => {}
             Some(_) => {
-                let sentence = format!("{}: the checkpoint differs from the log before it", self.at(place));
-                self.damage(group, sentence);
+                let reason = format!("{}: the checkpoint differs from the log before it", self.at(place));
+                self.damage(group, reason);
             }
             None => {
                 let state = self.groups.entry(group).or_default();
@@ -213,7 +216,7 @@ impl<'a> Fold<'a> {
                 if !mistake!("wal.notes_lost_with_segment") {
                     state.notes.clone_from(&checkpoint.notes);
                 }
-                self.book.adopt(group, checkpoint);
+                self.index.adopt(group, checkpoint);
                 if !base {
                     self.damage(group, format!("{}: what was before this checkpoint is missing", self.at(place)));
                 }
@@ -223,8 +226,8 @@ impl<'a> Fold<'a> {
 
     fn record(&mut self, place: Position, group: Group, record: &Record) {
         let Some(op) = Op::of(record) else { return };
-        if let Err(sentence) = self.book.apply(place.segment, group, &op) {
-            self.damage(group, format!("{}: {sentence}", self.at(place)));
+        if let Err(reason) = self.index.apply(place.segment, group, &op) {
+            self.damage(group, format!("{}: {reason}", self.at(place)));
             return;
         }
         if *record != Record::Forget {
@@ -232,49 +235,53 @@ impl<'a> Fold<'a> {
         }
     }
 
-    /// The end: is what follows the last intact batch a stopped write? Not if its file is `cut_short`.
+    /// Decides whether the log ends in a torn write or has lost durable batches. `cut_short` means that the active
+    /// segment's file was truncated, which is always a loss.
     pub fn finish(&mut self, cut_short: bool) -> Tail {
         for (segment, items, data) in std::mem::take(&mut self.headless) {
-            self.take(segment, items, &data);
+            self.replay_items(segment, items, &data);
             if self.expected.is_some() {
-                // What is good behind it will count no more once there is a segment with checkpoints.
-                self.lose(format!("{}: its beginning is damaged", segment_file(self.dir, segment)));
+                // The intact batches in this segment will be skipped once a later segment has checkpoints.
+                self.damage_all(format!("{}: its beginning is damaged", segment_file(self.dir, segment)));
             }
         }
         let numbers = || self.pending.iter().flat_map(|(_, bad)| &bad.batch).map(|(number, _)| *number);
         let first = self.expected.unwrap_or(numbers().min().unwrap_or(1));
         let highest = numbers().max().unwrap_or(0);
         let marked = self.marks.iter().flatten().map(|mark| mark.number).max().unwrap_or(0);
-        // The last intact batch is a stopped write that reads back after all: the one that took its number ended later.
-        let stands_in = |mark: &Mark| Some(mark.number + 1) == self.expected && Some(mark.durable) > self.last_good;
-        let end_gone = cut_short || self.marks.iter().flatten().any(stands_in);
-        // One number more than anything tells of: it is nobody's, so every later recovery says that it may be anybody's.
+        // The last intact batch is a discarded torn write that now verifies, if the marked batch with the same number
+        // ended later.
+        let supersedes_last =
+            |mark: &Mark| Some(mark.number + 1) == self.expected && Some(mark.durable) > self.last_good;
+        let end_gone = cut_short || self.marks.iter().flatten().any(supersedes_last);
+        // If the end is gone, skip one more number than any evidence mentions. That batch has no known groups, so every
+        // later recovery also concludes that any group may be affected.
         let proven = if end_gone { marked.max(highest).max(first) + 1 } else { marked.max(highest.saturating_sub(1)) };
-        // What was written to the wrong place is not in its own.
+        // A misdirected batch is missing from its own position.
         let blind = mistake!("wal.written_elsewhere_and_not_missed");
-        let elsewhere = self.strays.iter().map(|stray| stray.number).filter(|number| *number >= first);
-        let mut rotten: Vec<u64> = elsewhere.filter(|_| !blind).collect();
+        let elsewhere = self.misdirected.iter().map(|batch| batch.number).filter(|number| *number >= first);
+        let mut corrupt: Vec<u64> = elsewhere.filter(|_| !blind).collect();
         let mut next = first;
         for (segment, bad) in &self.pending {
             let last = bad.batch.as_ref().map(|(number, _)| *number);
-            let is_rotten = !bad.torn && !mistake!("wal.rot_taken_for_torn");
-            // Without a number that can be read there may be a batch in each block, behind those before it.
+            let is_corrupt = !bad.torn && !mistake!("wal.rot_taken_for_torn");
+            // Without a readable number, assume one batch per block, numbered on from the preceding batches.
             let counted = next + (bad.end - bad.offset) / BLOCK - 1;
             let most = counted.max(self.marked_before(Position { segment: *segment, offset: bad.end }) + 1);
-            if let Some(number) = last.or_else(|| is_rotten.then_some(if blind { first } else { most })) {
+            if let Some(number) = last.or_else(|| is_corrupt.then_some(if blind { first } else { most })) {
                 next = next.max(number + 1);
-                rotten.extend(is_rotten.then_some(number));
+                corrupt.extend(is_corrupt.then_some(number));
             }
         }
-        let beginning_gone = self.expected.is_none() && first > 1 && rotten.is_empty();
-        let tail = if proven < first && rotten.is_empty() && !beginning_gone {
+        let beginning_gone = self.expected.is_none() && first > 1 && corrupt.is_empty();
+        let tail = if proven < first && corrupt.is_empty() && !beginning_gone {
             let cut_bytes = self.pending.iter().map(|(_, bad)| bad.end - bad.offset).sum();
             reached!("wal.torn_tail_cut", cut_bytes > 0);
             Tail { next: first, cut_bytes, cut: true, clean: self.pending.is_empty() }
         } else {
-            let through = rotten.into_iter().fold(proven.max(first), u64::max);
-            self.missing(if beginning_gone { 1 } else { first }, through, None);
-            // A stopped write behind what is missing is cut, too: its number is taken again.
+            let through = corrupt.into_iter().fold(proven.max(first), u64::max);
+            self.attribute_missing(if beginning_gone { 1 } else { first }, through, None);
+            // A torn write after the missing batches is still discarded, and its number is reused.
             let next = if mistake!("wal.stopped_write_missed") { through.max(highest) + 1 } else { through + 1 };
             Tail { next, cut_bytes: 0, cut: false, clean: false }
         };
@@ -282,58 +289,58 @@ impl<'a> Fold<'a> {
         tail
     }
 
-    /// The latest batch that a mark says has ended before this place; 0 if none does. What lies behind it has a higher
-    /// number, which counting falls short of where a segment is gone.
+    /// The highest marked batch number that ends before `place`, or 0. It is a lower bound for later batches where
+    /// counting blocks falls short because a segment is missing.
     fn marked_before(&self, place: Position) -> u64 {
         self.marks.iter().flatten().filter(|mark| mark.durable < place).map(|mark| mark.number).max().unwrap_or(0)
     }
 
-    /// The live entries of every group must all have been read. If not, although no batch seems to
-    /// be missing, then the segment was unlinked that they were in, and the batch is lost that said
-    /// they are not needed, however much its remains look like a stopped write.
+    /// Marks a group as damaged unless all its live entries were read. Entries can be absent with no gap in the batch
+    /// numbers: their segment was unlinked, and the batch that released them is lost. That batch was durable, even if
+    /// its remains look like a torn write.
     fn check_entries(&mut self) {
         let mut short = Vec::new();
         for (group, state) in &self.groups {
-            let live = self.book.checkpoint(*group).and_then(|known| known.live);
+            let live = self.index.checkpoint(*group).and_then(|known| known.live);
             let read = state.entries.front().zip(state.entries.back()).map(|(f, l)| (f.index, l.index));
             let whole = read.is_none_or(|(f, l)| state.entries.len() as u64 == l - f + 1);
             if live != read || !whole {
-                let sentence = match live {
+                let reason = match live {
                     Some((first, last)) => format!("{}: of entries {first} to {last} some are missing", self.dir),
                     None => format!("{}: entries are there that belong to nothing", self.dir),
                 };
-                short.push((*group, sentence));
+                short.push((*group, reason));
             }
         }
-        for (group, sentence) in short {
-            self.damage(group, sentence);
+        for (group, reason) in short {
+            self.damage(group, reason);
         }
     }
 
-    /// Batches `first..=last` were durable and are gone: whose were they? A batch that follows them says which segment
-    /// the log had `reached`.
-    fn missing(&mut self, first: u64, last: u64, reached: Option<u64>) {
+    /// Attributes the lost durable batches `first..=last` to groups, or to all groups if the evidence is incomplete.
+    /// `reached` is the segment of the durable position recorded in the next intact batch, if there is one.
+    fn attribute_missing(&mut self, first: u64, last: u64, reached: Option<u64>) {
         let before = self.last_good.map(|place| place.segment);
-        self.book.hole(self.pending.last().map(|(segment, _)| *segment).or(before).unwrap_or_default());
-        let tells = |mark: &Mark| !mark.groups.is_empty() && (first..=last).contains(&mark.number);
-        for (telling, mark) in self.telling.iter_mut().zip(&self.marks) {
-            *telling |= mark.as_ref().is_some_and(tells) && !mistake!("wal.telling_mark_written_over");
+        self.index.record_hole(self.pending.last().map(|(segment, _)| *segment).or(before).unwrap_or_default());
+        let is_evidence = |mark: &Mark| !mark.groups.is_empty() && (first..=last).contains(&mark.number);
+        for (evidence, mark) in self.evidence.iter_mut().zip(&self.marks) {
+            *evidence |= mark.as_ref().is_some_and(is_evidence) && !mistake!("wal.telling_mark_written_over");
         }
         let marked =
-            self.marks.iter().flatten().filter(|mark| tells(mark)).map(|mark| (mark.number, Some(&mark.groups)));
-        let strays = self.strays.iter().map(|Stray { number, segment, groups }| {
-            let is_doubtful = self.may_be_taken_again(*number, *segment, &(first..=last), reached);
+            self.marks.iter().flatten().filter(|mark| is_evidence(mark)).map(|mark| (mark.number, Some(&mark.groups)));
+        let misdirected = self.misdirected.iter().map(|Misdirected { number, segment, groups }| {
+            let is_doubtful = self.may_be_reused(*number, *segment, &(first..=last), reached);
             (*number, groups.as_ref().filter(|_| !is_doubtful))
         });
-        let rotten = self.claims(false, first..=last, reached);
-        let sure: Vec<_> = strays.chain(rotten).chain(marked).collect();
+        let corrupt = self.claims(false, first..=last, reached);
+        let sure: Vec<_> = misdirected.chain(corrupt).chain(marked).collect();
         let mut owners: BTreeMap<u64, BTreeSet<Group>> = BTreeMap::new();
         for (number, groups) in &sure {
             let Some(groups) = groups else { continue };
             owners.entry(*number).or_default().extend(*groups);
         }
-        // What looks like a stopped write says whose a batch was only where nothing else can have been that batch.
-        // Of several the last was.
+        // A region that looks torn names a batch's groups only if there is no other candidate for that batch. Among
+        // several with the same number, the last one wins.
         if self.pending.iter().all(|(_, bad)| bad.batch.is_some()) {
             let open = |number: &u64| {
                 sure.iter().all(|(other, _)| other != number) || mistake!("wal.remains_name_the_missing")
@@ -346,7 +353,7 @@ impl<'a> Fold<'a> {
             }
         }
         let which = if first == last { format!("batch {first}") } else { format!("batches {first} to {last}") };
-        let sentence = if self.pending.is_empty() {
+        let reason = if self.pending.is_empty() {
             let place = self.last_good.unwrap_or_default();
             format!("{}: {which} should follow here and is gone", self.at(place))
         } else {
@@ -360,14 +367,15 @@ impl<'a> Fold<'a> {
         if named.len() as u64 == last - first + 1 && !self.numbers_are_guessed() {
             let groups: BTreeSet<Group> = named.into_iter().flat_map(|(_, groups)| groups).copied().collect();
             for group in groups {
-                self.damage(group, sentence.clone());
+                self.damage(group, reason.clone());
             }
         } else {
-            self.lose(sentence);
+            self.damage_all(reason);
         }
     }
 
-    /// The numbers of what did not read back and looks `torn`, or does not, and whose each was if that can be believed.
+    /// Yields the batch number of each pending region whose `torn` flag matches, with its groups if they can be
+    /// trusted.
     fn claims(
         &self,
         torn: bool,
@@ -376,32 +384,26 @@ impl<'a> Fold<'a> {
     ) -> impl Iterator<Item = (u64, Option<&BTreeSet<Group>>)> {
         self.pending.iter().filter(move |(_, bad)| bad.torn == torn).filter_map(move |(segment, bad)| {
             let (number, groups) = bad.batch.as_ref()?;
-            let is_doubtful = self.may_be_taken_again(*number, *segment, &missing, reached);
+            let is_doubtful = self.may_be_reused(*number, *segment, &missing, reached);
             Some((*number, groups.as_ref().filter(|_| !is_doubtful || mistake!("wal.remains_name_the_missing"))))
         })
     }
 
-    /// Whether a segment later than this one may have had the same of the `missing` numbers, even if nothing is left of
-    /// it but that the log had `reached` it.
+    /// Whether a segment after `segment` may have reused the batch `number`, even if the only trace of that segment is
+    /// that the log `reached` it.
     ///
-    /// The number of a stopped write is taken again in the next segment. Its remains may rot, or turn up at another
-    /// place, and then look like a batch that was durable: whose they say it was must not be believed.
-    fn may_be_taken_again(
-        &self,
-        number: u64,
-        segment: u64,
-        missing: &RangeInclusive<u64>,
-        reached: Option<u64>,
-    ) -> bool {
+    /// The next segment reuses the number of a torn write. If the torn remains are later corrupted or misplaced, they
+    /// look like a durable batch, but name the wrong groups.
+    fn may_be_reused(&self, number: u64, segment: u64, missing: &RangeInclusive<u64>, reached: Option<u64>) -> bool {
         let may_be_it = |bad: &Bad| bad.batch.as_ref().map_or(!bad.torn, |(other, _)| *other == number);
         let has_rival = self.pending.iter().any(|(later, bad)| *later > segment && may_be_it(bad));
         let was_left = reached > Some(segment) && !mistake!("wal.remains_speak_for_a_lost_segment");
-        let went_on = |mark: &Mark| missing.contains(&mark.number) && mark.durable.segment > segment;
-        has_rival || was_left || self.marks.iter().flatten().any(went_on)
+        let in_later_segment = |mark: &Mark| missing.contains(&mark.number) && mark.durable.segment > segment;
+        has_rival || was_left || self.marks.iter().flatten().any(in_later_segment)
     }
 
-    /// Whether nothing at all is left, or what is left begins with something that has no number. Any batch may be
-    /// missing then, and a mark that is old tells of another one.
+    /// Whether the log is empty or has no intact batch and starts with an unidentified region. Any batch may then be
+    /// missing, and a stale mark may describe a different one.
     fn numbers_are_guessed(&self) -> bool {
         let has_no_number = |(segment, bad): &(u64, Bad)| {
             bad.batch.is_none() && !(*segment == 1 && mistake!("wal.unreadable_beginning_is_nobodys"))
@@ -409,22 +411,22 @@ impl<'a> Fold<'a> {
         self.expected.is_none() && self.pending.first().is_none_or(has_no_number)
     }
 
-    fn lose(&mut self, sentence: String) {
+    fn damage_all(&mut self, reason: String) {
         for group in self.groups.keys().copied().collect::<Vec<_>>() {
-            self.damage(group, sentence.clone());
+            self.damage(group, reason.clone());
         }
         self.renewed.clear();
-        self.lost.get_or_insert(sentence);
+        self.lost.get_or_insert(reason);
     }
 
-    fn damage(&mut self, group: Group, sentence: String) {
+    fn damage(&mut self, group: Group, reason: String) {
         reached!("wal.damage_found");
         if mistake!("wal.damage_not_noted") {
             return;
         }
-        self.book.damage(group);
+        self.index.damage(group);
         self.groups.entry(group).or_default();
-        self.damaged.entry(group).or_insert(sentence);
+        self.damaged.entry(group).or_insert(reason);
     }
 
     fn at(&self, place: Position) -> String {
@@ -444,7 +446,7 @@ fn apply(state: &mut GroupState, record: &Record) {
         }
         Record::Carry { entries } => {
             let (Some(first), Some(last)) = (entries.first(), entries.last()) else { return };
-            // Those behind them may have been read before: they are in older segments.
+            // Entries with higher indexes may already have been replayed from older segments.
             let at = state.entries.partition_point(|entry| entry.index < first.index);
             let behind = state.entries.split_off(at);
             state.entries.extend(entries.iter().cloned());

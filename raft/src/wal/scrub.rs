@@ -1,6 +1,6 @@
-//! Reads the log back while it is written, to find what recovery could stumble over: a batch that is no longer whole, or
-//! anything but zeros where the next ones are to go. Nothing is written here, and nothing is mended in its place: a
-//! damaged segment is given up, and goes as any other does once nobody needs it.
+//! Verifies the log while it is in use, to find damage before recovery does: a corrupt batch, or non-zero bytes in the
+//! space for future batches. The scrubber never repairs in place. It retires a damaged segment, which is then unlinked
+//! as usual once it has no live entries.
 
 use std::{io, sync::Arc};
 
@@ -29,7 +29,7 @@ impl Scrubber {
 
     /// See [`Wal::scrub`](super::Wal::scrub).
     pub async fn scrub(&self) {
-        // The newest first: all that are older than a damaged one go with it.
+        // Newest first, because retiring a segment also retires all older ones.
         for segment in self.log.segments_in_use().into_iter().rev() {
             let Some(end) = self.log.end_of(segment) else { continue };
             let file = segment_file(&self.dir, segment);
@@ -38,12 +38,12 @@ impl Scrubber {
             self.disk.uncache(&file);
             match read {
                 Ok(()) => {}
-                // It was unlinked meanwhile.
+                // The segment was unlinked during the read.
                 Err(_) if self.log.end_of(segment).is_none() => {}
                 Err(error) if matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::NotFound) => {
                     reached!("scrub.log_damaged");
-                    let next = match self.log.give_up(segment) {
-                        true => "what is still needed of it is written anew; look at the disk",
+                    let next = match self.log.retire(segment) {
+                        true => "its live records are being rewritten; look at the disk",
                         false => "make room for another, and do not stop this node before the next scrub",
                     };
                     tracing::error!(file, %error, "a segment of the log is damaged: {next}");
@@ -53,10 +53,10 @@ impl Scrubber {
         }
     }
 
-    /// A segment whose durable batches reach to `end`. `InvalidData` if it is damaged.
+    /// Verifies a segment whose durable batches end at `end`. Returns `InvalidData` if it is damaged.
     async fn read(&self, file: &str, end: Position) -> io::Result<()> {
         self.read_batches(file, end).await?;
-        // What lies behind the last batch of an older one says nothing: no number is missing.
+        // Recovery ignores data after the last batch of a sealed segment, because no batch number is missing.
         if end.segment >= self.log.blank_from().segment && !mistake!("scrub.only_what_was_written") {
             self.read_blank(file, end).await?;
         }
@@ -65,18 +65,18 @@ impl Scrubber {
 
     async fn read_batches(&self, file: &str, end: Position) -> io::Result<()> {
         let mut next = Position { offset: 0, ..end };
-        // From `next` on, as far as it was read.
+        // Bytes read but not yet verified, starting at `next`.
         let mut data = Vec::new();
         while next < end {
             let from = next.offset + data.len() as u64;
             let piece = disk::read_slowly(&*self.disk, file, from, piece_bytes().min(end.offset - from)).await?;
             data.extend_from_slice(&piece);
-            let whole = batch::whole(&data, next, self.seed).map_err(damaged_at)?;
+            let verified_len = batch::verified_len(&data, next, self.seed).map_err(damaged_at)?;
             if piece.is_empty() {
                 return Err(damaged_at(from));
             }
-            data.drain(..whole);
-            next.offset += whole as u64;
+            data.drain(..verified_len);
+            next.offset += verified_len as u64;
         }
         Ok(())
     }
@@ -87,7 +87,7 @@ impl Scrubber {
             if piece.is_empty() {
                 return Ok(());
             }
-            // Asked only now: the writer has gone on while this was read.
+            // Fetch this after the read, during which the writer may have advanced.
             let blank_from = self.log.blank_from().max(next);
             let zeros_from = Position { offset: next.offset + batch::zeros_from(&piece) as u64, ..next };
             if zeros_from > blank_from {

@@ -1,4 +1,4 @@
-//! Tests of the log, on a disk in memory that loses and breaks what it may, and on a real one.
+//! Tests of the WAL, on the fault-injecting in-memory disk and on real files.
 
 mod combined_faults;
 mod damage;
@@ -30,19 +30,19 @@ use crate::{
 
 const MARK: &str = "wal/mark";
 
-/// A world of which only the disk and the fate are real.
+/// Stubs for all of the seam except the disk. Records fatal errors.
 #[derive(Clone, Default)]
-struct Still {
+struct Stubs {
     ended: Arc<Mutex<Vec<String>>>,
 }
 
-impl Still {
+impl Stubs {
     fn ended(&self) -> Vec<String> {
         self.ended.lock().unwrap().clone()
     }
 }
 
-impl Clock for Still {
+impl Clock for Stubs {
     fn now_ms(&self) -> u64 {
         0
     }
@@ -52,13 +52,13 @@ impl Clock for Still {
     }
 }
 
-impl Entropy for Still {
+impl Entropy for Stubs {
     fn next_u64(&self) -> u64 {
         0
     }
 }
 
-impl Transport for Still {
+impl Transport for Stubs {
     fn send(&self, _: NodeId, _: Class, _: Bytes) -> bool {
         false
     }
@@ -68,15 +68,15 @@ impl Transport for Still {
     }
 }
 
-impl Fate for Still {
+impl Fate for Stubs {
     fn end(&self, reason: &str) {
         self.ended.lock().unwrap().push(reason.into());
     }
 }
 
-fn world(disk: Arc<dyn Disk>) -> (World, Still) {
-    let still = Still::default();
-    let shared = Arc::new(still.clone());
+fn world(disk: Arc<dyn Disk>) -> (World, Stubs) {
+    let stubs = Stubs::default();
+    let shared = Arc::new(stubs.clone());
     let world = World {
         node: NodeId(1),
         clock: shared.clone(),
@@ -85,7 +85,7 @@ fn world(disk: Arc<dyn Disk>) -> (World, Still) {
         net: shared.clone(),
         fate: shared,
     };
-    (world, still)
+    (world, stubs)
 }
 
 /// Segments so small that a few records fill one.
@@ -93,7 +93,7 @@ fn tiny() -> WalConfig {
     WalConfig { segment_bytes: 16 << 10, reserve_bytes: 0, max_batch_bytes: 8 << 10, ..WalConfig::new([7; 32]) }
 }
 
-/// Segments that nothing here fills.
+/// Segments large enough that the tests do not fill one.
 pub(crate) fn roomy() -> WalConfig {
     WalConfig { segment_bytes: 32 << 10, ..tiny() }
 }
@@ -106,23 +106,23 @@ async fn refused(disk: &MemDisk, config: WalConfig) -> WalError {
     Wal::open(&world(Arc::new(disk.boot())).0, config).await.expect_err("the log must not open")
 }
 
-/// Submits, and waits until it is durable.
+/// Submits a record and waits until it is durable.
 async fn put(wal: &Wal, group: Group, record: Record) -> io::Result<()> {
-    later(wal, group, record).await.expect("every record is answered")
+    submit(wal, group, record).await.expect("every record is answered")
 }
 
-/// Submits now; the answer comes later.
-fn later(wal: &Wal, group: Group, record: Record) -> oneshot::Receiver<io::Result<()>> {
+/// Submits a record and returns a receiver for its result.
+fn submit(wal: &Wal, group: Group, record: Record) -> oneshot::Receiver<io::Result<()>> {
     let (answer, result) = oneshot::channel();
     let done = move |outcome| {
-        // Whoever dropped the receiver does not care.
+        // The test may have dropped the receiver.
         let _ = answer.send(outcome);
     };
     wal.submit(group, record, Some(Box::new(done)));
     result
 }
 
-/// Waits for what the log's own tasks do and tell nobody of, and fails after so many virtual milliseconds.
+/// Polls for the effect of a background task, and panics after `within_ms` of virtual time.
 async fn until(within_ms: u64, what: &str, condition: impl Fn() -> bool) {
     for _ in 0..within_ms {
         if condition() {
@@ -133,13 +133,13 @@ async fn until(within_ms: u64, what: &str, condition: impl Fn() -> bool) {
     assert!(condition(), "not within {within_ms} ms: {what}");
 }
 
-/// Waits until a log that has nothing to do has marked its last batch.
+/// Waits until the idle log has marked its last batch.
 async fn marked(wal: &Wal, disk: &MemDisk) {
     let marks = || Mark::read(&disk.contents(MARK).unwrap(), Seed::new(&tiny().identity));
     until(50, "it writes its mark", || marks().iter().flatten().any(|mark| mark.durable == wal.stats().durable)).await;
 }
 
-/// Waits until there is a spare segment, or no room for one.
+/// Waits until there is a spare segment or the disk is full.
 async fn prepared(wal: &Wal) {
     until(20, "it prepares a segment", || wal.stats().spares > 0 || wal.stats().full).await;
 }
@@ -156,7 +156,7 @@ fn purge(through: u64) -> Record {
     Record::Purge { through, id: Bytes::from(format!("id {through}")) }
 }
 
-/// Entries `first..=last` of `size` bytes that name group, index and term.
+/// Appends entries `first..=last`, whose bodies state their index and term and are padded to `size` bytes.
 fn entries(first: u64, last: u64, term: u64, size: usize) -> Record {
     let entries = (first..=last).map(|index| {
         let mut body = format!("{index}/{term} ").into_bytes();
@@ -170,19 +170,19 @@ fn indices(state: &GroupState) -> Vec<u64> {
     state.entries.iter().map(|entry| entry.index).collect()
 }
 
-/// Runs on a tokio of its own with a virtual clock.
+/// Runs a test on a new runtime with virtual time.
 pub(crate) fn run<T>(test: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(test)
 }
 
-/// What a group must look like: the records applied one after the other, as simply as can be.
+/// The reference model, which applies records in the simplest possible way.
 #[derive(Clone, Debug, Default, PartialEq)]
-struct Naive {
+struct Model {
     groups: BTreeMap<Group, GroupState>,
 }
 
-impl Naive {
+impl Model {
     fn apply(&mut self, group: Group, record: &Record) {
         if *record == Record::Forget {
             self.groups.remove(&group);

@@ -1,7 +1,7 @@
-//! The tasks behind the log: one writes batches, one at a time; one prepares segments ahead and
-//! unlinks those that nobody needs, so that the first never waits for a directory.
+//! The log's background tasks. The writer writes one batch at a time. The housekeeper preallocates and unlinks
+//! segments, which keeps directory operations off the write path.
 //!
-//! Records are encoded where they are submitted, straight into the batch that is gathering.
+//! The submitting task encodes each record directly into the pending batch.
 
 mod health;
 mod housekeeper;
@@ -20,24 +20,24 @@ use std::{
 use futures::future::BoxFuture;
 use tokio::{sync::Notify, task::JoinHandle, time::Instant};
 
-use self::{housekeeper::Keeper, latency::Pace};
+use self::{housekeeper::Housekeeper, latency::SyncLatency};
 use super::{
     Done, Group, Position, Record, WalConfig, WalStats,
     batch::{self, BLOCK, HEADER, Seed, segment_file},
     frame,
-    index::{Book, Op},
+    index::{Index, Op},
     labels::{Mark, Slots, mark_file},
 };
 use crate::{mistake, reached, seam::World, seldom, timer};
 
-/// So long after the last batch the mark is written: long enough not to be in the way of a busy log.
+/// Idle time before the mark is written. Long enough that a busy log is not slowed down by marks.
 const MARK_AFTER_IDLE: Duration = Duration::from_millis(10);
-/// How often a full disk is tried again.
+/// Retry interval on a full disk.
 const RETRY_FULL: Duration = Duration::from_millis(500);
-/// How often a log that has nothing to write looks whether its disk is still slow.
+/// Interval at which an idle log probes whether its disk is still slow.
 const RETRY_SLOW: Duration = Duration::from_secs(1);
-/// How long a write is put off when a simulation asks for a slow disk.
-const SLOW: Duration = Duration::from_millis(5);
+/// Write delay that the simulator injects for a slow disk.
+const INJECTED_DELAY: Duration = Duration::from_millis(5);
 
 /// The segment that is being written.
 #[derive(Debug)]
@@ -47,37 +47,37 @@ pub(super) struct Active {
     pub next: u64,
 }
 
-/// Where recovery left off.
+/// The writer's initial state, produced by recovery.
 #[derive(Debug)]
 pub(super) struct Start {
-    pub book: Book,
-    /// By segment, where its last intact batch ends.
+    pub index: Index,
+    /// Offset at which each segment's last intact batch ends.
     pub ends: BTreeMap<u64, u64>,
-    /// `None`: begin a new one.
+    /// `None` if the next batch must start a new segment.
     pub active: Option<Active>,
     pub spares: VecDeque<u64>,
     pub next_segment: u64,
     pub number: u64,
     pub durable: Position,
-    /// Of the last batch; empty if the mark is not to be written.
+    /// Groups of the last batch. Empty if no mark is to be written.
     pub last_groups: BTreeSet<Group>,
     pub slots: Slots,
 }
 
 /// Records that will be written together.
-struct Gathering {
-    /// [`HEADER`] bytes of room, then frames.
+struct PendingBatch {
+    /// [`HEADER`] reserved bytes, then frames.
     buf: Vec<u8>,
     groups: BTreeSet<Group>,
     ops: Vec<(Group, Op)>,
-    dones: Vec<Done>,
+    callbacks: Vec<Done>,
     records: u64,
     entries: u64,
-    /// Even where it fits into the one that is being written.
+    /// Start a new segment even if the batch fits in the active one.
     begins_segment: bool,
 }
 
-impl Gathering {
+impl PendingBatch {
     fn new(capacity: usize) -> Self {
         let mut buf = Vec::with_capacity(capacity.max(BLOCK as usize));
         buf.resize(HEADER, 0);
@@ -85,14 +85,14 @@ impl Gathering {
             buf,
             groups: BTreeSet::new(),
             ops: Vec::new(),
-            dones: Vec::new(),
+            callbacks: Vec::new(),
             records: 0,
             entries: 0,
             begins_segment: false,
         }
     }
 
-    /// Bytes that it takes on the disk.
+    /// On-disk size in bytes.
     fn extent(&self) -> u64 {
         batch::extent(self.buf.len() - HEADER, self.groups.len())
     }
@@ -100,42 +100,42 @@ impl Gathering {
 
 struct State {
     /// Batches in order; only the last one takes records.
-    queue: VecDeque<Gathering>,
-    book: Book,
-    /// By segment, where its durable batches end.
+    queue: VecDeque<PendingBatch>,
+    index: Index,
+    /// Offset at which each segment's durable batches end.
     ends: BTreeMap<u64, u64>,
-    /// Behind the last batch that was begun.
+    /// End of the last batch whose write has started.
     blank_from: Position,
     spares: VecDeque<u64>,
     next_segment: u64,
     unneeded: VecDeque<u64>,
-    /// Why nothing is taken any more.
+    /// The error for new submissions, once the log is closed or has failed.
     refused: Option<(io::ErrorKind, String)>,
     closing: bool,
-    /// The writer cannot go on without a new segment.
-    starving: bool,
-    /// The writer has ended.
+    /// The writer is waiting for a spare segment.
+    needs_spare: bool,
+    /// The writer task has exited.
     ended: bool,
-    /// There is no room for another spare segment.
+    /// The disk has no space for another spare segment.
     full: bool,
-    /// The writer waits for room: for a batch that needs more than a segment, or on a disk that has none for what is
-    /// written over.
-    cramped: bool,
-    /// When either was last so.
+    /// The writer is waiting for disk space, either for a batch larger than a segment or because the file system needs
+    /// space even to overwrite.
+    write_blocked: bool,
+    /// When an operation last found the disk full.
     last_full: Option<Instant>,
-    pace: Pace,
+    latency: SyncLatency,
     last_batch_bytes: usize,
     stats: WalStats,
 }
 
 pub(super) struct Shared {
     state: Mutex<State>,
-    /// The writer has something to do.
-    wake: Notify,
-    /// The keeper has something to do.
-    keep: Notify,
-    /// A spare segment is there.
-    spare: Notify,
+    /// Wakes the writer.
+    wake_writer: Notify,
+    /// Wakes the housekeeper.
+    wake_housekeeper: Notify,
+    /// Wakes the writer while it waits for a spare segment.
+    spare_ready: Notify,
     failed: AtomicBool,
     max_batch_bytes: usize,
 }
@@ -148,7 +148,7 @@ pub(super) fn start(world: &World, config: WalConfig, start: Start) -> (Arc<Shar
     };
     let state = State {
         queue: VecDeque::new(),
-        book: start.book,
+        index: start.index,
         ends: start.ends,
         blank_from,
         spares: start.spares,
@@ -156,25 +156,25 @@ pub(super) fn start(world: &World, config: WalConfig, start: Start) -> (Arc<Shar
         unneeded: VecDeque::new(),
         refused: None,
         closing: false,
-        starving: false,
+        needs_spare: false,
         ended: false,
         full: false,
-        cramped: false,
+        write_blocked: false,
         last_full: None,
-        pace: Pace::new(config.slow_sync),
+        latency: SyncLatency::new(config.slow_sync),
         last_batch_bytes: 0,
         stats: WalStats { durable: start.durable, ..WalStats::default() },
     };
     let shared = Arc::new(Shared {
         state: Mutex::new(state),
-        wake: Notify::new(),
-        keep: Notify::new(),
-        spare: Notify::new(),
+        wake_writer: Notify::new(),
+        wake_housekeeper: Notify::new(),
+        spare_ready: Notify::new(),
         failed: AtomicBool::new(false),
         max_batch_bytes: config.max_batch_bytes,
     });
     let seed = Seed::new(&config.identity);
-    let keeper = Keeper { shared: shared.clone(), world: world.clone(), config: config.clone() };
+    let housekeeper = Housekeeper { shared: shared.clone(), world: world.clone(), config: config.clone() };
     let writer = Writer {
         shared: shared.clone(),
         world: world.clone(),
@@ -186,12 +186,12 @@ pub(super) fn start(world: &World, config: WalConfig, start: Start) -> (Arc<Shar
         last_groups: start.last_groups,
         slots: start.slots,
     };
-    (shared, vec![tokio::spawn(writer.run()), tokio::spawn(keeper.run())])
+    (shared, vec![tokio::spawn(writer.run()), tokio::spawn(housekeeper.run())])
 }
 
 impl Shared {
     fn state(&self) -> MutexGuard<'_, State> {
-        // Nothing under this lock can panic half-way through a change that matters.
+        // No critical section can panic with the state half-updated, so poisoning is ignored.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -208,67 +208,67 @@ impl Shared {
         }
         let size = frame::size_hint(record);
         let alone = matches!(record, Record::Append { .. }) && seldom!("wal.small_batch");
-        let full = |last: &Gathering| alone || last.buf.len() + size > self.max_batch_bytes;
+        let full = |last: &PendingBatch| alone || last.buf.len() + size > self.max_batch_bytes;
         if state.queue.back().is_none_or(|last| last.records > 0 && full(last)) {
             let capacity = state.last_batch_bytes.max(HEADER + size);
-            state.queue.push_back(Gathering::new(capacity));
+            state.queue.push_back(PendingBatch::new(capacity));
         }
         let waits = done.is_some();
-        let crowded = state.queue.len() > 1;
+        let has_full_batch = state.queue.len() > 1;
         if let Some(batch) = state.queue.back_mut() {
             frame::encode(&mut batch.buf, group, record);
             batch.groups.insert(group);
             batch.ops.extend(Op::of(record).map(|op| (group, op)));
-            batch.dones.extend(done);
+            batch.callbacks.extend(done);
             batch.records += 1;
             if let Record::Append { entries } = record {
                 batch.entries += entries.len() as u64;
             }
         }
         drop(guard);
-        if waits || crowded {
-            self.wake.notify_one();
+        if waits || has_full_batch {
+            self.wake_writer.notify_one();
         }
     }
 
-    /// What is queued is to be written, though nobody waits for it.
+    /// Makes the queued records due by attaching a no-op callback.
     pub fn write_out(&self) {
         let mut state = self.state();
         let Some(batch) = state.queue.back_mut() else { return };
-        batch.dones.push(Box::new(|_| {}));
+        batch.callbacks.push(Box::new(|_| {}));
         drop(state);
-        self.wake.notify_one();
+        self.wake_writer.notify_one();
     }
 
     pub fn stats(&self) -> WalStats {
         let state = self.state();
-        let (segments, spares) = (state.book.segments(), state.spares.len() as u64);
-        let full = (state.full || state.cramped) && !mistake!("wal.full_not_told");
-        WalStats { segments, spares, full, mending: state.book.given_up() > 0, ..state.stats.clone() }
+        let (segments, spares) = (state.index.segments(), state.spares.len() as u64);
+        let full = (state.full || state.write_blocked) && !mistake!("wal.full_not_told");
+        WalStats { segments, spares, full, mending: state.index.retired_count() > 0, ..state.stats.clone() }
     }
 
     pub fn slow_for(&self) -> Option<Duration> {
-        self.state().pace.slow_for()
+        self.state().latency.slow_for()
     }
 
     pub fn last_full(&self) -> Option<Instant> {
         self.state().last_full
     }
 
-    /// Notes how long a sync takes.
+    /// Awaits a sync and records its latency.
     async fn timed<T>(&self, sync: impl Future<Output = T>) -> T {
-        self.state().pace.begin();
+        self.state().latency.begin();
         let done = sync.await;
-        self.state().pace.end();
+        self.state().latency.end();
         done
     }
 
     pub fn pinning(&self, keep: usize) -> Vec<Group> {
-        self.state().book.pinning(keep)
+        self.state().index.pinning(keep)
     }
 
     pub fn oldest_entry(&self, group: Group) -> Option<u64> {
-        self.state().book.oldest_entry(group)
+        self.state().index.oldest_entry(group)
     }
 
     pub fn begin_close(&self) {
@@ -276,21 +276,22 @@ impl Shared {
         state.closing = true;
         state.refused.get_or_insert((io::ErrorKind::Other, "the log is closed".into()));
         drop(state);
-        self.wake.notify_one();
-        self.keep.notify_one();
-        self.spare.notify_one();
+        self.wake_writer.notify_one();
+        self.wake_housekeeper.notify_one();
+        self.spare_ready.notify_one();
     }
 
-    /// The next batch, if somebody waits for one or one is full.
-    fn next_batch(&self) -> Option<Gathering> {
+    /// Takes the next batch if it is full, has a completion callback, or the log is closing.
+    fn next_batch(&self) -> Option<PendingBatch> {
         let mut state = self.state();
-        let due = state.closing || state.queue.len() > 1 || state.queue.front().is_some_and(|b| !b.dones.is_empty());
+        let due =
+            state.closing || state.queue.len() > 1 || state.queue.front().is_some_and(|b| !b.callbacks.is_empty());
         if due { state.queue.pop_front() } else { None }
     }
 
     fn waits_for_batch(&self) -> bool {
         let state = self.state();
-        state.queue.len() > 1 || state.queue.front().is_some_and(|b| !b.dones.is_empty())
+        state.queue.len() > 1 || state.queue.front().is_some_and(|b| !b.callbacks.is_empty())
     }
 
     fn closing(&self) -> bool {
@@ -301,23 +302,23 @@ impl Shared {
         self.failed.load(Ordering::Relaxed)
     }
 
-    /// The end: nothing is written any more, everyone who waits gets the error, and so does the node. Unless it is
-    /// being stopped and there is no room for the rest: then nothing is wrong.
-    fn fail(&self, world: &World, batch: Option<Gathering>, error: &io::Error, what: &str) {
+    /// Stops the log for good, fails all pending records and terminates the node. A full disk during shutdown fails the
+    /// records but is not fatal.
+    fn fail(&self, world: &World, batch: Option<PendingBatch>, error: &io::Error, what: &str) {
         let reason = format!("{what}: {error}; the log stops here and so must the node");
         let mut state = self.state();
         let first = !self.failed.swap(true, Ordering::Relaxed);
         let stopped = state.closing && error.kind() == io::ErrorKind::StorageFull;
         state.closing = true;
         state.refused = Some((error.kind(), reason.clone()));
-        let queue: Vec<Gathering> = batch.into_iter().chain(state.queue.drain(..)).collect();
+        let queue: Vec<PendingBatch> = batch.into_iter().chain(state.queue.drain(..)).collect();
         drop(state);
-        for done in queue.into_iter().flat_map(|batch| batch.dones) {
+        for done in queue.into_iter().flat_map(|batch| batch.callbacks) {
             done(Err(io::Error::new(error.kind(), reason.clone())));
         }
-        self.wake.notify_one();
-        self.keep.notify_one();
-        self.spare.notify_one();
+        self.wake_writer.notify_one();
+        self.wake_housekeeper.notify_one();
+        self.spare_ready.notify_one();
         if first && !stopped {
             world.fate.end(&reason);
         }
@@ -330,10 +331,10 @@ struct Writer {
     config: WalConfig,
     seed: Seed,
     active: Option<Active>,
-    /// Of the next batch.
+    /// Number of the next batch.
     number: u64,
     durable: Position,
-    /// Of the last batch, for the mark; empty while there is none to write.
+    /// Groups of the last batch, for the mark. Empty if no mark is to be written.
     last_groups: BTreeSet<Group>,
     slots: Slots,
 }
@@ -342,7 +343,7 @@ impl Writer {
     async fn run(mut self) {
         self.write_all().await;
         self.shared.state().ended = true;
-        self.shared.keep.notify_one();
+        self.shared.wake_housekeeper.notify_one();
     }
 
     async fn write_all(&mut self) {
@@ -359,13 +360,13 @@ impl Writer {
             } else if self.shared.closing() {
                 break;
             } else if marked && self.shared.slow_for().is_some() && !mistake!("wal.slow_until_the_next_batch") {
-                let is_idle = timer::timeout(RETRY_SLOW, self.shared.wake.notified()).await.is_err();
+                let is_idle = timer::timeout(RETRY_SLOW, self.shared.wake_writer.notified()).await.is_err();
                 if is_idle && !self.shared.clone().timed(self.mark(true)).await {
                     return;
                 }
             } else if marked {
-                self.shared.wake.notified().await;
-            } else if timer::timeout(MARK_AFTER_IDLE, self.shared.wake.notified()).await.is_err() {
+                self.shared.wake_writer.notified().await;
+            } else if timer::timeout(MARK_AFTER_IDLE, self.shared.wake_writer.notified()).await.is_err() {
                 if !self.mark(false).await {
                     return;
                 }
@@ -378,8 +379,8 @@ impl Writer {
         }
     }
 
-    /// False when the log has failed.
-    async fn write(&mut self, mut batch: Gathering) -> bool {
+    /// Writes, syncs and acknowledges a batch. Returns `false` if the log has failed.
+    async fn write(&mut self, mut batch: PendingBatch) -> bool {
         let fits = |active: &Active| active.next + batch.extent() <= active.len;
         if batch.begins_segment || !self.active.as_ref().is_some_and(fits) {
             match self.begin_segment(&mut batch).await {
@@ -392,8 +393,8 @@ impl Writer {
         }
         let Some(active) = &mut self.active else { return false };
         let place = Position { segment: active.id, offset: active.next };
-        if let Err(sentence) = self.shared.enter(place, &batch) {
-            self.shared.fail(&self.world, Some(batch), &io::Error::other(sentence), "the log was misused");
+        if let Err(reason) = self.shared.index_batch(place, &batch) {
+            self.shared.fail(&self.world, Some(batch), &io::Error::other(reason), "the log was misused");
             return false;
         }
         if mistake!("wal.unlinked_before_durable") {
@@ -406,14 +407,14 @@ impl Writer {
         let bytes = data.len() as u64;
         let file = segment_file(&self.config.dir, active.id);
         if mistake!("wal.acknowledge_before_sync") {
-            batch.dones.drain(..).for_each(|done| done(Ok(())));
+            batch.callbacks.drain(..).for_each(|done| done(Ok(())));
         }
         if seldom!("wal.slow_sync") {
-            timer::sleep(SLOW).await;
+            timer::sleep(INJECTED_DELAY).await;
         }
         let disk = &self.world.disk;
         let write = || disk.write(&file, place.offset, data.clone(), true);
-        let mut written = self.shared.timed(self.shared.when_there_is_room(&file, write)).await;
+        let mut written = self.shared.timed(self.shared.retry_while_full(&file, write)).await;
         if written.is_err() && mistake!("wal.failed_sync_is_tried_again") {
             written = write().await;
         }
@@ -426,7 +427,7 @@ impl Writer {
         self.number += 1;
         self.durable = Position { segment: active.id, offset: active.next };
         self.last_groups = std::mem::take(&mut batch.groups);
-        // Nothing in the older segments tells of this one: were its file lost, the log would seem to end with them.
+        // Older segments do not refer to a new one. Without a mark, the loss of its file would go undetected.
         if place.offset == 0
             && !mistake!("wal.segment_not_marked")
             && let Err(error) = self.shared.clone().timed(self.write_mark(true)).await
@@ -434,8 +435,8 @@ impl Writer {
             self.mark_failed(Some(batch), &error);
             return false;
         }
-        self.shared.durable(&batch, bytes, self.durable);
-        for done in batch.dones {
+        self.shared.on_durable(&batch, bytes, self.durable);
+        for done in batch.callbacks {
             done(Ok(()));
         }
         true
@@ -443,11 +444,11 @@ impl Writer {
 
     /// Takes a spare segment, waiting for one if the disk is full, and puts a checkpoint of every
     /// group before the batch's own records.
-    async fn begin_segment(&mut self, batch: &mut Gathering) -> io::Result<Active> {
+    async fn begin_segment(&mut self, batch: &mut PendingBatch) -> io::Result<Active> {
         let id = self.shared.take_spare().await?;
         let mut buf = Vec::with_capacity(batch.buf.len());
         buf.resize(HEADER, 0);
-        for (group, checkpoint) in self.shared.state().book.checkpoints() {
+        for (group, checkpoint) in self.shared.state().index.checkpoints() {
             frame::encode_checkpoint(&mut buf, group, checkpoint);
             batch.groups.insert(group);
         }
@@ -457,12 +458,12 @@ impl Writer {
         let file = segment_file(&self.config.dir, id);
         if needed > self.config.segment_bytes {
             let disk = &self.world.disk;
-            self.shared.when_there_is_room(&file, || disk.create(&file, needed)).await?;
+            self.shared.retry_while_full(&file, || disk.create(&file, needed)).await?;
         }
         Ok(Active { id, len: needed.max(self.config.segment_bytes), next: 0 })
     }
 
-    /// Notes how far the log is durable. False when the log has failed.
+    /// Records the durable position in the mark. Returns `false` if the log has failed.
     async fn mark(&mut self, sync: bool) -> bool {
         self.write_mark(sync).await.inspect_err(|error| self.mark_failed(None, error)).is_ok()
     }
@@ -473,22 +474,22 @@ impl Writer {
         self.slots.write(&*self.world.disk, &self.config.dir, mark.encode(self.seed), sync).await
     }
 
-    fn mark_failed(&self, batch: Option<Gathering>, error: &io::Error) {
+    fn mark_failed(&self, batch: Option<PendingBatch>, error: &io::Error) {
         self.shared.fail(&self.world, batch, error, &format!("writing {}", mark_file(&self.config.dir)));
     }
 }
 
 impl Shared {
-    /// Enters a batch into the book, before it is written.
-    fn enter(&self, Position { segment, offset }: Position, batch: &Gathering) -> Result<(), String> {
+    /// Applies a batch to the index before it is written.
+    fn index_batch(&self, Position { segment, offset }: Position, batch: &PendingBatch) -> Result<(), String> {
         let mut state = self.state();
         state.blank_from = Position { segment, offset: offset + batch.extent() };
-        state.book.touch(segment);
-        batch.ops.iter().try_for_each(|(group, op)| state.book.apply(segment, *group, op))
+        state.index.touch(segment);
+        batch.ops.iter().try_for_each(|(group, op)| state.index.apply(segment, *group, op))
     }
 
-    /// Counts a batch that is durable, and finds the segments that it made superfluous.
-    fn durable(&self, batch: &Gathering, bytes: u64, durable: Position) {
+    /// Updates the statistics for a durable batch and releases the segments that it made obsolete.
+    fn on_durable(&self, batch: &PendingBatch, bytes: u64, durable: Position) {
         let mut state = self.state();
         state.last_batch_bytes = bytes as usize;
         state.ends.insert(durable.segment, durable.offset);
@@ -503,23 +504,23 @@ impl Shared {
         self.unlink_unneeded(durable.segment);
     }
 
-    /// Finds the segments that nobody needs any more; `current` is the one that is written.
+    /// Hands obsolete segments to the housekeeper. `current` is the active segment.
     fn unlink_unneeded(&self, current: u64) {
         let mut state = self.state();
         let mut any = false;
-        while let Some(segment) = state.book.pop_unneeded(current) {
+        while let Some(segment) = state.index.pop_unneeded(current) {
             state.ends.remove(&segment);
             state.unneeded.push_back(segment);
             any = true;
         }
         drop(state);
         if any {
-            self.keep.notify_one();
+            self.wake_housekeeper.notify_one();
         }
     }
 
-    /// Does this until the disk has room for it: a full one is waited for, unless the log is to be closed.
-    async fn when_there_is_room(
+    /// Retries `attempt` while the disk is full, unless the log is closing.
+    async fn retry_while_full(
         &self,
         file: &str,
         attempt: impl Fn() -> BoxFuture<'static, io::Result<()>>,
@@ -527,7 +528,7 @@ impl Shared {
         loop {
             let done = attempt().await;
             let full = done.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::StorageFull);
-            let known = std::mem::replace(&mut self.state().cramped, full);
+            let known = std::mem::replace(&mut self.state().write_blocked, full);
             if !full || self.closing() || mistake!("wal.large_batch_ends_the_node") {
                 return done;
             }
@@ -540,25 +541,25 @@ impl Shared {
     }
 
     async fn take_spare(&self) -> io::Result<u64> {
-        let mut told = false;
+        let mut notified = false;
         loop {
             {
                 let mut state = self.state();
-                state.starving = state.spares.is_empty();
+                state.needs_spare = state.spares.is_empty();
                 if let Some(id) = state.spares.pop_front() {
                     drop(state);
-                    self.keep.notify_one();
+                    self.wake_housekeeper.notify_one();
                     return Ok(id);
                 }
                 if self.has_failed() || (state.closing && state.full) {
                     return Err(io::ErrorKind::StorageFull.into());
                 }
             }
-            // Once: telling again at each refusal would have both tasks wake each other without pause.
-            if !std::mem::replace(&mut told, true) {
-                self.keep.notify_one();
+            // Notify only once, or on a full disk the two tasks would wake each other in a busy loop.
+            if !std::mem::replace(&mut notified, true) {
+                self.wake_housekeeper.notify_one();
             }
-            self.spare.notified().await;
+            self.spare_ready.notified().await;
         }
     }
 }

@@ -1,7 +1,7 @@
-//! The bytes of a file in memory, sector by sector. Most of a log is zeros or filler: such a sector is kept as one
-//! byte, or a simulation would spend its processor's cache on them.
+//! The bytes of an in-memory file, stored by sector. A log is mostly zeros and filler, so a uniform sector is stored as
+//! one byte to save CPU cache in the simulator.
 //!
-//! What never lives here: what is durable, and what fails.
+//! Durability and faults are modelled in the parent module.
 
 use std::{ops::Range, sync::Arc};
 
@@ -9,7 +9,7 @@ pub(super) const SECTOR: usize = 512;
 
 #[derive(Clone, Default)]
 pub(super) struct Contents {
-    /// What the last one has behind `len` is zeros.
+    /// The last sector is zero-padded beyond `len`.
     sectors: Vec<Sector>,
     len: usize,
 }
@@ -20,9 +20,9 @@ enum Sector {
     Mixed(Arc<[u8; SECTOR]>),
 }
 
-/// A sector as it once was, as far as the file went then.
+/// An earlier version of a sector, and how many of its bytes were within the file.
 #[derive(Clone)]
-pub(super) struct Earlier {
+pub(super) struct SavedSector {
     sector: Sector,
     len: usize,
 }
@@ -32,13 +32,13 @@ impl Contents {
         self.len
     }
 
-    /// Adds zeros until it is at least so long.
+    /// Extends the file with zeros to at least `len` bytes.
     pub fn grow(&mut self, len: usize) {
         self.len = self.len.max(len);
         self.sectors.resize(self.len.div_ceil(SECTOR), Sector::Filled(0));
     }
 
-    /// It ends at `len`, if it was longer.
+    /// Shortens the file to at most `len` bytes.
     pub fn truncate(&mut self, len: usize) {
         let len = self.len.min(len);
         self.write(len, &[0; SECTOR][..len.next_multiple_of(SECTOR) - len]);
@@ -46,7 +46,7 @@ impl Contents {
         self.len = len;
     }
 
-    /// Grows as far as it must.
+    /// Writes at `offset`, extending the file if necessary.
     pub fn write(&mut self, offset: usize, mut data: &[u8]) {
         self.grow(offset + data.len());
         for (nth, within) in pieces(offset..offset + data.len()) {
@@ -63,7 +63,7 @@ impl Contents {
         }
     }
 
-    /// What there is of these bytes.
+    /// Reads the part of `range` that is within the file.
     pub fn read(&self, range: Range<usize>) -> Vec<u8> {
         let range = range.start.min(self.len)..range.end.min(self.len);
         let mut read = Vec::with_capacity(range.len());
@@ -76,17 +76,17 @@ impl Contents {
         read
     }
 
-    /// One of its sectors, to be [put back](Self::put_back).
-    pub fn keep(&self, nth: usize) -> Earlier {
-        Earlier { sector: self.sectors[nth].clone(), len: SECTOR.min(self.len - nth * SECTOR) }
+    /// Saves a sector for [`put_back`](Self::put_back).
+    pub fn keep(&self, nth: usize) -> SavedSector {
+        SavedSector { sector: self.sectors[nth].clone(), len: SECTOR.min(self.len - nth * SECTOR) }
     }
 
-    pub fn put_back(&mut self, nth: usize, earlier: &Earlier) {
-        self.write(nth * SECTOR, &earlier.sector.bytes()[..earlier.len]);
+    pub fn put_back(&mut self, nth: usize, saved: &SavedSector) {
+        self.write(nth * SECTOR, &saved.sector.bytes()[..saved.len]);
     }
 }
 
-impl Earlier {
+impl SavedSector {
     pub fn truncate(&mut self, len: usize) {
         self.len = self.len.min(len);
     }
@@ -105,7 +105,7 @@ impl Sector {
     }
 }
 
-/// The sectors in which these bytes lie, and where in each.
+/// Splits a byte range into sector numbers and the range within each sector.
 fn pieces(bytes: Range<usize>) -> impl Iterator<Item = (usize, Range<usize>)> {
     (bytes.start / SECTOR..bytes.end.div_ceil(SECTOR)).map(move |nth| {
         let begins = nth * SECTOR;
@@ -119,14 +119,14 @@ mod tests {
 
     use super::*;
 
-    /// Often just at the edge of a sector.
+    /// An offset, biased towards sector boundaries.
     fn place() -> impl Strategy<Value = usize> {
         prop_oneof![0..4 * SECTOR, (0..4_usize, 0..3_usize).prop_map(|(nth, by)| (nth * SECTOR + by).saturating_sub(1))]
     }
 
     proptest! {
         #[test]
-        fn it_is_a_list_of_bytes(steps in vec((0..4, place(), place(), 0..3_u8), 1..30)) {
+        fn behaves_like_a_byte_vector(steps in vec((0..4, place(), place(), 0..3_u8), 1..30)) {
             let (mut contents, mut plain) = (Contents::default(), Vec::new());
             for (what, at, len, byte) in steps {
                 match what {

@@ -11,8 +11,8 @@ pub(super) const NATIVE: &dyn Platform = &linux::Linux;
 pub(super) const NATIVE: &dyn Platform = &Portable;
 
 pub(super) trait Platform: Sync {
-    /// Fails, without filling the disk, if there is no room for `len` more bytes at `offset`.
-    fn ensure_room(&self, file: &File, offset: u64, len: u64) -> io::Result<()>;
+    /// Fails, without filling the disk, if there is no space for `len` more bytes at `offset`.
+    fn ensure_space(&self, file: &File, offset: u64, len: u64) -> io::Result<()>;
 
     /// Hints that the page cache should drop the file from `offset` on.
     fn uncache(&self, file: &File, offset: u64);
@@ -27,7 +27,7 @@ pub(super) struct Portable;
 
 #[cfg(any(test, not(target_os = "linux")))]
 impl Platform for Portable {
-    fn ensure_room(&self, file: &File, _offset: u64, len: u64) -> io::Result<()> {
+    fn ensure_space(&self, file: &File, _offset: u64, len: u64) -> io::Result<()> {
         let volume = rustix::fs::fstatvfs(file)?;
         // Some network file systems report no size. There, the write itself fails.
         if volume.f_blocks > 0 && volume.f_bavail.saturating_mul(volume.f_frsize) < len {
@@ -50,7 +50,7 @@ mod linux {
     pub(super) struct Linux;
 
     impl Platform for Linux {
-        fn ensure_room(&self, file: &File, offset: u64, len: u64) -> io::Result<()> {
+        fn ensure_space(&self, file: &File, offset: u64, len: u64) -> io::Result<()> {
             match rustix::io::retry_on_intr(|| fallocate(file, FallocateFlags::empty(), offset, len.max(1))) {
                 Ok(()) | Err(Errno::OPNOTSUPP | Errno::NOSYS) => Ok(()),
                 Err(error) => Err(error.into()),
@@ -92,7 +92,7 @@ mod tests {
     #[test]
     fn the_portable_check_reports_a_full_disk_without_writing() {
         let file = tempfile::tempfile().unwrap();
-        assert_eq!(Portable.ensure_room(&file, 0, u64::MAX).unwrap_err().kind(), io::ErrorKind::StorageFull);
+        assert_eq!(Portable.ensure_space(&file, 0, u64::MAX).unwrap_err().kind(), io::ErrorKind::StorageFull);
         assert_eq!(file.metadata().unwrap().len(), 0);
     }
 }

@@ -1,12 +1,12 @@
-//! Frames, pinned to the byte: nodes of two versions talk to each other while a cluster is upgraded.
+//! Golden tests of the frame format, which two releases must share during a rolling upgrade.
 
 use super::*;
 use crate::lines::check;
 
 #[test]
-fn a_message_of_each_kind_is_what_it_ever_was() {
+fn messages_match_the_golden_bytes() {
     let _: fn(Kind) = |kind| match kind {
-        // A new kind goes below as well.
+        // Add any new kind to the list below too.
         Kind::Append | Kind::Vote | Kind::PreVote | Kind::Transfer | Kind::SnapshotChunk => (),
         Kind::Deliver | Kind::Request | Kind::Join | Kind::Time | Kind::Volume => (),
     };

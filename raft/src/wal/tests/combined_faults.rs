@@ -1,12 +1,12 @@
-//! A disk that crumbles: several harms at once.
+//! Recovery from several disk faults at once.
 
 use super::{
-    damage::{BLOCK, SECOND, SEGMENT, after_a_stopped_write, is_missed},
+    damage::{BLOCK, SECOND, SEGMENT, after_a_torn_write, is_reported_lost},
     *,
 };
 use crate::wal::batch::{HEADER, segment_file};
 
-/// A log of three segments, which an entry of group 1 keeps. Group 2 has votes in all of them, and one in the last.
+/// A log of three segments, pinned by an entry of group 1. Group 2 has votes in each, and exactly one in the last.
 async fn three_segments(disk: &MemDisk) -> Wal {
     let (wal, _) = open(disk, tiny()).await;
     put(&wal, 1, entries(0, 0, 1, 10)).await.unwrap();
@@ -17,7 +17,7 @@ async fn three_segments(disk: &MemDisk) -> Wal {
 }
 
 #[test]
-fn the_log_goes_on_behind_damage_and_not_in_an_emptied_segment_before_it() {
+fn writing_resumes_after_the_damage_and_not_in_an_earlier_zeroed_segment() {
     run(async {
         let disk = MemDisk::new(1);
         three_segments(&disk).await.close().await;
@@ -25,15 +25,15 @@ fn the_log_goes_on_behind_damage_and_not_in_an_emptied_segment_before_it() {
         disk.spoil(&segment_file("wal", 3), 0);
         let (wal, found) = open(&disk, tiny()).await;
         found.damaged.keys().for_each(|group| wal.submit(*group, Record::Forget, None));
-        put(&wal, 2, vote("anew")).await.unwrap();
+        put(&wal, 2, vote("rebuilt")).await.unwrap();
         wal.close().await;
         let (_, again) = open(&disk, tiny()).await;
-        assert!(!is_missed(&again, 2), "{again:?}");
+        assert!(!is_reported_lost(&again, 2), "{again:?}");
     });
 }
 
 #[test]
-fn rot_that_has_cost_a_group_nothing_does_not_when_the_segment_before_is_gone() {
+fn an_unaffected_group_stays_intact_when_the_previous_segment_is_unlinked() {
     run(async {
         let disk = MemDisk::new(1);
         three_segments(&disk).await.close().await;
@@ -41,14 +41,14 @@ fn rot_that_has_cost_a_group_nothing_does_not_when_the_segment_before_is_gone() 
         assert!(disk.flip(SECOND, HEADER, 1));
         for _ in 0..2 {
             let (_, found) = open(&disk.copy(), tiny()).await;
-            assert!(is_missed(&found, 1) && !is_missed(&found, 2), "{found:?}");
+            assert!(is_reported_lost(&found, 1) && !is_reported_lost(&found, 2), "{found:?}");
             disk.take(|name| name == SEGMENT);
         }
     });
 }
 
 #[test]
-fn a_batch_that_cannot_be_read_is_missed_behind_one_that_went_astray() {
+fn an_unreadable_batch_after_a_misdirected_one_is_detected() {
     run(async {
         let disk = MemDisk::new(1);
         let (wal, _) = open(&disk, roomy()).await;
@@ -61,12 +61,12 @@ fn a_batch_that_cannot_be_read_is_missed_behind_one_that_went_astray() {
         disk.boot().write(SEGMENT, 5 * BLOCK as u64, second.into(), true).await.unwrap();
         disk.spoil(SEGMENT, 2 * BLOCK);
         let (_, found) = open(&disk, roomy()).await;
-        assert!(is_missed(&found, 2) && is_missed(&found, 3), "{found:?}");
+        assert!(is_reported_lost(&found, 2) && is_reported_lost(&found, 3), "{found:?}");
     });
 }
 
 #[test]
-fn the_newest_segment_is_missed_though_the_last_mark_was_torn() {
+fn a_deleted_newest_segment_is_detected_despite_a_torn_mark() {
     run(async {
         for batches in 1..=2 {
             let disk = MemDisk::new(1);
@@ -81,13 +81,13 @@ fn the_newest_segment_is_missed_though_the_last_mark_was_torn() {
             assert!(disk.flip(MARK, at.expect("a mark was written"), 1));
             disk.take(|name| name == segment_file("wal", 3));
             let (_, found) = open(&disk, tiny()).await;
-            assert!(is_missed(&found, 2), "after {batches}: {found:?}");
+            assert!(is_reported_lost(&found, 2), "after {batches}: {found:?}");
         }
     });
 }
 
 #[test]
-fn a_beginning_that_cannot_be_read_may_be_anybodys_whatever_has_rotted_behind_it() {
+fn an_unreadable_first_batch_followed_by_a_corrupt_one_damages_all_groups() {
     run(async {
         let disk = MemDisk::new(1);
         let (wal, _) = open(&disk, roomy()).await;
@@ -98,13 +98,13 @@ fn a_beginning_that_cannot_be_read_may_be_anybodys_whatever_has_rotted_behind_it
         disk.spoil(SEGMENT, 0);
         assert!(disk.flip(SEGMENT, BLOCK + HEADER, 1));
         let (_, found) = open(&disk, roomy()).await;
-        assert!(is_missed(&found, 1) && is_missed(&found, 2), "{found:?}");
+        assert!(is_reported_lost(&found, 1) && is_reported_lost(&found, 2), "{found:?}");
     });
 }
 
-/// The mark says whose batch 1 was, which has long been let go. What cannot be read is another one.
+/// The mark names the groups of batch 1, whose segment is unlinked. The unreadable batch is a different one.
 #[test]
-fn an_old_mark_does_not_answer_for_the_unreadable_beginning_of_a_later_segment() {
+fn a_stale_mark_does_not_attribute_the_unreadable_start_of_a_later_segment() {
     run(async {
         let disk = MemDisk::new(1);
         let (wal, _) = open(&disk, tiny()).await;
@@ -122,17 +122,17 @@ fn an_old_mark_does_not_answer_for_the_unreadable_beginning_of_a_later_segment()
         disk.boot().replace(MARK, of_the_closed_log.unwrap().encode(seed)).await.unwrap();
         disk.spoil(SECOND, 0);
         let (_, found) = open(&disk, tiny()).await;
-        assert!(is_missed(&found, 1) && is_missed(&found, 2), "{found:?}");
+        assert!(is_reported_lost(&found, 1) && is_reported_lost(&found, 2), "{found:?}");
     });
 }
 
-/// The segment that is gone had one batch, which took the number of a stopped write and replaced an entry: no later
-/// checkpoint differs for that.
+/// The missing segment held one batch, which reused a torn write's number and replaced an entry. Later checkpoints do
+/// not reveal such a change.
 #[test]
-fn a_stopped_write_does_not_answer_for_the_segment_behind_it_that_is_gone() {
+fn a_torn_write_does_not_attribute_the_loss_of_the_next_segment() {
     run(async {
         let disk = MemDisk::new(1);
-        // Entry 0 is not replaced, and keeps the first segment.
+        // Entry 0 is never replaced, and pins the first segment.
         for (first, term, segment) in [(0, 1, SEGMENT), (1, 2, SECOND)] {
             let (wal, _) = open(&disk, roomy()).await;
             put(&wal, 2, entries(first, 1, term, 10)).await.unwrap();
@@ -142,18 +142,18 @@ fn a_stopped_write_does_not_answer_for_the_segment_behind_it_that_is_gone() {
             disk.take(|name| name == MARK);
         }
         let (wal, found) = open(&disk, roomy()).await;
-        assert!(!is_missed(&found, 2), "{found:?}");
+        assert!(!is_reported_lost(&found, 2), "{found:?}");
         put(&wal, 3, vote("later")).await.unwrap();
         wal.close().await;
         disk.take(|name| name == SECOND || name == MARK);
         let (_, found) = open(&disk, roomy()).await;
-        assert!(is_missed(&found, 2), "{found:?}");
+        assert!(is_reported_lost(&found, 2), "{found:?}");
     });
 }
 
-/// The mark names groups 1 and 2. That group 3 has lost its vote is known only because the segment is missed.
+/// The mark names groups 1 and 2. Only the missing segment shows that group 3 has lost its vote.
 #[test]
-fn a_stopped_write_does_not_take_the_place_of_the_segment_that_is_gone() {
+fn a_torn_write_does_not_mask_a_missing_segment() {
     run(async {
         for is_blank in [false, true] {
             let disk = MemDisk::new(1);
@@ -165,27 +165,27 @@ fn a_stopped_write_does_not_take_the_place_of_the_segment_that_is_gone() {
             disk.take(|name| name == segment_file("wal", 4) || name == newest && !is_blank);
 
             let (wal, found) = open(&disk, tiny()).await;
-            assert!(is_missed(&found, 3), "{found:?}");
+            assert!(is_reported_lost(&found, 3), "{found:?}");
             let marks = disk.copy().take(|name| name == MARK);
             put(&wal, 3, Record::Forget).await.unwrap();
             disk.kill();
-            // As if the power had gone: of that batch neither end has arrived, and no mark.
+            // Imitate a power failure that loses the batch's header and footer, and its mark.
             disk.put_back(&marks);
             let segment = segment_file("wal", wal.stats().durable.segment);
             disk.cut(&segment, BLOCK / 2);
             disk.boot().write(&segment, 0, vec![0; 512].into(), true).await.unwrap();
 
             let (_, again) = open(&disk, tiny()).await;
-            assert!(is_missed(&again, 3), "{again:?}");
+            assert!(is_reported_lost(&again, 3), "{again:?}");
         }
     });
 }
 
 #[test]
-fn a_stopped_write_that_turns_up_elsewhere_does_not_say_whose_its_number_was() {
+fn a_misplaced_torn_write_does_not_attribute_its_reused_number() {
     run(async {
         let disk = MemDisk::new(1);
-        let wal = after_a_stopped_write(&disk).await;
+        let wal = after_a_torn_write(&disk).await;
         put(&wal, 3, entries(0, 0, 1, BLOCK)).await.unwrap();
         put(&wal, 4, vote("the last")).await.unwrap();
         disk.kill();
@@ -193,11 +193,11 @@ fn a_stopped_write_that_turns_up_elsewhere_does_not_say_whose_its_number_was() {
         let remains = disk.contents(SEGMENT).unwrap()[BLOCK..3 * BLOCK].to_vec();
         disk.boot().write(SECOND, 0, remains.into(), true).await.unwrap();
         let (_, found) = open(&disk, roomy()).await;
-        assert!(is_missed(&found, 3), "{found:?}");
+        assert!(is_reported_lost(&found, 3), "{found:?}");
     });
 }
 
-/// Two blocks cannot be read, and two marks name the two batches that follow the last good one. But three are missing.
+/// Two blocks are unreadable, and two marks name the two batches after the last intact one. Three are missing.
 #[test]
 fn unreadable_blocks_are_not_counted_from_before_a_segment_that_is_gone() {
     run(async {
@@ -213,6 +213,6 @@ fn unreadable_blocks_are_not_counted_from_before_a_segment_that_is_gone() {
         disk.spoil(&segment_file("wal", 3), 0);
         disk.spoil(&segment_file("wal", 3), BLOCK);
         let (_, found) = open(&disk, tiny()).await;
-        assert!(is_missed(&found, 2), "{found:?}");
+        assert!(is_reported_lost(&found, 2), "{found:?}");
     });
 }

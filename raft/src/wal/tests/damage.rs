@@ -1,7 +1,7 @@
-//! What comes back when the disk does not give back what was written.
+//! Recovery from corrupt, misdirected and unreadable data.
 //!
-//! The log here: batch 1 of group 1, batch 2 of groups 1 and 2, batch 3 of group 3 (a vote),
-//! batch 4 of group 2, each answered before the next was submitted.
+//! Most tests use a log of four batches, each acknowledged before the next: group 1, groups 1 and 2, group 3 (a vote),
+//! and group 2.
 
 use std::time::Duration;
 
@@ -15,8 +15,8 @@ pub(super) const BLOCK: usize = 4096;
 /// Groups of each batch.
 const OWNERS: [&[Group]; 4] = [&[1], &[1, 2], &[3], &[2]];
 
-/// Writes the log, and gives the places where batches begin (and the end), and the state after each.
-async fn written(disk: &MemDisk) -> (Wal, Vec<usize>, Vec<Naive>) {
+/// Writes the four batches. Returns the offset of each batch boundary and the state at each.
+async fn written(disk: &MemDisk) -> (Wal, Vec<usize>, Vec<Model>) {
     let (wal, _) = open(disk, roomy()).await;
     let batches = [
         vec![(1, entries(0, 5, 1, 900))],
@@ -24,19 +24,19 @@ async fn written(disk: &MemDisk) -> (Wal, Vec<usize>, Vec<Naive>) {
         vec![(3, vote("for node 2"))],
         vec![(2, entries(1, 3, 2, 0))],
     ];
-    let mut naive = Naive::default();
-    let mut states = vec![naive.clone()];
+    let mut model = Model::default();
+    let mut states = vec![model.clone()];
     let mut places = vec![0];
     for batch in batches {
         let mut answers = Vec::new();
         for (group, record) in batch {
-            naive.apply(group, &record);
-            answers.push(later(&wal, group, record));
+            model.apply(group, &record);
+            answers.push(submit(&wal, group, record));
         }
         for answer in answers {
             answer.await.unwrap().unwrap();
         }
-        states.push(naive.clone());
+        states.push(model.clone());
         places.push(wal.stats().durable.offset as usize);
     }
     assert_eq!(wal.stats().batches, 4);
@@ -44,16 +44,16 @@ async fn written(disk: &MemDisk) -> (Wal, Vec<usize>, Vec<Naive>) {
     (wal, places, states)
 }
 
-/// The same, after a kill before the mark was written.
-async fn killed_at_once(disk: &MemDisk) -> (Vec<usize>, Vec<Naive>) {
+/// Writes the batches and kills the process before the last one is marked.
+async fn killed_at_once(disk: &MemDisk) -> (Vec<usize>, Vec<Model>) {
     let (wal, places, states) = written(disk).await;
     disk.kill();
     drop(wal);
     (places, states)
 }
 
-/// The same, after a kill when the mark was written: the log has had nothing to do for a while.
-async fn killed_at_rest(disk: &MemDisk) -> (Vec<usize>, Vec<Naive>) {
+/// Writes the batches and kills the process after the idle log has marked the last one.
+async fn killed_at_rest(disk: &MemDisk) -> (Vec<usize>, Vec<Model>) {
     let (wal, places, states) = written(disk).await;
     marked(&wal, disk).await;
     disk.kill();
@@ -80,7 +80,7 @@ fn a_cut_at_any_byte_of_the_last_batch_leaves_the_batches_before_it() {
             assert!(found.damaged.is_empty() && found.lost.is_none(), "cut at {cut}: {:?}", found.damaged);
             assert_eq!(found.cut_bytes > 0, cut > places[3] && cut < places[4], "cut at {cut}");
             if cut % 97 == 0 {
-                // A stopped write's remains are left as they are: the log goes on elsewhere.
+                // A torn write is never overwritten: the log continues in a new segment.
                 let segment = if found.cut_bytes > 0 { 2 } else { 1 };
                 still_takes_records(&disk, wal, &states[whole], segment).await;
             }
@@ -92,8 +92,8 @@ pub(super) async fn remove_mark(disk: &MemDisk) {
     disk.boot().remove(MARK).await.unwrap();
 }
 
-/// What was recovered can be written on, and recovered again.
-async fn still_takes_records(disk: &MemDisk, wal: Wal, state: &Naive, segment: u64) {
+/// Asserts that the recovered log accepts writes and recovers again.
+async fn still_takes_records(disk: &MemDisk, wal: Wal, state: &Model, segment: u64) {
     let mut state = state.clone();
     for n in 0..3 {
         let record = vote(&format!("after {n}"));
@@ -109,7 +109,7 @@ async fn still_takes_records(disk: &MemDisk, wal: Wal, state: &Naive, segment: u
 }
 
 #[test]
-fn a_last_batch_that_was_written_to_any_other_place_is_missed() {
+fn a_misdirected_last_batch_is_detected_at_any_offset() {
     run(async {
         let disk = MemDisk::new(1);
         let (places, states) = killed_at_once(&disk).await;
@@ -117,18 +117,18 @@ fn a_last_batch_that_was_written_to_any_other_place_is_missed() {
         let batch = disk.contents(SEGMENT).unwrap()[places[3]..places[4]].to_vec();
         for at in (0..8 * BLOCK).step_by(512).filter(|at| *at != places[3]) {
             let disk = disk.copy();
-            let hand = disk.boot();
-            hand.write(SEGMENT, places[3] as u64, vec![0; batch.len()].into(), true).await.unwrap();
-            hand.write(SEGMENT, at as u64, batch.clone().into(), true).await.unwrap();
+            let handle = disk.boot();
+            handle.write(SEGMENT, places[3] as u64, vec![0; batch.len()].into(), true).await.unwrap();
+            handle.write(SEGMENT, at as u64, batch.clone().into(), true).await.unwrap();
             let (wal, found) = open(&disk, roomy()).await;
             let unknown = |group: &Group| found.lost.is_some() && !found.groups.contains_key(group);
-            let is_missed = |group: &Group| found.damaged.contains_key(group) || unknown(group);
-            assert!(OWNERS[3].iter().all(is_missed), "at {at}: {:?}", found.damaged);
+            let is_reported_lost = |group: &Group| found.damaged.contains_key(group) || unknown(group);
+            assert!(OWNERS[3].iter().all(is_reported_lost), "at {at}: {:?}", found.damaged);
             for (group, state) in found.groups.iter().filter(|(group, _)| !found.damaged.contains_key(group)) {
                 assert_eq!(state, &states[4].groups[group], "at {at}, group {group}");
             }
             let judged = damaged(&found);
-            // Whoever reads it again judges alike.
+            // A second recovery reaches the same result.
             put(&wal, 8, Record::Forget).await.unwrap();
             disk.crash(at as u64);
             let (_, found) = open(&disk, roomy()).await;
@@ -138,7 +138,7 @@ fn a_last_batch_that_was_written_to_any_other_place_is_missed() {
 }
 
 #[test]
-fn any_subset_of_sectors_of_a_write_in_flight_is_cut_or_taken_whole() {
+fn a_write_in_flight_is_atomic_whichever_sectors_survive() {
     run(async {
         for seed in 0..300 {
             let disk = MemDisk::new(seed);
@@ -150,7 +150,7 @@ fn any_subset_of_sectors_of_a_write_in_flight_is_cut_or_taken_whole() {
                 ..Default::default()
             });
             let record = entries(0, 20, 1, 300 + seed as usize * 7);
-            let answer = later(&wal, 4, record.clone());
+            let answer = submit(&wal, 4, record.clone());
             tokio::time::sleep(Duration::from_millis(2)).await;
             disk.crash(seed);
             assert!(answer.await.unwrap().is_err());
@@ -168,11 +168,11 @@ fn any_subset_of_sectors_of_a_write_in_flight_is_cut_or_taken_whole() {
     });
 }
 
-/// A flip is named with the batch's groups, or it is in the filler and changes nothing.
-async fn every_flip_is_named(disk: &MemDisk, places: &[usize], states: &[Naive]) {
+/// Asserts that each flipped byte damages exactly its batch's groups, or is harmless filler.
+async fn every_flip_is_attributed(disk: &MemDisk, places: &[usize], states: &[Model]) {
     let data = disk.contents(SEGMENT).unwrap();
     let mut harmless = 0;
-    // Of the filler, which makes up most of the blocks, every 13th byte will do.
+    // Most bytes are filler, so test only every 13th of those.
     let worth = |at: usize, byte: u8| byte != 0xA5 || at.is_multiple_of(13);
     for (at, byte) in data.iter().enumerate().take(places[4]).filter(|(at, byte)| worth(*at, **byte)) {
         let disk = disk.copy();
@@ -187,7 +187,7 @@ async fn every_flip_is_named(disk: &MemDisk, places: &[usize], states: &[Naive])
             assert_eq!(damaged(&found), OWNERS[batch], "byte {at} of batch {batch}: {:?}", found.damaged);
             assert!(found.lost.is_none(), "byte {at}");
             let named = format!("{SEGMENT} offset {}", places[batch]);
-            assert!(found.damaged.values().all(|sentence| sentence.starts_with(&named)), "{:?}", found.damaged);
+            assert!(found.damaged.values().all(|reason| reason.starts_with(&named)), "{:?}", found.damaged);
             for (group, state) in &states[4].groups {
                 if !found.damaged.contains_key(group) {
                     assert_eq!(found.groups[group], *state, "byte {at}, group {group}");
@@ -203,12 +203,12 @@ async fn every_flip_is_named(disk: &MemDisk, places: &[usize], states: &[Naive])
 }
 
 #[test]
-fn every_flipped_byte_is_named_even_in_the_last_batch_and_without_a_mark() {
+fn every_flipped_byte_is_attributed_even_in_an_unmarked_last_batch() {
     run(async {
         let disk = MemDisk::new(1);
         let (places, states) = killed_at_once(&disk).await;
         remove_mark(&disk).await;
-        every_flip_is_named(&disk, &places, &states).await;
+        every_flip_is_attributed(&disk, &places, &states).await;
     });
 }
 
@@ -216,7 +216,7 @@ async fn stays_damaged_until_forgotten(disk: &MemDisk, wal: Wal, found: &Recover
     put(&wal, 8, vote("another group goes on")).await.unwrap();
     wal.close().await;
     let (wal, again) = open(disk, roomy()).await;
-    assert_eq!(again.damaged, found.damaged, "every recovery judges alike");
+    assert_eq!(again.damaged, found.damaged, "every recovery gives the same result");
     for group in again.damaged.keys() {
         put(&wal, *group, Record::Forget).await.unwrap();
         put(&wal, *group, note("incarnation", "2")).await.unwrap();
@@ -253,7 +253,7 @@ fn the_mark_proves_the_last_batch_even_when_nothing_is_left_of_it() {
 }
 
 #[test]
-fn an_old_mark_does_not_answer_for_a_log_of_which_nothing_is_left() {
+fn a_stale_mark_does_not_attribute_the_loss_of_the_whole_log() {
     run(async {
         let disk = MemDisk::new(1);
         let (wal, _) = open(&disk, roomy()).await;
@@ -264,7 +264,7 @@ fn an_old_mark_does_not_answer_for_a_log_of_which_nothing_is_left() {
         drop(wal);
         disk.cut(SEGMENT, 0);
         let (_, found) = open(&disk, roomy()).await;
-        assert!(is_missed(&found, 1) && is_missed(&found, 2), "{found:?}");
+        assert!(is_reported_lost(&found, 1) && is_reported_lost(&found, 2), "{found:?}");
     });
 }
 
@@ -286,21 +286,21 @@ fn a_damaged_mark_harms_nothing() {
 }
 
 #[test]
-fn a_batch_that_was_written_to_the_wrong_place_is_named() {
+fn a_misdirected_batch_is_reported_with_its_offset() {
     run(async {
         let disk = MemDisk::new(1);
         let (places, _) = killed_at_once(&disk).await;
         let batch = disk.contents(SEGMENT).unwrap()[places[3]..places[4]].to_vec();
         disk.boot().write(SEGMENT, places[2] as u64, batch.into(), true).await.unwrap();
         let (_, found) = open(&disk, roomy()).await;
-        // The vote of group 3 was overwritten, and nothing is left that says whose it was.
-        let lost = found.lost.expect("the batch is missed");
+        // Group 3's vote was overwritten, along with all evidence of its group.
+        let lost = found.lost.expect("the loss is detected");
         assert!(lost.contains(&format!("offset {}: it holds a batch that belongs to", places[2])), "{lost}");
         assert!(found.damaged.contains_key(&1) && found.damaged.contains_key(&2));
     });
 }
 
-/// Appends entries to group 1 until so many segments hold records.
+/// Appends entries to group 1 until `segments` segments hold records.
 async fn fill(wal: &Wal, segments: u64) {
     let mut index = 0;
     while wal.stats().segments < segments {
@@ -310,7 +310,7 @@ async fn fill(wal: &Wal, segments: u64) {
 }
 
 #[test]
-fn a_deleted_segment_is_missed_wherever_it_was() {
+fn a_deleted_segment_is_detected_at_any_position() {
     run(async {
         let disk = MemDisk::new(1);
         let (wal, _) = open(&disk, tiny()).await;
@@ -331,7 +331,7 @@ fn a_deleted_segment_is_missed_wherever_it_was() {
 }
 
 #[test]
-fn a_batch_whose_sync_failed_is_on_the_platter_before_it_is_believed() {
+fn recovery_syncs_a_batch_whose_sync_failed_before_using_it() {
     run(async {
         let mut believed = 0;
         for seed in 0..40 {
@@ -351,10 +351,10 @@ fn a_batch_whose_sync_failed_is_on_the_platter_before_it_is_believed() {
     });
 }
 
-/// Filler is in no checksum: a stopped write of which only that is missing is a whole batch. It must not go
-/// on looking like a stopped write, or damage that comes later is cut off as one.
+/// No checksum covers the filler, so a torn write that lost only filler is a valid batch. Recovery must restore the
+/// filler, or later corruption would be discarded as a torn write.
 #[test]
-fn a_batch_that_lacks_nothing_but_filler_is_made_whole() {
+fn recovery_restores_lost_filler() {
     run(async {
         let disk = MemDisk::new(1);
         let (places, states) = killed_at_once(&disk).await;
@@ -371,15 +371,14 @@ fn a_batch_that_lacks_nothing_but_filler_is_made_whole() {
     });
 }
 
-/// A log that goes on in its second segment: the first one ends with what is left of a stopped write, which was
-/// batch 2 and of group 1.
-pub(super) async fn after_a_stopped_write(disk: &MemDisk) -> Wal {
+/// A log that continues in segment 2, because segment 1 ends in a torn batch 2 of group 1.
+pub(super) async fn after_a_torn_write(disk: &MemDisk) -> Wal {
     let (wal, _) = open(disk, roomy()).await;
     put(&wal, 1, entries(0, 0, 1, 10)).await.unwrap();
     let end = wal.stats().durable.offset as usize;
     let slow = Duration::from_millis(20);
     disk.set_faults(Faults { sync_delay: (slow, slow), ..Default::default() });
-    let stopped = later(&wal, 1, entries(1, 5, 1, 900));
+    let stopped = submit(&wal, 1, entries(1, 5, 1, 900));
     tokio::time::sleep(slow / 2).await;
     disk.kill();
     assert!(stopped.await.is_ok_and(|result| result.is_err()));
@@ -389,17 +388,16 @@ pub(super) async fn after_a_stopped_write(disk: &MemDisk) -> Wal {
     wal
 }
 
-pub(super) fn is_missed(found: &Recovered, group: Group) -> bool {
+pub(super) fn is_reported_lost(found: &Recovered, group: Group) -> bool {
     found.damaged.contains_key(&group) || (found.lost.is_some() && !found.groups.contains_key(&group))
 }
 
-/// The number of a stopped write is taken again. If the batch that has it then is missing, what is left of
-/// the stopped one does not say whose that batch was.
+/// A torn write's number is reused. If the batch that reused it is lost, the torn write's group ids do not apply to it.
 #[test]
-fn the_remains_of_a_stopped_write_do_not_answer_for_the_batch_that_took_its_number() {
+fn a_torn_write_does_not_attribute_the_batch_that_reused_its_number() {
     run(async {
         let disk = MemDisk::new(1);
-        let wal = after_a_stopped_write(&disk).await;
+        let wal = after_a_torn_write(&disk).await;
         put(&wal, 3, vote("with the same number")).await.unwrap();
         let place = wal.stats().durable;
         assert_eq!(place.segment, 2);
@@ -407,22 +405,22 @@ fn the_remains_of_a_stopped_write_do_not_answer_for_the_batch_that_took_its_numb
         drop(wal);
         remove_mark(&disk).await;
         let batch = disk.contents(SECOND).unwrap()[..BLOCK].to_vec();
-        let hand = disk.boot();
-        hand.write(SECOND, 0, vec![0; BLOCK].into(), true).await.unwrap();
-        hand.write(SECOND, 2 * BLOCK as u64, batch.into(), true).await.unwrap();
+        let handle = disk.boot();
+        handle.write(SECOND, 0, vec![0; BLOCK].into(), true).await.unwrap();
+        handle.write(SECOND, 2 * BLOCK as u64, batch.into(), true).await.unwrap();
         let (_, found) = open(&disk, roomy()).await;
-        assert!(is_missed(&found, 3), "{found:?}");
+        assert!(is_reported_lost(&found, 3), "{found:?}");
     });
 }
 
-/// The same where the mark proves both batches that followed, and nothing is left of the second: whether the first
-/// has lost its groups' names or everything.
+/// The mark proves that both batches after the torn write were durable. The second is zeroed, and the first has lost
+/// either its group ids or everything.
 #[test]
-fn of_several_remains_with_one_number_only_the_last_can_say_whose_the_batch_was() {
+fn only_the_last_torn_batch_with_a_number_can_attribute_it() {
     run(async {
         for left in [0, 512] {
             let disk = MemDisk::new(1);
-            let wal = after_a_stopped_write(&disk).await;
+            let wal = after_a_torn_write(&disk).await;
             put(&wal, 3, entries(0, 0, 1, 900)).await.unwrap();
             put(&wal, 4, vote("the last")).await.unwrap();
             marked(&wal, &disk).await;
@@ -430,24 +428,24 @@ fn of_several_remains_with_one_number_only_the_last_can_say_whose_the_batch_was(
             drop(wal);
             disk.boot().write(SECOND, left, vec![0; 2 * BLOCK - left as usize].into(), true).await.unwrap();
             let (_, found) = open(&disk, roomy()).await;
-            assert!(is_missed(&found, 3) && is_missed(&found, 4), "{left} bytes are left: {found:?}");
+            assert!(is_reported_lost(&found, 3) && is_reported_lost(&found, 4), "{left} bytes are left: {found:?}");
         }
     });
 }
 
-/// Nothing can be read behind damage of which not even the groups are known, once the segments before it are gone. So
-/// the log goes on in another segment.
+/// Once earlier segments are unlinked, recovery cannot use batches that follow unattributed damage in the same segment.
+/// The log must therefore continue in a new one.
 #[test]
-fn what_is_written_after_damage_outlives_the_segments_before_it() {
+fn records_written_after_damage_outlive_the_earlier_segments() {
     run(async {
         let disk = MemDisk::new(1);
         let (wal, _) = open(&disk, tiny()).await;
         fill(&wal, 2).await;
         let first_batch = wal.stats().durable.offset as usize;
-        // Something good follows, so that the segment could be written on.
+        // End with an intact batch, so that the segment looks appendable.
         put(&wal, 1, vote("before it")).await.unwrap();
         wal.close().await;
-        // It would know the groups.
+        // The mark would name the groups.
         remove_mark(&disk).await;
         disk.boot().write(SECOND, 0, vec![0; first_batch].into(), true).await.unwrap();
         let (wal, found) = open(&disk, tiny()).await;
@@ -455,7 +453,7 @@ fn what_is_written_after_damage_outlives_the_segments_before_it() {
         put(&wal, 1, Record::Forget).await.unwrap();
         put(&wal, 3, vote("after it")).await.unwrap();
         wal.close().await;
-        assert_eq!(disk.contents(SEGMENT), None, "nobody needs the first segment");
+        assert_eq!(disk.contents(SEGMENT), None, "the first segment is unlinked");
         let (_, again) = open(&disk, tiny()).await;
         assert!(again.damaged.is_empty() && again.lost.is_none(), "{again:?}");
         assert_eq!(again.groups[&3].vote.as_deref(), Some(&b"after it"[..]));
@@ -463,7 +461,7 @@ fn what_is_written_after_damage_outlives_the_segments_before_it() {
 }
 
 #[test]
-fn what_the_disk_cannot_read_is_missed_and_the_log_opens() {
+fn unreadable_blocks_are_reported_and_the_log_opens() {
     run(async {
         let disk = MemDisk::new(1);
         let (places, states) = killed_at_once(&disk).await;
@@ -473,21 +471,21 @@ fn what_the_disk_cannot_read_is_missed_and_the_log_opens() {
             disk.spoil(SEGMENT, at + 700);
             let (wal, found) = open(&disk, roomy()).await;
             let batch = places.iter().rposition(|place| *place <= at).unwrap();
-            assert!(OWNERS[batch].iter().all(|group| is_missed(&found, *group)), "at {at}: {:?}", found.damaged);
+            assert!(OWNERS[batch].iter().all(|group| is_reported_lost(&found, *group)), "at {at}: {:?}", found.damaged);
             let named = format!("{SEGMENT} offset {}: the disk cannot read it", places[batch]);
-            assert!(found.damaged.values().all(|sentence| sentence.contains(&named)), "{:?}", found.damaged);
+            assert!(found.damaged.values().all(|reason| reason.contains(&named)), "{:?}", found.damaged);
             for (group, state) in found.groups.iter().filter(|(group, _)| !found.damaged.contains_key(group)) {
                 assert_eq!(state, &states[4].groups[group], "at {at}, group {group}");
             }
             put(&wal, 8, Record::Forget).await.unwrap();
             disk.crash(at as u64);
             let (_, again) = open(&disk, roomy()).await;
-            assert_eq!(again.damaged, found.damaged, "at {at}: every recovery judges alike");
+            assert_eq!(again.damaged, found.damaged, "at {at}: every recovery gives the same result");
         }
     });
 }
 
-/// Blocks side by side are lost together, and what is known of one batch does not say whose the others were.
+/// Adjacent blocks fail together, and one batch's groups say nothing about the others'.
 #[test]
 fn several_blocks_that_the_disk_cannot_read_may_be_several_batches() {
     run(async {
@@ -507,13 +505,13 @@ fn several_blocks_that_the_disk_cannot_read_may_be_several_batches() {
             disk.spoil(SEGMENT, first * BLOCK);
             disk.spoil(SEGMENT, (first + 1) * BLOCK);
             let (_, found) = open(&disk, roomy()).await;
-            assert!(is_missed(&found, 1), "from block {first} on: {found:?}");
+            assert!(is_reported_lost(&found, 1), "from block {first} on: {found:?}");
         }
     });
 }
 
 #[test]
-fn what_the_disk_cannot_read_and_nobody_wrote_is_not_missed() {
+fn unreadable_unused_or_redundant_blocks_lose_nothing() {
     run(async {
         let disk = MemDisk::new(1);
         let (places, states) = killed_at_rest(&disk).await;
@@ -529,7 +527,7 @@ fn what_the_disk_cannot_read_and_nobody_wrote_is_not_missed() {
 }
 
 #[test]
-fn a_read_that_fails_for_another_reason_says_nothing_of_damage() {
+fn other_read_errors_fail_the_open_and_change_nothing() {
     run(async {
         let disk = MemDisk::new(1);
         killed_at_once(&disk).await;
@@ -556,7 +554,7 @@ fn a_superblock_survives_one_damaged_copy_and_not_two() {
             full.set_faults(Faults { capacity: Some(0), ..Faults::default() });
             open(&full, roomy()).await.0.close().await;
             open(&disk, roomy()).await.0.close().await;
-            assert_eq!(disk.contents("wal/superblock"), intact, "the damaged copy is made whole");
+            assert_eq!(disk.contents("wal/superblock"), intact, "the damaged copy is repaired");
             disk.flip("wal/superblock", at, 0x10);
             disk.flip("wal/superblock", BLOCK + at, 0x10);
             let error = refused(&disk, roomy()).await.to_string();
@@ -568,7 +566,7 @@ fn a_superblock_survives_one_damaged_copy_and_not_two() {
 }
 
 #[test]
-fn only_a_batch_that_an_older_program_cannot_read_is_of_the_newer_format() {
+fn only_batches_with_a_carry_use_format_2() {
     run(async {
         let disk = MemDisk::new(1);
         let (wal, _) = open(&disk, roomy()).await;

@@ -1,4 +1,4 @@
-//! The log's bytes, pinned: a node must come back on what older versions have written.
+//! Golden tests of the log's format: a node must recover from data written by older releases.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,9 +27,9 @@ fn entry(index: u64, body: &'static [u8]) -> LogEntry {
 }
 
 #[test]
-fn a_record_of_each_kind_is_what_it_ever_was() {
+fn records_match_the_golden_bytes() {
     let _: fn(&Record) = |record| match record {
-        // A new kind goes below as well.
+        // Add any new kind to the list below too.
         Record::Vote { .. } | Record::Append { .. } | Record::Truncate { .. } | Record::Purge { .. } => (),
         Record::Committed { .. } | Record::Forget | Record::Note { .. } | Record::Carry { .. } => (),
     };
@@ -71,7 +71,7 @@ fn a_record_of_each_kind_is_what_it_ever_was() {
 }
 
 #[test]
-fn a_batch_and_the_labels_are_what_they_ever_were() {
+fn batch_superblock_and_mark_match_the_golden_bytes() {
     let seed = Seed::new(&IDENTITY);
     let groups = || BTreeSet::from([1, GROUP, u16::MAX]);
     check("log.txt", include_str!("../../../tests/golden/log.txt"), |lines| {
@@ -88,7 +88,7 @@ fn a_batch_and_the_labels_are_what_they_ever_were() {
                 expect(read.as_ref() == Some(&mark), read)
             });
         }
-        // Its place is the start of a segment: that is where it is looked for here.
+        // Offset 0, because `scan` starts at the beginning of a segment.
         let (place, durable) = (Position { segment: 12, offset: 0 }, Position { segment: 11, offset: 8_192 });
         let body = [&b"the body"[..], &[0; 700], b"its end"].concat();
         let spare = [&[0; HEADER][..], &body].concat();

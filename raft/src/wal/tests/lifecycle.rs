@@ -1,4 +1,4 @@
-//! The log's ordinary life: round trips, order, gathering, segments that come and go, ends.
+//! Normal operation: round trips, ordering, group commit, segment rotation, a full disk and shutdown.
 
 use std::time::Duration;
 
@@ -23,26 +23,26 @@ fn every_kind_of_record_is_read_back() {
             (9, note("incarnation", "2")),
             (9, note("gone", "soon")),
             (9, note("gone", "")),
-            (12, vote("nobody's")),
+            (12, vote("forgotten")),
             (12, Record::Forget),
             (u16::MAX, Record::Truncate { after: None }),
         ];
-        let mut naive = Naive::default();
+        let mut model = Model::default();
         for (group, record) in records {
-            naive.apply(group, &record);
+            model.apply(group, &record);
             put(&wal, group, record).await.unwrap();
         }
-        assert_eq!(indices(&naive.groups[&3]), [2, 3, 4, 5], "the model means what the test says");
+        assert_eq!(indices(&model.groups[&3]), [2, 3, 4, 5], "the model means what the test says");
         disk.kill();
         let (_, found) = open(&disk, roomy()).await;
-        assert_eq!(found.groups, naive.groups);
+        assert_eq!(found.groups, model.groups);
         assert!(found.damaged.is_empty(), "{:?}", found.damaged);
         assert_eq!(found.cut_bytes, 0);
     });
 }
 
 #[test]
-fn what_gathers_is_written_together_and_answered_in_order() {
+fn queued_records_are_batched_and_acknowledged_in_order() {
     run(async {
         let disk = MemDisk::new(1);
         let (wal, _) = open(&disk, roomy()).await;
@@ -52,7 +52,7 @@ fn what_gathers_is_written_together_and_answered_in_order() {
             let order = order.clone();
             let done = move |result: io::Result<()>| order.lock().unwrap().push((index, result.is_ok()));
             wal.submit((index % 5) as u16, entries(index / 5, index / 5, 1, 10), Some(Box::new(done)));
-            last = Some(later(&wal, 7, vote(&index.to_string())));
+            last = Some(submit(&wal, 7, vote(&index.to_string())));
         }
         last.unwrap().await.unwrap().unwrap();
         let expected: Vec<_> = (0..100).map(|index| (index, true)).collect();
@@ -64,7 +64,7 @@ fn what_gathers_is_written_together_and_answered_in_order() {
 }
 
 #[test]
-fn records_without_an_answer_force_no_sync_and_are_not_forgotten() {
+fn records_without_a_callback_force_no_sync_and_are_written_later() {
     run(async {
         let disk = MemDisk::new(1);
         let (wal, _) = open(&disk, roomy()).await;
@@ -86,10 +86,10 @@ fn records_without_an_answer_force_no_sync_and_are_not_forgotten() {
 }
 
 #[test]
-fn a_closed_log_takes_nothing_more() {
+fn a_closed_log_rejects_records() {
     run(async {
         let (wal, _) = open(&MemDisk::new(1), roomy()).await;
-        let before = later(&wal, 1, vote("a"));
+        let before = submit(&wal, 1, vote("a"));
         wal.close().await;
         before.await.unwrap().unwrap();
         assert!(put(&wal, 1, vote("b")).await.is_err());
@@ -98,13 +98,13 @@ fn a_closed_log_takes_nothing_more() {
 }
 
 #[test]
-fn a_linger_gathers_what_comes_within_it() {
+fn records_within_the_linger_time_share_a_batch() {
     run(async {
         let config = WalConfig { linger: Duration::from_micros(200), ..roomy() };
         let (wal, _) = open(&MemDisk::new(1), config).await;
-        let first = later(&wal, 1, vote("a"));
+        let first = submit(&wal, 1, vote("a"));
         tokio::time::sleep(Duration::from_micros(50)).await;
-        let second = later(&wal, 2, vote("b"));
+        let second = submit(&wal, 2, vote("b"));
         first.await.unwrap().unwrap();
         second.await.unwrap().unwrap();
         assert_eq!(wal.stats().batches, 1);
@@ -112,15 +112,15 @@ fn a_linger_gathers_what_comes_within_it() {
 }
 
 #[test]
-fn what_nobody_waits_for_is_written_when_asked() {
+fn write_out_flushes_records_without_a_callback() {
     run(async {
         let (wal, _) = open(&MemDisk::new(1), roomy()).await;
         wal.write_out();
         wal.submit(1, purge(0), None);
         tokio::time::sleep(Duration::from_secs(1)).await;
-        assert_eq!(wal.stats().batches, 0, "not in a second: it waits for company");
+        assert_eq!(wal.stats().batches, 0, "a record without a callback triggers no write");
         wal.write_out();
-        // The next is a batch of its own, if that one has not waited for it.
+        // If the purge is written now, the vote forms a second batch.
         tokio::task::yield_now().await;
         put(&wal, 1, vote("a")).await.unwrap();
         assert_eq!((wal.stats().batches, wal.stats().records), (2, 2));
@@ -171,7 +171,7 @@ fn purged_segments_are_unlinked_and_the_vote_outlives_its_segment() {
 }
 
 #[test]
-fn groups_that_keep_old_segments_are_named_until_they_purge() {
+fn groups_pin_old_segments_until_they_purge() {
     run(async {
         let (wal, _) = open(&MemDisk::new(1), tiny()).await;
         put(&wal, 5, entries(1, 1, 1, 10)).await.unwrap();
@@ -188,10 +188,10 @@ fn groups_that_keep_old_segments_are_named_until_they_purge() {
 }
 
 #[test]
-fn all_groups_that_keep_a_segment_too_many_are_named_together() {
+fn all_groups_that_pin_excess_segments_are_reported() {
     run(async {
         let (wal, _) = open(&MemDisk::new(1), tiny()).await;
-        // Each writes until the next segment has begun.
+        // Each group writes until the next segment has begun.
         for group in 1..=5 {
             let mut index = 0;
             while index == 0 || wal.stats().segments <= u64::from(group) {
@@ -204,7 +204,7 @@ fn all_groups_that_keep_a_segment_too_many_are_named_together() {
 }
 
 #[test]
-fn what_is_appended_again_frees_the_old_segments_and_is_there_whenever_the_power_goes() {
+fn reappended_entries_free_old_segments_and_survive_a_crash_at_any_point() {
     run(async {
         for seed in 0..128 {
             let disk = MemDisk::new(seed);
@@ -213,10 +213,10 @@ fn what_is_appended_again_frees_the_old_segments_and_is_there_whenever_the_power
             let last = fill(&wal, 5, true).await;
             put(&wal, 1, purge(last)).await.unwrap();
             assert_eq!(wal.pinning(2), [5]);
-            // The batch with them, and the removal of what it frees, take some milliseconds each.
+            // Slow syncs let the crash hit either the append or the unlinks that follow it.
             let slow = Duration::from_millis(4);
             disk.set_faults(Faults { sync_delay: (Duration::ZERO, slow), ..Faults::default() });
-            let again = later(&wal, 5, entries(1, 4, 1, 700));
+            let again = submit(&wal, 5, entries(1, 4, 1, 700));
             tokio::time::sleep(Duration::from_millis(seed % 24)).await;
             let freed = wal.pinning(2).is_empty();
             disk.crash(seed);
@@ -229,12 +229,12 @@ fn what_is_appended_again_frees_the_old_segments_and_is_there_whenever_the_power
 }
 
 #[test]
-fn what_is_carried_forward_part_by_part_is_there_whenever_the_power_goes() {
+fn entries_carried_in_parts_survive_a_crash_at_any_point() {
     run(async {
         for seed in 0..128 {
             let disk = MemDisk::new(seed);
             let (wal, _) = open(&disk, tiny()).await;
-            // Four of them nearly fill a segment.
+            // Four entries nearly fill a segment.
             for first in [1, 5, 9] {
                 put(&wal, 5, entries(first, first + 3, 1, 2900)).await.unwrap();
             }
@@ -255,7 +255,7 @@ fn what_is_carried_forward_part_by_part_is_there_whenever_the_power_goes() {
             assert!(found.damaged.is_empty(), "seed {seed}: {:?}", found.damaged);
             assert_eq!(indices(&found.groups[&5]), (1..=12).collect::<Vec<_>>(), "seed {seed}");
             assert!(!all || wal.oldest_entry(5) == Some(1), "seed {seed}: they lie in order again");
-            // What comes behind them takes its place as ever.
+            // An overlapping append still replaces carried entries.
             put(&wal, 5, entries(11, 13, 2, 10)).await.unwrap();
             disk.kill();
             let (_, found) = open(&disk, tiny()).await;
@@ -286,19 +286,19 @@ fn a_failed_sync_or_write_ends_the_node_and_nothing_is_written_again() {
     {
         run(async {
             let disk = MemDisk::new(1);
-            let (world, still) = world(Arc::new(disk.boot()));
+            let (world, stubs) = world(Arc::new(disk.boot()));
             let (wal, _) = Wal::open(&world, roomy()).await.unwrap();
             put(&wal, 1, vote("good")).await.unwrap();
             disk.set_faults(faults);
-            let first = later(&wal, 1, vote("doomed"));
-            let second = later(&wal, 2, vote("doomed too"));
+            let first = submit(&wal, 1, vote("doomed"));
+            let second = submit(&wal, 2, vote("doomed too"));
             assert!(first.await.unwrap().is_err());
             assert!(second.await.unwrap().is_err());
             let contents = disk.copy();
             assert!(put(&wal, 1, vote("too late")).await.is_err());
             tokio::time::sleep(Duration::from_secs(1)).await;
             wal.close().await;
-            assert_eq!(still.ended().len(), 1, "{:?}", still.ended());
+            assert_eq!(stubs.ended().len(), 1, "{:?}", stubs.ended());
             for name in disk.names() {
                 assert_eq!(disk.contents(&name), contents.contents(&name), "{name}");
             }
@@ -314,20 +314,20 @@ fn a_failed_sync_or_write_ends_the_node_and_nothing_is_written_again() {
 #[test]
 fn an_append_that_leaves_a_gap_ends_the_node() {
     run(async {
-        let (world, still) = world(Arc::new(MemDisk::new(1)));
+        let (world, stubs) = world(Arc::new(MemDisk::new(1)));
         let (wal, _) = Wal::open(&world, roomy()).await.unwrap();
         put(&wal, 1, entries(1, 3, 1, 10)).await.unwrap();
         let error = put(&wal, 1, entries(5, 5, 1, 10)).await.unwrap_err();
         assert!(error.to_string().contains("group 1: entry 5 was appended where 4 comes next"), "{error}");
-        assert_eq!(still.ended().len(), 1);
+        assert_eq!(stubs.ended().len(), 1);
     });
 }
 
 #[test]
-fn a_full_disk_is_told_before_the_reserve_is_used_and_forgotten_when_there_is_room() {
+fn a_full_disk_is_reported_before_the_reserve_runs_out_and_until_space_returns() {
     run(async {
         let disk = MemDisk::new(1);
-        let (world, still) = world(Arc::new(disk.boot()));
+        let (world, stubs) = world(Arc::new(disk.boot()));
         let (wal, _) = Wal::open(&world, tiny()).await.unwrap();
         put(&wal, 1, entries(1, 1, 1, 3000)).await.unwrap();
         prepared(&wal).await;
@@ -340,7 +340,7 @@ fn a_full_disk_is_told_before_the_reserve_is_used_and_forgotten_when_there_is_ro
             prepared(&wal).await;
             assert!(index < 10);
         }
-        // The spare was taken, another cannot be made: the rest of it is the reserve.
+        // The last spare segment is now active, and its free space is the reserve.
         let within_reserve = index + 2;
         while index < within_reserve {
             index += 1;
@@ -349,16 +349,16 @@ fn a_full_disk_is_told_before_the_reserve_is_used_and_forgotten_when_there_is_ro
         let mut waiting = Vec::new();
         for _ in 0..4 {
             index += 1;
-            waiting.push(later(&wal, 1, entries(index, index, 1, 3000)));
+            waiting.push(submit(&wal, 1, entries(index, index, 1, 3000)));
         }
         tokio::time::sleep(Duration::from_secs(5)).await;
-        assert!(waiting[3].try_recv().is_err(), "no room, no answer");
-        assert!(still.ended().is_empty());
+        assert!(waiting[3].try_recv().is_err(), "the write waits for space");
+        assert!(stubs.ended().is_empty());
         disk.set_faults(Faults::default());
         for answer in waiting {
             answer.await.unwrap().unwrap();
         }
-        until(20, "it has room", || !wal.stats().full).await;
+        until(20, "the disk has space", || !wal.stats().full).await;
         disk.kill();
         let (_, found) = open(&disk, tiny()).await;
         assert_eq!(found.groups[&1].entries.len() as u64, index);
@@ -366,40 +366,40 @@ fn a_full_disk_is_told_before_the_reserve_is_used_and_forgotten_when_there_is_ro
 }
 
 #[test]
-fn a_batch_that_needs_more_than_a_segment_waits_for_room() {
+fn a_batch_larger_than_a_segment_waits_for_space() {
     run(async {
         let disk = MemDisk::new(1);
-        let (world, still) = world(Arc::new(disk.boot()));
+        let (world, stubs) = world(Arc::new(disk.boot()));
         let (wal, _) = Wal::open(&world, tiny()).await.unwrap();
         prepared(&wal).await;
-        let room = tiny().segment_bytes / 2;
-        disk.set_faults(Faults { capacity: Some(disk.used() + room), ..Faults::default() });
-        let mut answer = later(&wal, 1, entries(1, 1, 1, 2 * tiny().segment_bytes as usize));
+        let free = tiny().segment_bytes / 2;
+        disk.set_faults(Faults { capacity: Some(disk.used() + free), ..Faults::default() });
+        let mut answer = submit(&wal, 1, entries(1, 1, 1, 2 * tiny().segment_bytes as usize));
         tokio::time::sleep(Duration::from_secs(5)).await;
-        assert!(answer.try_recv().is_err() && wal.stats().full, "no room, no answer");
+        assert!(answer.try_recv().is_err() && wal.stats().full, "the write waits for space");
         disk.set_faults(Faults::default());
         answer.await.unwrap().unwrap();
-        assert!(still.ended().is_empty());
-        until(1_000, "it has room", || !wal.stats().full).await;
+        assert!(stubs.ended().is_empty());
+        until(1_000, "the disk has space", || !wal.stats().full).await;
     });
 }
 
 #[test]
-fn a_log_waits_for_room_where_even_writing_over_something_needs_it() {
+fn a_write_waits_for_space_on_a_copy_on_write_disk() {
     run(async {
         let disk = MemDisk::new(1);
-        let (world, still) = world(Arc::new(disk.boot()));
+        let (world, stubs) = world(Arc::new(disk.boot()));
         let (wal, _) = Wal::open(&world, tiny()).await.unwrap();
         put(&wal, 1, vote("before")).await.unwrap();
         disk.set_faults(Faults { capacity: Some(disk.used()), copies: true, ..Faults::default() });
-        // The mark finds no room either.
+        // Writing the mark hits the full disk too.
         tokio::time::sleep(Duration::from_secs(1)).await;
-        let mut answer = later(&wal, 1, vote("after"));
+        let mut answer = submit(&wal, 1, vote("after"));
         tokio::time::sleep(Duration::from_secs(5)).await;
-        assert!(answer.try_recv().is_err() && wal.stats().full, "no room, no answer");
+        assert!(answer.try_recv().is_err() && wal.stats().full, "the write waits for space");
         disk.set_faults(Faults::default());
         answer.await.unwrap().unwrap();
-        assert!(still.ended().is_empty(), "{:?}", still.ended());
+        assert!(stubs.ended().is_empty(), "{:?}", stubs.ended());
         disk.kill();
         let (_, found) = open(&disk, tiny()).await;
         assert_eq!(found.groups[&1].vote.as_deref(), Some(&b"after"[..]));
@@ -407,22 +407,22 @@ fn a_log_waits_for_room_where_even_writing_over_something_needs_it() {
 }
 
 #[test]
-fn a_log_that_is_closed_while_the_disk_is_full_says_what_was_not_written() {
+fn closing_on_a_full_disk_fails_the_unwritten_records() {
     run(async {
         let disk = MemDisk::new(1);
-        let (world, still) = world(Arc::new(disk.boot()));
+        let (world, stubs) = world(Arc::new(disk.boot()));
         let (wal, _) = Wal::open(&world, tiny()).await.unwrap();
         prepared(&wal).await;
         disk.set_faults(Faults { capacity: Some(0), ..Faults::default() });
-        let answers: Vec<_> = (1..=20).map(|index| later(&wal, 1, entries(index, index, 1, 3000))).collect();
-        until(2_000, "it has no room", || wal.stats().full).await;
+        let answers: Vec<_> = (1..=20).map(|index| submit(&wal, 1, entries(index, index, 1, 3000))).collect();
+        until(2_000, "the disk is full", || wal.stats().full).await;
         wal.close().await;
         let mut kept = 0;
         for answer in answers {
             kept += u64::from(answer.await.unwrap().is_ok());
         }
         assert!((1..20).contains(&kept), "{kept}");
-        assert!(still.ended().is_empty(), "it was stopped, and has not failed");
+        assert!(stubs.ended().is_empty(), "it was stopped, and has not failed");
         disk.set_faults(Faults::default());
         let (_, found) = open(&disk, tiny()).await;
         assert_eq!(found.groups[&1].entries.len() as u64, kept);
@@ -460,7 +460,7 @@ fn the_log_works_on_real_files() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
     runtime.block_on(async {
         let disk = RealDisk::open(dir.path().join("data")).unwrap();
-        let (world, still) = world(Arc::new(disk.clone()));
+        let (world, stubs) = world(Arc::new(disk.clone()));
         let (wal, _) = Wal::open(&world, tiny()).await.unwrap();
         put(&wal, 2, vote("kept")).await.unwrap();
         let syncs = disk.syncs();
@@ -478,7 +478,7 @@ fn the_log_works_on_real_files() {
         assert_eq!(found.groups[&2].vote, Some(Bytes::from_static(b"kept")));
         assert_eq!(indices(&found.groups[&1]), (5..=count).collect::<Vec<_>>());
         assert!(found.damaged.is_empty() && found.cut_bytes == 0);
-        assert!(still.ended().is_empty());
+        assert!(stubs.ended().is_empty());
         wal.close().await;
     });
 }

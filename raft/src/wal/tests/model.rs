@@ -1,5 +1,5 @@
-//! Random lives of a log against the naive model: whatever was answered is there, nothing is there
-//! that was not submitted before, and the state is that of a prefix.
+//! Property test against the reference model. After random operations and crashes, the recovered state must match a
+//! prefix of the submitted records that includes all acknowledged ones.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::disk::Faults;
 
 #[derive(Clone, Debug)]
 pub(super) enum Step {
-    /// Appends so many entries of so many bytes after the last one.
+    /// Appends `count` entries of `size` bytes.
     Append {
         group: Group,
         count: u64,
@@ -22,7 +22,7 @@ pub(super) enum Step {
         back: u64,
         size: usize,
     },
-    /// Writes some of the entries once more.
+    /// Carries some entries forward.
     Carry {
         group: Group,
         before: usize,
@@ -51,7 +51,7 @@ pub(super) enum Step {
     Forget {
         group: Group,
     },
-    /// Waits until everything is answered.
+    /// Waits until all records are acknowledged.
     Settle,
     /// Lets time pass.
     Pause {
@@ -86,10 +86,10 @@ pub(super) fn step() -> impl Strategy<Value = Step> {
 }
 
 /// The record that a step submits in this state.
-pub(super) fn record(step: &Step, naive: &Naive) -> Option<(Group, Record)> {
+pub(super) fn record(step: &Step, model: &Model) -> Option<(Group, Record)> {
     let fact = |n: u8| Bytes::from(vec![n; 1 + n as usize % 40]);
     let bounds = |group: &Group| {
-        let state = naive.groups.get(group);
+        let state = model.groups.get(group);
         let purged = state.and_then(|s| s.purged.as_ref().map(|(through, _)| through + 1)).unwrap_or(0);
         let next = state.and_then(|s| s.entries.back().map(|e| e.index + 1)).unwrap_or(purged);
         (purged, next)
@@ -105,7 +105,7 @@ pub(super) fn record(step: &Step, naive: &Naive) -> Option<(Group, Record)> {
             (*group, entries(from, from + 1, 2, *size))
         }
         Step::Carry { group, before, count } => {
-            let entries = naive.groups.get(group)?.entries.iter().skip(*before).take(*count);
+            let entries = model.groups.get(group)?.entries.iter().skip(*before).take(*count);
             let entries: Vec<LogEntry> = entries.cloned().collect();
             (*group, Record::Carry { entries: Some(entries).filter(|entries| !entries.is_empty())? })
         }
@@ -138,8 +138,8 @@ async fn live(seed: u64, steps: &[Step]) {
     };
     disk.set_faults(delays.clone());
     let (mut wal, _) = open(&disk, tiny()).await;
-    // The state after each record that may still be lost; the first is certain.
-    let mut states = vec![Naive::default()];
+    // The last state known to be durable, then the state after each later record.
+    let mut states = vec![Model::default()];
     let mut answers: Vec<oneshot::Receiver<io::Result<()>>> = Vec::new();
     for step in steps {
         match step {
@@ -174,7 +174,7 @@ async fn live(seed: u64, steps: &[Step]) {
                 assert!(found.damaged.is_empty() && found.lost.is_none(), "{:?}", found.damaged);
                 let at = states.iter().rposition(|state| state.groups == found.groups);
                 assert!(at.is_some_and(|at| at >= certain), "{at:?} of {}, certain {certain}", states.len());
-                states = vec![Naive { groups: found.groups }];
+                states = vec![Model { groups: found.groups }];
             }
             _ => {
                 let last = &states[states.len() - 1];
@@ -182,7 +182,7 @@ async fn live(seed: u64, steps: &[Step]) {
                     let mut state = last.clone();
                     state.apply(group, &record);
                     states.push(state);
-                    answers.push(later(&wal, group, record));
+                    answers.push(submit(&wal, group, record));
                 }
             }
         }
@@ -199,7 +199,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 400, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_random_life_is_that_of_the_model(seed in any::<u64>(), steps in prop::collection::vec(step(), 1..120)) {
+    fn random_operations_and_crashes_match_the_model(seed in any::<u64>(), steps in prop::collection::vec(step(), 1..120)) {
         run(live(seed, &steps));
     }
 }

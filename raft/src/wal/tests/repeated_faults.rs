@@ -1,15 +1,14 @@
-//! A disk that is dying: what one harm has left is still there when the next comes.
+//! Recovery from a disk fault while the remains of an earlier one are still in the log.
 
 use super::{
-    damage::{BLOCK, SECOND, SEGMENT, after_a_stopped_write, is_missed, remove_mark},
+    damage::{BLOCK, SECOND, SEGMENT, after_a_torn_write, is_reported_lost, remove_mark},
     *,
 };
 use crate::wal::batch::segment_file;
 
-/// There are the remains of a stopped batch 2 of group 1. The real batch 2 is of group 3, and the mark tells only of the
-/// next.
+/// A log with a torn batch 2 of group 1. The real batch 2 is of group 3, and the mark names only batch 3.
 async fn with_remains(disk: &MemDisk) -> Wal {
-    let wal = after_a_stopped_write(disk).await;
+    let wal = after_a_torn_write(disk).await;
     put(&wal, 3, entries(0, 0, 1, 900)).await.unwrap();
     remove_mark(disk).await;
     disk.boot().create(MARK, 2 * BLOCK as u64).await.unwrap();
@@ -18,7 +17,7 @@ async fn with_remains(disk: &MemDisk) -> Wal {
     wal
 }
 
-async fn with_rotten_remains() -> MemDisk {
+async fn with_corrupt_remains() -> MemDisk {
     let disk = MemDisk::new(1);
     let _wal = with_remains(&disk).await;
     disk.kill();
@@ -27,62 +26,62 @@ async fn with_rotten_remains() -> MemDisk {
 }
 
 #[test]
-fn remains_that_have_rotted_do_not_answer_for_a_batch_that_cannot_be_read() {
+fn a_corrupted_torn_write_does_not_attribute_an_unreadable_batch() {
     run(async {
-        let disk = with_rotten_remains().await;
+        let disk = with_corrupt_remains().await;
         disk.spoil(SECOND, 0);
         let (_, found) = open(&disk, roomy()).await;
-        assert!(is_missed(&found, 3), "{found:?}");
+        assert!(is_reported_lost(&found, 3), "{found:?}");
     });
 }
 
 #[test]
-fn remains_that_have_rotted_do_not_answer_for_a_batch_that_is_gone() {
+fn a_corrupted_torn_write_does_not_attribute_a_zeroed_batch() {
     run(async {
         for left in [0, 512] {
-            let disk = with_rotten_remains().await;
+            let disk = with_corrupt_remains().await;
             disk.cut(SECOND, left);
             let (_, found) = open(&disk, roomy()).await;
-            assert!(is_missed(&found, 3) && is_missed(&found, 4), "{left} bytes are left: {found:?}");
+            assert!(is_reported_lost(&found, 3) && is_reported_lost(&found, 4), "{left} bytes are left: {found:?}");
         }
     });
 }
 
-/// No number is missing then, and no batch follows that could tell: only the mark knows where batch 2 has ended.
+/// No batch number is missing and no batch follows, so only the mark shows where the real batch 2 ended.
 #[test]
-fn remains_that_read_back_after_all_do_not_stand_in_for_the_last_batch() {
+fn a_torn_write_that_later_verifies_does_not_replace_the_last_batch() {
     run(async {
-        let never_stopped = MemDisk::new(1);
-        let (whole, _) = open(&never_stopped, roomy()).await;
+        let never_torn = MemDisk::new(1);
+        let (whole, _) = open(&never_torn, roomy()).await;
         put(&whole, 1, entries(0, 0, 1, 10)).await.unwrap();
         put(&whole, 1, entries(1, 5, 1, 900)).await.unwrap();
 
         let disk = MemDisk::new(1);
-        let wal = after_a_stopped_write(&disk).await;
+        let wal = after_a_torn_write(&disk).await;
         put(&wal, 3, entries(0, 5, 1, 900)).await.unwrap();
         marked(&wal, &disk).await;
         disk.kill();
-        let hand = disk.boot();
-        hand.write(SEGMENT, 0, never_stopped.contents(SEGMENT).unwrap().into(), true).await.unwrap();
-        hand.write(SECOND, 1024, vec![0; 512].into(), true).await.unwrap();
+        let handle = disk.boot();
+        handle.write(SEGMENT, 0, never_torn.contents(SEGMENT).unwrap().into(), true).await.unwrap();
+        handle.write(SECOND, 1024, vec![0; 512].into(), true).await.unwrap();
         for start in 1..=2 {
             let (wal, found) = open(&disk, roomy()).await;
-            assert!(is_missed(&found, 1) && is_missed(&found, 3), "start {start}: {:?}", found.damaged);
+            assert!(is_reported_lost(&found, 1) && is_reported_lost(&found, 3), "start {start}: {:?}", found.damaged);
             put(&wal, 8, Record::Forget).await.unwrap();
             wal.close().await;
         }
     });
 }
 
-/// The real batch 2 is gone with its segment. Then the write is stopped that was to say so.
+/// The real batch 2 is lost with its segment, and then the first write after recovery is torn.
 #[test]
-fn what_was_missed_is_still_missed_after_another_stopped_write() {
+fn a_loss_is_still_reported_after_another_torn_write() {
     run(async {
         let disk = MemDisk::new(1);
         with_remains(&disk).await.close().await;
         disk.cut(SECOND, 0);
         let (wal, found) = open(&disk, roomy()).await;
-        assert!(is_missed(&found, 3), "{found:?}");
+        assert!(is_reported_lost(&found, 3), "{found:?}");
         let marks = disk.copy().take(|name| name == MARK);
         wal.submit(4, Record::Forget, None);
         put(&wal, 4, entries(0, 2, 1, 900)).await.unwrap();
@@ -91,18 +90,18 @@ fn what_was_missed_is_still_missed_after_another_stopped_write() {
         disk.put_back(&marks);
         disk.boot().write(&newest, 1024, vec![0; 512].into(), true).await.unwrap();
         let (_, again) = open(&disk, roomy()).await;
-        assert!(is_missed(&again, 3), "{again:?}");
+        assert!(is_reported_lost(&again, 3), "{again:?}");
     });
 }
 
-/// It has lost only blank blocks, and a mark that stays knows how long it was: full, it would look cut short.
+/// The segment lost only blank blocks, but a mark records its old length. Once full, it would look truncated.
 #[test]
 fn a_segment_that_has_shrunk_is_not_filled_up() {
     run(async {
         let disk = MemDisk::new(1);
-        for life in 0..3 {
+        for session in 0..3 {
             let (wal, found) = open(&disk, roomy()).await;
-            assert!(!is_missed(&found, 1), "in life {life}: {found:?}");
+            assert!(!is_reported_lost(&found, 1), "in session {session}: {found:?}");
             put(&wal, 1, vote("answered")).await.unwrap();
             disk.kill();
             disk.shorten(SEGMENT, 2 * BLOCK);

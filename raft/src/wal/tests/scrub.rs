@@ -1,4 +1,4 @@
-//! Damage that is found while the log is in use: it goes with its segment, and the next recovery misses nothing.
+//! Scrubbing: a segment found damaged at run time is replaced, so that the next recovery reports no loss.
 
 use std::time::Duration;
 
@@ -8,63 +8,63 @@ use crate::{
     wal::batch::{BLOCK, segment_file},
 };
 
-/// Six batches: the first segment is full, the second half so, and the third is spare.
-async fn fill(wal: &Wal) -> Naive {
-    let mut naive = Naive::default();
+/// Writes six batches, leaving segment 1 full, segment 2 half full and segment 3 spare.
+async fn fill(wal: &Wal) -> Model {
+    let mut model = Model::default();
     for record in [vote("mine")].into_iter().chain((1..=5).map(|index| entries(index, index, 1, 3_000))) {
-        naive.apply(7, &record);
+        model.apply(7, &record);
         put(wal, 7, record).await.unwrap();
     }
-    naive
+    model
 }
 
-/// Does what the host does for a group that is in the way.
-async fn make_way(wal: &Wal, naive: &Naive) {
+/// Carries forward the entries that pin retired segments, as the host would.
+async fn carry_pinned_entries(wal: &Wal, model: &Model) {
     for group in wal.pinning(100) {
-        put(wal, group, Record::Carry { entries: naive.groups[&group].entries.clone().into() }).await.unwrap();
+        put(wal, group, Record::Carry { entries: model.groups[&group].entries.clone().into() }).await.unwrap();
     }
 }
 
 #[test]
-fn damage_in_any_block_is_found_and_the_next_recovery_misses_nothing() {
-    let harms: [fn(&MemDisk, &str, usize); 4] = [
+fn damage_in_any_block_is_repaired_before_the_next_recovery() {
+    let faults: [fn(&MemDisk, &str, usize); 4] = [
         |disk, file, at| assert!(disk.flip(file, at + 20, 1)),
         |disk, file, at| assert!(disk.flip(file, at + 82, 1)),
         |disk, file, at| assert!(disk.flip(file, at + BLOCK as usize - 1, 1)),
         MemDisk::spoil,
     ];
-    for (harm, block) in harms.into_iter().flat_map(|harm| (0..12).map(move |block| (harm, block))) {
+    for (fault, block) in faults.into_iter().flat_map(|fault| (0..12).map(move |block| (fault, block))) {
         run(async {
             let disk = MemDisk::new(block);
             let (wal, _) = open(&disk, tiny()).await;
-            let naive = fill(&wal).await;
+            let model = fill(&wal).await;
             wal.scrub().await;
             assert_eq!((wal.stats().damage_found, wal.pinning(100)), (0, vec![]));
 
-            harm(&disk, &segment_file("wal", 1 + block / 4), (block % 4 * BLOCK) as usize);
+            fault(&disk, &segment_file("wal", 1 + block / 4), (block % 4 * BLOCK) as usize);
             for _ in 0..2 {
                 wal.scrub().await;
                 assert_eq!(wal.stats().damage_found, 1, "block {block}");
             }
-            make_way(&wal, &naive).await;
+            carry_pinned_entries(&wal, &model).await;
             assert!(!wal.stats().mending, "block {block}");
             wal.close().await;
             let (_, found) = open(&disk, tiny()).await;
-            assert_eq!((found.damaged, found.groups), (BTreeMap::new(), naive.groups), "block {block}");
+            assert_eq!((found.damaged, found.groups), (BTreeMap::new(), model.groups), "block {block}");
         });
     }
 }
 
 #[test]
-fn a_segment_of_an_earlier_life_that_has_lost_its_end_is_damaged() {
-    for harm in [MemDisk::cut, MemDisk::shorten] {
+fn a_truncated_segment_from_before_a_restart_is_damaged() {
+    for fault in [MemDisk::cut, MemDisk::shorten] {
         run(async {
             let disk = MemDisk::new(1);
             let (wal, _) = open(&disk, tiny()).await;
             fill(&wal).await;
             wal.close().await;
             let (wal, _) = open(&disk, tiny()).await;
-            harm(&disk, &segment_file("wal", 1), 3 * BLOCK as usize);
+            fault(&disk, &segment_file("wal", 1), 3 * BLOCK as usize);
             wal.scrub().await;
             assert_eq!((wal.stats().mending, wal.pinning(100)), (true, vec![7]));
         });
@@ -72,7 +72,7 @@ fn a_segment_of_an_earlier_life_that_has_lost_its_end_is_damaged() {
 }
 
 #[test]
-fn what_is_written_meanwhile_or_longer_than_a_piece_is_no_damage() {
+fn concurrent_writes_and_large_batches_are_not_damage() {
     run(async {
         let disk = MemDisk::new(1);
         let a_while = (Duration::from_millis(1), Duration::from_millis(90));
@@ -97,10 +97,10 @@ fn what_is_written_meanwhile_or_longer_than_a_piece_is_no_damage() {
 }
 
 #[test]
-fn on_a_full_disk_what_is_left_of_a_damaged_segment_is_still_used() {
+fn a_damaged_segment_stays_in_use_on_a_full_disk() {
     run(async {
         let disk = MemDisk::new(1);
-        // The labels, and two segments.
+        // Space for the superblock, the mark and two segments.
         disk.set_faults(Faults { capacity: Some(12 * BLOCK), ..Faults::default() });
         let (wal, _) = open(&disk, tiny()).await;
         fill(&wal).await;
@@ -112,17 +112,17 @@ fn on_a_full_disk_what_is_left_of_a_damaged_segment_is_still_used() {
 }
 
 #[tokio::test]
-async fn a_real_file_that_somebody_has_removed_is_missed_though_it_is_still_open() {
+async fn a_deleted_real_file_is_detected_while_it_is_still_open() {
     let dir = tempfile::tempdir().unwrap();
     let (world, _) = world(Arc::new(RealDisk::open(dir.path().to_owned()).unwrap()));
     let (wal, _) = Wal::open(&world, tiny()).await.unwrap();
-    let naive = fill(&wal).await;
+    let model = fill(&wal).await;
     let file = segment_file("wal", 2);
     world.disk.read(&file, 0, 1).await.unwrap();
     std::fs::remove_file(dir.path().join(file)).unwrap();
     wal.scrub().await;
-    make_way(&wal, &naive).await;
+    carry_pinned_entries(&wal, &model).await;
     wal.close().await;
     let (_, found) = Wal::open(&world, tiny()).await.unwrap();
-    assert_eq!((found.damaged, found.groups), (BTreeMap::new(), naive.groups));
+    assert_eq!((found.damaged, found.groups), (BTreeMap::new(), model.groups));
 }

@@ -1,5 +1,5 @@
-//! Stopped writes: a process that ends in the middle of its last batch, again and again. What was
-//! answered is there, and nothing counts as damaged. And what a stopped write cannot have left.
+//! Torn writes. A process repeatedly dies during its last batch: acknowledged records must survive, and no damage may
+//! be reported. Also covers a loss that only resembles a torn write.
 
 use std::time::Duration;
 
@@ -13,24 +13,24 @@ use crate::disk::Faults;
 
 const SECTOR: usize = 512;
 
-/// What is answered, and then what is under way when the process ends.
+/// One run of the process: the acknowledged steps, then those in flight when it dies.
 #[derive(Clone, Debug)]
-struct Life {
+struct Session {
     answered: Vec<Step>,
-    under_way: Vec<Step>,
-    /// Of the bytes that were under way, so many of 1000 arrive.
+    in_flight: Vec<Step>,
+    /// Share of the in-flight bytes that reach the disk, in thousandths.
     arrived: usize,
     /// Whether the mark is lost, too.
     unmarked: bool,
 }
 
-fn life() -> impl Strategy<Value = Life> {
-    let under_way = prop::collection::vec(step(), 1..6);
-    (prop::collection::vec(step(), 0..12), under_way, 0..1000_usize, any::<bool>())
-        .prop_map(|(answered, under_way, arrived, unmarked)| Life { answered, under_way, arrived, unmarked })
+fn session() -> impl Strategy<Value = Session> {
+    let in_flight = prop::collection::vec(step(), 1..6);
+    (prop::collection::vec(step(), 0..12), in_flight, 0..1000_usize, any::<bool>())
+        .prop_map(|(answered, in_flight, arrived, unmarked)| Session { answered, in_flight, arrived, unmarked })
 }
 
-/// The segments that hold anything, and where that ends.
+/// The end offset of the data in each non-empty segment.
 fn ends(disk: &MemDisk) -> BTreeMap<String, usize> {
     let segments = disk.names().into_iter().filter(|name| name.ends_with(".wal"));
     segments
@@ -41,18 +41,18 @@ fn ends(disk: &MemDisk) -> BTreeMap<String, usize> {
         .collect()
 }
 
-/// Lives one life after the other on one disk, and stops each in its last write.
-async fn stopped_again_and_again(seed: u64, lives: &[Life]) {
+/// Executes the runs on one disk, tearing the last write of each.
+async fn tear_repeatedly(seed: u64, sessions: &[Session]) {
     let disk = MemDisk::new(seed);
     let (mut wal, _) = open(&disk, tiny()).await;
-    let mut naive = Naive::default();
-    for (n, life) in lives.iter().enumerate() {
-        for step in &life.answered {
+    let mut model = Model::default();
+    for (n, session) in sessions.iter().enumerate() {
+        for step in &session.answered {
             match step {
                 Step::Pause { us } => tokio::time::sleep(Duration::from_micros(*us)).await,
                 step => {
-                    if let Some((group, record)) = record(step, &naive) {
-                        naive.apply(group, &record);
+                    if let Some((group, record)) = record(step, &model) {
+                        model.apply(group, &record);
                         put(&wal, group, record).await.unwrap();
                     }
                 }
@@ -61,34 +61,34 @@ async fn stopped_again_and_again(seed: u64, lives: &[Life]) {
         let before = ends(&disk);
         let slow = Duration::from_millis(20);
         disk.set_faults(Faults { sync_delay: (slow, slow), ..Faults::default() });
-        let mut unanswered = naive.clone();
+        let mut unanswered = model.clone();
         let mut answers = Vec::new();
-        for step in &life.under_way {
+        for step in &session.in_flight {
             if let Some((group, record)) = record(step, &unanswered) {
                 unanswered.apply(group, &record);
-                answers.push(later(&wal, group, record));
+                answers.push(submit(&wal, group, record));
             }
         }
-        // Long enough to write it, or to prepare a segment for it; too short to make it durable.
+        // Long enough to start the write or a preallocation, but too short for the sync.
         tokio::time::sleep(slow / 2).await;
         disk.kill();
         for answer in answers {
-            assert!(!answer.await.is_ok_and(|result| result.is_ok()), "life {n}: answered too early");
+            assert!(!answer.await.is_ok_and(|result| result.is_ok()), "session {n}: answered too early");
         }
         for (name, end) in ends(&disk) {
-            // A batch begins with its block.
+            // Batches are block-aligned.
             let begin = before.get(&name).map_or(0, |end| end.next_multiple_of(4096));
             if end > begin {
-                disk.cut(&name, begin + (end - begin) * life.arrived / 1000);
+                disk.cut(&name, begin + (end - begin) * session.arrived / 1000);
             }
         }
-        if life.unmarked {
+        if session.unmarked {
             disk.boot().remove(MARK).await.unwrap();
         }
         let found;
         (wal, found) = open(&disk, tiny()).await;
-        assert!(found.damaged.is_empty() && found.lost.is_none(), "life {n}: {:?} {:?}", found.damaged, found.lost);
-        assert_eq!(found.groups, naive.groups, "life {n}");
+        assert!(found.damaged.is_empty() && found.lost.is_none(), "session {n}: {:?} {:?}", found.damaged, found.lost);
+        assert_eq!(found.groups, model.groups, "session {n}");
     }
 }
 
@@ -96,25 +96,24 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
     #[test]
-    fn writes_that_are_stopped_again_and_again_lose_nothing_that_was_answered(
+    fn repeated_torn_writes_lose_no_acknowledged_record(
         seed in any::<u64>(),
-        lives in prop::collection::vec(life(), 1..12),
+        sessions in prop::collection::vec(session(), 1..12),
     ) {
-        run(stopped_again_and_again(seed, &lives));
+        run(tear_repeatedly(seed, &sessions));
     }
 }
 
-/// A segment is unlinked when the batch that made it superfluous is durable. Where one is gone and
-/// that batch is cut, the disk lost what it had answered for, and the groups are named; where it is
-/// still there, the write was stopped.
+/// A segment is unlinked only after the batch that made it obsolete is durable. If that batch is incomplete and the
+/// segment is gone, the disk has lost synced data. If the segment still exists, the write was torn.
 #[test]
-fn a_segment_that_is_gone_proves_the_batch_that_made_it_superfluous() {
+fn an_unlinked_segment_proves_that_its_purge_was_durable() {
     run(async {
         let disk = MemDisk::new(1);
         let (wal, _) = open(&disk, tiny()).await;
-        let mut naive = Naive::default();
+        let mut model = Model::default();
         for (group, record) in [(1, entries(0, 3, 1, 3500)), (2, vote("in the next segment"))] {
-            naive.apply(group, &record);
+            model.apply(group, &record);
             put(&wal, group, record).await.unwrap();
         }
         let before = wal.stats().durable;
@@ -139,7 +138,7 @@ fn a_segment_that_is_gone_proves_the_batch_that_made_it_superfluous() {
             living.write(first, 0, superfluous.clone().into(), true).await.unwrap();
             let (_, found) = open(&again, tiny()).await;
             assert!(found.damaged.is_empty() && found.lost.is_none(), "cut at {cut}: {:?}", found.damaged);
-            assert_eq!(found.groups, naive.groups, "cut at {cut}");
+            assert_eq!(found.groups, model.groups, "cut at {cut}");
         }
     });
 }

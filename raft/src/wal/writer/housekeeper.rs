@@ -1,4 +1,4 @@
-//! The task that prepares segments ahead, and unlinks those that nobody needs. It never writes a batch.
+//! The task that preallocates spare segments and unlinks obsolete ones. It never writes a batch.
 
 use std::{io, sync::Arc};
 
@@ -12,7 +12,7 @@ use crate::{
     wal::{WalConfig, batch::segment_file},
 };
 
-pub(super) struct Keeper {
+pub(super) struct Housekeeper {
     pub shared: Arc<Shared>,
     pub world: World,
     pub config: WalConfig,
@@ -25,12 +25,12 @@ enum Chore {
     Stop,
 }
 
-impl Keeper {
+impl Housekeeper {
     pub async fn run(self) {
         loop {
             match self.chore() {
                 Chore::Stop => return,
-                Chore::Nothing => self.shared.keep.notified().await,
+                Chore::Nothing => self.shared.wake_housekeeper.notified().await,
                 Chore::Unlink(segment) => {
                     let file = segment_file(&self.config.dir, segment);
                     if let Err(error) = self.world.disk.remove(&file).await {
@@ -55,7 +55,7 @@ impl Keeper {
         let wanted = self.config.reserve_bytes.div_ceil(self.config.segment_bytes).max(1);
         if state.ended {
             Chore::Stop
-        } else if (state.spares.len() as u64) < wanted && (state.starving || !state.closing) {
+        } else if (state.spares.len() as u64) < wanted && (state.needs_spare || !state.closing) {
             Chore::Prepare(state.next_segment)
         } else {
             Chore::Nothing
@@ -73,7 +73,7 @@ impl Keeper {
                     reached!("wal.room_again");
                 }
                 drop(state);
-                self.shared.spare.notify_one();
+                self.shared.spare_ready.notify_one();
             }
             Err(error) if error.kind() == io::ErrorKind::StorageFull => {
                 reached!("wal.disk_full");
@@ -82,9 +82,9 @@ impl Keeper {
                 if !known {
                     tracing::error!(file, "the disk has no room for another segment of the log: make room");
                 }
-                self.shared.spare.notify_one();
-                // Sooner if a segment was unlinked, which gives room.
-                let _ = timer::timeout(RETRY_FULL, self.shared.keep.notified()).await;
+                self.shared.spare_ready.notify_one();
+                // Wake early if a segment can be unlinked, since that frees space.
+                let _ = timer::timeout(RETRY_FULL, self.shared.wake_housekeeper.notified()).await;
             }
             Err(error) => self.shared.fail(&self.world, None, &error, &format!("preparing {file}")),
         }
