@@ -1,8 +1,8 @@
-//! What does an entry cost in openraft alone? A node, and a simulation of one, pays this and then its own work.
+//! Measures the cost of one entry in openraft alone, which is a lower bound for a node and for the simulator.
 //!
-//! Three replicas on one thread, with everything taken away that can be: the log is a vector, a call to a peer is a
-//! function call, entries are empty and apply to nothing, and there are no heartbeats. Followers do not even hear of a
-//! commit until the next entry. One entry is under way at a time, as in a cell with few bets.
+//! Three replicas share one thread. The log is a vector, an RPC is a function call, entries are empty, applying is a
+//! no-op, and there are no heartbeats. Followers learn of a commit only with the next entry. One entry is in flight at
+//! a time, as in a lightly loaded cell.
 //!
 //! `cargo run --profile dist -p stakehold-raft --features spike --example floor`
 
@@ -54,7 +54,7 @@ async fn main() {
     }
     let leader = &REPLICAS.get_or_init(|| replicas)[&1];
     leader.initialize(ids).await.expect("the group is new");
-    leader.wait(None).state(ServerState::Leader, "founding").await.expect("nobody else stands");
+    leader.wait(None).state(ServerState::Leader, "founding").await.expect("there is no other candidate");
 
     let mut micros = Vec::new();
     for _ in 0..RUNS {
@@ -169,7 +169,7 @@ struct Peer(u64);
 
 impl Peer {
     fn replica(&self) -> &'static Raft {
-        &REPLICAS.get().expect("nobody speaks before the founding")[&self.0]
+        &REPLICAS.get().expect("no RPC precedes initialisation")[&self.0]
     }
 }
 

@@ -1,6 +1,7 @@
-//! How many entries a second the log makes durable, with 1, 64 and 1024 in flight, on a real
-//! directory: `cargo run --profile dist -p stakehold-raft --example wal_bench -- DIRECTORY`.
-//! The directory should be new, and lie on the disk that is meant.
+//! Measures the WAL's throughput and latency with 1, 64 and 1024 entries in flight. Use a new directory on the disk to
+//! be measured.
+//!
+//! `cargo run --profile dist -p stakehold-raft --example wal_bench -- DIRECTORY`
 
 #![expect(clippy::disallowed_methods, reason = "a measurement takes real time")]
 
@@ -25,7 +26,7 @@ const ENTRY_BYTES: usize = 256;
 const GROUPS: u64 = 16;
 const LASTS: Duration = Duration::from_secs(4);
 
-/// Of the world the log uses only the disk.
+/// Stubs for all of the seam except the disk.
 struct Unused;
 
 impl Clock for Unused {

@@ -1,4 +1,4 @@
-//! A group host of several nodes in one process, with a snapshot every 50 entries.
+//! Tests of the host, with several nodes in one process and a snapshot every 50 entries.
 
 mod catching_up;
 mod compaction;
@@ -101,20 +101,20 @@ async fn a_node_whose_clock_is_behind_leads_nothing_while_others_can() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_says_how_far_clocks_that_were_ahead_together_have_taken_its_cell() {
+async fn a_leader_reports_how_far_cell_time_is_ahead_after_all_clocks_step_back() {
     let cluster = Cluster::start(Cluster::config(1, 3)).await;
     let set_all = |ms| cluster.clocks.values().for_each(|clock| clock.ahead_ms.store(ms, Ordering::Relaxed));
     let said = || cluster.hosts.values().filter_map(|host| host.cells_ahead_ms()).collect::<Vec<_>>();
     set_all(5_000);
     cluster.commit(CELL, Command::Add { reference: 1, n: 1 }).await;
-    assert!(said().is_empty(), "nobody can tell");
+    assert!(said().is_empty(), "a common skew is undetectable");
     set_all(0);
     assert!(matches!(said()[..], [4_900..=5_000]), "{:?}", said());
     cluster.until("the clocks have caught up", |_| said().is_empty()).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_clock_that_is_set_forward_takes_no_cell_with_it() {
+async fn a_clock_jump_on_one_node_does_not_advance_cell_time() {
     let cluster = Cluster::start(Cluster::config(1, 3)).await;
     cluster.until("the clocks are compared", |cluster| cluster.clock.now_ms() > 1_002_200).await;
     let fast = cluster.leader(CELL).await;
@@ -122,21 +122,22 @@ async fn a_clock_that_is_set_forward_takes_no_cell_with_it() {
     cluster.clocks[&fast].ahead_ms.store(3_600_000, Ordering::Relaxed);
     let waits = group.propose(Command::Add { reference: 1, n: 1 }).expect("it has not noticed yet");
     tokio::time::sleep(Duration::from_millis(20)).await;
-    // Right again before the nodes compare their clocks the next time.
+    // Correct the clock before the nodes next compare their clocks.
     cluster.clocks[&fast].ahead_ms.store(0, Ordering::Relaxed);
-    let verdict = tokio::time::timeout(Duration::from_secs(2), waits).await.expect("what was put off is taken up");
+    let verdict = tokio::time::timeout(Duration::from_secs(2), waits).await.expect("the deferred proposal commits");
     assert_eq!(verdict, Ok(Verdict::Done { total: 1 }));
     let stamp = group.read(|replica| replica.stamp());
     assert!(stamp <= cluster.clock.now_ms(), "the cell is at {stamp}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_arrives_together_is_one_entry() {
+async fn concurrent_proposals_are_batched() {
     let cluster = Cluster::start(Cluster::config(1, 3)).await;
     let group = cluster.group(cluster.leader(CELL).await, CELL);
     let before = group.status().applied;
-    let proposals: Vec<_> =
-        (0..500).map(|reference| group.propose(Command::Add { reference, n: 1 }).expect("room")).collect();
+    let proposals: Vec<_> = (0..500)
+        .map(|reference| group.propose(Command::Add { reference, n: 1 }).expect("the queue has capacity"))
+        .collect();
     for proposal in proposals {
         proposal.await.expect("a verdict");
     }
@@ -163,8 +164,8 @@ async fn a_full_queue_is_refused_at_once() {
     }
     assert_eq!((proposals.len(), refused), (10, 15));
     for (total, proposal) in (1..).zip(proposals) {
-        let verdict = proposal.await.expect("what was taken in is carried out");
-        assert_eq!(verdict, Verdict::Done { total }, "one has overtaken another");
+        let verdict = proposal.await.expect("an accepted proposal commits");
+        assert_eq!(verdict, Verdict::Done { total }, "proposals were reordered");
     }
     cluster.settle().await;
     assert_eq!(cluster.total(), 10);
@@ -201,9 +202,9 @@ fn is_led_as_placed(cluster: &Cluster) -> bool {
 #[tokio::test(start_paused = true)]
 async fn a_node_whose_replica_has_halted_finds_the_cell_elsewhere() {
     let cluster = Cluster::start(Cluster::config(4, 3)).await;
-    cluster.within(Duration::from_secs(5), "every cell is led where it belongs", is_led_as_placed).await;
+    cluster.within(Duration::from_secs(5), "every cell has its preferred leader", is_led_as_placed).await;
     let leader = cluster.leader(CELL).await;
-    // It leads another cell, which has something to send to this one.
+    // Pick a follower that leads another cell, from which it can send to this one.
     let (mut from, mut halted) = (CELL, leader);
     while halted == leader {
         from = CellId(from.0 + 1);
@@ -212,7 +213,7 @@ async fn a_node_whose_replica_has_halted_finds_the_cell_elsewhere() {
     cluster.commit(CELL, Command::PoisonOn(halted)).await;
     let host = &cluster.hosts[&halted];
     cluster.until("its replica has halted", |_| host.cell(CELL).unwrap().status().halted.is_some()).await;
-    assert!(host.leader_of(CELL).is_some_and(|node| node != halted), "somebody can be asked");
+    assert!(host.leader_of(CELL).is_some_and(|node| node != halted), "requests are routed to another node");
     cluster.commit(from, Command::Move { reference: 1, to: CELL, n: 5 }).await;
     let total = || cluster.group(leader, CELL).read(|replica| replica.machine().total);
     cluster.until("what its other cell sends arrives", |_| total() == 5).await;
@@ -248,7 +249,7 @@ async fn a_deadline_fires_soon_after_the_clocks_were_set_past_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn effects_are_told_in_order_and_a_slow_listener_learns_that_it_lagged() {
+async fn effects_arrive_in_order_and_a_slow_subscriber_gets_a_lag_error() {
     let mut config = Cluster::config(1, 3);
     config.effects_kept = 8;
     let cluster = Cluster::start(config).await;
@@ -316,9 +317,9 @@ async fn leaders_are_spread_and_hand_over_when_a_node_drains() {
     for cell in 0..16 {
         cluster.commit(CellId(cell), Command::Add { reference: 2, n: 1 }).await;
     }
-    // Its clients have time to finish.
+    // The node stays up while its clients finish.
     tokio::time::sleep(Duration::from_secs(10)).await;
-    assert_eq!(leads(&cluster, NodeId(1)), 0, "it is handed back what it is to leave");
+    assert_eq!(leads(&cluster, NodeId(1)), 0, "a drained node regained leadership");
     cluster.settle().await;
     assert_eq!(cluster.total(), 32);
 }
@@ -327,19 +328,19 @@ async fn leaders_are_spread_and_hand_over_when_a_node_drains() {
 async fn heartbeats_of_all_cells_to_a_peer_are_one_frame() {
     const BEATS: u32 = 100;
     let cluster = Cluster::start(Cluster::config(16, 3)).await;
-    cluster.until("every cell is led where it belongs", is_led_as_placed).await;
+    cluster.until("every cell has its preferred leader", is_led_as_placed).await;
     cluster.settle().await;
     let before = cluster.host(1).status().mesh;
     tokio::time::sleep(cluster.config.heartbeat * BEATS).await;
     let after = cluster.host(1).status().mesh;
-    // To each of two peers its heartbeats and its answers to theirs; and now and then what time it is.
+    // Per beat, each of the two peers gets one frame of heartbeats and one of replies, plus occasional clock checks.
     let frames = (after.frames_sent - before.frames_sent) / u64::from(BEATS);
     let messages = (after.messages_sent - before.messages_sent) / u64::from(BEATS);
     assert!(frames <= 4 && messages >= 16, "{messages} messages a beat in {frames} frames");
     assert!(is_led_as_placed(&cluster), "they keep every leader where it is");
 }
 
-/// Adds under fresh references until it is told to stop; what was acknowledged is returned.
+/// Commits one command per reference and returns the acknowledged references.
 async fn acknowledged(cluster: &Cluster, cell: CellId, references: std::ops::Range<u64>) -> Vec<u64> {
     let mut done = Vec::new();
     for reference in references {
@@ -376,7 +377,7 @@ async fn a_replica_that_was_away_catches_up_by_log_and_by_snapshot() {
     let leader = cluster.leader(CELL).await;
     let away = *cluster.hosts.keys().find(|node| **node != leader).unwrap();
     let mut reference = 1;
-    // A little behind: from the log. Far behind, everything it needs purged: by snapshot.
+    // A small lag is served from the log. After a large one the entries are purged, so a snapshot is needed.
     for count in [30, 600] {
         cluster.board.cut(away, true);
         for _ in 0..count {
@@ -386,7 +387,7 @@ async fn a_replica_that_was_away_catches_up_by_log_and_by_snapshot() {
         cluster.board.cut(away, false);
         cluster.settle().await;
     }
-    // And one that was not even running.
+    // The same for a replica that was down instead of partitioned.
     cluster.crash(away, 3).await;
     for _ in 0..600 {
         cluster.commit(CELL, Command::Add { reference, n: 1 }).await;
@@ -403,17 +404,19 @@ async fn leaders_crash_and_no_acknowledged_command_is_lost_or_applied_twice() {
     let mut done = 0u64;
     for crash in 0..8 {
         let leader = cluster.leader(CELL).await;
-        // Commands under way when the leader dies: whoever gets no verdict asks again.
+        // These commands are in flight when the leader dies, and are retried below.
         let group = cluster.group(leader, CELL);
-        let under_way: Vec<_> = (done..done + 40)
-            .map(|reference| group.propose(Command::Move { reference, to: CellId(1), n: 1 }).expect("room"))
+        let in_flight: Vec<_> = (done..done + 40)
+            .map(|reference| {
+                group.propose(Command::Move { reference, to: CellId(1), n: 1 }).expect("the queue has capacity")
+            })
             .collect();
         if crash % 2 == 1 {
             tokio::task::yield_now().await;
         }
         cluster.crash(leader, crash).await;
         let mut unknown = 0;
-        for proposal in under_way {
+        for proposal in in_flight {
             unknown += usize::from(proposal.await.is_err());
         }
         let started = tokio::time::Instant::now();
@@ -433,7 +436,7 @@ async fn leaders_crash_and_no_acknowledged_command_is_lost_or_applied_twice() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_cut_off_says_unknown_and_the_others_go_on() {
+async fn a_partitioned_leader_fails_its_proposals_and_the_majority_continues() {
     let cluster = Cluster::start(Cluster::config(1, 3)).await;
     cluster.commit(CELL, Command::Add { reference: 0, n: 1 }).await;
     let old = cluster.leader(CELL).await;
@@ -445,7 +448,7 @@ async fn a_leader_cut_off_says_unknown_and_the_others_go_on() {
     let new = *cluster.hosts.keys().find(|n| **n != old && cluster.group(**n, CELL).is_leader()).unwrap();
     cluster.group(new, CELL).propose(Command::Add { reference: 2, n: 1 }).unwrap().await.expect("a quorum is there");
     cluster.board.cut(old, false);
-    assert!(orphan.await.is_err(), "nobody heard of it");
+    assert!(orphan.await.is_err(), "the proposal was never replicated");
     cluster.settle().await;
     assert_eq!(cluster.total(), 2, "what was never committed is nowhere");
 }
@@ -457,7 +460,7 @@ async fn messages_cross_cells_although_the_link_between_their_leaders_is_broken(
     let other = (1..4).map(CellId).find(|cell| home(cell) != home(&CELL)).expect("leaders are spread");
     let (a, b) = (home(&CELL), home(&other));
     let at_home = |cluster: &Cluster| cluster.group(a, CELL).is_leader() && cluster.group(b, other).is_leader();
-    cluster.until("both are led where their place is", at_home).await;
+    cluster.until("both cells have their preferred leaders", at_home).await;
     cluster.board.break_link(a, b, true);
     cluster.commit(CELL, Command::Move { reference: 1, to: other, n: 5 }).await;
     cluster.settle().await;
@@ -467,11 +470,11 @@ async fn messages_cross_cells_although_the_link_between_their_leaders_is_broken(
         assert_eq!(host.status().unreached, unreached.collect::<Vec<_>>());
     }
     cluster.board.break_link(a, b, false);
-    cluster.until("both are led where their place is again", at_home).await;
+    cluster.until("both cells have their preferred leaders again", at_home).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_with_one_of_four_followers_left_does_not_keep_him_from_the_others() {
+async fn a_leader_with_one_of_four_followers_left_does_not_block_its_election() {
     let mut config = Cluster::config(1, 5);
     config.replicas = 5;
     let mut cluster = Cluster::start(config).await;
@@ -482,7 +485,7 @@ async fn a_leader_with_one_of_four_followers_left_does_not_keep_him_from_the_oth
     cluster.crash(down, 0).await;
     cluster.board.break_link(old, b, true);
     cluster.board.break_link(old, c, true);
-    cluster.until("he leads who reaches all", |cluster| cluster.group(left, CELL).is_leader()).await;
+    cluster.until("the fully connected node leads", |cluster| cluster.group(left, CELL).is_leader()).await;
     assert_eq!(cluster.commit(CELL, Command::Add { reference: 1, n: 1 }).await, Verdict::Done { total: 2 });
 }
 
@@ -500,7 +503,7 @@ async fn five_nodes_hold_three_replicas_of_each_cell_and_messages_find_their_way
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_with_a_full_disk_leads_nothing_while_others_have_room() {
+async fn a_node_with_a_full_disk_leads_nothing_while_others_have_space() {
     let mut config = Cluster::config(4, 3);
     (config.segment_bytes, config.reserve_bytes) = (256 << 10, 256 << 10);
     let cluster = Cluster::start(config).await;
@@ -513,7 +516,7 @@ async fn a_node_with_a_full_disk_leads_nothing_while_others_have_room() {
         cluster.commit(CELL, Command::Add { reference, n: 1 }).await;
     }
     cluster.until("others lead", |cluster| !leads(cluster)).await;
-    // Longer than others take to hand back what is not theirs.
+    // Run for longer than the others would take to hand leadership back.
     for _ in 0..50 {
         reference += 1;
         cluster.commit(CELL, Command::Add { reference, n: 1 }).await;
@@ -522,8 +525,8 @@ async fn a_node_with_a_full_disk_leads_nothing_while_others_have_room() {
     }
     cluster.disks[&full].set_faults(Faults::default());
     let log = || cluster.hosts[&full].status().log;
-    cluster.until("it has room", |_| !log().full).await;
-    assert!(log().nearly_full && !leads(&cluster), "its operator is told why it still leads nothing");
+    cluster.until("the disk has space", |_| !log().full).await;
+    assert!(log().nearly_full && !leads(&cluster), "the status explains why it still leads nothing");
     cluster.until("it leads its share again", |cluster| cluster.group(full, CELL).is_leader()).await;
     assert!(!log().nearly_full);
     cluster.settle().await;
@@ -531,7 +534,7 @@ async fn a_node_with_a_full_disk_leads_nothing_while_others_have_room() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_with_a_full_disk_stops_when_it_is_told_to() {
+async fn a_node_with_a_full_disk_can_shut_down() {
     let mut config = Cluster::config(1, 3);
     (config.segment_bytes, config.reserve_bytes) = (256 << 10, 256 << 10);
     let mut cluster = Cluster::start(config).await;
@@ -546,7 +549,7 @@ async fn a_node_with_a_full_disk_stops_when_it_is_told_to() {
             break;
         }
     }
-    // The other one asks for its vote, which has to be written before it is given.
+    // The remaining node requests a vote, which the full node must persist before granting it.
     cluster.board.record();
     cluster.crash(leader, 1).await;
     let is_asked = |cluster: &Cluster| cluster.board.was_sent_to(full, |m| m.kind == wire::VOTE && !m.reply);
@@ -556,7 +559,7 @@ async fn a_node_with_a_full_disk_stops_when_it_is_told_to() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn requests_reach_the_layer_above_on_another_node() {
+async fn application_requests_reach_the_handler_on_another_node() {
     let cluster = Cluster::start(Cluster::config(1, 3)).await;
     cluster.host(2).serve(|from, body, replier| match &body[..] {
         b"who" => replier.reply(from.to_string().as_bytes()),
@@ -573,7 +576,7 @@ async fn requests_reach_the_layer_above_on_another_node() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_starts_on_a_disk_without_room_for_its_snapshots_once_more() {
+async fn a_node_starts_without_space_for_a_copy_of_its_snapshots() {
     let mut cluster = Cluster::start(Cluster::config(1, 3)).await;
     compaction::fill(&cluster, CELL, 0..200).await;
     let leader = cluster.preferred_leader(CELL).await;
@@ -582,7 +585,7 @@ async fn a_node_starts_on_a_disk_without_room_for_its_snapshots_once_more() {
     cluster.crash(away, 3).await;
     let disk = &cluster.disks[&away];
     disk.set_faults(Faults { capacity: Some(disk.used()), ..Faults::default() });
-    tokio::time::timeout(Duration::from_secs(10), cluster.boot(away)).await.expect("it does not wait for room");
+    tokio::time::timeout(Duration::from_secs(10), cluster.boot(away)).await.expect("start-up needs no space");
     cluster.commit(CELL, Command::Add { reference: 200, n: 1 }).await;
     cluster.settle().await;
     assert_eq!(cluster.group(away, CELL).read(|replica| replica.machine().total), 201);

@@ -1,9 +1,9 @@
-//! What the real disk says is durable has been made so: a file's bytes with a sync of the file, its name with
-//! one of the directory, and never a name before the bytes behind it. A crash test does not show that,
-//! for the system keeps what a process wrote; only a power loss takes it.
+//! Checks that `RealDisk` issues the syncs that durability needs: of the file for its data, of the directory for its
+//! name, and of the data before a rename. Killing a process cannot show this, because only a power failure loses the
+//! page cache.
 //!
-//! In this program libc's calls that change files are replaced by functions that note what was called
-//! (`interposed`). What this cannot see: what asks the kernel without libc (`fallocate` does, and writes nothing).
+//! The test interposes libc's file functions to record the calls. It cannot see direct system calls, such as
+//! `fallocate`, which writes no data.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
@@ -25,14 +25,14 @@ use stakehold_raft::{disk::RealDisk, seam::Disk};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
     Written(PathBuf),
-    /// All that was changed of it before is durable.
+    /// All earlier changes to the path are durable.
     Synced(PathBuf),
     Renamed(PathBuf, PathBuf),
-    /// A name came into its directory, or went.
+    /// A directory entry was added or removed.
     Named(PathBuf),
 }
 
-/// What a power loss may take.
+/// Paths with unsynced changes.
 #[derive(Debug, Default)]
 struct Dirty(BTreeSet<PathBuf>);
 
@@ -71,16 +71,19 @@ struct Watched {
 }
 
 impl Watched {
-    /// What of the root may be lost once the work is done. The disk begins with it when it is asked, whoever
-    /// waits.
-    async fn left_by<F: Future<Output = io::Result<()>>>(&mut self, work: impl FnOnce(&RealDisk) -> F) -> Vec<String> {
+    /// Runs `work` and returns the paths that are still dirty. It takes a closure because disk operations start when
+    /// called, not when awaited.
+    async fn dirty_after<F: Future<Output = io::Result<()>>>(
+        &mut self,
+        work: impl FnOnce(&RealDisk) -> F,
+    ) -> Vec<String> {
         interposed::take();
         let syncs = self.disk.syncs();
         work(&self.disk).await.unwrap();
         let changes = interposed::take();
-        assert!(!changes.is_empty(), "nothing was heard of what was done");
-        let heard = changes.iter().filter(|change| matches!(change, Change::Synced(_))).count() as u64;
-        assert_eq!(self.disk.syncs() - syncs, heard, "syncs are counted as they are done: {changes:?}");
+        assert!(!changes.is_empty(), "no libc call was recorded");
+        let observed = changes.iter().filter(|change| matches!(change, Change::Synced(_))).count() as u64;
+        assert_eq!(self.disk.syncs() - syncs, observed, "syncs are counted as they are done: {changes:?}");
         self.dirty.follow(changes);
         let shown = |path: &PathBuf| path.strip_prefix(&self.root).unwrap().to_string_lossy().into_owned();
         self.dirty.0.iter().map(shown).collect()
@@ -88,7 +91,7 @@ impl Watched {
 }
 
 #[tokio::test]
-async fn what_is_said_to_be_durable_has_been_synced() {
+async fn durable_operations_sync_their_files_and_directories() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path().canonicalize().unwrap();
     interposed::watch(&root);
@@ -96,36 +99,36 @@ async fn what_is_said_to_be_durable_has_been_synced() {
     let mut watched = Watched { root, disk, dirty: Dirty::default() };
     let nothing: [&str; 0] = [];
     let some = || Bytes::from_static(b"some bytes");
-    // A directory that was not there, in one that was not there either; and more than is synced at once.
-    assert_eq!(watched.left_by(|disk| disk.create("wal/old/1.wal", 9 << 20)).await, nothing);
-    assert_eq!(watched.left_by(|disk| disk.create("wal/2.wal", 4_096)).await, nothing);
-    assert_eq!(watched.left_by(|disk| disk.create("wal/2.wal", 8_192)).await, nothing, "it grows");
-    assert_eq!(watched.left_by(|disk| disk.write("wal/2.wal", 0, some(), true)).await, nothing);
-    assert_eq!(watched.left_by(|disk| disk.write("wal/2.wal", 10, some(), false)).await, ["wal/2.wal"]);
+    // Two levels of new directories, and a file large enough to need several syncs.
+    assert_eq!(watched.dirty_after(|disk| disk.create("wal/old/1.wal", 9 << 20)).await, nothing);
+    assert_eq!(watched.dirty_after(|disk| disk.create("wal/2.wal", 4_096)).await, nothing);
+    assert_eq!(watched.dirty_after(|disk| disk.create("wal/2.wal", 8_192)).await, nothing, "it grows");
+    assert_eq!(watched.dirty_after(|disk| disk.write("wal/2.wal", 0, some(), true)).await, nothing);
+    assert_eq!(watched.dirty_after(|disk| disk.write("wal/2.wal", 10, some(), false)).await, ["wal/2.wal"]);
     assert_eq!(
-        watched.left_by(|disk| disk.write("wal/2.wal", 20, some(), true)).await,
+        watched.dirty_after(|disk| disk.write("wal/2.wal", 20, some(), true)).await,
         nothing,
         "what came before too"
     );
-    assert_eq!(watched.left_by(|disk| disk.replace("super/block", some())).await, nothing);
-    assert_eq!(watched.left_by(|disk| disk.replace("super/block", some())).await, nothing, "it was there");
-    assert_eq!(watched.left_by(|disk| disk.create("snapshots/1.part", 0)).await, nothing);
+    assert_eq!(watched.dirty_after(|disk| disk.replace("super/block", some())).await, nothing);
+    assert_eq!(watched.dirty_after(|disk| disk.replace("super/block", some())).await, nothing, "it was there");
+    assert_eq!(watched.dirty_after(|disk| disk.create("snapshots/1.part", 0)).await, nothing);
     assert_eq!(
-        watched.left_by(|disk| disk.write("snapshots/1.part", 4_096, some(), false)).await,
+        watched.dirty_after(|disk| disk.write("snapshots/1.part", 4_096, some(), false)).await,
         ["snapshots/1.part"]
     );
-    assert_eq!(watched.left_by(|disk| disk.write("snapshots/1.part", 0, some(), true)).await, nothing);
-    assert_eq!(watched.left_by(|disk| disk.rename("snapshots/1.part", "snapshots/1.snap")).await, nothing);
+    assert_eq!(watched.dirty_after(|disk| disk.write("snapshots/1.part", 0, some(), true)).await, nothing);
+    assert_eq!(watched.dirty_after(|disk| disk.rename("snapshots/1.part", "snapshots/1.snap")).await, nothing);
     assert_eq!(
-        watched.left_by(|disk| disk.rename("snapshots/1.snap", "super/1.snap")).await,
+        watched.dirty_after(|disk| disk.rename("snapshots/1.snap", "super/1.snap")).await,
         nothing,
         "two directories"
     );
-    assert_eq!(watched.left_by(|disk| disk.remove("super/1.snap")).await, nothing);
+    assert_eq!(watched.dirty_after(|disk| disk.remove("super/1.snap")).await, nothing);
     let (old, new) = (watched.root.join("wal/2.wal"), watched.root.join("wal/3.wal"));
     let named_by_another = |disk: &RealDisk| {
         fs::rename(&old, &new).unwrap();
         disk.create("wal/3.wal", 0)
     };
-    assert_eq!(watched.left_by(named_by_another).await, nothing, "who was killed before it was durable");
+    assert_eq!(watched.dirty_after(named_by_another).await, nothing, "create syncs an earlier rename");
 }

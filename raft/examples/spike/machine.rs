@@ -1,4 +1,4 @@
-//! The emptiest machine that still sends a message: what remains is the price of replication.
+//! A minimal machine that sends one message per command, so that the benchmark measures only replication.
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{
@@ -18,14 +18,14 @@ pub struct Begin {
     pub to: CellId,
 }
 
-/// Counts, so that replicas can be compared.
+/// Counts operations, so that replicas can be compared.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Empty {
     cell: u16,
     pub commands: u64,
     begun: u64,
     done: u64,
-    /// About as large as a bet, so that entries are not unrealistically small.
+    /// Always empty. The arrays in `Command` and `Message` pad entries to about the size of a bet.
     pad: Vec<u8>,
 }
 

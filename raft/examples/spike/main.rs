@@ -1,11 +1,12 @@
-//! What does a durable operation over two cells cost? Three processes over real QUIC and real
-//! files; clients in closed loops; an operation is a commit in one cell, a message by its outbox, a
-//! commit in another cell, and an acknowledgement that trims the outbox.
+//! Measures a durable operation across two cells, with three processes, real QUIC, real files and closed-loop clients.
+//! An operation is a commit in one cell, a message through its outbox, a commit in another cell, and an acknowledgement
+//! that trims the outbox.
 //!
-//! `cargo run --profile dist -p stakehold-raft --features spike --example spike [-- --groups 1,16 --clients 8,64 --secs 5]`
+//! `cargo run --profile dist -p stakehold-raft --features spike --example spike`
 //!
-//! `--dir` says where the logs are (a memory file system shows what is left without the disk's
-//! waits); a row with 0 clients shows what idle groups cost, in microseconds of CPU a second.
+//! Options go after `--`, for example `--groups 1,16 --clients 8,64 --secs 5`. `--dir` sets the directory for the logs;
+//! use a memory file system to exclude disk latency. A row with 0 clients shows the cost of idle groups, in
+//! microseconds of CPU per second.
 
 mod machine;
 mod net;

@@ -21,7 +21,7 @@ use stakehold_raft::{
 };
 use tokio::sync::{mpsc, watch};
 
-/// Datagrams are not counted by quinn's users; writes to streams are.
+/// Number of stream writes, as a proxy for datagrams.
 pub static WRITES: AtomicU64 = AtomicU64::new(0);
 
 #[derive(Default)]
@@ -51,7 +51,7 @@ fn transport() -> Arc<quinn::TransportConfig> {
     Arc::new(t)
 }
 
-/// Connects to every peer; returns when all are there.
+/// Connects to every peer, and returns once all connections are up.
 pub async fn start(
     me: NodeId,
     addresses: &BTreeMap<NodeId, SocketAddr>,

@@ -1,4 +1,4 @@
-//! One of the three processes: a host, clients in closed loops, and figures on request.
+//! One of the three processes: runs a host and closed-loop clients, and reports measurements to the parent.
 
 #![expect(clippy::disallowed_methods, reason = "the spike measures the real world, beside the seam")]
 
@@ -79,7 +79,7 @@ impl Client {
         self.host.cell(from).is_some_and(|group| group.propose((begin, [u64::MAX; 12])).is_ok())
     }
 
-    /// One operation; its latency, or None if it failed.
+    /// Runs one operation and returns its latency, or `None` if it failed.
     async fn operate(&self) -> Option<Duration> {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         let random = number.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 17;
@@ -128,7 +128,7 @@ impl Client {
         });
     }
 
-    /// Tells clients, here and elsewhere, of what is done: each cell's leader does.
+    /// Spawns tasks through which each cell's leader notifies local and remote clients of completed operations.
     fn tell(self: &Arc<Self>) {
         for group in self.host.cells() {
             let (this, group, mut effects) = (self.clone(), group.clone(), group.subscribe());
@@ -157,7 +157,8 @@ impl Client {
     }
 }
 
-/// What is counted, at one moment: CPU, fsyncs, frames, messages, entries and commands led here.
+/// A sample of the counters: CPU microseconds, fsyncs, frames, messages, and the entries and commands of cells led
+/// here.
 struct Figures([f64; 6]);
 
 fn figures(host: &Host<Empty>) -> Figures {
@@ -231,7 +232,7 @@ async fn run(args: &[String]) {
     while host.cells().any(|group| group.leader().is_none()) {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
-    // Leaders move to where they belong, one a second.
+    // Wait for cells to move to their preferred leaders, at one per second.
     tokio::time::sleep(Duration::from_secs(3)).await;
     println!("ready");
 

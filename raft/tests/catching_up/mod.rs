@@ -1,4 +1,4 @@
-//! A follower that takes long to catch up, or never will, holds up nobody. All time here is virtual.
+//! A slow or halted follower must not delay its cell. All time here is virtual.
 
 use std::time::Duration;
 
@@ -12,19 +12,19 @@ use crate::{
 };
 
 const READ: Duration = Duration::from_secs(2);
-/// Many snapshots are due while one is read.
+/// Short enough that many snapshots become due while one is being read.
 const BETWEEN_COMMANDS: Duration = Duration::from_millis(20);
-/// Far longer than a leader keeps entries for a follower that is silent, or a cell from one that should lead it.
+/// Far longer than a leader retains entries for a silent follower, or waits to hand over to the preferred leader.
 const LONG: Duration = Duration::from_secs(20);
 
-/// A cluster to which this follower has just come back.
+/// Returns a cluster and a lagging follower that has just restarted.
 async fn with_a_straggler(segment_bytes: u64) -> (Cluster, NodeId) {
     let mut cluster = Cluster::start(HostConfig { segment_bytes, ..Cluster::config(1, 3) }).await;
     fill(&cluster, CELL, 0..1).await;
     let leader = cluster.preferred_leader(CELL).await;
     let away = *cluster.hosts.keys().find(|node| **node != leader).unwrap();
     cluster.crash(away, 3).await;
-    // It stays away for long, before it misses much and after.
+    // The follower is down for a long time, both before and after it falls far behind.
     for references in [1..2, 2..300] {
         fill(&cluster, CELL, references).await;
         sleep(LONG).await;
@@ -34,7 +34,7 @@ async fn with_a_straggler(segment_bytes: u64) -> (Cluster, NodeId) {
     (cluster, away)
 }
 
-/// Twenty seconds of it. Returns the longest that a verdict took.
+/// Commits commands for 20 s and returns the highest latency.
 async fn steady_load(cluster: &Cluster) -> Duration {
     let (mut pace, mut longest) = (interval(BETWEEN_COMMANDS), Duration::ZERO);
     for reference in 1_000..2_000 {
@@ -47,7 +47,7 @@ async fn steady_load(cluster: &Cluster) -> Duration {
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_verdict_waits_for_the_read() {
+async fn commits_do_not_wait_for_a_slow_snapshot_read() {
     let (cluster, _) = with_a_straggler(1 << 20).await;
     let longest = steady_load(&cluster).await;
     assert!(longest < READ, "a verdict took {longest:?}");
@@ -56,7 +56,7 @@ async fn no_verdict_waits_for_the_read() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_came_meanwhile_is_still_in_the_log_when_the_snapshot_has_arrived() {
+async fn the_leader_retains_its_log_during_a_snapshot_transfer() {
     let (cluster, away) = with_a_straggler(16 << 20).await;
     let install = Duration::from_millis(30);
     cluster.disks[&away].set_faults(Faults { sync_delay: (install, install), ..Faults::default() });
@@ -75,7 +75,7 @@ async fn a_quiet_cell_is_not_handed_back_to_a_replica_that_has_halted() {
     let term = async || cluster.group(cluster.leader(CELL).await, CELL).status().term;
     fill(&cluster, CELL, 1..2).await;
     let before = term().await;
-    // Nothing is to happen in that time.
+    // No election may occur during these waits.
     sleep(LONG).await;
     fill(&cluster, CELL, 2..3).await;
     sleep(LONG).await;

@@ -1,8 +1,7 @@
-//! Golden lines: what values look like in a log, in a snapshot or on the wire, in text files with one
-//! `name: bytes` a line. A test builds each value, compares it as it is written now with its line, and
-//! reads the line back. What must never live here: what any of the bytes mean.
+//! Golden-file helper for log, snapshot and wire formats. A file has one `name: bytes` line per value. A test encodes
+//! each value, compares the result with its line, and decodes the line. The helper itself knows no format.
 //!
-//! Bytes are in hexadecimal; `00*1016` is so many of one byte; a line that begins with `#` is a comment.
+//! Bytes are hexadecimal, `00*1016` repeats a byte 1016 times, and a line that starts with `#` is a comment.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,10 +10,10 @@ use std::{
 
 use serde::{Serialize, de::DeserializeOwned};
 
-/// A longer run of one byte is counted.
+/// Runs of at least this many equal bytes are written with a count.
 const RUN: usize = 16;
 
-/// The lines of one file, and what was found against them.
+/// The lines of one golden file, and the mismatches found so far.
 pub struct Lines {
     known: BTreeMap<&'static str, &'static str>,
     named: BTreeSet<String>,
@@ -22,10 +21,10 @@ pub struct Lines {
     now: Vec<String>,
 }
 
-/// Compares `values` with the lines of a file.
+/// Compares `values` with the lines of a golden file.
 ///
 /// # Panics
-/// With all that differs, what that means, and the lines as they would be now.
+/// Panics on a mismatch, listing all differences and the current encodings.
 pub fn check(file: &str, text: &'static str, values: impl FnOnce(&mut Lines)) {
     let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
     let known = lines.map(|line| line.split_once(": ").expect("a line is a name, a colon and bytes"));
@@ -47,11 +46,11 @@ pub fn check(file: &str, text: &'static str, values: impl FnOnce(&mut Lines)) {
 }
 
 impl Lines {
-    /// A value that is written as postcard.
+    /// Checks a postcard-encoded value.
     pub fn value<T: Serialize + DeserializeOwned + Debug>(&mut self, name: &str, value: &T) {
         let written = postcard::to_stdvec(value).expect("plain data");
         self.read(name, &written, |line| match postcard::take_from_bytes::<T>(line) {
-            // Not everything that travels can be compared, but all of it can be shown.
+            // Compare the `Debug` output, because not every wire type implements `PartialEq`.
             Ok((read, [])) if format!("{read:?}") == format!("{value:?}") => Ok(()),
             Ok((read, [])) => Err(format!("reads as {read:?}")),
             Ok((_, rest)) => Err(format!("has {} bytes too many", rest.len())),
@@ -59,7 +58,7 @@ impl Lines {
         });
     }
 
-    /// Bytes that `read` must understand as what they were made of.
+    /// Checks that `written` equals the golden line, and that `read` decodes that line correctly.
     pub fn read(&mut self, name: &str, written: &[u8], read: impl FnOnce(&[u8]) -> Result<(), String>) {
         assert!(self.named.insert(name.into()), "two values are named `{name}`");
         let Some(line) = self.known.get(name) else {
@@ -103,8 +102,8 @@ fn bytes(text: &str) -> Vec<u8> {
     bytes
 }
 
-/// Compares a value of each variant. There is no wildcard: a new variant does not compile before it has
-/// a value here, and passes only with a line.
+/// Checks a value of each enum variant. The match is exhaustive, so a new variant needs a value to compile and a golden
+/// line to pass.
 macro_rules! variants {
     ($lines:expr, $type:ty { $($name:literal: $variant:pat => $value:expr),+ $(,)? }) => {{
         #[allow(unreachable_patterns, reason = "a variant may have several values")]

@@ -1,4 +1,4 @@
-//! Starts that find a loss, and are cut short or followed by another. All time here is virtual.
+//! Start-ups that detect data loss, and are then interrupted or followed by another loss. All time here is virtual.
 
 use std::time::Duration;
 
@@ -18,11 +18,11 @@ use crate::{
 const NODE: NodeId = NodeId(2);
 const SYNC: Duration = Duration::from_millis(2);
 
-fn beside_the_log(disk: &MemDisk) -> Vec<String> {
+fn snapshot_files(disk: &MemDisk) -> Vec<String> {
     disk.names().into_iter().filter(|name| name.starts_with("snapshots/")).collect()
 }
 
-/// All nodes are down, and the log of one begins behind its only snapshot, which is damaged.
+/// A stopped cluster in which one node's only snapshot is corrupt, and the entries that it covers are purged.
 async fn with_a_damaged_snapshot() -> Cluster {
     let mut cluster = Cluster::start(Cluster::config(1, 3)).await;
     fill(&cluster, CELL, 0..400).await;
@@ -31,12 +31,12 @@ async fn with_a_damaged_snapshot() -> Cluster {
         cluster.crash(NodeId(node), 1).await;
     }
     let disk = &cluster.disks[&NODE];
-    beside_the_log(disk).iter().for_each(|name| assert!(disk.flip(name, 60, 1)));
+    snapshot_files(disk).iter().for_each(|name| assert!(disk.flip(name, 60, 1)));
     cluster
 }
 
 #[tokio::test(start_paused = true)]
-async fn wherever_a_node_dies_that_throws_its_last_snapshot_away_it_starts_again() {
+async fn a_node_restarts_after_a_crash_at_any_point_in_discarding_its_last_snapshot() {
     let mut cluster = with_a_damaged_snapshot().await;
     let damaged = cluster.disks[&NODE].copy();
     for syncs in 0.. {
@@ -54,7 +54,7 @@ async fn wherever_a_node_dies_that_throws_its_last_snapshot_away_it_starts_again
             cluster.disks[&NODE].crash(seed);
             cluster.boot(NODE).await;
             assert!(cluster.group(NODE, CELL).raft_id().incarnation() > 0, "after {syncs} syncs");
-            assert_eq!(beside_the_log(&cluster.disks[&NODE]), [""; 0], "after {syncs} syncs");
+            assert_eq!(snapshot_files(&cluster.disks[&NODE]), [""; 0], "after {syncs} syncs");
             cluster.crash(NODE, 0).await;
         }
     }
@@ -70,7 +70,7 @@ async fn no_incarnation_is_ahead_of_the_clock_however_soon_a_replica_is_lost_aga
         assert!((last + 1..=cluster.clock.now_ms() / 1_000).contains(&incarnation), "{incarnation} after {last}");
         last = incarnation;
         cluster.crash(NODE, 0).await;
-        // Its note stays, and nobody knows what was behind it.
+        // Truncate the segment after its last batch. The incarnation note survives, but later records may be lost.
         let disk = &cluster.disks[&NODE];
         let end = |name: String| Some((disk.contents(&name)?.iter().rposition(|byte| *byte != 0)?, name));
         let segments = disk.names().into_iter().filter(|name| name.ends_with(".wal"));

@@ -1,4 +1,4 @@
-//! Replicas that lost what they had acknowledged: they come back as another incarnation, or not.
+//! Replicas that have lost acknowledged data may return only under a new incarnation.
 
 use std::collections::BTreeSet;
 
@@ -34,7 +34,7 @@ fn cells(cluster: &Cluster) -> Vec<CellId> {
     cluster.config.cells.all().collect()
 }
 
-/// Busy in one cell, a few entries in another; what is returned is the sum.
+/// Commits many commands to `BUSY` and a few to `QUIET`. Returns the sum added.
 async fn work(cluster: &Cluster, references: std::ops::Range<u64>) -> i64 {
     let mut sum = 0;
     for reference in references {
@@ -47,7 +47,7 @@ async fn work(cluster: &Cluster, references: std::ops::Range<u64>) -> i64 {
     sum
 }
 
-/// On every node, exactly these replicas vote, nobody else is a member, and nobody complains.
+/// Waits until every node reports exactly these voters, no learners and no notice for the cell.
 async fn voters_are(cluster: &Cluster, cell: CellId, expected: &[RaftId]) {
     cluster
         .until(&format!("{expected:?} are the voters of {cell}"), |cluster| {
@@ -59,14 +59,14 @@ async fn voters_are(cluster: &Cluster, cell: CellId, expected: &[RaftId]) {
         .await;
 }
 
-async fn everyone_votes(cluster: &Cluster) {
+async fn all_nodes_vote(cluster: &Cluster) {
     for cell in cells(cluster) {
         let expected: Vec<RaftId> = cluster.hosts.keys().map(|node| id(cluster, *node, cell)).collect();
         voters_are(cluster, cell, &expected).await;
     }
 }
 
-/// Nothing that was addressed to `old` got an answer of more than nothing.
+/// Asserts that all replies to Raft requests for `old` were empty. Returns the number of requests.
 fn assert_mute(tape: &[(NodeId, NodeId, bytes::Bytes)], old: RaftId, cell: CellId) -> usize {
     let asked: BTreeSet<(NodeId, u64)> = tape
         .iter()
@@ -93,7 +93,7 @@ async fn a_wiped_node_rejoins_every_cell_by_log_and_by_snapshot() {
     cluster.board.record();
     cluster.wipe(N2).await;
     sum += work(&cluster, 400..500).await;
-    everyone_votes(&cluster).await;
+    all_nodes_vote(&cluster).await;
     let tape = cluster.board.tape();
     let mut mute = 0;
     for cell in cells(&cluster) {
@@ -101,18 +101,18 @@ async fn a_wiped_node_rejoins_every_cell_by_log_and_by_snapshot() {
         assert_eq!(id(&cluster, N1, cell), RaftId::new(N1, 0));
         mute += assert_mute(&tape, RaftId::new(N2, 0), cell);
     }
-    assert!(mute > 0, "the others did speak to the old incarnation, and it said nothing");
+    assert!(mute > 0, "no request was sent to the old incarnation");
     let chunks = |cell: CellId| {
         let sent = tape.iter().filter(|(_, to, _)| *to == N2).flat_map(|(_, _, frame)| wire::messages(frame));
         sent.filter(|m| m.kind == wire::SNAPSHOT_CHUNK && !m.reply && m.group == cell.0).count()
     };
-    assert!(chunks(BUSY) > 0, "what is far behind gets a snapshot");
-    assert_eq!(chunks(QUIET), 0, "what the log still has comes from the log");
+    assert!(chunks(BUSY) > 0, "the busy cell catches up by snapshot");
+    assert_eq!(chunks(QUIET), 0, "the quiet cell catches up from the log");
     sum += work(&cluster, 500..600).await;
     cluster.settle().await;
     assert_eq!(cluster.total(), sum);
 
-    // It is a voter like any other: with one of the two others away, the cells go on.
+    // The rejoined node counts towards a quorum: the cells continue with another node down.
     cluster.crash(N1, 1).await;
     sum += work(&cluster, 600..650).await;
     cluster.boot(N1).await;
@@ -130,7 +130,7 @@ async fn a_permit_is_needed_once_and_an_empty_directory_without_one_founds_nothi
         let status = status(&cluster, node, BUSY);
         assert!(status.voters.is_empty() && status.id.incarnation() > 0, "{status:?}");
     }
-    // With a permit, a node knows at once that it begins: a crash before the first entry costs nothing.
+    // A node with a permit records its founding at start-up, so a crash before the first entry is harmless.
     cluster.config.found = true;
     for node in [N1, N2, N3] {
         cluster.crash(node, 1).await;
@@ -154,24 +154,24 @@ async fn a_restarted_rejoined_node_keeps_its_incarnation_and_a_second_loss_gets_
     let mut sum = work(&cluster, 0..100).await;
     cluster.config.found = false;
     cluster.wipe(N3).await;
-    everyone_votes(&cluster).await;
+    all_nodes_vote(&cluster).await;
     let first = id(&cluster, N3, BUSY);
     cluster.crash(N3, 9).await;
     cluster.boot(N3).await;
     assert_eq!(id(&cluster, N3, BUSY), first);
     sum += work(&cluster, 100..200).await;
-    everyone_votes(&cluster).await;
+    all_nodes_vote(&cluster).await;
     assert_eq!(id(&cluster, N3, BUSY), first);
     cluster.until("it leads what it should", |c| c.group(N3, BUSY).is_leader()).await;
     cluster.board.record();
     tokio::time::sleep(std::time::Duration::from_secs(5)).await;
     let tape = cluster.board.tape();
     let asks = tape.iter().flat_map(|(_, _, frame)| wire::messages(frame)).filter(|m| m.kind == wire::JOIN).count();
-    assert_eq!(asks, 0, "whoever is a voter asks no longer");
+    assert_eq!(asks, 0, "a voter sends no join requests");
     cluster.wipe(N3).await;
     assert!(id(&cluster, N3, BUSY) > first, "{first}");
     sum += work(&cluster, 200..300).await;
-    everyone_votes(&cluster).await;
+    all_nodes_vote(&cluster).await;
     cluster.settle().await;
     assert_eq!(cluster.total(), sum);
 }
@@ -185,7 +185,7 @@ fn middle(disk: &MemDisk) -> (String, usize) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn damage_that_may_be_anyones_brings_back_every_group_of_the_node() {
+async fn unattributed_damage_rebuilds_every_replica_on_the_node() {
     let mut cluster = Cluster::start(Cluster::config(4, 3)).await;
     let mut sum = work(&cluster, 0..120).await;
     cluster.settle().await;
@@ -200,19 +200,19 @@ async fn damage_that_may_be_anyones_brings_back_every_group_of_the_node() {
         assert!(id(&cluster, N2, cell).incarnation() > 0, "{cell}");
     }
     sum += work(&cluster, 120..240).await;
-    everyone_votes(&cluster).await;
+    all_nodes_vote(&cluster).await;
     cluster.settle().await;
     assert_eq!(cluster.total(), sum);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_flipped_byte_brings_back_the_groups_it_hit_and_no_other() {
+async fn a_flipped_byte_rebuilds_only_the_affected_replicas() {
     let mut cluster = Cluster::start(Cluster::config(4, 3)).await;
     let mut sum = work(&cluster, 0..120).await;
     cluster.settle().await;
     cluster.crash(N1, 1).await;
     let disk = cluster.disks[&N1].clone();
-    // The body of a batch in the middle, whatever it holds: it was durable, others follow.
+    // Corrupt the body of a batch in the middle. Later batches prove that it was durable.
     let (segment, block) = middle(&disk);
     assert!(disk.flip(&segment, block + 100, 0x10));
     cluster.boot(N1).await;
@@ -224,10 +224,10 @@ async fn a_flipped_byte_brings_back_the_groups_it_hit_and_no_other() {
         assert!(notices[cell].contains(&segment), "the place is named: {}", notices[cell]);
     }
     sum += work(&cluster, 120..240).await;
-    everyone_votes(&cluster).await;
+    all_nodes_vote(&cluster).await;
     cluster.settle().await;
     assert_eq!(cluster.total(), sum);
-    // The log is whole again: the next start finds nothing.
+    // The log is repaired, so the next start finds no damage.
     let ids: Vec<RaftId> = cells(&cluster).into_iter().map(|cell| id(&cluster, N1, cell)).collect();
     cluster.crash(N1, 2).await;
     cluster.boot(N1).await;
@@ -238,7 +238,7 @@ async fn a_flipped_byte_brings_back_the_groups_it_hit_and_no_other() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_damaged_snapshot_that_is_needed_brings_back_its_cell() {
+async fn damage_to_a_needed_snapshot_rebuilds_its_replica() {
     let mut cluster = Cluster::start(Cluster::config(2, 3)).await;
     let mut sum = work(&cluster, 0..400).await;
     cluster.settle().await;
@@ -249,13 +249,13 @@ async fn a_damaged_snapshot_that_is_needed_brings_back_its_cell() {
     assert!(id(&cluster, N2, BUSY).incarnation() > 0);
     assert_eq!(id(&cluster, N2, QUIET), RaftId::new(N2, 0));
     sum += work(&cluster, 400..420).await;
-    everyone_votes(&cluster).await;
+    all_nodes_vote(&cluster).await;
     cluster.settle().await;
     assert_eq!(cluster.total(), sum);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_starts_on_a_disk_that_cannot_read_everything() {
+async fn a_node_starts_on_a_disk_with_unreadable_sectors() {
     let mut cluster = Cluster::start(Cluster::config(2, 3)).await;
     let mut sum = work(&cluster, 0..400).await;
     cluster.settle().await;
@@ -266,13 +266,13 @@ async fn a_node_starts_on_a_disk_that_cannot_read_everything() {
     assert!(id(&cluster, N2, BUSY).incarnation() > 0);
     assert_eq!(id(&cluster, N2, QUIET), RaftId::new(N2, 0));
     sum += work(&cluster, 400..520).await;
-    everyone_votes(&cluster).await;
+    all_nodes_vote(&cluster).await;
     cluster.crash(N2, 2).await;
     let (segment, block) = middle(&disk);
     disk.spoil(&segment, block);
     cluster.boot(N2).await;
     sum += work(&cluster, 520..540).await;
-    everyone_votes(&cluster).await;
+    all_nodes_vote(&cluster).await;
     cluster.settle().await;
     assert_eq!(cluster.total(), sum);
 }
@@ -284,7 +284,7 @@ async fn two_wiped_nodes_of_three_found_nothing_and_the_third_keeps_its_data() {
     cluster.settle().await;
     let before = cluster.group(N3, BUSY).read(|replica| replica.digest());
     cluster.config.found = false;
-    // Both at once, or the first would be back before the second is gone.
+    // Wipe both at once, or the first would rejoin before the second is wiped.
     cluster.crash(N1, 0).await;
     cluster.crash(N2, 0).await;
     let old = cluster.disks.remove(&N1).unwrap();
@@ -297,13 +297,10 @@ async fn two_wiped_nodes_of_three_found_nothing_and_the_third_keeps_its_data() {
             .iter()
             .all(|cell| notices.get(cell).is_some_and(|s| s.contains("has no quorum without") && s.contains("restore")))
     };
-    cluster.until("everyone says that there is no quorum", |c| (1..=3).all(|node| says(c, node))).await;
+    cluster.until("every node reports the lost quorum", |c| (1..=3).all(|node| says(c, node))).await;
     tokio::time::sleep(std::time::Duration::from_secs(60)).await;
     assert!((1..=3).all(|node| says(&cluster, node)), "and goes on saying so");
-    assert!(
-        [N1, N2, N3].iter().all(|node| !cluster.group(*node, BUSY).is_led()),
-        "a leader that is only remembered leads nothing"
-    );
+    assert!([N1, N2, N3].iter().all(|node| !cluster.group(*node, BUSY).is_led()), "a stale leader must not count");
     for node in [N1, N2] {
         let status = status(&cluster, node, BUSY);
         assert_eq!((status.applied, status.last_log), (0, 0), "nothing was founded: {status:?}");
@@ -312,20 +309,20 @@ async fn two_wiped_nodes_of_three_found_nothing_and_the_third_keeps_its_data() {
     assert_eq!(cluster.group(N3, BUSY).read(|replica| replica.digest()), before);
     assert!(!cluster.group(N1, BUSY).is_leader() && !cluster.group(N2, BUSY).is_leader());
 
-    // As the sentence says: one directory is restored, and the other node is taken in.
+    // Follow the notice's advice: restore one directory, after which the other node rejoins.
     cluster.crash(N1, 0).await;
     cluster.disks.insert(N1, old);
     cluster.boot(N1).await;
     sum += work(&cluster, 130..200).await;
-    everyone_votes(&cluster).await;
+    all_nodes_vote(&cluster).await;
     cluster.settle().await;
     assert_eq!(cluster.total(), sum);
     assert_eq!(id(&cluster, N1, BUSY), RaftId::new(N1, 0));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_new_leader_ends_a_replacement_that_the_old_one_began() {
-    // At which moment the leader dies: the newcomer learns, or both incarnations are voters.
+async fn a_new_leader_completes_a_replacement_that_the_old_one_began() {
+    // The leader dies either while the new replica is a learner, or during joint consensus.
     for joint in [false, true] {
         let mut cluster = Cluster::start(Cluster::config(2, 3)).await;
         let mut sum = work(&cluster, 0..150).await;
@@ -352,7 +349,7 @@ async fn a_new_leader_ends_a_replacement_that_the_old_one_began() {
         cluster.crash(leader, 4).await;
         cluster.boot(leader).await;
         sum += work(&cluster, 150..200).await;
-        everyone_votes(&cluster).await;
+        all_nodes_vote(&cluster).await;
         cluster.settle().await;
         assert_eq!(cluster.total(), sum);
         assert_eq!(id(&cluster, N3, BUSY), new);
@@ -360,7 +357,7 @@ async fn a_new_leader_ends_a_replacement_that_the_old_one_began() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_an_old_incarnation_said_or_was_told_changes_nothing() {
+async fn messages_from_or_to_an_old_incarnation_are_ignored() {
     let mut cluster = Cluster::start(Cluster::config(2, 3)).await;
     cluster.board.record();
     let sum = work(&cluster, 0..60).await;
@@ -368,7 +365,7 @@ async fn what_an_old_incarnation_said_or_was_told_changes_nothing() {
     let late = cluster.board.tape();
     cluster.config.found = false;
     cluster.wipe(N3).await;
-    everyone_votes(&cluster).await;
+    all_nodes_vote(&cluster).await;
     cluster.preferred_leader(BUSY).await;
     let (old, new) = (RaftId::new(N3, 0), id(&cluster, N3, BUSY));
     let facts = |cluster: &Cluster| {
@@ -381,19 +378,19 @@ async fn what_an_old_incarnation_said_or_was_told_changes_nothing() {
     let before = facts(&cluster);
     let mut injected = 0;
     for (from, to, frame) in late {
-        // Messages between cells are another matter: they are counted, and may well come twice.
+        // Replay only Raft messages. Deliveries between cells are deduplicated by sequence number.
         if (from == N3 || to == N3) && wire::messages(&frame).iter().all(wire::Message::is_consensus) {
             cluster.board.inject(from, to, frame);
             injected += 1;
         }
     }
     assert!(injected > 0);
-    // Requests that every living voter would grant.
+    // These vote requests would be granted between current voters.
     cluster.board.record();
     cluster.board.inject(N3, N1, wire::vote_request(BUSY, 1, old, RaftId::new(N1, 0), 1_000).into());
     cluster.board.inject(N3, N2, wire::vote_request(BUSY, 2, old, RaftId::new(N2, 0), 1_000).into());
     cluster.board.inject(N1, N3, wire::vote_request(BUSY, 3, RaftId::new(N1, 0), old, 1_000).into());
-    // In another's name.
+    // A request whose candidate is not its sender.
     cluster.board.inject(N3, N1, wire::vote_request(BUSY, 4, RaftId::new(N2, 0), RaftId::new(N1, 0), 1_000).into());
     let answers = |tape: &[(NodeId, NodeId, bytes::Bytes)], id: u64| {
         let all = tape.iter().flat_map(|(_, _, frame)| wire::messages(frame));
@@ -402,7 +399,7 @@ async fn what_an_old_incarnation_said_or_was_told_changes_nothing() {
     let a_while = std::time::Duration::from_secs(2);
     let is_answered = |(id, to)| cluster.board.was_sent_to(to, |m| m.reply && m.kind == wire::VOTE && m.id == id);
     cluster.within(a_while, "all are answered", |_| (1..).zip([N3, N3, N1, N3]).all(is_answered)).await;
-    // Nothing is to come of them in that time.
+    // Allow time for any delayed effect.
     tokio::time::sleep(a_while).await;
     let tape = cluster.board.tape();
     for id in 1..=4 {
@@ -413,7 +410,7 @@ async fn what_an_old_incarnation_said_or_was_told_changes_nothing() {
     cluster.settle().await;
     assert_eq!(cluster.total(), sum);
 
-    // The same request of the incarnation that is a voter is granted: the frame is what it seems.
+    // Control: the same request from the current incarnation is granted, so the frames are well formed.
     cluster.board.record();
     cluster.board.inject(N3, N1, wire::vote_request(BUSY, 5, new, RaftId::new(N1, 0), 1_000).into());
     cluster.until("the vote is cast", |c| status(c, N1, BUSY).term >= 1_000).await;
@@ -422,15 +419,15 @@ async fn what_an_old_incarnation_said_or_was_told_changes_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_on_an_old_disk_says_why_nobody_answers_it() {
+async fn a_node_on_an_old_disk_reports_its_stale_incarnation() {
     let mut cluster = Cluster::start(Cluster::config(2, 3)).await;
     work(&cluster, 0..60).await;
     cluster.config.found = false;
     let old = cluster.wipe(N2).await;
-    everyone_votes(&cluster).await;
+    all_nodes_vote(&cluster).await;
     cluster.crash(N2, 1).await;
     cluster.disks.insert(N2, old);
     cluster.boot(N2).await;
-    let says = |c: &Cluster| c.host(2).status().notices.get(&BUSY).is_some_and(|told| told.contains("later than"));
+    let says = |c: &Cluster| c.host(2).status().notices.get(&BUSY).is_some_and(|notice| notice.contains("later than"));
     cluster.until("it says why", says).await;
 }

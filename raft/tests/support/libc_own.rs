@@ -1,4 +1,4 @@
-//! libc's own function, behind one of this program's that stands in for it.
+//! Looks up the real libc function behind an interposed one.
 
 #![expect(unsafe_code, reason = "the loader knows it by its name only")]
 
@@ -8,7 +8,7 @@ use std::{
     sync::atomic::{AtomicPtr, Ordering},
 };
 
-/// Its name, with the zero that C wants, and where it is.
+/// A function's NUL-terminated name and its cached address.
 #[derive(Debug)]
 pub struct Libc(&'static str, AtomicPtr<c_void>);
 
@@ -17,14 +17,13 @@ impl Libc {
         Self(name, AtomicPtr::new(ptr::null_mut()))
     }
 
-    /// # Panics
-    /// Never: without it the program ends.
+    /// Returns the function's address. Aborts the process if the symbol is missing.
     pub fn address(&self) -> *mut c_void {
         let known = self.1.load(Ordering::Relaxed);
         if !known.is_null() {
             return known;
         }
-        // SAFETY: the name ends with a zero.
+        // SAFETY: the name is NUL-terminated.
         let found = unsafe { libc::dlsym(libc::RTLD_NEXT, self.0.as_ptr().cast()) };
         if found.is_null() {
             std::process::abort();

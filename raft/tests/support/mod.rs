@@ -1,5 +1,5 @@
-//! A few nodes in one process: switchboard, clocks, disks, and a machine whose arithmetic shows
-//! every entry that was lost or applied twice.
+//! An in-process test cluster: network, clocks, disks, and a machine whose totals expose any entry that is lost or
+//! applied twice.
 
 pub mod tally;
 pub mod wire;
@@ -40,7 +40,7 @@ impl Clock for TokioClock {
     }
 }
 
-/// One node's clock, which may be wrong.
+/// One node's clock, with an adjustable skew.
 pub struct NodeClock {
     right: Arc<TokioClock>,
     pub ahead_ms: AtomicU64,
@@ -68,7 +68,7 @@ impl Entropy for Seeded {
     }
 }
 
-/// How many nodes have ended themselves: a crashed disk ends its node a second time.
+/// Counts fatal errors, including those that a crashed node reports for its dead disk.
 #[derive(Clone, Debug, Default)]
 pub struct Ended(Arc<AtomicU64>);
 
@@ -85,11 +85,11 @@ impl Fate for Ended {
     }
 }
 
-/// Wires between nodes; any can be cut.
+/// An in-memory network with fault injection.
 #[derive(Default)]
 pub struct Switchboard {
     inner: Mutex<Wires>,
-    /// Nodes that are not cut off, and still nothing passes to them or from them.
+    /// Nodes that stay connected while their traffic is held back.
     frozen: watch::Sender<BTreeSet<NodeId>>,
 }
 
@@ -99,12 +99,12 @@ type Frame = (u64, Class, Bytes);
 struct Wires {
     inbound: BTreeMap<NodeId, Arc<dyn Inbound>>,
     away: BTreeSet<NodeId>,
-    /// Links that are broken, in both orders.
+    /// Broken links, listed in both directions.
     broken: BTreeSet<(NodeId, NodeId)>,
     links: BTreeMap<(NodeId, NodeId), mpsc::UnboundedSender<Frame>>,
-    /// Rises with each cut: frames of a cut connection do not arrive.
+    /// Incremented by each cut, which drops the frames in flight.
     epoch: u64,
-    /// What was sent, while it is recorded: from, to, frame.
+    /// Frames sent while recording, as (from, to, frame).
     tape: Option<Vec<(NodeId, NodeId, Bytes)>>,
 }
 
@@ -117,7 +117,7 @@ impl Switchboard {
         self.wires().inbound.insert(node, inbound);
     }
 
-    /// Cuts a node off from all others, or (with `false`) heals.
+    /// Partitions a node from all others, or reconnects it.
     pub fn cut(&self, node: NodeId, cut: bool) {
         let (gone, others) = {
             let mut wires = self.wires();
@@ -140,7 +140,7 @@ impl Switchboard {
         }
     }
 
-    /// Breaks the link between two nodes, or (with `false`) mends it. What is under way on it arrives.
+    /// Breaks or restores the link between two nodes. Frames in flight still arrive.
     pub fn break_link(&self, a: NodeId, b: NodeId, broken: bool) {
         for (here, there) in [(a, b), (b, a)] {
             let inbound = {
@@ -156,7 +156,7 @@ impl Switchboard {
         }
     }
 
-    /// What is sent to and by a node waits, until (with `false`) it thaws.
+    /// Holds back or releases all frames to and from a node.
     pub fn freeze(&self, node: NodeId, freeze: bool) {
         self.frozen.send_modify(|frozen| {
             if freeze {
@@ -176,20 +176,20 @@ impl Switchboard {
         self.wires().tape.take().expect("it is being recorded")
     }
 
-    /// Whether such a message is among what has been recorded for a node.
+    /// Whether a matching message to `node` has been recorded.
     pub fn was_sent_to(&self, node: NodeId, which: impl Fn(&wire::Message) -> bool) -> bool {
         let wires = self.wires();
         let tape = wires.tape.as_ref().expect("it is being recorded");
         tape.iter().any(|(_, to, frame)| *to == node && wire::messages(frame).iter().any(&which))
     }
 
-    /// A frame arrives that nobody sends now.
+    /// Delivers a frame as if `from` had sent it.
     pub fn inject(&self, from: NodeId, to: NodeId, frame: Bytes) {
         let inbound = self.wires().inbound[&to].clone();
         inbound.frame(from, Class::Raft, frame);
     }
 
-    /// A node is gone, its inbound with it.
+    /// Disconnects a node and removes its receiver.
     pub fn unplug(&self, node: NodeId) {
         self.cut(node, true);
         self.wires().inbound.remove(&node);
@@ -251,7 +251,7 @@ pub struct Cluster {
     pub clock: Arc<TokioClock>,
     pub clocks: BTreeMap<NodeId, Arc<NodeClock>>,
     pub ended: Ended,
-    lives: u64,
+    boots: u64,
 }
 
 impl Cluster {
@@ -272,7 +272,7 @@ impl Cluster {
             clock: Arc::new(TokioClock(Instant::now())),
             clocks: BTreeMap::new(),
             ended: Ended::default(),
-            lives: 0,
+            boots: 0,
             config,
         };
         let nodes: Vec<NodeId> = cluster.config.members.iter().map(|m| m.node).collect();
@@ -292,8 +292,8 @@ impl Cluster {
         self.hosts.insert(node, host);
     }
 
-    /// A node comes back with an empty directory and without a permit to found anything; what it
-    /// had is returned.
+    /// Restarts a node on an empty disk and returns the old one. Clear `config.found` first to withhold the founding
+    /// permit.
     pub async fn wipe(&mut self, node: NodeId) -> MemDisk {
         self.crash(node, 0).await;
         let old = self.disks.insert(node, MemDisk::new(77)).expect("it had a disk");
@@ -301,9 +301,9 @@ impl Cluster {
         old
     }
 
-    /// What the next life of a node runs on.
+    /// Builds the environment for the node's next start.
     pub fn world(&mut self, node: NodeId) -> World {
-        self.lives += 1;
+        self.boots += 1;
         let right = self.clock.clone();
         let clock =
             self.clocks.entry(node).or_insert_with(|| Arc::new(NodeClock { right, ahead_ms: AtomicU64::new(0) }));
@@ -312,14 +312,14 @@ impl Cluster {
         World {
             node,
             clock,
-            entropy: Arc::new(Seeded(AtomicU64::new(u64::from(node.0) * 1_000 + self.lives))),
+            entropy: Arc::new(Seeded(AtomicU64::new(u64::from(node.0) * 1_000 + self.boots))),
             disk: Arc::new(disk),
             net: Arc::new(Port { node, board: self.board.clone() }),
             fate: Arc::new(self.ended.clone()),
         }
     }
 
-    /// Ends a node without a word to anyone; its disk loses what was not synced, as `seed` decides.
+    /// Cuts a node's power. `seed` decides which unsynced sectors are lost.
     pub async fn crash(&mut self, node: NodeId, seed: u64) {
         self.board.unplug(node);
         self.disks[&node].crash(seed);
@@ -334,7 +334,7 @@ impl Cluster {
         self.hosts[&node].cell(cell).expect("a replica").clone()
     }
 
-    /// The node that takes proposals for the cell, once there is one.
+    /// Waits until the cell has a leader and returns it.
     pub async fn leader(&self, cell: CellId) -> NodeId {
         let find = async {
             loop {
@@ -348,14 +348,17 @@ impl Cluster {
         tokio::time::timeout(Duration::from_secs(30), find).await.expect("a leader within 30 s")
     }
 
-    /// The node that should lead the cell, once it does.
+    /// Waits until the cell's preferred leader leads it and returns that node.
     pub async fn preferred_leader(&self, cell: CellId) -> NodeId {
         let node = self.config.placement()[&cell][0];
-        self.within(Duration::from_secs(20), "leadership rests", |cluster| cluster.group(node, cell).is_leader()).await;
+        self.within(Duration::from_secs(20), "the preferred leader leads", |cluster| {
+            cluster.group(node, cell).is_leader()
+        })
+        .await;
         node
     }
 
-    /// Proposes until there is a verdict, through whoever leads.
+    /// Proposes to the current leader, retrying until there is a verdict.
     pub async fn commit(&self, cell: CellId, command: Command) -> Verdict {
         let attempt = async {
             loop {
@@ -375,12 +378,12 @@ impl Cluster {
         tokio::time::timeout(Duration::from_secs(30), attempt).await.expect("a verdict within 30 s")
     }
 
-    /// Waits for a condition that must come about.
+    /// Waits for a condition, and panics after 60 s.
     pub async fn until(&self, what: &str, condition: impl FnMut(&Self) -> bool) {
         self.within(Duration::from_secs(60), what, condition).await;
     }
 
-    /// The same, where it may take no longer than this.
+    /// Waits for a condition, and panics after `limit`.
     pub async fn within(&self, limit: Duration, what: &str, mut condition: impl FnMut(&Self) -> bool) {
         let wait = async {
             while !condition(self) {
@@ -395,14 +398,14 @@ impl Cluster {
         }
     }
 
-    /// Waits until all replicas of every cell have applied the same and every outbox is empty, then
-    /// compares their digests.
+    /// Waits until each cell's replicas have applied the same entries and all outboxes are empty, then compares their
+    /// digests.
     pub async fn settle(&self) {
         self.until("replicas agree and outboxes are empty", |cluster| {
             cluster.config.placement().keys().all(|cell| {
                 let replicas: Vec<_> = cluster.hosts.values().filter_map(|host| host.cell(*cell)).collect();
                 let states: Vec<_> = replicas.iter().map(|group| group.status()).collect();
-                // Right after a restart replicas may agree on what is old: a leader says what is new.
+                // Require a leader: right after a restart, replicas may agree on a stale state.
                 replicas.iter().any(|group| group.is_leader())
                     && states.iter().all(|s| s.outbox.is_empty() && s.applied == s.last_log)
                     && states.iter().all(|s| s.applied == states[0].applied)
@@ -420,7 +423,7 @@ impl Cluster {
         }
     }
 
-    /// The sum over all cells, as one replica of each has it: nothing is in flight after `settle`.
+    /// The sum over one replica of each cell. Call `settle` first, so that no message is in flight.
     pub fn total(&self) -> i64 {
         let placement = self.config.placement();
         placement

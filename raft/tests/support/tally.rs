@@ -10,15 +10,15 @@ use stakehold_raft::{
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Command {
-    /// Adds `n` under a reference: the second time it changes nothing.
+    /// Adds `n`, at most once per reference.
     Add { reference: u64, n: i64 },
-    /// Takes `n` away and sends it to another cell.
+    /// Subtracts `n` and sends it to another cell.
     Move { reference: u64, to: CellId, n: i64 },
-    /// Adds one when the time has come.
+    /// Adds one at the deadline.
     AddAt { due: Stamp },
-    /// Breaks an invariant.
+    /// Panics on every replica.
     Poison,
-    /// Breaks one on this node alone, as a fault of its memory would.
+    /// Panics on this node only, as faulty memory would.
     PoisonOn(NodeId),
 }
 
@@ -35,7 +35,7 @@ pub enum Effect {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Tally {
-    /// Whose it is: no part of the state.
+    /// The local node. Not part of the replicated state.
     #[serde(skip)]
     pub node: Option<NodeId>,
     pub total: i64,

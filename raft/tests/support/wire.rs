@@ -1,4 +1,4 @@
-//! What nodes say to each other, read and written byte by byte: a second opinion on the frame.
+//! An independent encoder and decoder for mesh frames.
 
 use stakehold_raft::{CellId, NodeId, RaftId};
 
@@ -39,7 +39,7 @@ fn bits(id: RaftId) -> u64 {
 }
 
 impl Message {
-    /// Whom a message of consensus is for.
+    /// The replica that a Raft request is addressed to.
     pub fn target(&self) -> RaftId {
         let bits = u64::from_le_bytes(self.body[..8].try_into().unwrap());
         RaftId::new(NodeId((bits >> 32) as u16), bits as u32)
@@ -50,7 +50,7 @@ impl Message {
     }
 }
 
-/// A request for a vote that no lease and no log stands against: as if the leader had asked for it.
+/// Builds a vote request that passes the lease and log checks, by claiming a leadership transfer and a long log.
 pub fn vote_request(cell: CellId, id: u64, from: RaftId, to: RaftId, term: u64) -> Vec<u8> {
     let mut body = bits(to).to_le_bytes().to_vec();
     body.extend_from_slice(&term.to_le_bytes());

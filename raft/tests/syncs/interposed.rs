@@ -1,7 +1,7 @@
-//! What stands in front of libc in this test's program: the calls that change files. Everything is handed on,
-//! and noted if it succeeds below the directory that is watched.
+//! Interposes the libc functions that change files. Each call is forwarded, and recorded if it succeeds under the
+//! watched directory.
 //!
-//! What never lives here: what is right. All that is unsafe is here.
+//! This module holds the unsafe code, and the parent holds the assertions.
 
 #![expect(unsafe_code, reason = "libc's functions can be replaced in no other way")]
 
@@ -16,15 +16,15 @@ use std::{
 
 use super::{Change, libc_own::Libc};
 
-/// The directory that is watched, and what was changed below it.
+/// The watched directory and the changes recorded under it.
 static WATCHED: Mutex<Option<(PathBuf, Vec<Change>)>> = Mutex::new(None);
 
-/// From now on what is changed below `root` is noted.
+/// Starts recording changes under `root`.
 pub fn watch(root: &Path) {
     *WATCHED.lock().unwrap() = Some((root.to_owned(), Vec::new()));
 }
 
-/// What was changed since this was last asked, in its order.
+/// Returns the changes since the last call, in order.
 pub fn take() -> Vec<Change> {
     WATCHED.lock().unwrap().as_mut().map(|(_, changes)| std::mem::take(changes)).unwrap_or_default()
 }
@@ -38,32 +38,32 @@ fn note(change: Change) {
     }
 }
 
-/// Notes what was done to an open file.
+/// Records a change to an open file.
 fn opened(file: c_int, change: fn(PathBuf) -> Change) {
     note(change(fs::read_link(format!("/proc/self/fd/{file}")).unwrap_or_default()));
 }
 
 /// # Safety
-/// It is a string that ends with a zero.
+/// `name` must point to a NUL-terminated string.
 unsafe fn named(name: *const c_char) -> PathBuf {
-    // SAFETY: whoever calls says so.
+    // SAFETY: guaranteed by the caller.
     PathBuf::from(OsStr::from_bytes(unsafe { CStr::from_ptr(name) }.to_bytes()))
 }
 
-/// Stands in for a function of libc: hands the call on, and notes it if it did what it should.
+/// Defines a replacement for a libc function, which forwards the call and runs `$done` on success.
 macro_rules! interpose {
     (fn $name:ident($($argument:ident: $type:ty),*) -> $result:ty, $done:expr) => {
         #[unsafe(no_mangle)]
         extern "C" fn $name($($argument: $type),*) -> $result {
             static LIBC: Libc = Libc::named(concat!(stringify!($name), "\0"));
-            // SAFETY: this is how libc declares it, and the arguments are the caller's own.
+            // SAFETY: the signature matches libc's, and the arguments are forwarded unchanged.
             let result =
                 unsafe { transmute::<*mut c_void, extern "C" fn($($type),*) -> $result>(LIBC.address())($($argument),*) };
             if result >= 0 {
-                // Whoever looks at what the call came to finds what libc has left there.
+                // Preserve `errno` for the caller.
                 let error = std::io::Error::last_os_error();
                 $done;
-                // SAFETY: the place belongs to this thread.
+                // SAFETY: `errno` is thread-local.
                 unsafe { *libc::__errno_location() = error.raw_os_error().unwrap_or(0) };
             }
             result
