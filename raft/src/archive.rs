@@ -19,7 +19,6 @@ use bytes::Bytes;
 use self::volume_set::VolumeSet;
 use crate::{
     history::{VolumeHash, hash},
-    mistake,
     seam::Disk,
     wal::Group,
 };
@@ -80,13 +79,9 @@ impl Archive {
             return Ok(None);
         }
         let file = file(group, volume);
-        if !mistake!("history.read_back_from_the_cache") {
-            self.disk.uncache(&file);
-        }
+        self.disk.uncache(&file);
         let what = match self.disk.read(&file, 0, u64::MAX).await {
-            Ok(body) if hash(&body) == *expected || mistake!("history.rot_is_believed") => {
-                return Ok(Some(body.into()));
-            }
+            Ok(body) if hash(&body) == *expected => return Ok(Some(body.into())),
             Ok(_) => "its hash does not match".to_owned(),
             Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::InvalidData) => {
                 error.to_string()

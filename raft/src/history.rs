@@ -12,7 +12,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use bytes::Bytes;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::DeserializeOwned};
 
-use crate::{mistake, plain, reached};
+use crate::{plain, reached};
 
 /// The BLAKE3 hash of a closed volume.
 pub type VolumeHash = [u8; 32];
@@ -135,8 +135,7 @@ impl Serialize for History {
 impl<'de> Deserialize<'de> for History {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let (hashes, open) = <(Vec<VolumeHash>, Bytes)>::deserialize(deserializer)?;
-        let open = if mistake!("history.open_volume_lost") { Vec::new() } else { open.into() };
-        Ok(Self { hashes: Arc::new(hashes), open: Arc::new(open), unsaved: BTreeMap::new() })
+        Ok(Self { hashes: Arc::new(hashes), open: Arc::new(open.into()), unsaved: BTreeMap::new() })
     }
 }
 

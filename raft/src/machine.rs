@@ -7,7 +7,7 @@ use std::{collections::BTreeSet, fmt::Debug};
 
 use serde::{Serialize, de::DeserializeOwned};
 
-use crate::{history::History, ids::CellId, mistake};
+use crate::{history::History, ids::CellId};
 
 /// Milliseconds since the Unix epoch, as agreed in the cell's log: never decreases within a cell.
 pub type Stamp = u64;
@@ -118,14 +118,10 @@ impl<M: Machine> Out<M> {
             effects: std::mem::take(&mut self.effects),
             congested: std::mem::take(&mut self.congested),
         };
-        let hidden = mistake!("meta.sent_before_is_hidden").then(|| std::mem::take(&mut inner.messages));
         let result = step(&mut inner);
         self.congested = inner.congested;
         self.messages = inner.messages;
         self.effects = inner.effects;
-        if let Some(hidden) = hidden {
-            self.messages.splice(..0, hidden);
-        }
         result
     }
 

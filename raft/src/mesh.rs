@@ -30,7 +30,7 @@ use frame::{HEADER, Header, Messages};
 
 use crate::{
     ids::NodeId,
-    limit, mistake, reached,
+    limit, reached,
     seam::{Class, Transport},
     seldom,
 };
@@ -200,8 +200,7 @@ impl Mesh {
     /// `wake` is notified when there is something to [`flush`](Self::flush). `boot_nonce` is random for each start of
     /// the node and sets the first request id, so that a late reply from before a restart matches no new request.
     pub fn new(net: Arc<dyn Transport>, wake: Arc<Notify>, max_pending: usize, boot_nonce: u64) -> Self {
-        let first = if mistake!("mesh.same_numbers_in_every_life") { 0 } else { boot_nonce >> 1 };
-        let inner = Inner { next: first, ..Inner::default() };
+        let inner = Inner { next: boot_nonce >> 1, ..Inner::default() };
         Self { net, wake, max_pending, inner: Mutex::new(inner) }
     }
 

@@ -13,7 +13,7 @@ use crate::{
     history::History,
     ids::{CellId, Cells, NodeId},
     machine::{Chunks, Coming, Machine, Out, Stamp},
-    mistake, plain,
+    plain,
 };
 
 /// The cluster's initial configuration, which is the meta cell's first command.
@@ -113,7 +113,7 @@ impl Meta {
     fn apply(&mut self, command: MetaCommand) -> MetaVerdict {
         let verdict = match command {
             MetaCommand::Found(founding) => match &self.founding {
-                Some(current) if *current != founding && !mistake!("meta.founded_twice") => {
+                Some(current) if *current != founding => {
                     return MetaVerdict::Refused(format!("the cluster {} was founded already", current.cluster));
                 }
                 Some(_) => return MetaVerdict::Done(self.changes),
@@ -138,10 +138,10 @@ impl Meta {
             }
             MetaCommand::Put { space, key, value, expect } => {
                 let current = self.record(&space, &key).map_or(0, |r| r.version);
-                if expect.is_some_and(|expected| expected != current) && !mistake!("meta.written_over") {
+                if expect.is_some_and(|expected| expected != current) {
                     return MetaVerdict::Conflict(current);
                 }
-                let version = if current > 0 && mistake!("meta.version_stays") { current } else { current + 1 };
+                let version = current + 1;
                 self.records.insert(name(&space, &key), Record { version, value });
                 MetaVerdict::Done(version)
             }

@@ -19,7 +19,7 @@ use crate::{
     history::History,
     ids::CellId,
     machine::{Chunks, Coming, LOOK_AHEAD, Machine, Out, Stamp},
-    mistake, plain, reached,
+    plain, reached,
 };
 
 /// Number of unacknowledged messages to one cell at which [`Out::congested`] reports it. New fundings are then refused,
@@ -251,7 +251,6 @@ impl<M: Machine> Replica<M> {
     /// Drops the history volumes below `before` from memory, once they are on this node's disk.
     pub(crate) fn saved_history(&mut self, before: u32) {
         if let Some(history) = self.machine.history_mut() {
-            let before = if mistake!("history.closed_meanwhile_forgotten") { history.closed() } else { before };
             history.forget_before(before);
         }
     }
@@ -261,7 +260,7 @@ impl<M: Machine> Replica<M> {
     /// # Panics
     /// Panics if an invariant is violated. The host then halts this replica.
     pub fn apply(&mut self, batch: Batch<M::Command>) -> Applied<M> {
-        self.stamp = if mistake!("apply.time_goes_back") { batch.stamp } else { self.stamp.max(batch.stamp) };
+        self.stamp = self.stamp.max(batch.stamp);
         for ack in batch.acks {
             let id = self.id;
             if let Some(outbox) = self.out.get_mut(&ack.by) {
@@ -289,10 +288,7 @@ impl<M: Machine> Replica<M> {
             let Some(item) = items.next() else { break };
             // Due deadlines fire before the item, even if their tick comes later in the log.
             if self.machine.next_deadline().is_some_and(|due| due <= self.stamp) {
-                match &item {
-                    Item::Command(_) if mistake!("apply.deadline_after_command") => {}
-                    _ => self.machine.fire(self.stamp, &mut out),
-                }
+                self.machine.fire(self.stamp, &mut out);
             }
             let outcome = match item {
                 Item::Command(command) => Outcome::Verdict(self.machine.apply(self.stamp, command, &mut out)),
@@ -314,10 +310,7 @@ impl<M: Machine> Replica<M> {
 
     fn deliver(&mut self, delivery: &Delivery, out: &mut Out<M>) -> Receipt {
         let inbox = self.inn.entry(delivery.from).or_default();
-        let mut before = *inbox;
-        if mistake!("stream.gap_accepted") && delivery.first > before.watermark {
-            before.watermark = delivery.first - 1;
-        }
+        let before = *inbox;
         let refused = Receipt { watermark: before.watermark, hash: before.hash, taken: 0, refused: true };
         let end = delivery.first + delivery.messages.len() as u64;
         if delivery.first == 0 || delivery.first > before.watermark + 1 {
@@ -328,7 +321,7 @@ impl<M: Machine> Replica<M> {
             reached!("stream.duplicate_skipped");
             return Receipt { refused: false, ..refused };
         }
-        let known = if mistake!("stream.overlap_taken_twice") { 0 } else { before.watermark + 1 - delivery.first };
+        let known = before.watermark + 1 - delivery.first;
         reached!("stream.overlap_skipped", known > 0);
         let fresh = &delivery.messages[known as usize..];
         // Decode and hash all messages before applying any, so that a delivery is atomic.
@@ -341,14 +334,7 @@ impl<M: Machine> Replica<M> {
                 Err(_) => return refused,
             }
         }
-        let overlap = mistake!("stream.overlap_taken_twice");
-        if overlap || mistake!("stream.gap_accepted") {
-            hash = delivery.hash;
-        }
-        if hash != delivery.hash && !mistake!("stream.hash_not_checked") {
-            return refused;
-        }
-        if mistake!("stream.long_one_refused") && fresh.iter().any(|body| body.len() > TYPICAL_MESSAGE_BYTES / 2) {
+        if hash != delivery.hash {
             return refused;
         }
         *inbox = Inbox { watermark: end - 1, hash };
@@ -364,7 +350,7 @@ impl<M: Machine> Replica<M> {
 
     fn congested(&self) -> BTreeSet<CellId> {
         let full = |(_, outbox): &(&CellId, &Outbox)| outbox.waiting.len() >= self.congested_at;
-        self.out.iter().filter(full).filter(|_| !mistake!("outbox.has_no_bound")).map(|(to, _)| *to).collect()
+        self.out.iter().filter(full).map(|(to, _)| *to).collect()
     }
 
     /// Returns the next delivery for `to`: up to `max` messages after `after` or the acknowledged watermark, whichever
@@ -413,13 +399,7 @@ impl<M: Machine> Replica<M> {
     }
 
     pub fn freeze(&self) -> FrozenReplica<M> {
-        let mut head = Head { id: self.id, stamp: self.stamp, out: self.out.clone(), inn: self.inn.clone() };
-        if mistake!("snapshot.outbox_dropped") {
-            head.out.clear();
-        }
-        if mistake!("snapshot.watermarks_lost") {
-            head.inn.clear();
-        }
+        let head = Head { id: self.id, stamp: self.stamp, out: self.out.clone(), inn: self.inn.clone() };
         FrozenReplica { head: postcard::to_stdvec(&head).expect("plain data"), machine: self.machine.freeze() }
     }
 

@@ -31,7 +31,7 @@ use tokio::sync::{OwnedRwLockReadGuard, RwLock};
 
 use crate::{
     disk::{self, PIECE},
-    limit, mistake, reached,
+    limit, reached,
     seam::Disk,
     wal::Group,
 };
@@ -132,9 +132,7 @@ impl SnapshotStore {
         let names = disk.list(dir).await.map_err(failed(dir))?;
         // A killed process may have renamed a snapshot without syncing the directory. Calling `create` on any file
         // syncs it.
-        if let Some(any) =
-            names.iter().find(|name| parse(name).is_some() && !mistake!("snapshot.name_taken_for_durable"))
-        {
+        if let Some(any) = names.iter().find(|name| parse(name).is_some()) {
             let file = format!("{dir}/{any}");
             disk.create(&file, 0).await.map_err(failed(&file))?;
         }
@@ -142,7 +140,7 @@ impl SnapshotStore {
         for name in names {
             if let Some((group, id)) = parse(&name) {
                 listing.entry(group).or_default().insert(id, Listed::default());
-            } else if name.ends_with(".tmp") && !mistake!("snapshot.remains_stay") {
+            } else if name.ends_with(".tmp") {
                 let file = format!("{dir}/{name}");
                 disk.remove(&file).await.map_err(failed(&file))?;
             }
@@ -306,7 +304,7 @@ impl SnapshotStore {
             }
             read += piece.len() as u64;
         }
-        if hasher.finalize() != header.hash && !mistake!("snapshot.body_not_verified") {
+        if hasher.finalize() != header.hash {
             return Err(SnapshotError::Damaged { file, what: "the hash of its body does not match".into() });
         }
         Ok((header.meta, body))
@@ -318,7 +316,7 @@ impl SnapshotStore {
     /// Returns any disk error.
     pub async fn prune(&self, group: Group) -> Result<(), SnapshotError> {
         let newest = self.newest(group);
-        self.remove(group, |id| Some(id) != newest || mistake!("snapshot.newest_removed_too")).await
+        self.remove(group, |id| Some(id) != newest).await
     }
 
     /// Removes all of the group's snapshots, when its replica is removed or rebuilt.
@@ -334,7 +332,7 @@ impl SnapshotStore {
         for (id, listed) in all.into_iter().filter(|(id, _)| which(*id)) {
             // Unlist the snapshot first, so that no new read starts.
             self.listing().entry(group).or_default().remove(&id);
-            if listed.holders.try_write().is_err() && !mistake!("snapshot.removed_under_its_reader") {
+            if listed.holders.try_write().is_err() {
                 reached!("snapshot.kept_for_its_reader");
                 drop(listed.holders.write().await);
             }
@@ -450,7 +448,7 @@ impl Writer {
         let Self { store, group, meta, file, body_at, written, hasher, .. } = self;
         let header = Header { group, meta, body_at, body_len: written, hash: hasher.finalize() };
         let disk = &store.disk;
-        if let Err(error) = disk.write(&file, 0, header.encode(), !mistake!("snapshot.not_synced")).await {
+        if let Err(error) = disk.write(&file, 0, header.encode(), true).await {
             // Some file systems report a full disk only on sync. Free the space for the next attempt.
             disk.remove(&file).await.map_err(failed(&file))?;
             return Err(failed(&file)(error));
@@ -458,9 +456,7 @@ impl Writer {
         let id = (header.meta.index, header.meta.term);
         disk.rename(&file, &store.file(group, id)).await.map_err(failed(&file))?;
         store.list(&header);
-        if !mistake!("snapshot.older_ones_stay") {
-            store.prune(group).await?;
-        }
+        store.prune(group).await?;
         Ok(header.meta)
     }
 }
@@ -527,8 +523,7 @@ impl Header {
 }
 
 fn checksum(header: &[u8]) -> u32 {
-    let end = if mistake!("snapshot.ids_not_verified") { FIXED } else { header.len() };
-    crc32c::crc32c_append(crc32c::crc32c(&header[..12]), &header[16..end])
+    crc32c::crc32c_append(crc32c::crc32c(&header[..12]), &header[16..])
 }
 
 fn u32_at(h: &[u8], at: usize) -> Option<usize> {

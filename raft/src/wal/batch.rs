@@ -42,7 +42,6 @@ use std::{collections::BTreeSet, ops::Range};
 use bytes::Bytes;
 
 use super::{Group, Position, frame};
-use crate::mistake;
 
 pub(super) const BLOCK: u64 = 4096;
 pub(super) const HEADER: usize = 80;
@@ -99,9 +98,7 @@ impl Header {
     /// looking torn, later corruption in it would be mistaken for a torn write.
     pub fn fill(&self, batch: &mut [u8]) {
         let ids_at = batch.len() - HEADER - 2 * self.groups as usize;
-        if !mistake!("wal.filler_stays_lost") {
-            batch[HEADER + self.body_len as usize..ids_at].fill(FILLER);
-        }
+        batch[HEADER + self.body_len as usize..ids_at].fill(FILLER);
     }
 
     fn encode(&self, seed: Seed, version: u16) -> [u8; HEADER] {
@@ -349,8 +346,7 @@ fn verify_batch(data: &[u8], at: usize, header: Header, seed: Seed) -> Item {
     let end = data.len();
     let body = at + HEADER..at + HEADER + header.body_len as usize;
     let groups = group_ids(data, end, &header, seed);
-    let body_good = body_checksum(seed, header.place, &data[body.clone()]) == header.body_crc
-        || mistake!("wal.trust_corrupt_batch");
+    let body_good = body_checksum(seed, header.place, &data[body.clone()]) == header.body_crc;
     let footer_good = data[end - HEADER..] == data[at..at + HEADER];
     match groups {
         Some(groups) if body_good && footer_good => Item::Good { header, body, groups },

@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use super::{Group, Record, frame::Checkpoint};
-use crate::mistake;
 
 /// A record without the bodies of its entries.
 #[derive(Clone, Debug)]
@@ -197,9 +196,8 @@ impl Index {
     pub fn pop_unneeded(&mut self, current: u64) -> Option<u64> {
         let (segment, ranges) = self.segments.first_key_value()?;
         let segment = *segment;
-        let mut through_hole = self.segments.range(..=self.hole).filter(|_| !mistake!("wal.hole_left_alone"));
-        let needed = !ranges.is_empty() && !mistake!("wal.unlink_needed_segment")
-            || through_hole.any(|(_, ranges)| !ranges.is_empty());
+        let mut through_hole = self.segments.range(..=self.hole);
+        let needed = !ranges.is_empty() || through_hole.any(|(_, ranges)| !ranges.is_empty());
         if segment >= current || needed || !self.damaged.is_empty() {
             return None;
         }

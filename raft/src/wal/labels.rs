@@ -28,7 +28,7 @@ use super::{
     Group, Position, WalError,
     batch::{BLOCK, Seed},
 };
-use crate::{ids::NodeId, mistake, seam::Disk};
+use crate::{ids::NodeId, seam::Disk};
 
 const VERSION: u16 = 1;
 const SUPERBLOCK_MAGIC: &[u8; 8] = b"STAKESUP";
@@ -45,8 +45,7 @@ pub(super) const SLOTS: usize = 16;
 /// already, falls back to the two slots that older releases create.
 pub(super) async fn preallocate_marks(disk: &dyn Disk, file: &str) -> io::Result<()> {
     const LEAST: u64 = 2 * BLOCK;
-    let all = if mistake!("wal.no_room_kept_for_marks") { LEAST } else { SLOTS as u64 * BLOCK };
-    match disk.create(file, all).await {
+    match disk.create(file, SLOTS as u64 * BLOCK).await {
         Err(error) if error.kind() == io::ErrorKind::StorageFull => disk.create(file, LEAST).await,
         made => made,
     }
@@ -69,8 +68,7 @@ pub(super) fn check_superblock(data: &[u8], file: &str, identity: &[u8; 32], nod
     let intact = |copy: &[u8]| {
         copy.len() >= 48 && &copy[..8] == SUPERBLOCK_MAGIC && crc32c::crc32c(&copy[..44]).to_le_bytes() == copy[44..48]
     };
-    let copies = if mistake!("wal.label_has_one_copy") { 1 } else { 2 };
-    let copy = data.chunks(BLOCK as usize).take(copies).find(|copy| intact(copy));
+    let copy = data.chunks(BLOCK as usize).take(2).find(|copy| intact(copy));
     let copy = copy.ok_or_else(|| WalError::Superblock { file: file.into() })?;
     let version = u16::from_le_bytes([copy[8], copy[9]]);
     if version > VERSION {
@@ -122,9 +120,6 @@ impl Slots {
     /// Writes an [encoded](Mark::encode) mark. If the file cannot grow, overwrites the slot in `relied_on`. If there is
     /// no space for that either, skips the mark, which loses only the proof of durability.
     pub async fn write(&mut self, disk: &dyn Disk, dir: &str, mark: Bytes, sync: bool) -> io::Result<()> {
-        if self.evidence[0] && self.evidence[1] && mistake!("wal.no_mark_after_two_losses") {
-            return Ok(());
-        }
         for slot in [self.free(self.relied_on), self.free(None)] {
             match disk.write(&mark_file(dir), slot as u64 * BLOCK, mark.clone(), sync).await {
                 Err(error) if error.kind() == io::ErrorKind::StorageFull => continue,

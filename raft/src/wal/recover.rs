@@ -34,10 +34,7 @@ use super::{
     replay::{Replay, Tail},
     writer::{Active, Start},
 };
-use crate::{
-    mistake,
-    seam::{Disk, World},
-};
+use crate::seam::{Disk, World};
 
 pub(super) struct Opened {
     pub recovered: Recovered,
@@ -88,12 +85,11 @@ pub(super) async fn open(world: &World, config: &WalConfig) -> Result<Opened, Wa
     } else if !ids.is_empty() {
         return Err(WalError::Superblock { file: super_file });
     }
-    let marks = match names.iter().any(|name| name == "mark") {
-        true if !mistake!("wal.mark_not_read") => {
-            let file = mark_file(dir);
-            Mark::read(&read(disk, &file, SLOTS as u64 * BLOCK).await?, seed)
-        }
-        _ => Default::default(),
+    let marks = if names.iter().any(|name| name == "mark") {
+        let file = mark_file(dir);
+        Mark::read(&read(disk, &file, SLOTS as u64 * BLOCK).await?, seed)
+    } else {
+        Default::default()
     };
 
     let mut replay = Replay::new(dir, marks);
@@ -110,16 +106,15 @@ pub(super) async fn open(world: &World, config: &WalConfig) -> Result<Opened, Wa
         files.push(Segment { id: segment, len, end: scan.end, empty: scan.items.is_empty() });
         replay.segment(segment, scan.items, data);
     }
-    let tail = replay.finish(is_cut_short(&replay, &files) && !mistake!("wal.short_file_not_noticed"));
+    let tail = replay.finish(is_cut_short(&replay, &files));
 
-    if !superblock_intact || mistake!("log.label_written_at_every_start") {
+    if !superblock_intact {
         if founded {
             tracing::warn!(file = super_file, "one of two copies was damaged and is written again");
         }
         // On a full disk, one intact copy suffices until a later start.
-        let can_wait = founded && !mistake!("log.label_written_at_every_start");
         match disk.replace(&super_file, superblock).await {
-            Err(error) if can_wait && error.kind() == io::ErrorKind::StorageFull => {}
+            Err(error) if founded && error.kind() == io::ErrorKind::StorageFull => {}
             replaced => replaced.map_err(failed(&super_file))?,
         }
     }
@@ -175,12 +170,12 @@ async fn prepare_for_writing(
     let last = replay.last_good;
     // The last batch may exist only in the page cache, even after a failed sync. Rewrite and sync it before it is
     // relied on.
-    if let Some(place) = last.filter(|_| !mistake!("wal.last_batch_not_synced_again")) {
+    if let Some(place) = last {
         let bytes = Bytes::from(std::mem::take(&mut replay.last_batch));
         write(disk, &segment_file(dir, place.segment), place.offset - bytes.len() as u64, bytes).await?;
     }
     // Sync the evidence of missing batches too, so that the next recovery reaches the same result.
-    if !tail.cut && !mistake!("wal.verdict_not_synced") {
+    if !tail.cut {
         for (segment, Bad { offset, mut bytes, .. }) in std::mem::take(&mut replay.pending) {
             let len = files.iter().find(|file| file.id == segment).map_or(0, |file| file.len);
             // The scan padded the file with zeros. Writing those would need disk space.
@@ -198,7 +193,7 @@ async fn prepare_for_writing(
     // That the marked segment is missing or blank may be the only evidence of a loss. Never reuse its id: a torn write
     // there would make the segment look complete.
     let marked = newest_mark(&replay).map_or(0, |(_, mark)| mark.durable.segment);
-    let first_free = if mistake!("wal.lost_segment_named_again") { 1 } else { marked + 1 };
+    let first_free = marked + 1;
     let mut next_segment = first_free;
     // Damaged segments are kept. New batches must follow them, not go into an older segment that was zeroed.
     let newest_kept = if tail.cut {
@@ -216,18 +211,16 @@ async fn prepare_for_writing(
                 disk.remove(&name).await.map_err(failed(&name))?;
                 continue;
             }
-        } else if let Some(place) = last.filter(|place| file.id == place.segment) {
+        } else if last.is_some_and(|place| file.id == place.segment) {
             // A file that lost only blank blocks would look truncated once it was filled.
             let was_longer = |mark: &Mark| mark.durable.segment == file.id && mark.open_to > file.len;
             let is_whole = file.end <= file.len && !replay.marks.iter().flatten().any(was_longer);
-            if mistake!("wal.remains_written_over") {
-                active = Some(Active { id: file.id, len: file.len, next: place.offset });
-            } else if tail.clean && is_whole && !replay.index.has_hole(file.id) {
+            if tail.clean && is_whole && !replay.index.has_hole(file.id) {
                 active = Some(Active { id: file.id, len: file.len, next: file.end });
             }
         }
-        let is_spare = file.empty && (beyond || mistake!("wal.emptied_segment_left"));
-        if !is_spare && !mistake!("wal.rotten_segment_left") {
+        let is_spare = file.empty && beyond;
+        if !is_spare {
             // Index even a segment with no intact batch, so that it is unlinked in turn. If it stayed, every recovery
             // would report its unlinked neighbours as lost.
             replay.index.touch(file.id);
@@ -236,7 +229,7 @@ async fn prepare_for_writing(
     }
     let mut slots = Slots { evidence: replay.evidence, relied_on: newest_mark(&replay).map(|(slot, _)| slot) };
     // The previous process may have died between a segment's first batch and its mark.
-    if let Some(durable) = last.filter(|_| tail.cut && !mistake!("wal.segment_found_and_not_marked")) {
+    if let Some(durable) = last.filter(|_| tail.cut) {
         let open_to = active.as_ref().map_or(0, |active| active.len);
         let mark = Mark { durable, number: tail.next - 1, groups: replay.last_groups.clone(), open_to };
         slots.write(disk, dir, mark.encode(seed), true).await.map_err(failed(&mark_file(dir)))?;

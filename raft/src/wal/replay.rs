@@ -16,7 +16,7 @@ use super::{
     index::{Index, Op},
     labels::{Mark, SLOTS},
 };
-use crate::{mistake, reached};
+use crate::reached;
 
 /// The classification of the end of the log.
 pub(super) struct Tail {
@@ -84,8 +84,7 @@ impl<'a> Replay<'a> {
     pub fn segment(&mut self, segment: u64, items: Vec<Item>, data: Vec<u8>) {
         // Every segment starts with checkpoints, except the one with batch 1. The outcome must not depend on whether
         // the batch number is readable, so that it stays the same after earlier segments are unlinked.
-        let had_checkpoints =
-            |bad: &Bad| bad.batch.as_ref().is_none_or(|(number, _)| *number > 1 && !mistake!("wal.beginning_missed"));
+        let had_checkpoints = |bad: &Bad| bad.batch.as_ref().is_none_or(|(number, _)| *number > 1);
         if self.expected.is_none() && self.pending.is_empty() {
             match items.first() {
                 Some(Item::Good { .. }) => self.headless.clear(),
@@ -168,9 +167,7 @@ impl<'a> Replay<'a> {
 
     fn frame(&mut self, place: Position, base: bool, group: Group, frame: Frame) {
         if let Frame::Record(Record::Forget) = frame {
-            if !mistake!("wal.forgotten_group_is_back") {
-                self.groups.remove(&group);
-            }
+            self.groups.remove(&group);
             self.damaged.remove(&group);
             self.renewed.insert(group);
             self.record(place, group, &Record::Forget);
@@ -204,18 +201,10 @@ impl<'a> Replay<'a> {
             }
             None => {
                 let state = self.groups.entry(group).or_default();
-                if !mistake!("wal.vote_lost_with_segment") {
-                    state.vote.clone_from(&checkpoint.vote);
-                }
-                if !mistake!("wal.commit_lost_with_segment") {
-                    state.committed.clone_from(&checkpoint.committed);
-                }
-                if !mistake!("wal.purge_point_lost_with_segment") {
-                    state.purged.clone_from(&checkpoint.purged);
-                }
-                if !mistake!("wal.notes_lost_with_segment") {
-                    state.notes.clone_from(&checkpoint.notes);
-                }
+                state.vote.clone_from(&checkpoint.vote);
+                state.committed.clone_from(&checkpoint.committed);
+                state.purged.clone_from(&checkpoint.purged);
+                state.notes.clone_from(&checkpoint.notes);
                 self.index.adopt(group, checkpoint);
                 if !base {
                     self.damage(group, format!("{}: what was before this checkpoint is missing", self.at(place)));
@@ -258,17 +247,16 @@ impl<'a> Replay<'a> {
         // later recovery also concludes that any group may be affected.
         let proven = if end_gone { marked.max(highest).max(first) + 1 } else { marked.max(highest.saturating_sub(1)) };
         // A misdirected batch is missing from its own position.
-        let blind = mistake!("wal.written_elsewhere_and_not_missed");
-        let elsewhere = self.misdirected.iter().map(|batch| batch.number).filter(|number| *number >= first);
-        let mut corrupt: Vec<u64> = elsewhere.filter(|_| !blind).collect();
+        let mut corrupt: Vec<u64> =
+            self.misdirected.iter().map(|batch| batch.number).filter(|number| *number >= first).collect();
         let mut next = first;
         for (segment, bad) in &self.pending {
             let last = bad.batch.as_ref().map(|(number, _)| *number);
-            let is_corrupt = !bad.torn && !mistake!("wal.rot_taken_for_torn");
+            let is_corrupt = !bad.torn;
             // Without a readable number, assume one batch per block, numbered on from the preceding batches.
             let counted = next + (bad.end - bad.offset) / BLOCK - 1;
             let most = counted.max(self.marked_before(Position { segment: *segment, offset: bad.end }) + 1);
-            if let Some(number) = last.or_else(|| is_corrupt.then_some(if blind { first } else { most })) {
+            if let Some(number) = last.or_else(|| is_corrupt.then_some(most)) {
                 next = next.max(number + 1);
                 corrupt.extend(is_corrupt.then_some(number));
             }
@@ -282,8 +270,7 @@ impl<'a> Replay<'a> {
             let through = corrupt.into_iter().fold(proven.max(first), u64::max);
             self.attribute_missing(if beginning_gone { 1 } else { first }, through, None);
             // A torn write after the missing batches is still discarded, and its number is reused.
-            let next = if mistake!("wal.stopped_write_missed") { through.max(highest) + 1 } else { through + 1 };
-            Tail { next, cut_bytes: 0, cut: false, clean: false }
+            Tail { next: through + 1, cut_bytes: 0, cut: false, clean: false }
         };
         self.check_entries();
         tail
@@ -324,7 +311,7 @@ impl<'a> Replay<'a> {
         self.index.record_hole(self.pending.last().map(|(segment, _)| *segment).or(before).unwrap_or_default());
         let is_evidence = |mark: &Mark| !mark.groups.is_empty() && (first..=last).contains(&mark.number);
         for (evidence, mark) in self.evidence.iter_mut().zip(&self.marks) {
-            *evidence |= mark.as_ref().is_some_and(is_evidence) && !mistake!("wal.telling_mark_written_over");
+            *evidence |= mark.as_ref().is_some_and(is_evidence);
         }
         let marked =
             self.marks.iter().flatten().filter(|mark| is_evidence(mark)).map(|mark| (mark.number, Some(&mark.groups)));
@@ -342,9 +329,7 @@ impl<'a> Replay<'a> {
         // A region that looks torn names a batch's groups only if there is no other candidate for that batch. Among
         // several with the same number, the last one wins.
         if self.pending.iter().all(|(_, bad)| bad.batch.is_some()) {
-            let open = |number: &u64| {
-                sure.iter().all(|(other, _)| other != number) || mistake!("wal.remains_name_the_missing")
-            };
+            let open = |number: &u64| sure.iter().all(|(other, _)| other != number);
             for (number, groups) in self.claims(true, first..=last, reached).filter(|(number, _)| open(number)) {
                 match groups {
                     Some(groups) => owners.insert(number, groups.clone()),
@@ -385,7 +370,7 @@ impl<'a> Replay<'a> {
         self.pending.iter().filter(move |(_, bad)| bad.torn == torn).filter_map(move |(segment, bad)| {
             let (number, groups) = bad.batch.as_ref()?;
             let is_doubtful = self.may_be_reused(*number, *segment, &missing, reached);
-            Some((*number, groups.as_ref().filter(|_| !is_doubtful || mistake!("wal.remains_name_the_missing"))))
+            Some((*number, groups.as_ref().filter(|_| !is_doubtful)))
         })
     }
 
@@ -397,7 +382,7 @@ impl<'a> Replay<'a> {
     fn may_be_reused(&self, number: u64, segment: u64, missing: &RangeInclusive<u64>, reached: Option<u64>) -> bool {
         let may_be_it = |bad: &Bad| bad.batch.as_ref().map_or(!bad.torn, |(other, _)| *other == number);
         let has_rival = self.pending.iter().any(|(later, bad)| *later > segment && may_be_it(bad));
-        let was_left = reached > Some(segment) && !mistake!("wal.remains_speak_for_a_lost_segment");
+        let was_left = reached > Some(segment);
         let in_later_segment = |mark: &Mark| missing.contains(&mark.number) && mark.durable.segment > segment;
         has_rival || was_left || self.marks.iter().flatten().any(in_later_segment)
     }
@@ -405,10 +390,7 @@ impl<'a> Replay<'a> {
     /// Whether the log is empty or has no intact batch and starts with an unidentified region. Any batch may then be
     /// missing, and a stale mark may describe a different one.
     fn numbers_are_guessed(&self) -> bool {
-        let has_no_number = |(segment, bad): &(u64, Bad)| {
-            bad.batch.is_none() && !(*segment == 1 && mistake!("wal.unreadable_beginning_is_nobodys"))
-        };
-        self.expected.is_none() && self.pending.first().is_none_or(has_no_number)
+        self.expected.is_none() && self.pending.first().is_none_or(|(_, bad)| bad.batch.is_none())
     }
 
     fn damage_all(&mut self, reason: String) {
@@ -421,9 +403,6 @@ impl<'a> Replay<'a> {
 
     fn damage(&mut self, group: Group, reason: String) {
         reached!("wal.damage_found");
-        if mistake!("wal.damage_not_noted") {
-            return;
-        }
         self.index.damage(group);
         self.groups.entry(group).or_default();
         self.damaged.entry(group).or_insert(reason);
@@ -464,7 +443,7 @@ fn apply(state: &mut GroupState, record: &Record) {
             state.purged = Some((*through, id.clone()));
         }
         Record::Committed { id } => state.committed = Some(id.clone()),
-        Record::Note { key, value } if value.is_empty() && !mistake!("wal.removed_note_is_back") => {
+        Record::Note { key, value } if value.is_empty() => {
             state.notes.remove(key);
         }
         Record::Note { key, value } => {

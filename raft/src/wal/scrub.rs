@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     disk::{self, PIECE},
-    limit, mistake, reached,
+    limit, reached,
     seam::Disk,
 };
 
@@ -57,7 +57,7 @@ impl Scrubber {
     async fn read(&self, file: &str, end: Position) -> io::Result<()> {
         self.read_batches(file, end).await?;
         // Recovery ignores data after the last batch of a sealed segment, because no batch number is missing.
-        if end.segment >= self.log.blank_from().segment && !mistake!("scrub.only_what_was_written") {
+        if end.segment >= self.log.blank_from().segment {
             self.read_blank(file, end).await?;
         }
         Ok(())

@@ -28,7 +28,7 @@ use super::{
     index::{Index, Op},
     labels::{Mark, Slots, mark_file},
 };
-use crate::{mistake, reached, seam::World, seldom, timer};
+use crate::{reached, seam::World, seldom, timer};
 
 /// Idle time before the mark is written. Long enough that a busy log is not slowed down by marks.
 const MARK_AFTER_IDLE: Duration = Duration::from_millis(10);
@@ -243,7 +243,7 @@ impl Shared {
     pub fn stats(&self) -> WalStats {
         let state = self.state();
         let (segments, spares) = (state.index.segments(), state.spares.len() as u64);
-        let full = (state.full || state.write_blocked) && !mistake!("wal.full_not_told");
+        let full = state.full || state.write_blocked;
         WalStats { segments, spares, full, mending: state.index.retired_count() > 0, ..state.stats.clone() }
     }
 
@@ -359,7 +359,7 @@ impl Writer {
                 marked = false;
             } else if self.shared.closing() {
                 break;
-            } else if marked && self.shared.slow_for().is_some() && !mistake!("wal.slow_until_the_next_batch") {
+            } else if marked && self.shared.slow_for().is_some() {
                 let is_idle = timer::timeout(RETRY_SLOW, self.shared.wake_writer.notified()).await.is_err();
                 if is_idle && !self.shared.clone().timed(self.mark(true)).await {
                     return;
@@ -397,27 +397,18 @@ impl Writer {
             self.shared.fail(&self.world, Some(batch), &io::Error::other(reason), "the log was misused");
             return false;
         }
-        if mistake!("wal.unlinked_before_durable") {
-            self.shared.unlink_unneeded(active.id);
-        }
         let buf = std::mem::take(&mut batch.buf);
         let carries = batch.ops.iter().any(|(_, op)| matches!(op, Op::Carry { .. }));
         let version = if carries { batch::VERSION } else { batch::FIRST_VERSION };
         let data = batch::seal(buf, &batch.groups, self.seed, place, self.number, self.durable, version);
         let bytes = data.len() as u64;
         let file = segment_file(&self.config.dir, active.id);
-        if mistake!("wal.acknowledge_before_sync") {
-            batch.callbacks.drain(..).for_each(|done| done(Ok(())));
-        }
         if seldom!("wal.slow_sync") {
             timer::sleep(INJECTED_DELAY).await;
         }
         let disk = &self.world.disk;
         let write = || disk.write(&file, place.offset, data.clone(), true);
-        let mut written = self.shared.timed(self.shared.retry_while_full(&file, write)).await;
-        if written.is_err() && mistake!("wal.failed_sync_is_tried_again") {
-            written = write().await;
-        }
+        let written = self.shared.timed(self.shared.retry_while_full(&file, write)).await;
         if let Err(error) = written {
             reached!("wal.sync_failed");
             self.shared.fail(&self.world, Some(batch), &error, &format!("writing {file}"));
@@ -429,7 +420,6 @@ impl Writer {
         self.last_groups = std::mem::take(&mut batch.groups);
         // Older segments do not refer to a new one. Without a mark, the loss of its file would go undetected.
         if place.offset == 0
-            && !mistake!("wal.segment_not_marked")
             && let Err(error) = self.shared.clone().timed(self.write_mark(true)).await
         {
             self.mark_failed(Some(batch), &error);
@@ -529,7 +519,7 @@ impl Shared {
             let done = attempt().await;
             let full = done.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::StorageFull);
             let known = std::mem::replace(&mut self.state().write_blocked, full);
-            if !full || self.closing() || mistake!("wal.large_batch_ends_the_node") {
+            if !full || self.closing() {
                 return done;
             }
             self.state().last_full = Some(Instant::now());

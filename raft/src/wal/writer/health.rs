@@ -1,7 +1,7 @@
 //! The writer's interface to the [scrubber](crate::wal::scrub): segment bounds, and retiring a damaged segment.
 
 use super::{PendingBatch, Shared};
-use crate::{mistake, wal::Position};
+use crate::wal::Position;
 
 impl Shared {
     /// Segments that hold records, then the spares, oldest first.
@@ -38,7 +38,7 @@ impl Shared {
         }
         state.index.retire(segment);
         // Force a new segment, whose checkpoints rewrite the votes. An idle log would never start one.
-        if state.refused.is_none() && !mistake!("scrub.segment_stays_until_it_is_full") {
+        if state.refused.is_none() {
             let mut batch = PendingBatch { begins_segment: true, ..PendingBatch::new(0) };
             batch.callbacks.push(Box::new(|_| {}));
             state.queue.push_back(batch);
