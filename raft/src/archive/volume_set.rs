@@ -49,7 +49,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn matches_a_plain_set_and_stores_one_entry_per_run(steps in vec((prop::bool::weighted(0.7), 0..12_u32), 0..60)) {
+        fn is_a_set_with_one_entry_per_run(steps in vec((prop::bool::weighted(0.7), 0..12_u32), 0..60)) {
             let (mut numbers, mut plain) = (VolumeSet::default(), BTreeSet::new());
             numbers.insert(u32::MAX);
             for (comes, number) in steps {

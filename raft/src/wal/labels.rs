@@ -6,7 +6,7 @@
 //!  0 magic "STAKESUP" | 8 version u16 | 10 node u16 | 12 identity 32 | 44 checksum of 0..44
 //! ```
 //!
-//! `mark` records the durable position. It proves that the last batch was durable, which no later batch can do.
+//! `mark` records the durable position. It proves that the last batch was durable, since no later batch does.
 //!
 //! - It is written without a sync after a short idle period. That survives a killed process, and a power failure loses
 //!   only the proof.

@@ -199,7 +199,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 400, ..ProptestConfig::default() })]
 
     #[test]
-    fn random_operations_and_crashes_match_the_model(seed in any::<u64>(), steps in prop::collection::vec(step(), 1..120)) {
+    fn random_runs_match_the_model(seed in any::<u64>(), steps in prop::collection::vec(step(), 1..120)) {
         run(live(seed, &steps));
     }
 }
