@@ -10,10 +10,10 @@
 
 mod answers;
 mod applier;
-mod arrears;
 mod backlog;
 mod body;
 mod codec;
+mod commit_lag;
 mod founding;
 mod heartbeat;
 mod leadership;
@@ -21,8 +21,8 @@ mod leases;
 mod log;
 mod members;
 mod network;
+mod probe;
 mod runtime;
-mod sounding;
 mod state;
 mod transfer;
 mod types;
@@ -164,7 +164,7 @@ pub(crate) struct Engine {
     led_last: Mutex<(RaftId, Instant)>,
     /// Of all who have sent an append, the one with the highest term.
     newest_leader: watch::Sender<Lead>,
-    arrears: Mutex<arrears::Arrears>,
+    arrears: Mutex<commit_lag::Arrears>,
     /// It leads, and says nothing, so that another is elected: see [`heartbeat`].
     silent: AtomicBool,
     /// At its last heartbeat it led, and its lease was over.

@@ -10,25 +10,20 @@
 //!
 //! What must never live here: openraft's names, sockets, betting.
 
-mod clocks;
+mod batcher;
 mod compact;
 mod config;
 mod effects;
 mod error;
 pub mod formats;
 mod group;
-mod incarnation;
+mod health;
 mod lead;
 mod leaders;
-mod pulse;
-mod reach;
-mod rejoin;
-mod report;
+mod membership;
 mod requests;
-mod round_trips;
 mod scrub;
 mod status;
-mod turn;
 mod volumes;
 
 use std::{
@@ -54,13 +49,15 @@ use tokio::{
 };
 
 pub use crate::{consensus::Role, mesh::MeshStatus};
+pub(crate) use batcher::{Alarm, Turn};
 pub use config::HostConfig;
 pub use effects::{Effects, Subscription};
 pub use error::{EffectsError, HostError, ProposeError, ReadError, RequestError};
 pub use group::{Group, Leadership, Proposal};
+use health::{clocks, cpu_lag, reach, round_trips};
+use membership::{incarnation, rejoin};
 pub use requests::Replier;
 pub use status::{CellStatus, Halted, HostStatus, LogStatus};
-pub(crate) use turn::{Alarm, Turn};
 
 use crate::{
     archive::Archive,
@@ -69,8 +66,8 @@ use crate::{
     machine::Machine,
     mesh::{Incoming, Kind, Mesh},
     mistake,
+    outbox::{self, Cells, Pump},
     placement::Placement,
-    pump::{self, Cells, Pump},
     replica::Replica,
     seam::{Class, Inbound, World},
     snapshots::SnapshotStore,
@@ -243,9 +240,9 @@ impl<M: Machine> Host<M> {
         host.spawn(compact::compact(Arc::downgrade(&host)));
         host.spawn(volumes::fetch_missing(Arc::downgrade(&host)));
         host.spawn(volumes::read_back(Arc::downgrade(&host)));
-        host.spawn(pump::watch(Arc::downgrade(&host.pump), host.config.election.1));
+        host.spawn(outbox::watch(Arc::downgrade(&host.pump), host.config.election.1));
         host.spawn(clocks::watch(Arc::downgrade(&host)));
-        host.spawn(pulse::watch(Arc::downgrade(&host)));
+        host.spawn(cpu_lag::watch(Arc::downgrade(&host)));
         lead::spawn(&host, beginnings);
         host.spawn(scrub::scrub(Arc::downgrade(&host)));
         let inbound = Arc::new(Inlet { host: host.clone() });

@@ -33,7 +33,7 @@ use super::{
     body::Body,
     codec,
     log::GroupLog,
-    sounding::Sounding,
+    probe::Sounding,
     transfer,
     types::{RaftVote, Snapshot, Types},
 };

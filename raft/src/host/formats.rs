@@ -97,7 +97,7 @@ impl Formats {
 
 #[cfg(test)]
 mod tests {
-    use super::{super::clocks::STALE, *};
+    use super::{super::health::clocks::STALE, *};
 
     async fn pass(formats: &Formats, steps: u32, say: &[(u16, u16)]) {
         for _ in 0..steps {

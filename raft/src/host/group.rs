@@ -24,11 +24,11 @@ use tokio::{
 };
 
 use super::{
+    batcher::{Alarm, Turn},
     config::HostConfig,
     effects::{Effects, Subscription, Told},
     error::ProposeError,
     status::Halted,
-    turn::{Alarm, Turn},
 };
 use crate::{
     consensus::{At, BATCH, Driven, Engine, Rejected, Shared, Watched, Watcher},

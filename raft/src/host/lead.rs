@@ -13,7 +13,11 @@ use std::{
 use futures::future::join_all;
 use tokio::time::Instant;
 
-use super::{Group, Host, clocks, incarnation::Standing, rejoin};
+use super::{
+    Group, Host,
+    health::clocks,
+    membership::{incarnation::Standing, rejoin},
+};
 use crate::{
     consensus::Engine,
     ids::{CellId, NodeId, RaftId},

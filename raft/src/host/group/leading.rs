@@ -8,7 +8,7 @@ use tokio::{sync::watch, time::Duration};
 use super::{Group, Queue};
 use crate::{
     consensus::{At, Lead},
-    host::{error::ProposeError, status::Halted, turn::Alarm},
+    host::{batcher::Alarm, error::ProposeError, status::Halted},
     ids::{CellId, RaftId},
     machine::Machine,
     mistake, reached,

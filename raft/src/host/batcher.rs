@@ -20,9 +20,9 @@ use tokio::{
 };
 
 use super::{
-    clocks::{Clocks, stale_after},
     config::HostConfig,
     formats::Formats,
+    health::clocks::{Clocks, stale_after},
 };
 use crate::{
     ids::CellId,
@@ -259,7 +259,7 @@ impl Turn {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use super::{super::clocks::STALE, *};
+    use super::{super::health::clocks::STALE, *};
 
     #[test]
     fn nobody_waits_where_rounds_are_quick_or_clients_few() {

@@ -12,8 +12,7 @@ use std::{
 
 use tokio::time::Instant;
 
-use super::Host;
-use crate::{machine::Machine, timer};
+use crate::{host::Host, machine::Machine, timer};
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// A look is a few short sleeps in a row.
@@ -45,7 +44,7 @@ impl Looks {
 }
 
 /// Looks for as long as the host lives.
-pub(super) async fn watch<M: Machine>(host: Weak<Host<M>>) {
+pub(in crate::host) async fn watch<M: Machine>(host: Weak<Host<M>>) {
     let mut looks = Looks::default();
     loop {
         timer::sleep(LOOK_EVERY).await;

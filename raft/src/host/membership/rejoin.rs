@@ -19,8 +19,9 @@ use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Duration, Instant};
 
-use super::{Group, Host, incarnation::second};
+use super::incarnation::second;
 use crate::{
+    host::{Group, Host},
     ids::{CellId, NodeId, RaftId},
     machine::Machine,
     mesh::{Incoming, Kind},
@@ -78,7 +79,7 @@ impl Reply {
 
 /// What a host knows of replicas that are being rebuilt, here and elsewhere.
 #[derive(Debug, Default)]
-pub(super) struct Rejoins(Mutex<Inner>);
+pub(in crate::host) struct Rejoins(Mutex<Inner>);
 
 #[derive(Debug, Default)]
 struct Inner {
@@ -205,7 +206,7 @@ impl<M: Machine> Host<M> {
     }
 
     /// Another node's replica asks to be taken in.
-    pub(super) fn take_join(&self, incoming: &Incoming) {
+    pub(in crate::host) fn take_join(&self, incoming: &Incoming) {
         let cell = CellId(incoming.group);
         let join = plain::read::<Join>(&incoming.body).ok().filter(|join| join.id.node() == incoming.from);
         let reply = join.map(|join| self.consider(cell, join));
@@ -280,7 +281,7 @@ async fn replace<M: Machine>(place: Place, group: Arc<Group<M>>, old: RaftId, ne
 }
 
 /// Asks until this replica is a voter again.
-pub(super) async fn ask<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
+pub(in crate::host) async fn ask<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
     let (cell, me) = (group.id(), group.raft_id);
     let Some(engine) = group.engine() else { return };
     let mut led = Instant::now();
@@ -326,7 +327,7 @@ pub(super) async fn ask<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
 
 /// Asks in the name of replicas that vote, as far as they know, and hear of no leader. Where the others know a later
 /// incarnation, an old disk has come back: this question is all of such a replica's that they answer.
-pub(super) async fn ask_when_deserted<M: Machine>(host: Weak<Host<M>>) {
+pub(in crate::host) async fn ask_when_deserted<M: Machine>(host: Weak<Host<M>>) {
     let mut told: BTreeSet<CellId> = BTreeSet::new();
     loop {
         timer::sleep(NO_LEADER_AFTER).await;
@@ -413,7 +414,7 @@ mod tests {
 
     #[test]
     fn who_asks_to_be_taken_in_speaks_as_ever() {
-        check("rejoin.txt", include_str!("../../tests/golden/rejoin.txt"), |lines| {
+        check("rejoin.txt", include_str!("../../../tests/golden/rejoin.txt"), |lines| {
             lines.value("join", &Join { id: RaftId::new(NodeId(2), 1_700_000_000), lost: true });
             variants!(lines, Reply {
                 "voter": Reply::Voter => Reply::Voter,

@@ -16,8 +16,7 @@ use std::{
 
 use tokio::time::Instant;
 
-use super::Host;
-use crate::{ids::NodeId, machine::Machine, mistake};
+use crate::{host::Host, ids::NodeId, machine::Machine, mistake};
 
 /// For so long a peer has to reach more: not all notice at the same moment that a node has gone, or come.
 const SURE: Duration = Duration::from_secs(2);
@@ -34,7 +33,7 @@ struct Said {
 
 /// What peers have said. One whose program says nothing of it counts as reaching what this node does.
 #[derive(Debug)]
-pub(super) struct Reach {
+pub(in crate::host) struct Reach {
     said: Mutex<BTreeMap<NodeId, Said>>,
     /// For how long that counts.
     stale: Duration,
@@ -74,7 +73,7 @@ impl Reach {
 
 impl<M: Machine> Host<M> {
     /// The other nodes of the cluster.
-    pub(super) fn peers(&self) -> impl Iterator<Item = NodeId> {
+    pub(in crate::host) fn peers(&self) -> impl Iterator<Item = NodeId> {
         self.config.members.iter().map(|member| member.node).filter(|peer| *peer != self.world.node)
     }
 
@@ -92,7 +91,7 @@ impl<M: Machine> Host<M> {
     }
 
     /// Whom this node does not reach, if another reaches more: then it is not only that some are down.
-    pub(super) fn unreached(&self) -> Vec<NodeId> {
+    pub(in crate::host) fn unreached(&self) -> Vec<NodeId> {
         let own = self.reaches();
         let is_short = self.peers().any(|peer| self.reach.is_more(peer, own));
         self.peers().filter(|peer| is_short && !self.is_in_reach(*peer)).collect()

@@ -25,7 +25,7 @@ const RELAPSE: u32 = 600;
 const PROBATION: u32 = 10;
 
 #[derive(Debug, Default)]
-pub(super) struct RoundTrips(Mutex<BTreeMap<NodeId, Peer>>);
+pub(in crate::host) struct RoundTrips(Mutex<BTreeMap<NodeId, Peer>>);
 
 #[derive(Debug, Default)]
 struct Peer {

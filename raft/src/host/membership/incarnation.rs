@@ -19,8 +19,8 @@ use std::{collections::BTreeMap, io, time::Duration};
 use bytes::Bytes;
 use tokio::sync::oneshot;
 
-use super::{SNAPSHOT_DIR, error::HostError};
 use crate::{
+    host::{SNAPSHOT_DIR, error::HostError},
     ids::CellId,
     mistake,
     placement::Placement,
@@ -38,7 +38,7 @@ const CLEARED: &str = "cleared";
 
 /// How a replica comes up.
 #[derive(Debug, Default)]
-pub(super) struct Standing {
+pub(in crate::host) struct Standing {
     pub incarnation: u32,
     /// What the log holds of it.
     pub state: GroupState,
@@ -54,7 +54,7 @@ impl Standing {
 }
 
 /// The clock as an incarnation.
-pub(super) fn second(clock: &dyn Clock) -> u32 {
+pub(in crate::host) fn second(clock: &dyn Clock) -> u32 {
     u32::try_from(clock.now_ms() / 1_000).unwrap_or(u32::MAX)
 }
 
@@ -73,7 +73,7 @@ async fn later_than(known: u32, clock: &dyn Clock) -> u32 {
 /// # Errors
 /// When the disk cannot be read or written, a snapshot is of a newer program, the whole log or all snapshots are
 /// missing, or a cell's only replica is damaged.
-pub(super) async fn settle(
+pub(in crate::host) async fn settle(
     world: &World,
     wal: &Wal,
     snapshots: &SnapshotStore,
@@ -179,7 +179,7 @@ fn refuse_half_a_directory(recovered: &Recovered, snapshots: &SnapshotStore, cle
 
 /// The same, before a log is founded where there is none. A place to mount a volume at is often full or not ours to write
 /// in, and who is told that mends the wrong thing. What cannot be listed is left to those who open it.
-pub(super) async fn refuse_a_missing_log(disk: &dyn Disk, log_dir: &str) -> Result<(), HostError> {
+pub(in crate::host) async fn refuse_a_missing_log(disk: &dyn Disk, log_dir: &str) -> Result<(), HostError> {
     if disk.list(log_dir).await.is_ok_and(|names| names.is_empty())
         && SnapshotStore::any_in(disk, SNAPSHOT_DIR).await.is_ok_and(|any| any)
         && !mistake!("start.without_the_log")

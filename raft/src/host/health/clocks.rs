@@ -33,8 +33,9 @@ use std::{
 use futures::future::join_all;
 use tokio::time::Instant;
 
-use super::{Host, HostConfig, lead, report::Report};
+use super::report::Report;
 use crate::{
+    host::{Host, HostConfig, lead},
     ids::{CellId, NodeId},
     machine::Machine,
     mesh::{Incoming, Kind},
@@ -45,7 +46,7 @@ use crate::{
 };
 
 /// Milliseconds that a leader's clock may be ahead of its peers' median.
-pub(super) const TOLERATED: i64 = 500;
+pub(in crate::host) const TOLERATED: i64 = 500;
 /// Milliseconds that it may be behind. Others hand it nothing at [`TOLERATED`] already: what it gives up does not
 /// come back at once.
 const SLOW: i64 = 2 * TOLERATED;
@@ -57,7 +58,7 @@ const PATIENCE: Duration = Duration::from_millis(400);
 /// A node that only wants to be heard before it hands over waits at most so long, or a heartbeat if that is longer.
 const IN_A_HURRY: Duration = Duration::from_secs(2);
 /// What a peer has said counts at least so long: see [`stale_after`].
-pub(super) const STALE: Duration = Duration::from_secs(3);
+pub(in crate::host) const STALE: Duration = Duration::from_secs(3);
 /// Where only one peer is left, it counts for so long, to tell which of the two clocks is wrong: one that nobody sets
 /// strays by less than is tolerated meanwhile.
 const REMEMBERED: Duration = Duration::from_secs(3_600);
@@ -221,7 +222,7 @@ const DECLINES: u8 = 1;
 const IS_BEHIND: [u8; 2] = [DECLINES, 0];
 
 /// Answers a peer that asks the time, and says what this node knows.
-pub(super) fn tell<M: Machine>(host: &Host<M>, incoming: &Incoming) {
+pub(in crate::host) fn tell<M: Machine>(host: &Host<M>, incoming: &Incoming) {
     let report = Report {
         now_ms: host.world.clock.now_ms(),
         format: host.turn.formats.own(),
@@ -233,12 +234,12 @@ pub(super) fn tell<M: Machine>(host: &Host<M>, incoming: &Incoming) {
 }
 
 /// Whether the peer that asks the time is to be handed nothing.
-pub(super) fn declines(question: &Incoming) -> bool {
+pub(in crate::host) fn declines(question: &Incoming) -> bool {
     question.body[..] == [DECLINES]
 }
 
 /// Compares clocks, and what nodes know, for as long as the host lives.
-pub(super) async fn watch<M: Machine>(host: Weak<Host<M>>) {
+pub(in crate::host) async fn watch<M: Machine>(host: Weak<Host<M>>) {
     let (mut was_ahead, mut was_behind, mut stood_still) = (false, false, false);
     loop {
         let Some(host) = host.upgrade() else { return };
@@ -294,7 +295,7 @@ pub(super) async fn watch<M: Machine>(host: Weak<Host<M>>) {
 }
 
 /// When this returns, all peers that can be reached know whether this node is to be handed anything.
-pub(super) async fn tell_all<M: Machine>(host: &Host<M>) {
+pub(in crate::host) async fn tell_all<M: Machine>(host: &Host<M>) {
     ask_all(host, patience(&host.config).min(IN_A_HURRY).max(host.config.heartbeat)).await;
 }
 
@@ -311,7 +312,7 @@ fn patience(config: &HostConfig) -> Duration {
 
 /// What a peer said longer ago than this counts no more, as long as another has said something since; but see
 /// [`REMEMBERED`]. It is asked again only when the slowest has been waited for.
-pub(super) fn stale_after(config: &HostConfig) -> Duration {
+pub(in crate::host) fn stale_after(config: &HostConfig) -> Duration {
     if mistake!("reach.stale_before_asked_again") { STALE } else { STALE.max(patience(config) + 2 * ASK_EVERY) }
 }
 
@@ -356,7 +357,8 @@ async fn ask<M: Machine>(host: &Host<M>, peer: NodeId, patience: Duration) {
 
 #[cfg(test)]
 mod tests {
-    use super::{super::turn::tests::Still, *};
+    use super::*;
+    use crate::host::batcher::tests::Still;
 
     #[tokio::test(start_paused = true)]
     async fn only_what_is_certain_counts() {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::{Buf, BufMut};
 
-use super::formats;
+use crate::host::formats;
 
 /// None where the node's program is too old to say it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
