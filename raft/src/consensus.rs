@@ -1,12 +1,15 @@
-//! Consensus: the one module that names openraft. What leaves it are plain types.
+//! The openraft integration. No other module names openraft's types.
 //!
-//! An [`Engine`] is one group on this node. It takes encoded batches, gives them to the replica
-//! when they are committed, and answers peers. How openraft must be set, and why, is in
-//! [`Engine::start`]; what it stores is in [`log`] and [`applier`], how it speaks in [`network`], and when in
-//! [`heartbeat`]; who has answered it in [`answers`]; how long its peers may be silent in [`leases`]; how it begins in
-//! [`founding`]; whether it keeps up in [`arrears`]; what a follower lacks in [`sounding`], and how that is sent in
-//! [`backlog`]; who leads in [`leadership`]. What must never live here: when to propose, who waits for what, and
-//! anything of betting.
+//! An [`Engine`] is one Raft group on this node. It proposes encoded batches, applies committed ones to the replica and
+//! handles peers' RPCs. [`config`] explains the openraft settings.
+//!
+//! - Storage: [`log`], [`applier`], [`state`], [`body`].
+//! - Replication: [`network`], [`probe`], [`backlog`], [`transfer`], [`commit_lag`].
+//! - Leadership: [`leadership`], [`heartbeat`], [`answers`], [`leases`].
+//! - Membership: [`founding`], [`members`].
+//! - Adapters: [`types`], [`codec`], [`runtime`].
+//!
+//! Batching policy, waiting clients and betting rules do not belong here.
 
 mod answers;
 mod applier;
@@ -52,7 +55,7 @@ use serde::Serialize;
 use tokio::{sync::watch, time::Instant};
 
 pub(crate) use answers::Answers;
-pub(crate) use applier::Driven;
+pub(crate) use applier::DynReplica;
 pub(crate) use codec::BATCH;
 pub(crate) use leadership::Lead;
 pub(crate) use leases::Leases;
@@ -60,7 +63,7 @@ pub(crate) use log::GroupLog;
 pub(crate) use members::Members;
 pub(crate) use network::Links;
 pub(crate) use runtime::with_entropy;
-pub(crate) use state::{At, Shared, Watched, Watcher, message_of};
+pub(crate) use state::{LogPosition, Shared, Watched, Watcher, panic_message};
 use types::{Outcome, Payload, Types};
 
 use crate::{
@@ -73,24 +76,25 @@ use crate::{
     timer,
 };
 
-/// Appends that may wait for this replica's disk. A leader has far fewer under way, but begins again when they take
-/// too long: on a disk without any room they would be more and more.
-const APPENDS_WAITING: usize = 4 * backlog::WINDOW;
+/// Maximum number of appends waiting for this replica's disk. A leader's window is far smaller, but it resends after a
+/// timeout, so on a full disk they would accumulate without bound.
+const MAX_PENDING_APPENDS: usize = 4 * backlog::WINDOW;
 
-/// What a group is started with.
+/// Parameters of [`Engine::start`].
 pub(crate) struct Start {
     pub cell: CellId,
     pub id: RaftId,
     pub timing: Timing,
     pub leases: Arc<Leases>,
     pub links: Links,
-    /// Or why it cannot be read.
+    /// The recovered log, or why it is unreadable.
     pub log: Result<GroupLog, String>,
-    /// The first voters, if this is one of them and has no entry yet. Then it waits for [`Engine::found`].
+    /// The initial voters, if this replica is one of them and its log is empty. It then does not campaign before
+    /// [`Engine::found`].
     pub founders: Option<BTreeSet<RaftId>>,
     pub snapshots: SnapshotStore,
     pub archive: Archive,
-    pub replica: Arc<dyn Driven>,
+    pub replica: Arc<dyn DynReplica>,
     pub entropy: Arc<dyn Entropy>,
 }
 
@@ -102,16 +106,16 @@ pub(crate) struct Timing {
     pub keep_log: u64,
 }
 
-/// Why a proposal did not become an entry, or is not known to have.
+/// Why a proposal failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Rejected {
-    /// Not in the log.
+    /// It was never appended.
     NotLeader(Option<RaftId>),
-    /// It was in the log, and another leader may have cut it off.
+    /// It was appended, but another leader may have truncated it.
     Discarded,
 }
 
-/// What a replica is in its group now.
+/// A replica's current Raft role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Role {
@@ -122,9 +126,9 @@ pub enum Role {
     Stopped,
 }
 
-/// One look at a group.
+/// A point-in-time copy of a group's Raft metrics.
 #[derive(Clone, Debug)]
-pub(crate) struct Facts {
+pub(crate) struct RaftStatus {
     pub role: Role,
     pub leader: Option<RaftId>,
     pub term: u64,
@@ -137,10 +141,9 @@ pub(crate) struct Facts {
     pub matched: BTreeMap<RaftId, u64>,
 }
 
-impl Facts {
-    /// On the leader: whether one of these replicas lacks entries up to this index. A snapshot may be on its way to it:
-    /// if they were purged now, the next ones it needs would be gone when that has arrived, and under steady load it
-    /// would never catch up.
+impl RaftStatus {
+    /// Whether this replica leads and any of `replicas` lacks entries up to `upto`. That follower may be receiving a
+    /// snapshot. A purge would remove the entries that it needs next, and under steady load it would never catch up.
     fn is_missed_by(&self, upto: u64, replicas: &BTreeSet<RaftId>) -> bool {
         let behind = |id: &RaftId| self.matched.get(id).is_some_and(|at| *at < upto);
         self.role == Role::Leader && replicas.iter().any(behind)
@@ -153,21 +156,21 @@ pub(crate) struct Engine {
     raft: Raft<Types, applier::Applier>,
     answers: Arc<Answers>,
     receiving: Arc<transfer::Receiving>,
-    /// Each append that waits for its answer has one.
+    /// Counts pending appends: each holds a clone.
     appending: Arc<()>,
     election: Duration,
     leases: Arc<Leases>,
     keep_log: u64,
-    /// The snapshot up to which the log was to be purged last.
+    /// Index of the snapshot up to which a purge was last requested.
     purging: AtomicU64,
-    /// Who led last as far as was seen here, and until when. This replica, when it has just begun.
-    led_last: Mutex<(RaftId, Instant)>,
-    /// Of all who have sent an append, the one with the highest term.
+    /// The last active leader and when it was last seen. Initially this replica and its start time.
+    last_leader: Mutex<(RaftId, Instant)>,
+    /// The sender of the append with the highest term so far.
     newest_leader: watch::Sender<Lead>,
-    arrears: Mutex<commit_lag::Arrears>,
-    /// It leads, and says nothing, so that another is elected: see [`heartbeat`].
+    commit_lag: Mutex<commit_lag::CommitLag>,
+    /// Whether this leader has suspended its heartbeats so that another can be elected. See [`heartbeat`].
     silent: AtomicBool,
-    /// At its last heartbeat it led, and its lease was over.
+    /// Whether, at the last heartbeat, this replica led with an expired lease.
     lapsed: AtomicBool,
 }
 
@@ -177,15 +180,15 @@ impl fmt::Debug for Engine {
     }
 }
 
-/// An answer under way, to be polled until it is sent.
+/// A future that completes an RPC and sends the reply.
 pub(crate) type Answer = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 impl Engine {
-    /// Starts or restarts a group from what the log and the snapshot store hold of it.
+    /// Starts or restarts a group from its recovered log and snapshot.
     ///
     /// # Errors
-    /// A sentence: the log or the snapshot is unreadable, or an entry halts the replica.
-    // An `async fn` would be compiled where it is awaited, and all of openraft with it, in each program anew.
+    /// Fails if the log or the snapshot is unreadable, or an entry halts the replica.
+    // Boxed: an `async fn` would be compiled, with all of openraft, in every crate that awaits it.
     pub fn start(start: Start) -> BoxFuture<'static, Result<Self, String>> {
         let Start { cell, id, timing, leases, links, log, founders, snapshots, archive, replica, entropy } = start;
         Box::pin(async move {
@@ -208,38 +211,37 @@ impl Engine {
                 leases,
                 keep_log: timing.keep_log,
                 purging: AtomicU64::new(0),
-                led_last: Mutex::new((id, Instant::now())),
+                last_leader: Mutex::new((id, Instant::now())),
                 newest_leader: watch::Sender::default(),
-                arrears: Mutex::default(),
+                commit_lag: Mutex::default(),
                 silent: AtomicBool::new(false),
                 lapsed: AtomicBool::new(false),
             })
         })
     }
 
-    /// Proposes an encoded batch. `rejected` is called if, and only if, it does not become an
-    /// entry of this leader, or stops being one; else the batch is applied some time.
+    /// Proposes an encoded batch. `rejected` is called if and only if this leader does not append the entry or later
+    /// discards it. Otherwise the batch is eventually applied.
     pub async fn propose(&self, body: Bytes, rejected: impl FnOnce(Rejected) + Send + 'static) {
         let outcome = Outcome(Box::new(move |result: Result<_, ClientWriteError<Types>>| match result {
             Ok(_) => {}
             Err(ClientWriteError::ForwardToLeader(to)) => rejected(Rejected::NotLeader(to.leader_id)),
             Err(_) => rejected(Rejected::Discarded),
         }));
-        // A group that has stopped drops the outcome; whoever waits learns it from the watcher.
+        // A stopped group drops the callback. The host fails its waiters when it sees the stop.
         let _ = self.raft.client_write_ff(Payload(body), Some(outcome)).await;
     }
 
-    /// Confirms with a quorum that this node leads, and waits until everything that was committed
-    /// before is applied.
+    /// Confirms leadership with a quorum, and waits until all previously committed entries are applied.
     ///
     /// # Errors
-    /// The leader, if another leads; or None when no quorum answered.
+    /// `Some(leader)` if this replica does not lead, or `None` if no quorum replied.
     pub async fn read_index(&self) -> Result<(), Option<Option<RaftId>>> {
         let refuses = if self.is_silent() {
-            // To ask a quorum is to send it a heartbeat.
+            // A ReadIndex round would send heartbeats.
             !mistake!("read.breaks_the_silence")
         } else {
-            // Heartbeats show when there is one again: no reader need wait to find out.
+            // Fail fast: heartbeats detect when the quorum returns.
             self.has_lost_quorum() && !mistake!("read.waits_for_a_quorum_that_is_gone")
         };
         if refuses {
@@ -264,79 +266,76 @@ impl Engine {
         timer::timeout(limit, confirm).await.unwrap_or(Err(None))
     }
 
-    /// Hands leadership to a voter. One way: this node stops accepting proposals at once.
+    /// Transfers leadership to a voter. This cannot be cancelled, and openraft stops accepting proposals at once.
     pub async fn hand_over(&self, to: RaftId) {
-        // A group that has stopped leads nothing.
+        // Fails only if the group has stopped.
         let _ = self.raft.trigger().transfer_leader(to).await;
     }
 
-    /// With each snapshot, lets the log forget what is so far behind it that whoever lacks it is sent the snapshot;
-    /// until the group stops. What a follower lacks who answers is left, until [`compact`](Self::compact) is urgent.
+    /// After each snapshot, purges the entries more than `keep_log` behind it. Runs until the group stops. Entries that
+    /// a responsive follower lacks are kept until [`compact`](Self::compact) is urgent.
     ///
-    /// openraft has a policy for that, which does not go together with [`compact`](Self::compact): it would lower
-    /// the mark of a purge that was asked for and put off, and asserts that nobody does.
+    /// openraft's own purge policy conflicts with [`compact`](Self::compact): it would lower the index of a requested
+    /// but deferred purge, which fails an assertion in openraft.
     pub async fn purge_behind_snapshots(&self) {
         let mut snapshots = self.raft.watch_snapshot_progress();
         while snapshots.changed().await.is_ok() {
             let upto = snapshots.get().map_or(0, |id| id.index.saturating_sub(self.keep_log));
-            let missed = self.facts().is_missed_by(upto, &self.heard(self.election * 2));
+            let missed = self.raft_status().is_missed_by(upto, &self.heard(self.election * 2));
             if upto > 0 && !missed && self.raft.trigger().purge_log(upto).await.is_err() {
                 return;
             }
         }
     }
 
-    /// Lets the log forget what this group keeps in it: a snapshot of what is applied, and when
-    /// that is there, no entry behind it. Followers that answer and lag are waited for, unless it is `urgent`; the
-    /// others get the snapshot.
+    /// Takes one compaction step: purges the log up to the snapshot, or else takes a new snapshot. Unless `urgent`, it
+    /// does nothing while a responsive follower needs those entries. Unresponsive followers get the snapshot later.
     pub async fn compact(&self, urgent: bool) {
-        let facts = self.facts();
-        if !urgent && facts.is_missed_by(facts.snapshot, &self.heard(self.election * 2)) {
+        let status = self.raft_status();
+        if !urgent && status.is_missed_by(status.snapshot, &self.heard(self.election * 2)) {
             return;
         }
-        let asked = self.purging.swap(facts.snapshot, Ordering::Relaxed);
-        // A purge that openraft put off while this replica led is not done when it follows, and not scheduled
-        // again either. Then only a newer snapshot helps; since then there is an entry of another leader.
-        let in_vain = asked == facts.snapshot && !mistake!("log.purge_asked_for_ever");
-        // A group that has stopped forgets nothing.
-        if facts.snapshot > facts.purged && !in_vain {
-            let _ = self.raft.trigger().purge_log(facts.snapshot).await;
+        let asked = self.purging.swap(status.snapshot, Ordering::Relaxed);
+        // openraft neither runs nor reschedules a purge that it deferred as leader once the replica is a follower. Only
+        // a newer snapshot helps, and the new leader's first entry makes one possible.
+        let purge_stuck = asked == status.snapshot && !mistake!("log.purge_asked_for_ever");
+        // The trigger fails only if the group has stopped.
+        if status.snapshot > status.purged && !purge_stuck {
+            let _ = self.raft.trigger().purge_log(status.snapshot).await;
         } else {
             self.make_snapshot().await;
         }
     }
 
-    /// Has a snapshot written, even if nothing was applied since the last one; unless one is being written.
+    /// Triggers a snapshot, even if nothing was applied since the last one. Does nothing if one is being written.
     pub async fn make_snapshot(&self) {
-        // A group that has stopped writes none.
+        // Fails only if the group has stopped.
         let _ = self.raft.trigger().snapshot().await;
     }
 
-    /// Lets go of a snapshot that a leader has begun to send, and will not go on with. `stall` is how long a transfer
-    /// may stand still.
+    /// Frees a partly received snapshot that its sender has abandoned. `stall` is the transfer's stall timeout.
     pub fn forget_abandoned_snapshot(&self, stall: Duration) {
         self.receiving.forget_abandoned(stall);
     }
 
-    /// Whether [`compact`](Self::compact) can do anything. Not where all that is committed is in the snapshot, and
-    /// what is left waits for a quorum or for a purge that openraft has put off; and not once the group has
-    /// stopped.
+    /// Whether [`compact`](Self::compact) can make progress. It cannot if the group has stopped, or if the snapshot
+    /// covers all committed entries and the log only waits for a quorum or a deferred purge.
     pub fn can_compact(&self) -> bool {
-        let facts = self.facts();
-        let to_purge = facts.snapshot > facts.purged && self.purging.load(Ordering::Relaxed) != facts.snapshot;
-        facts.role != Role::Stopped && (facts.committed > facts.snapshot || to_purge)
+        let status = self.raft_status();
+        let to_purge = status.snapshot > status.purged && self.purging.load(Ordering::Relaxed) != status.snapshot;
+        status.role != Role::Stopped && (status.committed > status.snapshot || to_purge)
     }
 
-    /// The error that has ended the group, such as that of its disk. A panic leaves none.
+    /// The error that stopped the group, such as a disk error. `None` after a panic.
     pub fn failure(&self) -> Option<String> {
         self.raft.metrics().borrow_watched().running_state.as_ref().err().map(ToString::to_string)
     }
 
-    pub fn facts(&self) -> Facts {
+    pub fn raft_status(&self) -> RaftStatus {
         let metrics = self.raft.metrics();
         let m = metrics.borrow_watched();
         let index = |id: &Option<types::LogId>| id.map_or(0, |id| id.index);
-        Facts {
+        RaftStatus {
             role: role(m.state, m.running_state.is_ok()),
             leader: m.current_leader,
             term: m.current_term,
@@ -349,44 +348,46 @@ impl Engine {
         }
     }
 
-    /// Whether the leader is there: this replica, with a quorum that has answered it lately, or another
-    /// that was heard lately. A leader that is only remembered may be dead, and then nobody decides.
+    /// Whether the group has a live leader: this replica with recent replies from a quorum, or another that sent an
+    /// append recently. openraft's `current_leader` alone may name a dead node.
     pub fn is_led(&self) -> bool {
-        let lately = self.election * 2;
+        let window = self.election * 2;
         let leader = self.raft.metrics().borrow_watched().current_leader;
         if leader == Some(self.id) {
-            let (members, heard) = (self.members(), self.heard(lately));
+            let (members, heard) = (self.members(), self.heard(window));
             return members.is_quorum(&heard)
                 && (members.voters().is_subset(&heard) || !mistake!("lead.led_only_by_all"));
         }
-        let (by, at) = *self.led_last();
+        let (by, at) = *self.last_leader();
         let longer = self.leases.longer(by.node()).filter(|_| !mistake!("ready.only_with_a_leader_as_quick"));
-        let heard = leader == Some(by) && at.elapsed() <= longer.map_or(lately, |lease| lease * 2);
+        let heard = leader == Some(by) && at.elapsed() <= longer.map_or(window, |lease| lease * 2);
         heard || (leader.is_some() && mistake!("ready.while_cut_off"))
     }
 
-    /// Whether it leads, and is to say nothing: its followers answer too late, and shall elect another, or are too few.
+    /// Whether this leader has suspended its heartbeats, because its followers reply too late or are a minority.
     pub fn is_silent(&self) -> bool {
         self.silent.load(Ordering::Relaxed)
     }
 
-    /// Whether nobody has led for longer than this, as far as can be seen from here.
-    pub fn is_deserted(&self, longer_than: Duration) -> bool {
-        self.led_last().1.elapsed() > longer_than && !self.members().is_quorum(&self.heard(longer_than))
+    /// Whether this replica has seen no live leader for `longer_than`.
+    pub fn is_leaderless(&self, longer_than: Duration) -> bool {
+        self.last_leader().1.elapsed() > longer_than && !self.members().is_quorum(&self.heard(longer_than))
     }
 
-    fn led_last(&self) -> MutexGuard<'_, (RaftId, Instant)> {
-        self.led_last.lock().expect("no code that holds this lock panics")
+    fn last_leader(&self) -> MutexGuard<'_, (RaftId, Instant)> {
+        self.last_leader.lock().expect("no code that holds this lock panics")
     }
 
-    /// Answers a peer, if it speaks to this incarnation and is itself the latest that is known: what
-    /// was said to or by an earlier one gets no answer. Appends are handed to openraft before this returns, so that they stay in
-    /// order; what is returned must be polled until it is done.
+    /// Handles a peer's Raft RPC. One that is addressed to another incarnation, or sent by a superseded one, gets an
+    /// empty reply.
+    ///
+    /// Appends reach openraft before this returns, which preserves their order. The caller must poll the returned
+    /// future to completion.
     pub fn answer(&self, mesh: &Arc<Mesh>, incoming: Incoming) -> Option<Answer> {
         let Incoming { from, kind, mut body, reply, .. } = incoming;
         let for_me = codec::take_target(&mut body) == Some(self.id) || mistake!("members.removed_voter_alive");
-        let speaker = codec::speaker(&body).filter(|id| id.node() == from && !self.is_superseded(*id));
-        let Some(speaker) = speaker.filter(|_| for_me) else {
+        let sender = codec::sender(&body).filter(|id| id.node() == from && !self.is_superseded(*id));
+        let Some(sender) = sender.filter(|_| for_me) else {
             reached!("rejoin.former_incarnation_ignored");
             mesh.reply(reply, |_| {});
             return None;
@@ -395,18 +396,20 @@ impl Engine {
         let raft = self.raft.clone();
         let answer: Option<Answer> = match kind {
             Kind::Append => {
-                let has_room = Arc::strong_count(&self.appending) <= APPENDS_WAITING;
+                let has_capacity = Arc::strong_count(&self.appending) <= MAX_PENDING_APPENDS;
                 let request = codec::take_append(&mut body);
                 if !request.as_ref().is_some_and(|request| self.is_deposed(request.vote.leader_id.term)) {
-                    *self.led_last() = (speaker, Instant::now());
+                    *self.last_leader() = (sender, Instant::now());
                 }
-                // Also one that finds no room: nothing else tells a replica that cannot write what it misses.
-                if let Some(request) = request.as_ref().filter(|_| has_room || !mistake!("append.unread_without_room"))
+                // Do this even for an append over the limit: a replica that cannot write has no other way to learn the
+                // leader and the commit index.
+                if let Some(request) =
+                    request.as_ref().filter(|_| has_capacity || !mistake!("append.unread_without_room"))
                 {
-                    self.hear_of_leader(request.vote.leader_id.term, speaker);
-                    request.leader_commit.inspect(|committed| self.hear_of_commit(committed.index));
+                    self.observe_leader(request.vote.leader_id.term, sender);
+                    request.leader_commit.inspect(|committed| self.observe_commit(committed.index));
                 }
-                let request = request.filter(|_| has_room);
+                let request = request.filter(|_| has_capacity);
                 request.map(|request| append(raft, request, mesh.clone(), reply, self.appending.clone()))
             }
             Kind::Vote | Kind::PreVote => codec::take_vote_request(&mut body).map(|mut request| {
@@ -438,12 +441,12 @@ impl Engine {
                 }) as Answer
             }),
             Kind::SnapshotChunk => match self.receiving.take(body) {
-                transfer::Taken::Refuse => None,
-                transfer::Taken::Answer(bytes) => {
+                transfer::ChunkOutcome::Refuse => None,
+                transfer::ChunkOutcome::Answer(bytes) => {
                     mesh.reply(reply, |to| to.extend_from_slice(&bytes));
                     return None;
                 }
-                transfer::Taken::Install(vote, snapshot) => {
+                transfer::ChunkOutcome::Install(vote, snapshot) => {
                     reached!("snapshot.received");
                     let mesh = mesh.clone();
                     Some(Box::pin(async move {
@@ -471,7 +474,7 @@ impl Engine {
     }
 
     pub async fn stop(&self) {
-        // A join error is a panic of openraft's core, which it has reported itself.
+        // A join error means that openraft's core panicked, which is already reported.
         let _ = self.raft.shutdown().await;
     }
 }
@@ -513,7 +516,7 @@ fn role(state: ServerState, running: bool) -> Role {
     }
 }
 
-/// Every setting that matters, and why.
+/// The openraft settings for a group.
 fn config(cell: CellId, timing: &Timing) -> Result<openraft::Config, String> {
     let ms = |d: Duration| d.as_millis() as u64;
     let config = openraft::Config {
@@ -523,20 +526,20 @@ fn config(cell: CellId, timing: &Timing) -> Result<openraft::Config, String> {
         heartbeat_min_interval: Some(ms(timing.heartbeat * 3 / 4)),
         election_timeout_min: ms(timing.election.0),
         election_timeout_max: ms(timing.election.1),
-        // A leader that restarts in its own term with a log that lost its unflushed tail would
-        // write other entries at the same places: an acknowledged bet gone.
+        // A leader that resumed its term after losing its unflushed log tail would write different entries under the
+        // same log ids, losing acknowledged writes.
         enable_leader_restore: Some(mistake!("raft.leader_restore")),
-        // A follower that no longer has what it had acknowledged is its disk's fault and must not take
-        // the leader down with it. What it lacks is sent again, and until then it counts for nothing.
+        // A follower whose disk lost acknowledged entries must not crash the leader. The leader resends them, and does
+        // not count the follower for them until then.
         allow_log_reversion: Some(!mistake!("raft.follower_never_forgets")),
-        // A node that cannot win must not disturb those who can.
+        // A replica that cannot win an election must not disrupt the group.
         enable_pre_vote: Some(!mistake!("raft.no_pre_vote")),
         snapshot_policy: SnapshotPolicy::LogsSinceLast(timing.snapshot_every),
-        // Whoever lags by more is sent a snapshot; what is kept must cover that distance.
+        // A follower that lags further gets a snapshot, so the retained log must cover this distance.
         replication_lag_threshold: timing.keep_log,
-        // Never by itself, see [`Engine::purge_behind_snapshots`].
+        // Disables automatic purging. See `Engine::purge_behind_snapshots`.
         max_in_snapshot_log_to_keep: u64::MAX,
-        // The transfer itself is bounded by progress, see `transfer`.
+        // Effectively unlimited: `transfer` times out on lack of progress instead.
         install_snapshot_timeout: ms(Duration::from_secs(24 * 3600)),
         max_payload_entries: 64,
         backoff: "20ms 40ms 80ms ...500ms".into(),
@@ -553,7 +556,7 @@ mod tests {
     #[test]
     fn a_leader_keeps_its_log_for_followers_that_answer_and_lag() {
         let id = |node| RaftId::new(NodeId(node), 0);
-        let facts = |role, matched: [u64; 2]| Facts {
+        let status = |role, matched: [u64; 2]| RaftStatus {
             role,
             leader: None,
             term: 1,
@@ -565,12 +568,12 @@ mod tests {
             matched: [id(2), id(3)].into_iter().zip(matched).collect(),
         };
         let all = BTreeSet::from([id(1), id(2), id(3)]);
-        assert!(!facts(Role::Leader, [500, 899]).is_missed_by(500, &all));
-        assert!(facts(Role::Leader, [100, 899]).is_missed_by(500, &all));
+        assert!(!status(Role::Leader, [500, 899]).is_missed_by(500, &all));
+        assert!(status(Role::Leader, [100, 899]).is_missed_by(500, &all));
         assert!(
-            !facts(Role::Leader, [100, 899]).is_missed_by(500, &BTreeSet::from([id(1), id(3)])),
+            !status(Role::Leader, [100, 899]).is_missed_by(500, &BTreeSet::from([id(1), id(3)])),
             "it does not answer"
         );
-        assert!(!facts(Role::Follower, [0, 0]).is_missed_by(500, &all));
+        assert!(!status(Role::Follower, [0, 0]).is_missed_by(500, &all));
     }
 }

@@ -1,14 +1,18 @@
-//! The group host: all cells of one node over one seam, for any machine.
+//! The group host: runs all cell replicas of one node, for any machine.
 //!
-//! [`Host::start`] opens the log, starts every cell that has a replica here, and returns what the
-//! transport must feed. Each cell is a [`Group`]: propose, read, subscribe. The rest keeps the
-//! whole moving: `turn` gathers, `lead` founds groups and spreads leaders, `leaders` knows who they are, `incarnation`
-//! and `rejoin` bring back replicas that lost their data, `volumes` keeps histories whole, `clocks` keeps wrong clocks
-//! from leading, `pulse` starved nodes and `reach` those behind a broken link, `round_trips` tells when nodes are too
-//! far apart, `compact` keeps the log small, `scrub` finds what rots on the disk, `formats` knows what all nodes can
-//! read, and [`crate::pump`] carries messages between cells.
+//! [`Host::start`] opens the log, starts every local replica and returns the handler for inbound frames. Each replica
+//! is a [`Group`], through which callers propose, read and subscribe. The other modules work in the background:
 //!
-//! What must never live here: openraft's names, sockets, betting.
+//! - `batcher` batches proposals, deliveries and frames.
+//! - `lead` founds groups and balances leadership; `leaders` tracks the leader of each cell.
+//! - `health` detects clock skew, CPU starvation and broken or slow links.
+//! - `membership` brings back replicas that lost their data.
+//! - `compact` bounds the size of the log.
+//! - `scrub` repairs corruption in the log and snapshots; `volumes` does so for the archive.
+//! - [`formats`] determines the newest format that all nodes support.
+//! - `crate::outbox` delivers messages between cells.
+//!
+//! openraft types, sockets and betting rules do not belong here.
 
 mod batcher;
 mod compact;
@@ -49,7 +53,7 @@ use tokio::{
 };
 
 pub use crate::{consensus::Role, mesh::MeshStatus};
-pub(crate) use batcher::{Alarm, Turn};
+pub(crate) use batcher::{Alarm, Batcher};
 pub use config::HostConfig;
 pub use effects::{Effects, Subscription};
 pub use error::{EffectsError, HostError, ProposeError, ReadError, RequestError};
@@ -61,12 +65,12 @@ pub use status::{CellStatus, Halted, HostStatus, LogStatus};
 
 use crate::{
     archive::Archive,
-    consensus::{Answer, Answers, Engine, GroupLog, Leases, Links, Start, Timing, message_of},
+    consensus::{Answer, Answers, Engine, GroupLog, Leases, Links, Start, Timing, panic_message},
     ids::{CellId, NodeId, RaftId},
     machine::Machine,
     mesh::{Incoming, Kind, Mesh},
     mistake,
-    outbox::{self, Cells, Pump},
+    outbox::{self, Cells, OutboxSender},
     placement::Placement,
     replica::Replica,
     seam::{Class, Inbound, World},
@@ -82,27 +86,27 @@ pub struct Host<M: Machine> {
     world: World,
     config: HostConfig,
     placement: Placement,
-    turn: Arc<Turn>,
+    batcher: Arc<Batcher>,
     mesh: Arc<Mesh>,
-    pump: Arc<Pump<M>>,
+    outbox: Arc<OutboxSender<M>>,
     wal: Arc<Wal>,
     snapshots: SnapshotStore,
     archive: Archive,
-    lenders: volumes::Lenders,
+    fetch_latencies: volumes::FetchLatencies,
     groups: BTreeMap<CellId, Arc<Group<M>>>,
-    /// Also those of cells that halted when they were started, and so have no engine.
+    /// Includes the logs of replicas that halted during start-up and therefore have no engine.
     logs: BTreeMap<CellId, GroupLog>,
     rejoins: Arc<rejoin::Rejoins>,
-    /// Leaders of cells, as other nodes named them, or whom to ask next; what a replica here knows is better.
+    /// For each cell, the leader reported by a peer or the next replica to try. A local replica takes precedence.
     hints: Mutex<BTreeMap<CellId, NodeId>>,
-    /// Told whenever a cell has another leader, as far as this node knows.
+    /// Notified whenever the known leader of a cell changes.
     moves: watch::Sender<()>,
     requests: requests::Requests,
     answers: mpsc::UnboundedSender<Answer>,
     draining: AtomicBool,
-    /// This node gets too little of its processor's time.
+    /// Whether this node is starved of CPU time.
     starved: AtomicBool,
-    /// Peers that are to be handed nothing: they are leaving, have no room, are starved, or their clock is ahead.
+    /// Peers that decline leadership: they are draining, out of disk space or CPU-starved, or their clock is ahead.
     declining: Mutex<BTreeSet<NodeId>>,
     leases: Arc<Leases>,
     reach: reach::Reach,
@@ -120,14 +124,16 @@ impl<M: Machine> fmt::Debug for Host<M> {
 }
 
 impl<M: Machine> Host<M> {
-    /// Opens the log and starts every cell with a replica here. What is returned second must be fed
-    /// by the transport, from the same runtime.
+    /// Opens the log and starts every local replica. The transport must feed the returned [`Inbound`] from the same
+    /// runtime.
+    ///
+    /// Two failures do not prevent the start and are reported by [`Host::status`]. A replica that halts on a committed
+    /// entry stays stopped. One whose log or snapshot is corrupt or missing starts empty under a new incarnation and
+    /// rejoins the cell's other replicas.
     ///
     /// # Errors
-    /// When the settings do not fit together, the log or a snapshot cannot be read, there is only the log or only the
-    /// snapshots where both are needed, or a cell's only replica is damaged. A cell that halts on a committed entry is
-    /// left out; one that others have too, and whose log or snapshot is damaged or gone, comes back under a new
-    /// incarnation, empty, and asks to be taken in. Both are named in [`Host::status`].
+    /// Fails if the settings are inconsistent, the log or a snapshot cannot be read, the whole log or all snapshots are
+    /// missing while the other needs them, or a cell's only replica is corrupt.
     pub async fn start(
         world: World,
         config: HostConfig,
@@ -142,23 +148,23 @@ impl<M: Machine> Host<M> {
             .await
             .map_err(|e| HostError::Snapshots(e.to_string()))?;
         let archive = Archive::open(world.disk.clone()).await.map_err(|e| HostError::Snapshots(e.to_string()))?;
-        let turn = Arc::new(Turn::new(&world, &config));
-        let mesh = Arc::new(Mesh::new(world.net.clone(), turn.wake.clone(), config.max_pending, turn.life));
+        let batcher = Arc::new(Batcher::new(&world, &config));
+        let mesh = Arc::new(Mesh::new(world.net.clone(), batcher.wake.clone(), config.max_pending, batcher.boot_id));
         let placement = config.placement();
-        let standings = incarnation::settle(&world, &wal, &snapshots, recovered, &placement, config.found).await?;
+        let start_states = incarnation::settle(&world, &wal, &snapshots, recovered, &placement, config.found).await?;
 
         let leases = Arc::new(Leases::new(config.election.1));
         let mut groups = BTreeMap::new();
         let mut logs = BTreeMap::new();
-        let mut beginnings = BTreeMap::new();
-        for (cell, standing) in standings {
-            let raft_id = RaftId::new(world.node, standing.incarnation);
-            let beginning = lead::Beginning::of(&standing);
-            let founders = matches!(beginning, lead::Beginning::New)
+        let mut start_modes = BTreeMap::new();
+        for (cell, start_state) in start_states {
+            let raft_id = RaftId::new(world.node, start_state.incarnation);
+            let start_mode = lead::StartMode::of(&start_state);
+            let founders = matches!(start_mode, lead::StartMode::New)
                 .then(|| placement[&cell].iter().map(|node| RaftId::new(*node, 0)).collect());
             let replica = Replica::new(cell, make(cell)).with_bound(config.congested_at);
-            let group = Arc::new(Group::new(cell, raft_id, replica, turn.clone(), &config));
-            let log = GroupLog::new((cell, raft_id), wal.clone(), standing.state);
+            let group = Arc::new(Group::new(cell, raft_id, replica, batcher.clone(), &config));
+            let log = GroupLog::new((cell, raft_id), wal.clone(), start_state.state);
             logs.extend(log.clone().map(|log| (cell, log)));
             let start = Start {
                 cell,
@@ -175,7 +181,7 @@ impl<M: Machine> Host<M> {
                     group: cell.0,
                     answers: Arc::new(Answers::new(world.clock.clone())),
                     heartbeat: config.heartbeat,
-                    patience: config.election.1 * 2,
+                    timeout: config.election.1 * 2,
                     snapshot_stall: config.snapshot_stall,
                     snapshot_chunk: config.snapshot_chunk,
                 },
@@ -183,15 +189,15 @@ impl<M: Machine> Host<M> {
                 founders,
                 snapshots: snapshots.clone(),
                 archive: archive.clone(),
-                replica: group.driven(),
+                replica: group.dyn_replica(),
                 entropy: world.entropy.clone(),
             };
             match Engine::start(start).await {
                 Ok(engine) => group.set_engine(engine),
-                // The group stays, without an engine, to show where it halted.
+                // Keep the group without an engine, so that its status shows where it halted.
                 Err(_) if group.is_halted() || mistake!("start.a_cell_short") => {}
-                // Damage was found before. This is a disk that cannot be read: with some of its cells only,
-                // the node would be a replica short for as long as it lives, and nobody would look.
+                // Corruption was handled earlier, so this is a read failure. Starting without the cell would leave it
+                // one replica short, unnoticed, for the life of the process.
                 Err(reason) => {
                     for engine in groups.values().filter_map(|group: &Arc<Group<M>>| group.engine()) {
                         engine.stop().await;
@@ -201,22 +207,23 @@ impl<M: Machine> Host<M> {
                 }
             }
             groups.insert(cell, group);
-            beginnings.insert(cell, beginning);
+            start_modes.insert(cell, start_mode);
         }
 
         let (answers, to_poll) = mpsc::unbounded_channel();
         let host = Arc::new_cyclic(|this: &Weak<Self>| {
-            let pump = Pump::new(this.clone(), mesh.clone(), turn.clone(), (config.max_run, config.max_runs));
+            let outbox =
+                OutboxSender::new(this.clone(), mesh.clone(), batcher.clone(), (config.max_run, config.max_runs));
             Self {
                 world,
                 placement,
-                turn,
+                batcher,
                 mesh,
-                pump,
+                outbox,
                 wal,
                 snapshots,
                 archive,
-                lenders: volumes::Lenders::default(),
+                fetch_latencies: volumes::FetchLatencies::default(),
                 groups,
                 logs,
                 rejoins: Arc::default(),
@@ -235,17 +242,17 @@ impl<M: Machine> Host<M> {
             }
         });
         host.spawn(poll_answers(to_poll));
-        host.spawn(turns(Arc::downgrade(&host), host.turn.clone()));
-        host.spawn(alarms(Arc::downgrade(&host), host.turn.clone()));
+        host.spawn(run_batcher(Arc::downgrade(&host), host.batcher.clone()));
+        host.spawn(run_alarms(Arc::downgrade(&host), host.batcher.clone()));
         host.spawn(compact::compact(Arc::downgrade(&host)));
         host.spawn(volumes::fetch_missing(Arc::downgrade(&host)));
-        host.spawn(volumes::read_back(Arc::downgrade(&host)));
-        host.spawn(outbox::watch(Arc::downgrade(&host.pump), host.config.election.1));
+        host.spawn(volumes::scrub_volumes(Arc::downgrade(&host)));
+        host.spawn(outbox::watch(Arc::downgrade(&host.outbox), host.config.election.1));
         host.spawn(clocks::watch(Arc::downgrade(&host)));
         host.spawn(cpu_lag::watch(Arc::downgrade(&host)));
-        lead::spawn(&host, beginnings);
+        lead::spawn(&host, start_modes);
         host.spawn(scrub::scrub(Arc::downgrade(&host)));
-        let inbound = Arc::new(Inlet { host: host.clone() });
+        let inbound = Arc::new(HostInbound { host: host.clone() });
         Ok((host, inbound))
     }
 
@@ -256,22 +263,22 @@ impl<M: Machine> Host<M> {
         tasks.push(self.run_vital(task));
     }
 
-    /// Runs a task that the node cannot do without: when it panics, the node ends. It would go on with a part of it
-    /// dead, and nobody would look; started again it is whole.
+    /// Spawns an essential task. If it panics, the node terminates: a restart recovers, whereas a dead task would go
+    /// unnoticed.
     #[track_caller]
     pub fn run_vital(&self, task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
         let fate = self.world.fate.clone();
         tokio::spawn(async move {
             if let Err(panic) = AssertUnwindSafe(task).catch_unwind().await {
-                fate.end(&format!("a task of this node has panicked: {}", message_of(panic)));
+                fate.end(&format!("a task of this node has panicked: {}", panic_message(panic)));
             }
         })
     }
 
-    /// Milliseconds since the Unix epoch by this node's clock; by its peers', if this one is too far ahead of them.
+    /// Milliseconds since the Unix epoch. Corrected to the peers' time if the local clock is too far ahead.
     pub fn now_ms(&self) -> u64 {
-        let Turn { clock, clocks, .. } = &*self.turn;
-        // Looks at the clock once more: it may have been set just now.
+        let Batcher { clock, clocks, .. } = &*self.batcher;
+        // `stamp` rechecks the skew, in case the clock has just been stepped.
         let trusted = clocks.stamp(&**clock);
         trusted.unwrap_or_else(|| clock.now_ms().saturating_sub(clocks.ahead().unwrap_or(0)))
     }
@@ -293,7 +300,7 @@ impl<M: Machine> Host<M> {
         self.groups.get(&id)
     }
 
-    /// The same, unless that replica has halted: then others know who leads the cell, as if there were none here.
+    /// Like [`cell`](Self::cell), but `None` for a halted replica, which no longer knows the cell's leader.
     pub fn live_cell(&self, id: CellId) -> Option<&Arc<Group<M>>> {
         self.cell(id).filter(|group| !group.is_halted())
     }
@@ -303,13 +310,13 @@ impl<M: Machine> Host<M> {
         self.groups.values()
     }
 
-    /// Whether the log's disk has no room for another segment: refuse new work, and keep what is
-    /// prepared for what must get through.
+    /// Whether the log's disk lacks space for another segment. Callers should then refuse new work, which leaves the
+    /// preallocated space for essential commands.
     pub fn disk_is_full(&self) -> bool {
         self.wal.stats().full
     }
 
-    /// How often a file of the log, a snapshot or a volume was read back and found damaged, since this node started.
+    /// Number of times since start-up that a log segment, snapshot or volume was read back and found corrupt.
     pub fn damage_found(&self) -> u64 {
         self.wal.stats().damage_found + self.snapshots.damage_found() + self.archive.damage_found()
     }
@@ -320,7 +327,7 @@ impl<M: Machine> Host<M> {
             node: self.world.node,
             cells: self.groups.iter().map(|(cell, group)| (*cell, group.status())).collect(),
             notices: self.notices(),
-            clock_ahead_ms: self.turn.clocks.ahead(),
+            clock_ahead_ms: self.batcher.clocks.ahead(),
             starved: self.is_starved(),
             unreached: self.unreached(),
             log: LogStatus {
@@ -338,18 +345,18 @@ impl<M: Machine> Host<M> {
         }
     }
 
-    /// Hands over what this node leads and finishes what is under way, within `limit`. It goes on following, and
-    /// is handed nothing any more: whoever still asks here has time until [`stop`](Self::stop).
+    /// Transfers leadership away and finishes in-flight proposals, waiting at most `limit`. Until [`stop`](Self::stop),
+    /// the node keeps following and serving requests, but declines leadership.
     pub async fn drain(self: &Arc<Self>, limit: Duration) {
         self.draining.store(true, Ordering::Relaxed);
-        // What is not finished in time is finished by the next leader.
+        // The next leader completes any work that is left at the timeout.
         let _ = timer::timeout(limit, lead::drain(self)).await;
         lead::report_kept(self);
     }
 
-    /// Stops every group and closes the log. What was acknowledged is on disk.
+    /// Stops every group and closes the log. All acknowledged writes are on disk.
     pub async fn stop(&self) {
-        const LOOK_EVERY: Duration = Duration::from_millis(100);
+        const CHECK_INTERVAL: Duration = Duration::from_millis(100);
         for task in self.tasks.lock().expect("no code that holds this lock panics").drain(..) {
             task.abort();
         }
@@ -361,8 +368,8 @@ impl<M: Machine> Host<M> {
                 group.stopped();
             }
         });
-        // On a full disk a group may wait for its vote to be written, and would for as long as there is no room.
-        while timer::timeout(LOOK_EVERY, groups.as_mut()).await.is_err() {
+        // On a full disk a group can block indefinitely on writing its vote. Closing the log releases it.
+        while timer::timeout(CHECK_INTERVAL, groups.as_mut()).await.is_err() {
             if self.wal.stats().full {
                 self.wal.begin_close();
             }
@@ -373,12 +380,12 @@ impl<M: Machine> Host<M> {
     fn take(&self, incoming: Incoming) {
         match incoming.kind {
             Kind::Request => self.requests.take(&self.mesh, incoming),
-            Kind::Deliver => self.pump.incoming(&incoming),
-            Kind::Join => self.take_join(&incoming),
-            Kind::Volume => self.take_volume(incoming),
+            Kind::Deliver => self.outbox.incoming(&incoming),
+            Kind::Join => self.handle_join(&incoming),
+            Kind::Volume => self.handle_volume_request(incoming),
             Kind::Time => {
                 self.note_declining(incoming.from, clocks::declines(&incoming));
-                clocks::tell(self, &incoming);
+                clocks::handle_time_request(self, &incoming);
             }
             Kind::Append | Kind::Vote | Kind::PreVote | Kind::Transfer | Kind::SnapshotChunk => {
                 let engine = self.groups.get(&CellId(incoming.group)).and_then(|group| group.engine());
@@ -401,7 +408,8 @@ fn wal_config(config: &HostConfig) -> WalConfig {
         dir: config.log_dir.clone(),
         segment_bytes: config.segment_bytes,
         reserve_bytes: config.reserve_bytes,
-        // Who is elected syncs twice before he is heard, and others stand after little more than two heartbeats.
+        // A new leader syncs twice before its first append, and followers campaign after little more than two heartbeat
+        // intervals.
         slow_sync: config.heartbeat,
         ..WalConfig::new(config.identity)
     }
@@ -415,7 +423,7 @@ impl<M: Machine> Cells<M> for Host<M> {
     fn route(&self, cell: CellId, attempt: u32) -> Option<NodeId> {
         let replicas = self.placement.get(&cell)?;
         match self.live_cell(cell) {
-            // Who only has hearsay asks each replica in turn after failures.
+            // Without a local replica the leader is only a hint, so retries rotate through the replicas.
             None if attempt > 0 => replicas.get(attempt as usize % replicas.len()).copied(),
             _ => self.leader_of(cell),
         }
@@ -430,12 +438,12 @@ impl<M: Machine> Cells<M> for Host<M> {
     }
 }
 
-/// What the transport feeds.
-struct Inlet<M: Machine> {
+/// Passes the transport's frames and disconnects to the mesh.
+struct HostInbound<M: Machine> {
     host: Arc<Host<M>>,
 }
 
-impl<M: Machine> Inbound for Inlet<M> {
+impl<M: Machine> Inbound for HostInbound<M> {
     fn frame(&self, from: NodeId, class: Class, frame: Bytes) {
         self.host.mesh.receive(from, class, frame, |incoming| self.host.take(incoming));
     }
@@ -445,48 +453,48 @@ impl<M: Machine> Inbound for Inlet<M> {
     }
 }
 
-/// Polls answers to peers until they are sent: one task for all groups.
+/// Drives the reply futures of all groups to completion on a single task.
 async fn poll_answers(mut new: mpsc::UnboundedReceiver<Answer>) {
-    let mut under_way = FuturesUnordered::new();
+    let mut in_flight = FuturesUnordered::new();
     loop {
         tokio::select! {
             biased;
             answer = new.recv() => match answer {
-                Some(answer) => under_way.push(answer),
+                Some(answer) => in_flight.push(answer),
                 None => return,
             },
-            Some(()) = under_way.next() => {}
+            Some(()) = in_flight.next() => {}
         }
     }
 }
 
-/// The turn: deliveries first, because they may become proposals; then proposals; then frames.
+/// The batching loop. Each pass sends deliveries, which may become proposals, then proposes, then flushes frames.
 ///
-/// It begins when [nothing more comes](Turn::gather). Yielding lets every task that is ready run before this one goes
-/// on: what the groups make of a round (an append to each peer) is in the frames of the same turn.
+/// A pass starts once [new work stops arriving](Batcher::gather). It yields before the flush, so that the appends which
+/// the groups produce for their rounds go out in the same pass.
 ///
-/// All cells begin their rounds together, and not before the last beginning is a [`Turn::linger`] old, or half of
-/// that if another cell has sent something since: what one round costs is then shared by more, and by more cells.
-async fn turns<M: Machine>(host: Weak<Host<M>>, turn: Arc<Turn>) {
+/// All cells start their rounds together, at least [`Batcher::linger`] after the previous start, or half of that if a
+/// delivery has arrived since. This spreads the fixed cost of a round over more commands and cells.
+async fn run_batcher<M: Machine>(host: Weak<Host<M>>, batcher: Arc<Batcher>) {
     let mut held = BTreeSet::new();
     let (mut next_round, mut next_if_delivered) = (Instant::now(), Instant::now());
     loop {
         if held.is_empty() {
-            turn.wake.notified().await;
+            batcher.wake.notified().await;
         } else {
             tokio::select! {
                 biased;
-                () = turn.wake.notified() => {}
+                () = batcher.wake.notified() => {}
                 () = timer::sleep_until(next_round) => {}
             }
         }
-        turn.gather().await;
+        batcher.gather().await;
         let Some(host) = host.upgrade() else { return };
         loop {
-            let marks = turn.take_marks();
+            let marks = batcher.take_marks();
             let mut idle = marks.streams.is_empty();
             for (from, to) in marks.streams {
-                host.pump.send(from, to);
+                host.outbox.send(from, to);
             }
             held.extend(marks.cells);
             if marks.delivered {
@@ -496,7 +504,7 @@ async fn turns<M: Machine>(host: Weak<Host<M>>, turn: Arc<Turn>) {
             if !held.is_empty() && now >= next_round {
                 idle = false;
                 let in_flight = host.groups.values().map(|group| group.in_flight()).sum();
-                let linger = turn.linger(in_flight);
+                let linger = batcher.linger(in_flight);
                 (next_round, next_if_delivered) = (now + linger, now + linger / 2);
                 for cell in mem::take(&mut held) {
                     if let Some(group) = host.groups.get(&cell) {
@@ -507,7 +515,7 @@ async fn turns<M: Machine>(host: Weak<Host<M>>, turn: Arc<Turn>) {
             if !idle {
                 tokio::task::yield_now().await;
             }
-            // Every turn, not only when nothing is left to do: under load that never comes.
+            // Flush on every pass, because under load the loop never becomes idle.
             host.mesh.flush();
             if idle {
                 break;
@@ -516,13 +524,13 @@ async fn turns<M: Machine>(host: Weak<Host<M>>, turn: Arc<Turn>) {
     }
 }
 
-async fn alarms<M: Machine>(host: Weak<Host<M>>, turn: Arc<Turn>) {
+async fn run_alarms<M: Machine>(host: Weak<Host<M>>, batcher: Arc<Batcher>) {
     loop {
-        let due = turn.due_alarms().await;
+        let due = batcher.due_alarms().await;
         let Some(host) = host.upgrade() else { return };
         for alarm in due {
             match alarm {
-                Alarm::Stream(from, to) => host.pump.resume(from, to),
+                Alarm::Stream(from, to) => host.outbox.resume(from, to),
                 Alarm::Deadline(cell) | Alarm::Acks(cell) => {
                     if let Some(group) = host.groups.get(&cell) {
                         group.alarm(alarm);

@@ -1,20 +1,23 @@
-//! Replicates any deterministic machine. This crate knows nothing of betting.
+//! Multi-group Raft replication for any deterministic state machine. This crate knows nothing about betting.
 //!
-//! Where to start reading: [`machine`] (what is replicated), [`replica`] (the pure wrapper that
-//! adds ordered, exactly-once streams between cells), then [`host`] (all cells of one node).
+//! Start with [`machine`] (what is replicated), then [`replica`] (the pure wrapper that adds ordered, exactly-once
+//! streams between cells), then [`host`] (all cells of one node).
 //!
-//! - [`seam`]: clock, disk, network, randomness: the only way to the world. [`disk`] has the real
-//!   one and one in memory that can fail.
-//! - [`wal`]: one log for all cells of a node, one fsync for whatever has gathered; [`snapshots`]. [`history`]: what
-//!   a machine will never change again; `archive` has it on disk.
-//! - `consensus`: openraft, behind one module. `mesh`: messages to peers, gathered into frames.
-//!   `pump`: carries messages between cells.
-//! - [`timer`]: waiting; [`points`]: where a simulation looks in.
-//! - [`plain`]: bytes as values, to the last one.
-//! - [`placement`] says where cells live, [`meta`] records it.
+//! - [`seam`]: the clock, disk, network and randomness traits, through which all I/O goes. [`disk`] has the real disk
+//!   and an in-memory one with fault injection.
+//! - [`wal`]: the write-ahead log that all cells of a node share, with one fsync per batch.
+//! - [`snapshots`]: the snapshot store.
+//! - [`history`]: a machine's immutable records, which `archive` stores on disk.
+//! - `consensus`: the openraft integration.
+//! - `mesh`: RPCs to peers, batched into frames.
+//! - `outbox`: delivery of messages between cells.
+//! - [`placement`] assigns cells to nodes, and [`meta`] records the assignment.
+//! - [`timer`]: sleeps and timeouts.
+//! - [`points`]: hooks for the simulator.
+//! - [`plain`]: serialisation that rejects trailing bytes.
 //!
-//! What never lives here: prices, wallets, HTTP, quinn, configuration files. It is the only crate
-//! that names openraft, and openraft's names do not leave it.
+//! Prices, wallets, HTTP, quinn and configuration files do not belong here. Only this crate depends on openraft, and no
+//! openraft type appears in its public API.
 
 mod archive;
 mod consensus;

@@ -1,9 +1,8 @@
-//! The outbox pump: carries messages from the outboxes of the cells that this node leads to the
-//! leaders of the cells they are for.
+//! Delivers messages from the outboxes of locally led cells to the leaders of their destination cells.
 //!
-//! What must hold here: runs of one stream are sent in order, and an acknowledgement is passed on
-//! only from a receipt, that is, from a committed watermark. Losing everything in this module
-//! loses nothing: the outbox is in the cell's state, and a receiver takes in each message once.
+//! Invariants: a stream's deliveries are sent in order, and an acknowledgement comes only from a receipt, which carries
+//! a committed watermark. All state here can be lost safely, because the outbox is replicated and the receiver
+//! deduplicates.
 
 use std::{
     collections::BTreeMap,
@@ -16,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::{
-    host::{Alarm, Group, ProposeError, Turn},
+    host::{Alarm, Batcher, Group, ProposeError},
     ids::{CellId, NodeId},
     machine::Machine,
     mesh::{Incoming, Kind, Mesh},
@@ -25,19 +24,19 @@ use crate::{
     seldom, timer,
 };
 
-/// A stream that got no answer, or a refusal without progress, is tried again after this, doubling.
-const FIRST_RETRY: Duration = Duration::from_millis(10);
-const LAST_RETRY: Duration = Duration::from_millis(500);
+/// Initial delay of the exponential backoff after a failed or repeatedly refused delivery.
+const MIN_BACKOFF: Duration = Duration::from_millis(10);
+const MAX_BACKOFF: Duration = Duration::from_millis(500);
 
-/// Whoever has said nothing for so many elections is waited for no longer.
-const SILENT_ELECTIONS: u32 = 6;
+/// Number of election timeouts without a reply after which a stream restarts.
+const STALL_ELECTIONS: u32 = 6;
 
-/// What the pump needs of the node's cells.
+/// The sender's view of the host.
 pub(crate) trait Cells<M: Machine>: Send + Sync + 'static {
     fn group(&self, cell: CellId) -> Option<Arc<Group<M>>>;
     /// The node that leads the cell, or the one to ask next.
     fn route(&self, cell: CellId, attempt: u32) -> Option<NodeId>;
-    /// Another node named a leader.
+    /// Records a leader reported by a peer.
     fn hint(&self, cell: CellId, leader: NodeId);
     fn here(&self) -> NodeId;
 }
@@ -54,48 +53,49 @@ enum Answer {
 struct Stream {
     /// Number of the last message sent.
     sent: u64,
-    /// Runs sent and not answered.
-    under_way: usize,
-    /// When the first of them was sent, or the last answer came.
+    /// Number of unanswered deliveries.
+    in_flight: usize,
+    /// When the first of them was sent, or the last reply arrived.
     heard: Option<Instant>,
-    /// Rises whenever the stream starts again from a watermark: answers to what was sent before
-    /// no longer steer it.
-    round: u64,
+    /// Incremented whenever the stream restarts from a watermark, so that replies to earlier deliveries do not affect
+    /// it.
+    generation: u64,
     failures: u32,
-    /// Whoever was asked last has named a leader, and that one is asked next.
-    led: bool,
-    /// Waiting for an alarm before the next try.
+    /// Whether the last reply named a connected leader, which is tried next.
+    redirected: bool,
+    /// Whether the stream is backing off until its alarm fires.
     paused: bool,
 }
 
-pub(crate) struct Pump<M: Machine> {
+/// Sends the streams of all locally led cells, and receives deliveries from peers.
+pub(crate) struct OutboxSender<M: Machine> {
     cells: Weak<dyn Cells<M>>,
     mesh: Arc<Mesh>,
-    turn: Arc<Turn>,
+    batcher: Arc<Batcher>,
     max_run: usize,
     max_runs: usize,
     streams: Mutex<BTreeMap<(CellId, CellId), Stream>>,
-    /// For answers to find their way back.
+    /// Captured by reply callbacks.
     this: Weak<Self>,
 }
 
-impl<M: Machine> fmt::Debug for Pump<M> {
+impl<M: Machine> fmt::Debug for OutboxSender<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Pump").finish_non_exhaustive()
+        f.debug_struct("OutboxSender").finish_non_exhaustive()
     }
 }
 
-impl<M: Machine> Pump<M> {
+impl<M: Machine> OutboxSender<M> {
     pub fn new(
         cells: Weak<dyn Cells<M>>,
         mesh: Arc<Mesh>,
-        turn: Arc<Turn>,
+        batcher: Arc<Batcher>,
         (max_run, max_runs): (usize, usize),
     ) -> Arc<Self> {
         Arc::new_cyclic(|this| Self {
             cells,
             mesh,
-            turn,
+            batcher,
             max_run,
             max_runs,
             streams: Mutex::default(),
@@ -107,31 +107,31 @@ impl<M: Machine> Pump<M> {
         self.streams.lock().expect("no code that holds this lock panics")
     }
 
-    /// This node leads `cell` anew, or no longer: its streams start again from what is acknowledged.
+    /// Restarts the streams of `cell` from their acknowledged positions, after a leadership change.
     pub fn reset(&self, cell: CellId) {
         let mut streams = self.streams();
         for ((_, _), stream) in streams.range_mut((cell, CellId(0))..=(cell, CellId(u16::MAX))) {
-            *stream = Stream { round: stream.round + 1, ..Stream::default() };
+            *stream = Stream { generation: stream.generation + 1, ..Stream::default() };
         }
     }
 
-    /// A paused stream may go on.
+    /// Ends a stream's backoff.
     pub fn resume(&self, from: CellId, to: CellId) {
         if let Some(stream) = self.streams().get_mut(&(from, to)) {
             stream.paused = false;
         }
-        self.turn.mark_streams(from, [to]);
+        self.batcher.mark_streams(from, [to]);
     }
 
-    /// Sends what waits in the outbox of `from` for `to`, as far as runs may be under way.
+    /// Sends the unsent messages from `from` to `to`, up to the limit on deliveries in flight.
     pub fn send(&self, from: CellId, to: CellId) {
         let Some(cells) = self.cells.upgrade() else { return };
         let Some(group) = cells.group(from).filter(|group| group.is_leader()) else { return };
         loop {
-            let (delivery, round, attempt) = {
+            let (delivery, generation, attempt) = {
                 let mut streams = self.streams();
                 let stream = streams.entry((from, to)).or_default();
-                if stream.paused || stream.under_way >= self.max_runs {
+                if stream.paused || stream.in_flight >= self.max_runs {
                     return;
                 }
                 if seldom!("pump.sends_again") {
@@ -139,32 +139,41 @@ impl<M: Machine> Pump<M> {
                 }
                 let max_run = if seldom!("pump.small_run") { 1 } else { self.max_run };
                 let Some(delivery) = group.read(|replica| replica.outgoing(to, stream.sent, max_run)) else {
-                    if stream.under_way == 0 {
-                        // A late receipt has settled it all. What is sent next, however much later, owes no long pause.
+                    if stream.in_flight == 0 {
+                        // A late receipt covered everything. Reset the backoff so that later messages do not inherit
+                        // it.
                         stream.failures = 0;
                     }
                     return;
                 };
                 stream.sent = delivery.first + delivery.messages.len() as u64 - 1;
-                if stream.under_way == 0 {
+                if stream.in_flight == 0 {
                     stream.heard = Some(Instant::now());
                 }
-                stream.under_way += 1;
-                (delivery, stream.round, if stream.led { 0 } else { stream.failures })
+                stream.in_flight += 1;
+                (delivery, stream.generation, if stream.redirected { 0 } else { stream.failures })
             };
-            self.dispatch(&*cells, from, to, round, attempt, delivery);
+            self.dispatch(&*cells, from, to, generation, attempt, delivery);
         }
     }
 
-    fn dispatch(&self, cells: &dyn Cells<M>, from: CellId, to: CellId, round: u64, attempt: u32, delivery: Delivery) {
+    fn dispatch(
+        &self,
+        cells: &dyn Cells<M>,
+        from: CellId,
+        to: CellId,
+        generation: u64,
+        attempt: u32,
+        delivery: Delivery,
+    ) {
         let this = self.this.clone();
         let answered = move |answer: Option<Answer>| {
-            if let Some(pump) = this.upgrade() {
-                pump.answered(from, to, round, answer);
+            if let Some(outbox) = this.upgrade() {
+                outbox.answered(from, to, generation, answer);
             }
         };
         let route = cells.route(to, attempt);
-        tracing::debug!(%from, %to, round, first = delivery.first, ?route, "sending messages");
+        tracing::debug!(%from, %to, generation, first = delivery.first, ?route, "sending messages");
         match route {
             Some(node) if node == cells.here() => {
                 let Some(group) = cells.group(to) else { return answered(None) };
@@ -190,16 +199,16 @@ impl<M: Machine> Pump<M> {
         }
     }
 
-    fn answered(&self, from: CellId, to: CellId, round: u64, answer: Option<Answer>) {
+    fn answered(&self, from: CellId, to: CellId, generation: u64, answer: Option<Answer>) {
         let Some(cells) = self.cells.upgrade() else { return };
-        tracing::debug!(%from, %to, round, ?answer, "messages are answered");
+        tracing::debug!(%from, %to, generation, ?answer, "messages are answered");
         let mut pause = None;
         {
             let mut streams = self.streams();
             let Some(stream) = streams.get_mut(&(from, to)) else { return };
-            let current = stream.round == round;
+            let current = stream.generation == generation;
             match &answer {
-                // What is committed is committed, whichever round asked.
+                // A committed watermark is valid even if it answers an earlier generation.
                 Some(Answer::Receipt(receipt)) => {
                     if let Some(group) = cells.group(from) {
                         group.acknowledge(Ack { by: to, through: receipt.watermark, hash: receipt.hash });
@@ -207,19 +216,20 @@ impl<M: Machine> Pump<M> {
                     if current && receipt.refused {
                         let failures = stream.failures + 1;
                         let sent = receipt.watermark;
-                        *stream = Stream { sent, round: stream.round + 1, failures, ..Stream::default() };
-                        // The first refusal says where to go on; a second in a row is a sign of trouble.
+                        *stream = Stream { sent, generation: stream.generation + 1, failures, ..Stream::default() };
+                        // The first refusal only repositions the stream. Back off if it repeats.
                         pause = (failures > 1).then_some(failures);
                     } else if current {
-                        stream.under_way -= 1;
+                        stream.in_flight -= 1;
                         stream.failures = 0;
                         stream.heard = Some(Instant::now());
                     }
                 }
                 Some(Answer::NotLeader(_) | Answer::TryLater) | None if current => {
                     let failures = stream.failures + 1;
-                    let led = matches!(&answer, Some(Answer::NotLeader(Some(leader))) if self.mesh.connected(*leader));
-                    *stream = Stream { round: stream.round + 1, failures, led, ..Stream::default() };
+                    let redirected =
+                        matches!(&answer, Some(Answer::NotLeader(Some(leader))) if self.mesh.connected(*leader));
+                    *stream = Stream { generation: stream.generation + 1, failures, redirected, ..Stream::default() };
                     pause = Some(failures);
                 }
                 Some(_) | None => {}
@@ -235,27 +245,27 @@ impl<M: Machine> Pump<M> {
         match pause {
             Some(_) if mistake!("pump.refusal_blocks") => {}
             Some(failures) => {
-                let wait = FIRST_RETRY.saturating_mul(1 << failures.clamp(1, 8).saturating_sub(1)).min(LAST_RETRY);
-                self.turn.set_alarm_by(Alarm::Stream(from, to), wait);
+                let wait = MIN_BACKOFF.saturating_mul(1 << failures.clamp(1, 8).saturating_sub(1)).min(MAX_BACKOFF);
+                self.batcher.set_alarm_by(Alarm::Stream(from, to), wait);
             }
-            None => self.turn.mark_streams(from, [to]),
+            None => self.batcher.mark_streams(from, [to]),
         }
     }
 
-    /// Streams of which nobody has answered anything for so long begin again, elsewhere if another node leads by now. A
-    /// leader that was cut off from its peers keeps what it had taken in until it hears of them.
-    fn give_up_on_the_silent(&self, patience: Duration) {
-        let silent = |stream: &Stream| stream.heard.is_some_and(|heard| heard.elapsed() >= patience);
+    /// Restarts and reroutes streams that have had no reply for `timeout`. A partitioned leader holds the deliveries
+    /// that it accepted, without replying, until it hears from its peers again.
+    fn restart_stalled(&self, timeout: Duration) {
+        let silent = |stream: &Stream| stream.heard.is_some_and(|heard| heard.elapsed() >= timeout);
         let streams = self.streams();
-        let waiting = streams.iter().filter(|(_, stream)| stream.under_way > 0 && silent(stream));
-        let waiting: Vec<_> = waiting.map(|((from, to), stream)| (*from, *to, stream.round)).collect();
+        let waiting = streams.iter().filter(|(_, stream)| stream.in_flight > 0 && silent(stream));
+        let waiting: Vec<_> = waiting.map(|((from, to), stream)| (*from, *to, stream.generation)).collect();
         drop(streams);
-        for (from, to, round) in waiting {
-            self.answered(from, to, round, None);
+        for (from, to, generation) in waiting {
+            self.answered(from, to, generation, None);
         }
     }
 
-    /// A delivery from another node: proposed here if this node leads the cell it is for.
+    /// Handles a delivery from another node, proposing it if this node leads the destination cell.
     pub fn incoming(&self, incoming: &Incoming) {
         let Some(cells) = self.cells.upgrade() else { return };
         let (mesh, reply) = (self.mesh.clone(), incoming.reply);
@@ -286,15 +296,14 @@ impl<M: Machine> Pump<M> {
     }
 }
 
-/// Looks after streams that wait for an answer in vain. `election` is the longest time without a leader before
-/// there is another.
-pub(crate) async fn watch<M: Machine>(pump: Weak<Pump<M>>, election: Duration) {
-    let patience = election * SILENT_ELECTIONS;
+/// Periodically restarts stalled streams. `election` is the maximum election timeout.
+pub(crate) async fn watch<M: Machine>(outbox: Weak<OutboxSender<M>>, election: Duration) {
+    let timeout = election * STALL_ELECTIONS;
     loop {
-        timer::sleep(patience / 2).await;
-        let Some(pump) = pump.upgrade() else { return };
+        timer::sleep(timeout / 2).await;
+        let Some(outbox) = outbox.upgrade() else { return };
         if !mistake!("pump.waits_for_the_silent") {
-            pump.give_up_on_the_silent(patience);
+            outbox.restart_stalled(timeout);
         }
     }
 }
@@ -312,7 +321,7 @@ mod tests {
     use crate::lines::{check, variants};
 
     #[test]
-    fn an_answer_to_a_delivery_is_what_it_ever_was() {
+    fn delivery_encoding_is_stable() {
         let receipt = |refused| Receipt { watermark: 1_000, hash: 0x0123_4567_89ab_cdef, taken: 3, refused };
         check("deliveries.txt", include_str!("../tests/golden/deliveries.txt"), |lines| {
             variants!(lines, Answer {

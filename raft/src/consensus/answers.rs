@@ -1,10 +1,10 @@
-//! What a leader's followers have answered, and when that was sent; and how far their backlogs go.
+//! The leader's record of which appends each follower has acknowledged or refused, and where its backlog ends.
 //!
-//! openraft keeps such a record, too, and takes an answer for one to all appends that end at the same entry. An append
-//! without entries, which tells of a new commit index, so counts as answered when the one before it is, and that may
-//! have been sent before another leader was elected. On openraft's word alone a deposed leader would answer a read.
+//! openraft keeps a similar record, but credits a reply to all appends that end at the same entry. An empty append,
+//! which only carries a commit index, thus counts as acknowledged along with its predecessor, which may have been sent
+//! before another leader was elected. Relying on openraft alone, a deposed leader could serve a stale read.
 //!
-//! What must hold here: an answer counts for its own append, and for no other.
+//! Invariant: a reply counts only for its own append.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,32 +19,32 @@ use tokio::{sync::watch, time::Instant};
 
 use crate::{ids::RaftId, mistake, seam::Clock};
 
-/// For so many milliseconds a lease that was found to hold is not looked at again. Followers wait far longer beyond it.
-const TRUSTED_MS: u64 = 5;
+/// Milliseconds for which a successful lease check is cached. Followers wait far longer than this after a lease ends.
+const LEASE_CACHE_MS: u64 = 5;
 
 /// When an append was sent. Later ones are greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Sent {
-    /// In which its sender led.
+    /// The sender's term.
     term: u64,
-    /// How many reads had begun: the clock may say the same before one and after it.
+    /// Number of reads started before the append. The clock is too coarse to order the two.
     reads: u64,
     pub at: Instant,
-    /// The same by the wall clock, which goes on while a machine is suspended.
+    /// The send time on the wall clock, which keeps running while the machine is suspended.
     wall_ms: u64,
 }
 
-/// Of one group.
+/// The follower replies of one group.
 pub(crate) struct Answers {
     clock: Arc<dyn Clock>,
-    /// When the lease was last found to hold, by the wall clock.
+    /// Wall-clock time of the last successful lease check.
     leased_ms: AtomicU64,
     reads: AtomicU64,
-    /// The last append at which each replica still followed this one.
+    /// The latest append for which each follower accepted this replica as leader.
     last: watch::Sender<BTreeMap<RaftId, Sent>>,
-    /// The last append that each replica's node has turned away.
+    /// The latest append that each follower's node refused.
     refusals: Mutex<BTreeMap<RaftId, Sent>>,
-    /// What was committed when each replica was last sent a [backlog](super::backlog).
+    /// The commit index when each follower was last sent a [backlog](super::backlog).
     backlogs: Mutex<BTreeMap<RaftId, u64>>,
 }
 
@@ -54,30 +54,30 @@ impl Answers {
         Self { clock, leased_ms, reads, last, refusals, backlogs }
     }
 
-    /// For an append that is sent now.
+    /// Stamps an append that is being sent now.
     pub(super) fn sending(&self, term: u64) -> Sent {
         Sent { term, reads: self.reads.load(Ordering::Relaxed), at: Instant::now(), wall_ms: self.clock.now_ms() }
     }
 
-    /// A replica has answered that append, and knew no later leader then.
+    /// Records that a follower replied to the append without reporting a higher vote.
     pub(super) fn answered(&self, by: RaftId, sent: Sent) {
         self.last.send_if_modified(|last| {
             let before = last.get(&by).copied();
             last.insert(by, before.map_or(sent, |before| before.max(sent)));
-            // Only reads wait.
+            // Only reads wait on this channel, so notify only of changes that could confirm one.
             before.is_none_or(|before| (before.term, before.reads) < (sent.term, sent.reads))
         });
     }
 
-    /// A replica's node has turned that append away: the replica has halted, takes no more, or has lost its data and is
-    /// another by now.
+    /// Records that the follower's node refused the append: the replica has halted, has too many appends pending, or
+    /// has a new incarnation.
     pub(super) fn refused(&self, by: RaftId, sent: Sent) {
         self.refusals().insert(by, sent);
     }
 
-    /// Whether that is the last that was heard of it, and `lately`. Heartbeats keep it fresh for as long as it is true.
-    pub(super) fn refuses(&self, id: RaftId, lately: Duration) -> bool {
-        let refusal = self.refusals().get(&id).copied().filter(|sent| sent.at.elapsed() <= lately);
+    /// Whether the follower's latest response is a refusal no older than `window`. Heartbeats renew a lasting refusal.
+    pub(super) fn refuses(&self, id: RaftId, window: Duration) -> bool {
+        let refusal = self.refusals().get(&id).copied().filter(|sent| sent.at.elapsed() <= window);
         refusal > self.last.borrow().get(&id).copied()
     }
 
@@ -89,7 +89,7 @@ impl Answers {
         self.backlogs().insert(to, committed);
     }
 
-    /// The index with which a replica has all of its last backlog.
+    /// The index at which the follower's latest backlog ends.
     pub(super) fn end_of_backlog(&self, id: RaftId) -> u64 {
         self.backlogs().get(&id).copied().unwrap_or(0)
     }
@@ -98,12 +98,12 @@ impl Answers {
         self.backlogs.lock().expect("no code that holds this lock panics")
     }
 
-    /// A read begins. Its number, for [`confirmed`](Self::confirmed).
+    /// Registers a read and returns its number for [`confirmed`](Self::confirmed).
     pub(super) fn begin_read(&self) -> u64 {
         self.reads.fetch_add(1, Ordering::Relaxed) + 1
     }
 
-    /// Returns when those are `enough` who have answered something that was sent in `term`, after the read began.
+    /// Waits until `enough` followers have acknowledged an append that was sent in `term` after the read started.
     pub(super) async fn confirmed(&self, read: u64, term: u64, enough: impl Fn(BTreeSet<RaftId>) -> bool) {
         let mut last = self.last.subscribe();
         while !enough(self.to(|sent| sent.term == term && sent.reads >= read)) {
@@ -111,11 +111,11 @@ impl Answers {
         }
     }
 
-    /// Whether those are `enough` who have answered something that was sent within the `lease`, by both clocks. While
-    /// they are, this is cheap enough for every bet.
-    pub(super) fn grant(&self, lease: Duration, enough: impl FnOnce(BTreeSet<RaftId>) -> bool) -> bool {
+    /// Whether `enough` followers have acknowledged an append sent within `lease`, on both the monotonic and the wall
+    /// clock. Success is cached, which makes this cheap enough for every command.
+    pub(super) fn holds_lease(&self, lease: Duration, enough: impl FnOnce(BTreeSet<RaftId>) -> bool) -> bool {
         let now_ms = self.clock.now_ms();
-        if now_ms.abs_diff(self.leased_ms.load(Ordering::Relaxed)) <= TRUSTED_MS {
+        if now_ms.abs_diff(self.leased_ms.load(Ordering::Relaxed)) <= LEASE_CACHE_MS {
             return true;
         }
         let age = |sent: &Sent| match mistake!("lead.lease_outlasts_a_suspended_machine") {
@@ -129,9 +129,9 @@ impl Answers {
         holds
     }
 
-    /// Whose last answer was to such an append.
-    pub(super) fn to(&self, such: impl Fn(&Sent) -> bool) -> BTreeSet<RaftId> {
-        self.last.borrow().iter().filter(|(_, sent)| such(sent)).map(|(id, _)| *id).collect()
+    /// The followers whose latest acknowledged append satisfies the predicate.
+    pub(super) fn to(&self, predicate: impl Fn(&Sent) -> bool) -> BTreeSet<RaftId> {
+        self.last.borrow().iter().filter(|(_, sent)| predicate(sent)).map(|(id, _)| *id).collect()
     }
 }
 
@@ -144,10 +144,10 @@ mod tests {
     use super::*;
     use crate::ids::NodeId;
 
-    /// Says what it is set to.
-    struct Dial(AtomicU64);
+    /// A wall clock that the test sets.
+    struct ManualClock(AtomicU64);
 
-    impl Clock for Dial {
+    impl Clock for ManualClock {
         fn now_ms(&self) -> u64 {
             self.0.load(Ordering::Relaxed)
         }
@@ -159,7 +159,7 @@ mod tests {
 
     impl Default for Answers {
         fn default() -> Self {
-            Self::new(Arc::new(Dial(0.into())))
+            Self::new(Arc::new(ManualClock(0.into())))
         }
     }
 
@@ -168,13 +168,13 @@ mod tests {
         for (passed_ms, wall_ms, holds) in
             [(500, 9_500, true), (0, 9_501, false), (501, 1_000, false), (0, 1_000, true)]
         {
-            let (dial, id) = (Arc::new(Dial(9_000.into())), RaftId::new(NodeId(2), 0));
-            let answers = Answers::new(dial.clone());
-            let granted = || answers.grant(Duration::from_millis(500), |who| !who.is_empty());
+            let (clock, id) = (Arc::new(ManualClock(9_000.into())), RaftId::new(NodeId(2), 0));
+            let answers = Answers::new(clock.clone());
+            let granted = || answers.holds_lease(Duration::from_millis(500), |followers| !followers.is_empty());
             answers.answered(id, answers.sending(1));
             assert!(granted());
             tokio::time::advance(Duration::from_millis(passed_ms)).await;
-            dial.0.store(wall_ms, Ordering::Relaxed);
+            clock.0.store(wall_ms, Ordering::Relaxed);
             assert_eq!([granted(), granted()], [holds; 2], "{passed_ms} ms later, at {wall_ms}");
             answers.answered(id, answers.sending(1));
             assert!(granted());
@@ -183,16 +183,16 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_refusal_stands_until_something_later_is_answered_or_it_is_old() {
-        let (answers, id, lately) = (Answers::default(), RaftId::new(NodeId(2), 0), Duration::from_secs(1));
-        assert!(!answers.refuses(id, lately));
+        let (answers, id, window) = (Answers::default(), RaftId::new(NodeId(2), 0), Duration::from_secs(1));
+        assert!(!answers.refuses(id, window));
         answers.refused(id, answers.sending(2));
         answers.answered(id, answers.sending(1));
-        assert!(answers.refuses(id, lately));
+        assert!(answers.refuses(id, window));
         answers.answered(id, answers.sending(3));
-        assert!(!answers.refuses(id, lately));
+        assert!(!answers.refuses(id, window));
         answers.refused(id, answers.sending(4));
-        tokio::time::advance(lately * 2).await;
-        assert!(!answers.refuses(id, lately), "its answers may come too late to be seen");
+        tokio::time::advance(window * 2).await;
+        assert!(!answers.refuses(id, window), "its answers may come too late to be seen");
     }
 
     #[tokio::test(start_paused = true)]
@@ -201,7 +201,7 @@ mod tests {
         let id = |node| RaftId::new(NodeId(node), 0);
         let before = answers.sending(1);
         let read = answers.begin_read();
-        let mut confirmed = pin!(answers.confirmed(read, 1, |who| !who.is_empty()));
+        let mut confirmed = pin!(answers.confirmed(read, 1, |followers| !followers.is_empty()));
         answers.answered(id(2), before);
         assert!(confirmed.as_mut().now_or_never().is_none(), "the clock has not moved, and it was sent before");
         answers.answered(id(3), answers.sending(3));

@@ -1,7 +1,7 @@
-//! A replica as openraft's state machine: feeds it committed entries, saves its snapshots and installs those of peers.
+//! Adapts a replica to openraft's state machine: applies committed entries, and builds and installs snapshots.
 //!
-//! What must never be here: the machine's type. openraft is compiled once, in this crate, and not again for each machine
-//! in each program that runs one.
+//! The machine's type is erased here, so that openraft is compiled once in this crate rather than for each machine in
+//! each binary.
 
 use std::{
     fmt, io,
@@ -22,7 +22,7 @@ use openraft::{
 use super::{
     body::Body,
     codec,
-    state::At,
+    state::LogPosition,
     types::{LogId, Payload, Snapshot, SnapshotMeta, StoredMembership, Types},
 };
 use crate::{
@@ -38,54 +38,54 @@ use crate::{
 
 pub(super) type Entry = EntryPayload<Payload, RaftId, EmptyNode>;
 
-/// Puts what a snapshot says in the place of a replica's state.
+/// Replaces a replica's state with a decoded snapshot.
 pub(super) type Install = Box<dyn FnOnce(&SnapshotMeta) + Send>;
 
-/// A replica, whatever its machine.
-pub(crate) trait Driven: Send + Sync + 'static {
-    /// The last entry that was applied, and the members since then.
+/// A replica with its machine type erased.
+pub(crate) trait DynReplica: Send + Sync + 'static {
+    /// The last applied entry and the membership as of that entry.
     fn applied(&self) -> (Option<LogId>, StoredMembership);
-    /// One entry; an error message halts the replica.
+    /// Applies one entry. An error halts the replica.
     fn apply(&self, id: LogId, payload: Entry) -> Result<(), String>;
-    /// This entry could not be applied.
-    fn halted(&self, at: At, message: String);
-    /// The state as it is now, unless the replica has halted, and what a snapshot of it is called.
+    /// Reports that the entry at `at` could not be applied.
+    fn halted(&self, at: LogPosition, message: String);
+    /// The snapshot metadata and a frozen copy of the current state. A halted replica returns no state.
     fn freeze(&self) -> (SnapshotMeta, Option<Box<dyn Frozen>>);
-    /// This node's disk has all volumes of the history with lower numbers.
+    /// Reports that all history volumes numbered below `before` are on the local disk.
     fn saved_history(&self, before: u32);
-    /// Reads a snapshot, without a change yet.
+    /// Decodes a snapshot without installing it.
     ///
     /// # Errors
-    /// A sentence when it is none.
+    /// Fails if `data` is not a valid snapshot.
     fn restore(&self, data: &[u8]) -> Result<Install, String>;
 }
 
-/// A state that applies no longer touch.
+/// A copy of the state that later entries do not affect.
 pub(crate) trait Frozen: Send + Sync {
     fn snapshot(&self) -> Chunks<'_>;
     fn history(&self) -> Option<&History>;
 }
 
-/// How long committed entries wait when a simulation asks for it: the processor has other things to do.
-const LATE: Duration = Duration::from_millis(30);
+/// Delay that the simulator can inject before applying entries, to model a busy CPU.
+const INJECTED_DELAY: Duration = Duration::from_millis(30);
 
 pub(crate) struct Applier {
     cell: CellId,
-    replica: Arc<dyn Driven>,
+    replica: Arc<dyn DynReplica>,
     snapshots: SnapshotStore,
     archive: Archive,
-    /// The snapshot that was last read for a peer was damaged.
+    /// Set when a snapshot that was read for a peer turned out to be corrupt.
     damaged: Arc<AtomicBool>,
 }
 
 impl Applier {
-    pub fn new(cell: CellId, replica: Arc<dyn Driven>, (snapshots, archive): (SnapshotStore, Archive)) -> Self {
+    pub fn new(cell: CellId, replica: Arc<dyn DynReplica>, (snapshots, archive): (SnapshotStore, Archive)) -> Self {
         Self { cell, replica, snapshots, archive, damaged: Arc::default() }
     }
 
-    /// Writes a snapshot that a peer has sent into the store. The one that a replica starts from is there, and
-    /// on a full disk there would be no room for it once more.
-    async fn keep(&self, meta: &SnapshotMeta, data: &Bytes) -> Result<(), SnapshotError> {
+    /// Stores a snapshot that is being installed. The one installed at start-up is already stored and is not rewritten,
+    /// since a full disk could not hold a second copy.
+    async fn persist(&self, meta: &SnapshotMeta, data: &Bytes) -> Result<(), SnapshotError> {
         let meta = stored(meta);
         if self.snapshots.has(self.cell.0, &meta) {
             return self.snapshots.prune(self.cell.0).await;
@@ -101,8 +101,8 @@ impl Applier {
     }
 }
 
-/// Returns when it is worth another try.
-async fn await_room(error: SnapshotError) -> Result<(), io::Error> {
+/// Sleeps before a retry if the disk is full. Returns any other error.
+async fn wait_for_space(error: SnapshotError) -> Result<(), io::Error> {
     match error {
         SnapshotError::Io { source, .. }
             if source.kind() == io::ErrorKind::StorageFull && !mistake!("snapshot.full_disk_ends_the_node") =>
@@ -115,7 +115,7 @@ async fn await_room(error: SnapshotError) -> Result<(), io::Error> {
     }
 }
 
-/// The description as the store keeps it: its own index and term, and all of ours as one.
+/// Converts metadata to the store's form. Its `membership` field holds the whole encoded `meta`.
 fn stored(meta: &SnapshotMeta) -> StoredMeta {
     let last = meta.last_log_id.unwrap_or_else(|| codec::log_id(0, 0));
     let mut log_id = Vec::new();
@@ -146,7 +146,7 @@ impl RaftStateMachine<Types> for Applier {
         S: Stream<Item = Result<EntryResponder<Types>, io::Error>> + Unpin + Send,
     {
         if seldom!("apply.late") {
-            timer::sleep(LATE).await;
+            timer::sleep(INJECTED_DELAY).await;
         }
         while let Some(next) = entries.next().await {
             let (entry, responder) = next?;
@@ -175,15 +175,15 @@ impl RaftStateMachine<Types> for Applier {
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, body: Body) -> Result<(), io::Error> {
-        let Body::Here(data) = body else {
+        let Body::InMemory(data) = body else {
             return Err(io::Error::other("a snapshot for a peer is not installed here"));
         };
         let install = self.replica.restore(&data).map_err(io::Error::other)?;
-        // An error here would end the group. A full disk only means that it lags meanwhile.
+        // An error would stop the group, so retry on a full disk. The replica merely lags in the meantime.
         while !mistake!("install.not_kept")
-            && let Err(error) = self.keep(meta, &data).await
+            && let Err(error) = self.persist(meta, &data).await
         {
-            await_room(error).await?;
+            wait_for_space(error).await?;
         }
         install(meta);
         Ok(())
@@ -192,17 +192,17 @@ impl RaftStateMachine<Types> for Applier {
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot>, io::Error> {
         if self.damaged.swap(false, Ordering::Relaxed) {
             let builder = Box::new(self.get_snapshot_builder().await);
-            return Ok(Some(Snapshot { meta: builder.meta.clone(), snapshot: Body::Anew(builder) }));
+            return Ok(Some(Snapshot { meta: builder.meta.clone(), snapshot: Body::Rebuild(builder) }));
         }
         let at_once = self.replica.applied().0.is_none() || mistake!("snapshot.read_between_entries");
         let (meta, snapshot) = match self.snapshots.hold(self.cell.0).filter(|_| !at_once) {
             Some(held) => (held.meta.clone(), Body::OnDisk { held: held.into(), damaged: self.damaged.clone() }),
-            // The replica starts, and has nothing else to do.
+            // At start-up there are no entries to delay, so read the snapshot on this task.
             None => {
                 let read = self.snapshots.read(self.cell.0).await;
                 let Some((meta, data)) = read.map_err(io::Error::other)? else { return Ok(None) };
                 reached!("snapshot.read_back");
-                (meta, Body::Here(data.into()))
+                (meta, Body::InMemory(data.into()))
             }
         };
         let meta = codec::decode_meta(&meta.membership)
@@ -211,12 +211,12 @@ impl RaftStateMachine<Types> for Applier {
     }
 }
 
-/// Serialises a frozen replica while applies go on.
+/// Serialises a frozen state while the replica keeps applying entries.
 pub(crate) struct Builder {
     cell: CellId,
     meta: SnapshotMeta,
     frozen: Option<Box<dyn Frozen>>,
-    replica: Arc<dyn Driven>,
+    replica: Arc<dyn DynReplica>,
     snapshots: SnapshotStore,
     archive: Archive,
 }
@@ -227,14 +227,14 @@ impl fmt::Debug for Builder {
     }
 }
 
-/// A snapshot is made and written in pieces of about this size.
-const PIECE: usize = 64 << 10;
-/// Until a snapshot that found no room on the disk is tried again.
+/// Approximate size of the pieces in which a snapshot is serialised and written.
+const PIECE_BYTES: usize = 64 << 10;
+/// Delay before a snapshot is retried on a full disk.
 const FULL_RETRY: Duration = Duration::from_secs(1);
 
 fn next_piece(chunks: &mut Chunks<'_>) -> Option<Vec<u8>> {
-    let mut piece = Vec::with_capacity(PIECE);
-    while piece.len() < limit!(PIECE, miniature = 4 << 10)
+    let mut piece = Vec::with_capacity(PIECE_BYTES);
+    while piece.len() < limit!(PIECE_BYTES, miniature = 4 << 10)
         && let Some(chunk) = chunks.next()
     {
         piece.extend_from_slice(&chunk);
@@ -247,9 +247,9 @@ fn halted() -> io::Error {
 }
 
 impl Builder {
-    /// Writes a snapshot in the place of a damaged one. What is returned comes from memory: a disk that has lost the one
-    /// may lose the other.
-    pub(super) async fn mend(mut self) -> Result<Bytes, io::Error> {
+    /// Replaces a corrupt snapshot and returns the new one's bytes. They are serialised from memory, since the disk may
+    /// corrupt the new file too.
+    pub(super) async fn rebuild(mut self) -> Result<Bytes, io::Error> {
         reached!("snapshot.mended_for_a_peer");
         let frozen = self.build().await?;
         let (mut chunks, mut data) = (frozen.snapshot(), Vec::new());
@@ -260,12 +260,12 @@ impl Builder {
         Ok(data.into())
     }
 
-    /// Returns the state when its snapshot is durable.
+    /// Writes the snapshot durably and returns the frozen state.
     async fn build(&mut self) -> Result<Box<dyn Frozen>, io::Error> {
         let frozen = self.frozen.take().ok_or_else(halted)?;
-        // An error here would end the group. A full disk only means that the log grows meanwhile.
+        // An error would stop the group, so retry on a full disk. The log merely grows in the meantime.
         while let Err(error) = self.save(&*frozen).await {
-            await_room(error).await?;
+            wait_for_space(error).await?;
         }
         if let Some(history) = frozen.history() {
             self.replica.saved_history(history.closed());
@@ -273,9 +273,10 @@ impl Builder {
         Ok(frozen)
     }
 
-    /// Others run in between: a piece is a few hundred microseconds of work.
+    /// Writes the snapshot, yielding after each piece (a few hundred microseconds of work).
     async fn save(&self, frozen: &dyn Frozen) -> Result<(), SnapshotError> {
-        // What a snapshot only names must be on the disk before it is, for then the log is let go.
+        // The volumes that a snapshot refers to must be durable first, because the snapshot allows the log to be
+        // purged.
         for (number, volume) in frozen.history().into_iter().flat_map(History::unsaved) {
             if !mistake!("history.named_and_not_written") {
                 let written = self.archive.write(self.cell.0, number, volume.clone()).await;
@@ -308,8 +309,8 @@ impl RaftSnapshotBuilder<Types> for Builder {
 
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
         self.build().await?;
-        // What it was made for is in the store; openraft asks there for the bytes when a peer needs them.
-        Ok(Snapshot { meta: self.meta.clone(), snapshot: Body::Here(Bytes::new()) })
+        // The body can be empty: openraft calls `get_current_snapshot` when a peer needs the bytes.
+        Ok(Snapshot { meta: self.meta.clone(), snapshot: Body::InMemory(Bytes::new()) })
     }
 }
 
@@ -320,11 +321,11 @@ mod tests {
     use super::*;
     use crate::disk::{Faults, MemDisk};
 
-    /// Knows only which snapshot it has installed.
+    /// A replica that only records which snapshot it installed.
     #[derive(Default)]
     struct Blank(Arc<OnceLock<LogId>>);
 
-    impl Driven for Blank {
+    impl DynReplica for Blank {
         fn applied(&self) -> (Option<LogId>, StoredMembership) {
             (self.0.get().copied(), StoredMembership::default())
         }
@@ -333,7 +334,7 @@ mod tests {
             Ok(())
         }
 
-        fn halted(&self, _: At, _: String) {}
+        fn halted(&self, _: LogPosition, _: String) {}
 
         fn freeze(&self) -> (SnapshotMeta, Option<Box<dyn Frozen>>) {
             (SnapshotMeta::default(), None)
@@ -348,14 +349,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_a_replica_starts_from_is_read_once_and_what_a_peer_gets_each_time() {
+    async fn a_snapshot_is_read_once_at_start_and_again_for_each_transfer() {
         let disk = MemDisk::new(1);
         let snapshots = SnapshotStore::open(Arc::new(disk.boot()), "snapshots").await.unwrap();
         let archive = Archive::open(Arc::new(disk.boot())).await.unwrap();
         let mut applier = Applier::new(CellId(3), Arc::new(Blank::default()), (snapshots, archive));
         let meta = SnapshotMeta { last_log_id: Some(codec::log_id(1, 9)), ..SnapshotMeta::default() };
         let state = Bytes::from_static(b"a state");
-        applier.keep(&meta, &state).await.unwrap();
+        applier.persist(&meta, &state).await.unwrap();
         // As openraft does when it starts.
         let read = applier.get_current_snapshot().await.unwrap().expect("there is one");
         applier.install_snapshot(&read.meta, read.snapshot).await.unwrap();

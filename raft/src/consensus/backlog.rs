@@ -1,22 +1,23 @@
-//! Which way a stream's appends go: with the heartbeats, or as bulk.
+//! Chooses the traffic class of a replication stream: Raft or bulk.
 //!
-//! What a follower has missed may fill a link for many seconds. If heartbeats and clients' calls waited behind it, both
-//! nodes would take the link for a slow one and hand their cells over, and each new leader would send it all again. It
-//! is committed, and while the others make a quorum nobody waits for it: so it goes where snapshots go.
+//! A follower's backlog can saturate a link for many seconds. If heartbeats and client requests queued behind it, both
+//! nodes would consider the link slow and transfer their cells, and each new leader would resend the backlog. It is
+//! already committed and delays no client while the other replicas form a quorum, so it is sent as bulk, like
+//! snapshots.
 //!
-//! What must hold here: a stream changes its class only when nothing of it is under way. Classes pass each other.
+//! Invariant: a stream changes class only with no append in flight, because classes can overtake each other.
 
 use openraft::{LogIdOptionExt, raft::AppendEntriesRequest};
 
 use super::{codec, types::Types};
 use crate::{limit, mistake, seam::Class};
 
-/// Appends under way to one follower.
+/// Maximum number of appends in flight to one follower.
 pub(super) const WINDOW: usize = 64;
-/// The same as bulk: each is full, and those of all cells share one queue.
+/// The window for bulk appends. Smaller, because each is full and all cells share one queue.
 const BULK_WINDOW: usize = 8;
 
-/// Whether the follower lacks more than a few packets of what is committed, if all entries are as large as these.
+/// Whether the follower lacks more than a few packets of committed entries, estimated from this request's entry sizes.
 pub(super) fn is_backlog(request: &AppendEntriesRequest<Types>) -> bool {
     let lacks = request.leader_commit.next_index().saturating_sub(request.prev_log_id.next_index());
     if lacks == 0 || request.entries.is_empty() || mistake!("link.backlog_before_heartbeats") {
@@ -26,32 +27,32 @@ pub(super) fn is_backlog(request: &AppendEntriesRequest<Types>) -> bool {
     lacks.saturating_mul((bytes / request.entries.len()) as u64) >= limit!(4 << 10, miniature = 256)
 }
 
-/// Of one stream.
+/// How a replication stream sends its appends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Way {
-    /// With the heartbeats.
+pub(super) enum SendMode {
+    /// In the Raft class, with the heartbeats.
     Live,
-    /// As bulk.
+    /// In the bulk class.
     CatchingUp,
-    /// The last append has gone as bulk, and the next waits until all are answered.
+    /// Waiting for the replies to all bulk appends before switching back.
     Returning,
 }
 
-impl Way {
-    /// The way of the next append, for which the [window](Self::window) has room.
+impl SendMode {
+    /// The mode for the next append, which must fit in the [window](Self::window).
     ///
-    /// Only a stream that has `paused`, or begins, turns to bulk. In a busy cell the wait for its return makes a small
-    /// backlog each time, and it would never get back.
-    pub fn next(self, backlog: bool, under_way: usize, paused: bool) -> Self {
+    /// Only a new or `paused` stream switches to bulk. In a busy cell, each wait to switch back creates a small
+    /// backlog, so the stream would otherwise never become live again.
+    pub fn next(self, backlog: bool, in_flight: usize, paused: bool) -> Self {
         match self {
             Self::CatchingUp if backlog => Self::CatchingUp,
-            Self::CatchingUp if under_way > 0 => Self::Returning,
-            _ if backlog && paused && under_way == 0 => Self::CatchingUp,
+            Self::CatchingUp if in_flight > 0 => Self::Returning,
+            _ if backlog && paused && in_flight == 0 => Self::CatchingUp,
             _ => Self::Live,
         }
     }
 
-    /// The next append is sent when fewer than so many are under way.
+    /// Maximum number of appends in flight in this mode.
     pub fn window(self) -> usize {
         match self {
             Self::Live => WINDOW,
@@ -67,21 +68,21 @@ impl Way {
 
 #[cfg(test)]
 mod tests {
-    use super::Way::*;
+    use super::SendMode::*;
 
     #[test]
     fn no_append_can_pass_another() {
-        for way in [Live, CatchingUp, Returning] {
-            for under_way in 1..way.window() {
+        for mode in [Live, CatchingUp, Returning] {
+            for in_flight in 1..mode.window() {
                 for (backlog, paused) in [(false, false), (false, true), (true, false), (true, true)] {
-                    assert_eq!(way.next(backlog, under_way, paused).class(), way.class(), "{way:?}, {under_way}");
+                    assert_eq!(mode.next(backlog, in_flight, paused).class(), mode.class(), "{mode:?}, {in_flight}");
                 }
             }
         }
     }
 
     #[test]
-    fn a_stream_gets_back_however_busy_its_cell_is_unless_that_took_long() {
+    fn a_returning_stream_becomes_live_unless_it_paused() {
         let returning = Live.next(true, 0, true).next(true, 1, false).next(false, 2, false);
         assert_eq!(returning, Returning);
         assert_eq!([false, true].map(|paused| returning.next(true, 0, paused)), [Live, CatchingUp]);

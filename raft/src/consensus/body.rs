@@ -1,7 +1,7 @@
-//! A snapshot's bytes as openraft hands them around: in memory, still on the disk, or yet to be made.
+//! A lazily loaded snapshot body: in memory, on disk, or still to be built.
 //!
-//! openraft asks for a peer's snapshot on the task that applies entries. To read hundreds of megabytes there would stop
-//! the cell for seconds whenever a node comes back, so they are read, or made, by whoever sends them.
+//! openraft requests the snapshot for a peer on the task that applies entries. Reading hundreds of megabytes there
+//! would stall the cell for seconds whenever a node returns, so the sending task reads or builds the body.
 
 use std::{
     io,
@@ -20,43 +20,43 @@ use crate::{
 };
 
 pub(crate) enum Body {
-    Here(Bytes),
-    /// `damaged` is raised for the [applier](super::applier), who has the state to write another from.
+    InMemory(Bytes),
+    /// Setting `damaged` makes the [applier](super::applier) rebuild the snapshot from its state.
     OnDisk {
         held: Box<Held>,
         damaged: Arc<AtomicBool>,
     },
-    /// To be written in the place of a damaged one.
-    Anew(Box<Builder>),
+    /// Still to be built, to replace a corrupt snapshot.
+    Rebuild(Box<Builder>),
 }
 
 impl Body {
-    /// The same, with nothing left to write.
+    /// Performs the rebuild if one is pending.
     ///
     /// # Errors
-    /// When the disk fails, or the replica has halted.
-    pub async fn mended(self) -> io::Result<Self> {
+    /// Fails on a disk error, or if the replica has halted.
+    pub async fn rebuilt(self) -> io::Result<Self> {
         match self {
-            Body::Anew(builder) => builder.mend().await.map(Body::Here),
+            Body::Rebuild(builder) => builder.rebuild().await.map(Body::InMemory),
             body => Ok(body),
         }
     }
 
-    /// None if the file is damaged: whoever asks the applier again gets a good one.
+    /// Loads the bytes. Returns `None` if the file is corrupt; the next request to the applier then rebuilds it.
     ///
     /// # Errors
-    /// When the disk fails.
+    /// Fails on a disk error.
     pub async fn read(self) -> io::Result<Option<Bytes>> {
         let (held, damaged) = match self {
-            Body::Here(data) => return Ok(Some(data)),
-            Body::Anew(builder) => return builder.mend().await.map(Some),
+            Body::InMemory(data) => return Ok(Some(data)),
+            Body::Rebuild(builder) => return builder.rebuild().await.map(Some),
             Body::OnDisk { held, damaged } => (held, damaged),
         };
         match held.read().await {
-            // It is for a peer, who may well have lost everything. An error would end this node, which would come back
-            // without its replica too, and the cell would never have a quorum again.
+            // The receiving peer may have lost its data. An error would terminate this node, which would discard its
+            // own replica on restart, and the cell would lose its quorum permanently.
             Err(damage @ SnapshotError::Damaged { .. }) if !mistake!("snapshot.damaged_one_ends_the_leader") => {
-                tracing::error!("{damage}: it is written anew; look at the disk");
+                tracing::error!("{damage}: rewriting it; check the disk");
                 damaged.store(true, Ordering::Relaxed);
                 Ok(None)
             }

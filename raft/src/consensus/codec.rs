@@ -1,9 +1,8 @@
-//! The wire and disk forms of what openraft passes around, independent of its own: an alpha may
-//! rename a field, a log may not.
+//! Wire and disk encodings of openraft's types. They are independent of openraft's own serialisation, which can change
+//! between its alpha releases.
 //!
-//! An entry's body is one byte of kind and the rest: blank, a batch (postcard, see
-//! [`crate::replica::Batch`]) or a membership. Integers are little-endian. Everything that decodes
-//! returns `None` for bytes that are not what they should be; nothing here panics on input.
+//! An entry's body is a kind byte followed by nothing (blank), a batch (postcard, see [`crate::replica::Batch`]) or a
+//! membership. Integers are little-endian. Decoders return `None` for malformed input and never panic.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +20,7 @@ use super::types::{
 use crate::{ids::RaftId, mistake, plain};
 
 const BLANK: u8 = 0;
-/// The first byte of a batch's body; whoever encodes a batch writes it.
+/// The kind byte of a batch. The proposer writes it as part of the payload.
 pub(crate) const BATCH: u8 = 1;
 const MEMBERSHIP: u8 = 2;
 
@@ -143,8 +142,7 @@ pub(crate) fn take_optional_log_id(from: &mut Bytes) -> Option<Option<LogId>> {
     if take_bool(from)? { Some(Some(take_log_id(from)?)) } else { Some(None) }
 }
 
-/// Everything that one group says to one voter begins with the voter's name: an incarnation does
-/// not answer for the one before.
+/// Writes the recipient's Raft id, which starts every RPC, so that an incarnation never replies for its predecessor.
 pub(crate) fn put_target(to: &mut Vec<u8>, target: RaftId) {
     to.extend_from_slice(&target.to_bits().to_le_bytes());
 }
@@ -153,8 +151,8 @@ pub(crate) fn take_target(from: &mut Bytes) -> Option<RaftId> {
     Some(RaftId::from_bits(from.try_get_u64_le().ok()?))
 }
 
-/// Who says what follows a target: every such message begins with its sender's vote.
-pub(crate) fn speaker(body: &Bytes) -> Option<RaftId> {
+/// Peeks at an RPC's sender. In every RPC, the sender's vote follows the target.
+pub(crate) fn sender(body: &Bytes) -> Option<RaftId> {
     take_vote(&mut body.clone()).map(|vote| vote.leader_id.voted_for)
 }
 
@@ -172,9 +170,8 @@ pub(crate) fn put_append(to: &mut Vec<u8>, request: &AppendEntriesRequest<Types>
     }
 }
 
-/// Copies the entries out of the frame once, so that a small entry in the log does not keep a
-/// large frame in memory. None also if one does not follow the one before: only a debug build
-/// of openraft looks at that.
+/// Decodes an append. The entries are copied out once, so that a small entry does not keep a large frame in memory.
+/// Rejects non-consecutive indexes, which openraft checks only in debug builds.
 pub(crate) fn take_append(from: &mut Bytes) -> Option<AppendEntriesRequest<Types>> {
     let vote = take_vote(from)?;
     let prev_log_id = take_optional_log_id(from)?;

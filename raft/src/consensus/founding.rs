@@ -1,11 +1,10 @@
-//! How a group comes to be: each founder begins its log with the same entry, which names them all as voters, and then
-//! there is an election like any other.
+//! Bootstraps a group. Every founder starts its log with the same membership entry, and a normal election follows.
 //!
-//! openraft's own way is that one founder writes that entry and stands, and the others learn it from their first
-//! leader. Whoever has voted may not write it any more: where the candidate then dies, or hears the votes too late,
-//! a majority is left that is well, knows no voters, and never stands.
+//! With openraft's own bootstrap, one founder writes that entry and campaigns, and the others receive it from the first
+//! leader. A replica that has voted can no longer write it. If the candidate then dies or gets the votes too late, a
+//! healthy majority is left that knows no voters and never campaigns.
 //!
-//! What must hold here: the entry is the one that openraft would write, so that older programs found along.
+//! Invariant: the entry equals the one that openraft would write, so that older versions can take part in founding.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -24,13 +23,13 @@ pub(super) fn first_entry(founders: BTreeSet<RaftId>) -> RaftEntry {
 }
 
 impl Engine {
-    /// On a founder, which stands for nothing until this returns: leaves the first election to others for so long,
-    /// and stands if none of them has.
+    /// Waits up to `after` for another founder to campaign, and campaigns if none does. A founder's automatic elections
+    /// are disabled until this returns.
     pub async fn found(&self, after: Duration) {
         let mut metrics = self.raft.server_metrics();
-        let another_stands = metrics.wait_until(|m| m.vote.leader_id.term > 0);
-        if timer::timeout(after, another_stands).await.is_err() {
-            // Without a pre-vote: term 1 deposes nobody. A group that has stopped stands for nothing.
+        let another_campaigns = metrics.wait_until(|m| m.vote.leader_id.term > 0);
+        if timer::timeout(after, another_campaigns).await.is_err() {
+            // No pre-vote is needed, since term 1 cannot depose a leader. Fails only if the group has stopped.
             let _ = self.raft.trigger().elect(false).await;
         } else if mistake!("founding.who_has_voted_never_stands") {
             let _ = metrics.wait_until(|m| m.current_leader.is_some()).await;

@@ -1,17 +1,18 @@
-//! A group's heartbeats, and when it needs openraft's ticks.
+//! Sends a group's heartbeats and enables openraft's ticks only when needed.
 //!
-//! Left to itself openraft wakes every replica five times a heartbeat, each at a phase of its own, to send a leader's
-//! heartbeats and to see whether a follower's time is up. Here all groups of a node beat at the same moments instead:
-//! their heartbeats to a peer are one frame, and so are the answers. A replica ticks only while it misses its leader.
+//! By default openraft wakes each replica five times per heartbeat interval, at its own phase, to send heartbeats and
+//! check the election timeout. Here all groups of a node beat together instead, so their heartbeats to a peer share a
+//! frame, as do the replies. A replica ticks only while it misses its leader.
 //!
-//! A leader whose followers' answers come too late commits next to nothing, and as long as they hear him they elect
-//! nobody else. So he falls silent now and then. openraft has a setting for that, which begins as soon as his lease is
-//! over: each stall of half a second could cost an election.
+//! A leader suspends its heartbeats (is *silent*) in two cases:
 //!
-//! He is silent, too, while he is cut off together with a minority, as can be with five replicas. Who heard him would
-//! take his own state for the present one, while the others have gone on under another leader.
+//! - Periodically, while its followers' replies arrive too late. It commits almost nothing, yet its heartbeats prevent
+//!   an election. openraft's setting for this acts as soon as the lease expires, so every half-second stall could cost
+//!   an election.
+//! - While it is partitioned together with a minority, as is possible with five replicas. Its followers would otherwise
+//!   consider their state current while the majority advances under another leader.
 //!
-//! What must hold here: ticks go on again before a follower's time is up. Without them nobody campaigns.
+//! Invariant: ticks resume before a follower's election timeout, because no replica campaigns without them.
 
 use std::{collections::BTreeSet, sync::atomic::Ordering, time::Duration};
 
@@ -21,11 +22,11 @@ use tokio::time::Instant;
 use super::Engine;
 use crate::{ids::RaftId, mistake, reached, seam::Transport, timer};
 
-/// A leader that was silent for so many heartbeats is missed. It leaves one out only after an append.
+/// Heartbeat intervals without an append after which ticks resume. A leader skips a heartbeat only after an append.
 const MISSED_AFTER: u32 = 2;
-/// A leader who is not answered beats on for so many election timeouts, and then is silent for twice as many: enough
-/// for what is under way to arrive, for his lease to end, and for others to stand.
-const IN_VAIN: u32 = 4;
+/// Election timeouts for which an unanswered leader keeps sending heartbeats. It is then silent for twice as long:
+/// enough for in-flight messages to arrive, its lease to expire and other replicas to campaign.
+const SILENCE_AFTER: u32 = 4;
 
 impl Engine {
     /// Beats at each multiple of `every` after `origin`, which all groups of a node share, until the group stops.
@@ -44,8 +45,8 @@ impl Engine {
                 ServerState::Leader => false,
                 ServerState::Candidate => true,
                 ServerState::Follower | ServerState::Learner => {
-                    // Whoever still sends although he was deposed is no reason to wait.
-                    let (by, at) = *self.led_last();
+                    // Appends from a deposed leader must not delay an election.
+                    let (by, at) = *self.last_leader();
                     let beats = if mistake!("beat.silent_leader_missed_late") { 20 } else { MISSED_AFTER };
                     let silent = at.elapsed() > every * beats && !mistake!("beat.silent_leader_not_missed");
                     leader != Some(by) || (silent && !self.may_be_silent(by, at.elapsed()))
@@ -55,10 +56,12 @@ impl Engine {
             let leads = state == ServerState::Leader;
             let lapsed = leads && !self.is_quorum_with(self.answers.to(|sent| sent.at.elapsed() <= self.election));
             self.lapsed.store(lapsed, Ordering::Relaxed);
-            // Without a quorum in reach he takes no turns: whoever comes back and makes one is to hear of him at once.
+            // Periodic silence needs a connected quorum. Without one, a follower that returns to complete the quorum
+            // should hear from this leader at once.
             unanswered_since = (lapsed && self.is_quorum_with(self.in_reach(net)))
                 .then(|| unanswered_since.unwrap_or_else(Instant::now));
-            let silent = unanswered_since.is_some_and(|since| is_silent(since.elapsed(), self.election * IN_VAIN));
+            let silent =
+                unanswered_since.is_some_and(|since| is_silent(since.elapsed(), self.election * SILENCE_AFTER));
             reached!("lead.silent_when_unanswered", silent);
             let silent = silent && !mistake!("beat.in_vain_for_ever");
             let silent = silent || (lapsed && self.leads_a_minority(net));
@@ -69,41 +72,41 @@ impl Engine {
         }
     }
 
-    /// Whether a leader has [slower timers](super::leases) than this replica, by which that is not long.
-    fn may_be_silent(&self, leader: RaftId, for_so_long: Duration) -> bool {
-        self.leases.longer(leader.node()).is_some_and(|lease| for_so_long <= lease)
+    /// Whether the leader has [slower timers](super::leases) than this replica, and the silence is within its lease.
+    fn may_be_silent(&self, leader: RaftId, silence: Duration) -> bool {
+        self.leases.longer(leader.node()).is_some_and(|lease| silence <= lease)
             && !mistake!("beat.slower_leader_deposed")
     }
 
-    /// The voters on other nodes to which there is a connection.
+    /// The connected voters on other nodes.
     fn in_reach(&self, net: &dyn Transport) -> BTreeSet<RaftId> {
         let is_reached = |id: &RaftId| id.node() != self.id.node() && net.connected(id.node());
         self.members().voters().into_iter().filter(is_reached).collect()
     }
 
-    /// Whether some would hear him, and too few.
+    /// Whether this leader is connected to some voters, but too few for a quorum.
     fn leads_a_minority(&self, net: &dyn Transport) -> bool {
         let reached = self.in_reach(net);
         !reached.is_empty() && !self.is_quorum_with(reached) && !mistake!("beat.goes_on_in_a_minority")
     }
 
-    /// On the leader: whether no quorum has answered him lately. While one does, this is cheap enough for every read.
+    /// On the leader: whether no quorum has replied recently. Cheap enough for every read while the lease holds.
     pub fn has_lost_quorum(&self) -> bool {
         self.lapsed.load(Ordering::Relaxed) && !self.is_led()
     }
 
-    /// On the leader: whether a quorum has answered him so lately that it votes for no other yet.
+    /// On the leader: whether a quorum has replied so recently that it cannot yet vote for another candidate.
     pub fn holds_lease(&self) -> bool {
-        self.answers.grant(self.election, |followers| self.is_quorum_with(followers))
+        self.answers.holds_lease(self.election, |followers| self.is_quorum_with(followers))
     }
 }
 
-/// Whether a leader who has not been answered for so long is silent: in two of three `turn`s.
-fn is_silent(unanswered: Duration, turn: Duration) -> bool {
-    matches!(unanswered.as_nanos() / turn.as_nanos() % 3, 1 | 2)
+/// Whether a leader is silent after going `unanswered` for this long. It beats for one period in every three.
+fn is_silent(unanswered: Duration, period: Duration) -> bool {
+    matches!(unanswered.as_nanos() / period.as_nanos() % 3, 1 | 2)
 }
 
-/// The first beat after `now`. Those that a pause has covered are left out.
+/// The first beat after `now`. Beats missed during a pause are skipped.
 fn next_beat(origin: Instant, every: Duration, now: Instant) -> Instant {
     let past = (now - origin).as_nanos() % every.as_nanos();
     now + (every - Duration::from_nanos_u128(past))
@@ -114,13 +117,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_leader_whom_nobody_has_replaced_meanwhile_beats_again() {
+    fn a_silent_leader_resumes_heartbeats_if_not_replaced() {
         let silent = |ms| is_silent(Duration::from_millis(ms), Duration::from_secs(2));
         assert_eq!([0, 1_999, 2_000, 5_999, 6_000, 8_000].map(silent), [false, false, true, true, false, true]);
     }
 
     #[test]
-    fn however_late_a_group_wakes_it_keeps_to_the_beat_of_the_others() {
+    fn heartbeats_stay_aligned_after_a_late_wake_up() {
         let (origin, ms) = (Instant::now(), Duration::from_millis);
         let next = |after| next_beat(origin, ms(100), origin + ms(after)) - origin;
         assert_eq!([next(0), next(99), next(100), next(137), next(5_001)], [100, 100, 200, 200, 5_100].map(ms));

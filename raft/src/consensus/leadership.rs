@@ -1,8 +1,8 @@
-//! Who leads a group, for those who propose, or look for whom to ask.
+//! Tracks a group's leader, for proposing and routing.
 //!
-//! openraft tells of a new leader when it has written down his vote. On a disk that is full or hangs that is never: the
-//! node would go on taking calls for a cell that it has lost. So a leader counts from when he is heard. Nothing is
-//! promised to anybody by that.
+//! openraft reports a new leader only after persisting its vote. On a full or hung disk that never happens, and the
+//! node would keep accepting requests for a cell that it no longer leads. A leader is therefore recognised as soon as
+//! its first append arrives. This is safe because it acknowledges nothing.
 
 use openraft::{ServerState, async_runtime::WatchReceiver};
 use tokio::time::Instant;
@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::Engine;
 use crate::{ids::RaftId, mistake};
 
-/// Who leads, as far as this node knows.
+/// The group's leader as known to this node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Lead {
     pub term: u64,
@@ -19,20 +19,20 @@ pub(crate) struct Lead {
 }
 
 impl Engine {
-    /// An append has come: only who was elected sends any.
-    pub(super) fn hear_of_leader(&self, term: u64, leader: RaftId) {
+    /// Records the sender of an append, which must be the elected leader of `term`.
+    pub(super) fn observe_leader(&self, term: u64, leader: RaftId) {
         if term > self.newest_leader.borrow().term && !mistake!("lead.successor_unknown_until_written") {
             self.newest_leader.send_replace(Lead { term, leader: Some(leader), here: false });
         }
     }
 
-    /// Whether the leader of this term has a successor who was heard here. What he still says, after a pause or over a
-    /// slow link, must not make it look as if the successor had fallen silent.
+    /// Whether a leader of a later term has been heard. Delayed appends from a deposed leader must not make its
+    /// successor appear silent.
     pub(super) fn is_deposed(&self, term: u64) -> bool {
         term < self.newest_leader.borrow().term && !mistake!("ready.deposed_leader_hides_his_successor")
     }
 
-    /// Follows who leads, until the group stops; `changed` is called for each change and at first.
+    /// Calls `changed` with the current leader and on every change, until the group stops.
     pub async fn follow_leadership(&self, mut changed: impl FnMut(Lead)) {
         let (mut metrics, mut newest) = (self.raft.server_metrics(), self.newest_leader.subscribe());
         let mut last = None;
@@ -46,7 +46,7 @@ impl Engine {
             let lead = if heard.term >= written.term && heard.leader.is_some() { heard } else { written };
             if last != Some(lead) {
                 if last.is_some_and(|last| last.here) && lead != heard {
-                    *self.led_last() = (self.id, Instant::now());
+                    *self.last_leader() = (self.id, Instant::now());
                 }
                 last = Some(lead);
                 changed(lead);

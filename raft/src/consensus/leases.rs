@@ -1,11 +1,11 @@
-//! How long each peer may be silent when it leads.
+//! The peers' leader leases, which determine how long a follower waits for each of them.
 //!
-//! Timers are set node by node, so while an operator changes them they differ. Followers that went by their own would
-//! depose a leader who beats more slowly, hand his cell back to him, and depose him again; and between two of his
-//! beats they would tell a balancer that they cannot serve. So a node tells whoever asks it the time its lease, which
-//! is its longest election timeout, and is waited for as long.
+//! Timers are configured per node, so they differ during a rolling change. Followers that used their own would depose a
+//! leader with slower heartbeats, transfer the cell back and depose it again. They would also fail readiness checks
+//! between its heartbeats. Each node therefore reports its lease, the maximum election timeout, in replies to time
+//! requests.
 //!
-//! What never rests on this: safety. No read and no vote goes by what is known here.
+//! Safety never depends on this: no read or vote uses these values.
 
 use std::{
     collections::BTreeMap,
@@ -19,7 +19,7 @@ use crate::ids::NodeId;
 #[derive(Debug)]
 pub(crate) struct Leases {
     own: Duration,
-    /// Only those that are not the same.
+    /// Only the leases that differ from `own`.
     others: Mutex<BTreeMap<NodeId, Duration>>,
 }
 
@@ -32,8 +32,8 @@ impl Leases {
         self.others.lock().expect("no code that holds this lock panics")
     }
 
-    /// A peer says what its lease is; one whose program does not is taken to have this node's. True if it is another,
-    /// and that is news.
+    /// Records a peer's lease. An older version reports none and is assumed to match this node. Returns true if the
+    /// lease has changed and differs from this node's.
     pub fn learn(&self, peer: NodeId, lease: Option<Duration>) -> bool {
         match lease.filter(|lease| *lease != self.own) {
             Some(lease) => self.others().insert(peer, lease) != Some(lease),

@@ -1,9 +1,11 @@
-//! One group's log for openraft: entries in memory from the purge point on, durable in the node's
-//! shared write-ahead log.
+//! One group's log storage for openraft. Unpurged entries are kept in memory and persisted in the node's shared
+//! write-ahead log.
 //!
-//! What must hold here: an entry is readable as soon as it is appended and reported flushed only
-//! when it is on disk; a vote is on disk before `save_vote` returns; the commit index and purges
-//! ride along without a sync of their own, but for the purge behind a peer's snapshot.
+//! Invariants:
+//!
+//! - An entry is readable as soon as it is appended, and is reported as flushed only when durable.
+//! - A vote is durable before `save_vote` returns.
+//! - Commit indexes and purges get no sync of their own, except for the purge after installing a peer's snapshot.
 
 use std::{
     collections::VecDeque,
@@ -35,18 +37,17 @@ use crate::{
     wal::{GroupState, LogEntry, Record, Wal},
 };
 
-/// The commit index is written to the log again once it has moved this far, and for so many entries at
-/// first: it only spares a restarted replica from showing a state older than it had shown. The first
-/// ones matter: a node that is alone must know what its cluster was founded with, and whose the
-/// operator's token is.
+/// The commit index is logged each time it has advanced by this many entries. It only keeps a restarted replica from
+/// showing much older state than before. Below this index it is always logged, because a node that restarts alone must
+/// know the cluster's founding settings and the operator's token.
 const COMMITTED_EVERY: u64 = 64;
 
-/// Bytes in the log that an entry has besides its body, or a few more.
-const ENTRY: usize = 16;
+/// Upper bound on the bytes that an entry takes in the log in addition to its body.
+const ENTRY_OVERHEAD: usize = 16;
 
-/// A follower that lags is sent so many bytes at a time, and what is left of an entry that begins before: a frame
-/// between nodes has room for no more than one large entry.
-const SENT_TOGETHER: usize = 1 << 20;
+/// An append takes no further entry once it has this many bytes, so its last entry may exceed the limit. A mesh frame
+/// cannot hold more than one large entry.
+const APPEND_BYTES: usize = 1 << 20;
 
 #[derive(Default)]
 struct Mem {
@@ -55,7 +56,7 @@ struct Mem {
     vote: Option<RaftVote>,
     committed: Option<LogId>,
     written: u64,
-    /// The last entry of those that were found on the disk at the start, and are not cut off since.
+    /// Index of the last entry that was recovered at start-up and has not been truncated since.
     found: Option<u64>,
 }
 
@@ -68,8 +69,8 @@ impl Mem {
         self.entries.back().map(|e| e.log_id).or(self.purged)
     }
 
-    /// Whether only a peer's snapshot can reach so far: this replica has not applied the entry, and may have it in
-    /// memory alone, or not at all.
+    /// Whether only a peer's snapshot can cover `index`. This replica has not applied that entry, and may have it only
+    /// in memory or not at all.
     fn is_ahead(&self, index: u64) -> bool {
         Some(index) > self.found.max(self.committed.min(self.last()).map(|id| id.index))
     }
@@ -92,21 +93,23 @@ impl Mem {
     }
 }
 
-/// A cheap handle: openraft's core and its replication tasks each have one, and the host.
+/// A cheaply cloned handle to a group's log, shared by openraft's core, its replication tasks and the host.
 #[derive(Clone)]
 pub(crate) struct GroupLog {
-    /// Whose log it is.
+    /// The replica that owns the log.
     replica: (CellId, RaftId),
     group: u16,
     wal: Arc<Wal>,
     mem: Arc<Mutex<Mem>>,
-    /// Some of its entries are on their way to the end of the log.
+    /// Whether a carry-forward write is in flight.
     carrying: Arc<AtomicBool>,
 }
 
 impl GroupLog {
+    /// Builds the log from the group's recovered state.
+    ///
     /// # Errors
-    /// A sentence when what the log holds of this group is not what was written to it.
+    /// Fails if a record cannot be decoded or the entries have a gap.
     pub fn new(replica: (CellId, RaftId), wal: Arc<Wal>, found: GroupState) -> Result<Self, String> {
         let mut mem = Mem::default();
         let unreadable = |what: &str| format!("{what} in the log is unreadable");
@@ -129,7 +132,7 @@ impl GroupLog {
         mem.found = mem.last().map(|id| id.index);
         if let Some(mut id) = found.committed {
             let id = codec::take_log_id(&mut id).ok_or_else(|| unreadable("the commit index"))?;
-            // It was written without a sync of its own, yet never before what it commits.
+            // The commit index has no sync of its own, but is never written before the entries that it covers.
             mem.committed = Some(id).min(mem.last());
         }
         if mistake!("log.tail_taken_for_committed") {
@@ -146,58 +149,58 @@ impl GroupLog {
         Ok(Self { replica, group: replica.0.0, wal, mem: Arc::new(Mutex::new(mem)), carrying: Arc::default() })
     }
 
-    /// Puts the entry of the founding into a log that has none. Nobody waits for the disk: it is there before whatever
-    /// follows it, and if nothing has, the next start writes the same again.
+    /// Appends the founding entry to an empty log without waiting for the disk. It becomes durable before any later
+    /// record, and if it is lost, the next start-up writes it again.
     pub(super) fn begin_with(&self, first: RaftEntry) {
         assert!(self.mem().last().is_none(), "a group is founded only where it has no entry");
         self.wal.submit(self.group, Record::Append { entries: vec![stored(&first)] }, None);
         self.mem().entries.push_back(first);
     }
 
-    /// One look at the entries, during which none changes.
-    pub(super) fn with_entries<T>(&self, look: impl FnOnce(&VecDeque<RaftEntry>) -> T) -> T {
-        look(&self.mem().entries)
+    /// Runs a closure on the entries under the lock.
+    pub(super) fn with_entries<T>(&self, f: impl FnOnce(&VecDeque<RaftEntry>) -> T) -> T {
+        f(&self.mem().entries)
     }
 
-    /// Bytes that all its entries take in the write-ahead log, or a few more.
+    /// Upper bound on the bytes that this group's entries take in the write-ahead log.
     pub fn bytes(&self) -> u64 {
         self.mem().entries.iter().map(|entry| bytes_of(&codec::entry_body(entry))).sum()
     }
 
-    /// Writes entries once more, at the end of the write-ahead log, so that no older segment has to stay for them:
-    /// from the one on that has been there longest, and no more than `most` bytes.
-    pub fn carry_forward(&self, most: u64) {
+    /// Rewrites up to `max_bytes` bytes of entries at the end of the write-ahead log, so that they no longer pin old
+    /// segments. Starts at the entry that was written longest ago.
+    pub fn carry_forward(&self, max_bytes: u64) {
         let Some(first) = self.wal.oldest_entry(self.group) else { return };
         let mem = self.mem();
         let before = first.saturating_sub(mem.first()) as usize;
         let mut bytes = 0;
-        let has_room = |entry: &LogEntry| {
+        let fits = |entry: &LogEntry| {
             bytes += bytes_of(&entry.body);
-            bytes <= most
+            bytes <= max_bytes
         };
-        let entries: Vec<LogEntry> = mem.entries.iter().skip(before).map(stored).take_while(has_room).collect();
+        let entries: Vec<LogEntry> = mem.entries.iter().skip(before).map(stored).take_while(fits).collect();
         if entries.is_empty() || self.carrying.swap(true, Ordering::Relaxed) {
             return;
         }
         reached!("log.carried_forward");
         let carrying = self.carrying.clone();
         let done = Box::new(move |_| carrying.store(false, Ordering::Relaxed));
-        // No entry comes in between: whoever appends runs on this thread, and does not wait on the way.
+        // No append can interleave: appends run on this thread and do not await before submitting.
         self.wal.submit(self.group, Record::Carry { entries }, Some(done));
     }
 
-    /// Returns when the record is on the disk.
+    /// Writes a record and waits until it is durable.
     async fn write(&self, record: Record) -> io::Result<()> {
         let (tx, rx) = oneshot::channel();
         let done = Box::new(move |result| {
-            // Nobody waits any longer when the group is being stopped.
+            // The receiver is gone if the group is stopping.
             let _ = tx.send(result);
         });
         self.wal.submit(self.group, record, Some(done));
         rx.await.unwrap_or_else(|_| Err(io::Error::other("the log was closed")))
     }
 
-    /// The vote is on the disk.
+    /// Reports to the simulator that the vote is durable.
     fn voted(&self, vote: &RaftVote) {
         kept!(self.replica, Kept::Vote(vote_of(vote)));
     }
@@ -215,15 +218,15 @@ impl RaftLogReader<Types> for GroupLog {
         Ok(self.mem().range(range))
     }
 
-    /// Nothing if `start` is purged. openraft may purge under a stream that it has given up and not stopped, as after a
-    /// follower has forgotten entries, and would send whatever it is given as if it began at `start`. Such a stream is
-    /// ended by the [network](super::network).
+    /// Returns no entries if `start` is purged. openraft can purge under a stream that it has abandoned but not
+    /// stopped, for example after a follower's log reverted, and would send any result as if it began at `start`. The
+    /// [network](super::network) ends such a stream.
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<RaftEntry>, io::Error> {
         if start < self.mem().first() && !mistake!("append.leaves_a_gap") {
             return Ok(Vec::new());
         }
         let mut entries = self.mem().range(start..end);
-        entries.truncate(sent_together(&entries));
+        entries.truncate(entries_per_append(&entries));
         Ok(entries)
     }
 
@@ -324,8 +327,8 @@ impl RaftLogStorage<Types> for GroupLog {
             self.wal.submit(self.group, record, None);
             return Ok(());
         }
-        // What comes next may be a snapshot in place of the entries. With both on the disk after a crash the log ends
-        // behind it, in an earlier term, and consensus calls that corrupt.
+        // Wait for the disk, since a snapshot may replace these entries next. If a crash left both, the log would
+        // extend past the snapshot with an earlier term, which openraft treats as corruption.
         self.write(record).await
     }
 
@@ -339,8 +342,8 @@ impl RaftLogStorage<Types> for GroupLog {
             mem.purged = mem.purged.max(Some(id));
         }
         let record = Record::Purge { through: id.index, id: log_id_bytes(&id) };
-        // A peer's snapshot is acknowledged next. Only by this record would the log miss it, were it lost: without, the
-        // replica would go on voting with less than it has said that it has.
+        // A peer's snapshot is acknowledged next, and only this record lets start-up detect its loss. Without it, the
+        // replica could keep voting with less data than it acknowledged.
         if is_of_a_peer && !mistake!("install.not_in_the_log") {
             return self.write(record).await;
         }
@@ -349,19 +352,19 @@ impl RaftLogStorage<Types> for GroupLog {
     }
 }
 
-/// How many of these entries are sent in one message: at least one, if there is any.
-fn sent_together(entries: &[RaftEntry]) -> usize {
+/// How many of `entries` fit in one append. At least one, unless there are none.
+fn entries_per_append(entries: &[RaftEntry]) -> usize {
     let mut bytes = 0;
-    let has_room = |entry: &&RaftEntry| {
-        let room = bytes < limit!(SENT_TOGETHER, miniature = 1 << 10);
-        bytes += ENTRY + codec::entry_body(entry).len();
-        room
+    let fits = |entry: &&RaftEntry| {
+        let below_limit = bytes < limit!(APPEND_BYTES, miniature = 1 << 10);
+        bytes += ENTRY_OVERHEAD + codec::entry_body(entry).len();
+        below_limit
     };
-    entries.iter().take_while(has_room).count()
+    entries.iter().take_while(fits).count()
 }
 
 fn bytes_of(body: &Bytes) -> u64 {
-    (ENTRY + body.len()) as u64
+    (ENTRY_OVERHEAD + body.len()) as u64
 }
 
 fn stored(entry: &RaftEntry) -> LogEntry {
@@ -369,7 +372,7 @@ fn stored(entry: &RaftEntry) -> LogEntry {
     LogEntry { index, term, body: codec::entry_body(entry) }
 }
 
-/// The entry, if it has not been cut off or purged since.
+/// Returns `id` unless the entry has been truncated or purged.
 fn still_there(mem: &Mutex<Mem>, id: EntryId) -> Option<EntryId> {
     let mem = mem.lock().expect("no code that holds this lock panics");
     let at = id.1.checked_sub(mem.first())?;
@@ -403,13 +406,13 @@ mod tests {
         wal::tests::{open, roomy, run},
     };
 
-    const HALF: usize = SENT_TOGETHER / 2;
+    const HALF: usize = APPEND_BYTES / 2;
 
     fn entry(term: u64, index: u64) -> RaftEntry {
         codec::entry(term, index, vec![codec::BATCH].into()).expect("it is a batch")
     }
 
-    /// The log as a start finds it, on a disk that takes its time from then on.
+    /// Recovers the log, then makes the disk's syncs slow.
     async fn started(disk: &MemDisk) -> GroupLog {
         let (wal, mut found) = open(disk, roomy()).await;
         let second = Duration::from_secs(1);
@@ -428,7 +431,8 @@ mod tests {
 
     #[test]
     fn the_purge_behind_a_snapshot_of_a_peer_outlasts_a_power_loss() {
-        // Beyond the log's end; as far as what is in memory only; the same in the place of what was cut off.
+        // The snapshot ends beyond the log, at an unflushed entry, or at an unflushed entry that replaced a truncated
+        // one.
         for (kept, snapshot) in [(2, 9), (2, 4), (0, 2)] {
             run(async {
                 let disk = MemDisk::new(1);
@@ -459,13 +463,13 @@ mod tests {
         for (bytes, together) in [
             (vec![], 0),
             (vec![1; 64], 64),
-            (vec![4 * SENT_TOGETHER, 1], 1),
+            (vec![4 * APPEND_BYTES, 1], 1),
             (vec![HALF, HALF, 1], 2),
-            (vec![HALF, 4 * SENT_TOGETHER, 1], 2),
+            (vec![HALF, 4 * APPEND_BYTES, 1], 2),
         ] {
             let entry = |(len, index)| codec::entry(1, index, vec![codec::BATCH; len].into()).expect("it is a batch");
             let entries: Vec<RaftEntry> = bytes.into_iter().zip(1..).map(entry).collect();
-            assert_eq!(sent_together(&entries), together);
+            assert_eq!(entries_per_append(&entries), together);
         }
     }
 }

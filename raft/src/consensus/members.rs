@@ -1,8 +1,8 @@
-//! Who votes in a group, and how one incarnation of a replica takes the place of another.
+//! Group membership, and the replacement of one voter by another.
 //!
-//! What must hold here: a voter is only ever replaced by a replica that has caught up, by a joint
-//! change, so that no two quorums of any two steps miss each other; every step may be interrupted,
-//! by time or by another leader, and [`Engine::replace`] goes on from whatever it finds.
+//! Invariants: a voter is replaced only by a replica that has caught up, and through joint consensus, so that the
+//! quorums of successive steps intersect. A timeout or leader change can interrupt any step, and [`Engine::replace`]
+//! resumes from the membership that it finds.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -13,22 +13,22 @@ use tokio::time::Instant;
 use super::Engine;
 use crate::{ids::RaftId, mistake, reached, timer};
 
-/// A learner may be this many entries behind to become a voter.
-const NEAR: u64 = 100;
-/// How often a learner's progress is looked at.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
-/// A learner that answers may take this many stall limits to move: it may be taking a snapshot.
-const SNAPSHOT_PATIENCE: u32 = 12;
-/// A membership that is not committed within this many election timeouts is left to the next try.
-const COMMIT_PATIENCE: u32 = 20;
+/// Maximum lag, in entries, at which a learner is promoted.
+const MAX_LAG: u64 = 100;
+/// Interval between checks of a learner's progress.
+const CHECK_INTERVAL: Duration = Duration::from_millis(20);
+/// Stall timeouts that a responsive learner may spend without progress, since it may be receiving a snapshot.
+const SNAPSHOT_STALLS: u32 = 12;
+/// Election timeouts to wait for a membership change to commit before leaving it to the next attempt.
+const COMMIT_ELECTIONS: u32 = 20;
 
 /// The members of a group, as this replica knows them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Members {
-    /// One set of voters; two while a change is under way, the last is what it leads to.
+    /// One set of voters, or the old and then the new set in a joint configuration.
     pub configs: Vec<BTreeSet<RaftId>>,
     pub learners: BTreeSet<RaftId>,
-    /// Nothing is under way: one set of voters, and it is committed.
+    /// Whether the configuration is committed and not joint.
     pub settled: bool,
 }
 
@@ -38,12 +38,12 @@ impl Members {
         self.configs.iter().flatten().copied().collect()
     }
 
-    /// The voters that the last change leads to.
+    /// The voters once the latest change completes.
     pub fn target(&self) -> BTreeSet<RaftId> {
         self.configs.last().cloned().unwrap_or_default()
     }
 
-    /// Whether `healthy` are enough to commit in every set of voters.
+    /// Whether `healthy` contains a majority of every voter set.
     pub fn is_quorum(&self, healthy: &BTreeSet<RaftId>) -> bool {
         !self.configs.is_empty()
             && self.configs.iter().all(|config| config.intersection(healthy).count() > config.len() / 2)
@@ -62,13 +62,13 @@ impl Engine {
         Members { configs, learners, settled }
     }
 
-    /// Whether this replica and those are enough to commit.
+    /// Whether this replica and `others` form a quorum.
     pub(super) fn is_quorum_with(&self, mut others: BTreeSet<RaftId>) -> bool {
         others.insert(self.id);
         self.members().is_quorum(&others)
     }
 
-    /// On the leader: itself, and who answered it within `recently`.
+    /// On the leader: itself and the replicas that replied within `recently`.
     pub fn heard(&self, recently: Duration) -> BTreeSet<RaftId> {
         let metrics = self.raft.metrics();
         let m = metrics.borrow_watched();
@@ -77,36 +77,35 @@ impl Engine {
         recent.map(|(id, _)| *id).chain([self.id]).collect()
     }
 
-    /// On the leader: whether that replica has halted, takes no more, or has lost its data since it last answered.
+    /// On the leader: whether the replica refuses appends, because it has halted, is overloaded or has lost its data.
     pub fn is_refused_by(&self, id: RaftId) -> bool {
         self.answers.refuses(id, self.election * 2)
     }
 
-    /// On the leader: whether that replica, with all entries up to `matched`, still waits for some that go as bulk.
-    /// However few they are, a hand-over would be there before them.
+    /// On the leader: whether the replica, which has all entries up to `matched`, still awaits some in the bulk class.
+    /// However few they are, a leadership transfer would overtake them.
     pub fn is_catching_up(&self, id: RaftId, matched: u64) -> bool {
         matched < self.answers.end_of_backlog(id) && !mistake!("lead.handed_over_before_the_backlog")
     }
 
-    /// Whether this replica knows a later incarnation of the same node's replica: then what the
-    /// earlier one says was said before it lost what it knew, and counts for nothing.
-    pub(super) fn is_superseded(&self, speaker: RaftId) -> bool {
+    /// Whether the membership has a later incarnation on the sender's node. The message then predates a data loss and
+    /// must be ignored.
+    pub(super) fn is_superseded(&self, sender: RaftId) -> bool {
         let metrics = self.raft.server_metrics();
         let m = metrics.borrow_watched();
-        m.membership_config.nodes().any(|(id, _)| id.node() == speaker.node() && *id > speaker)
+        m.membership_config.nodes().any(|(id, _)| id.node() == sender.node() && *id > sender)
     }
 
-    /// Replaces a voter by another: the new one learns first, and votes when it has caught up. To
-    /// be called again after a failure, on whoever leads then; where `new` votes already it does
-    /// nothing.
+    /// Replaces voter `old` with `new`, which joins as a learner and is promoted once it has caught up. Idempotent:
+    /// after a failure, call it again on the current leader.
     ///
     /// # Errors
-    /// A sentence: this node does not lead, another change is under way, no quorum answers, or the
-    /// new replica does not answer for `stall`, or does not move for much longer.
+    /// Fails if this node does not lead, another change is in progress, no quorum replies, or the learner is
+    /// unresponsive for `stall` or makes no progress for much longer.
     pub async fn replace(&self, old: RaftId, new: RaftId, stall: Duration) -> Result<(), String> {
         let found = self.members();
         if found.configs.len() > 1 {
-            // Somebody began a change and did not end it.
+            // Complete an interrupted joint change first.
             self.change(ChangeMembers::ReplaceAllVoters(found.target()), false).await?;
         }
         let members = self.members();
@@ -114,7 +113,7 @@ impl Engine {
         if voters.contains(&new) && (old == new || !voters.contains(&old)) {
             return Ok(());
         }
-        // A learner of the same node that was not promoted before it was lost in its turn.
+        // Remove earlier learners of the same node, which lost their data before being promoted.
         let stale: BTreeSet<RaftId> =
             members.learners.iter().copied().filter(|id| id.node() == new.node() && *id != new).collect();
         if !stale.is_empty() && !mistake!("rejoin.lost_learner_stays") {
@@ -134,35 +133,35 @@ impl Engine {
     }
 
     async fn change(&self, change: ChangeMembers<RaftId, EmptyNode>, retain: bool) -> Result<(), String> {
-        let changed = timer::timeout(self.election * COMMIT_PATIENCE, self.raft.change_membership(change, retain));
+        let changed = timer::timeout(self.election * COMMIT_ELECTIONS, self.raft.change_membership(change, retain));
         match changed.await {
             Ok(result) => result.map(|_| ()).map_err(|e| e.to_string()),
             Err(_) => Err("no quorum committed the change of members".into()),
         }
     }
 
-    /// Waits until the learner is near, as long as it answers and moves.
+    /// Waits until the learner has nearly caught up. Fails if it stops replying or making progress.
     async fn caught_up(&self, learner: RaftId, stall: Duration) -> Result<(), String> {
         let mut best = None;
         let started = Instant::now();
         let mut moved = started;
         loop {
-            let facts = self.facts();
-            if facts.leader != Some(self.id) {
+            let status = self.raft_status();
+            if status.leader != Some(self.id) {
                 return Err("this node no longer leads the cell".into());
             }
-            let matched = facts.matched.get(&learner).copied();
-            if matched.is_some_and(|at| at > 0 && facts.last_log.saturating_sub(at) <= NEAR) {
+            let matched = status.matched.get(&learner).copied();
+            if matched.is_some_and(|at| at > 0 && status.last_log.saturating_sub(at) <= MAX_LAG) {
                 return Ok(());
             }
             if matched > best {
                 (best, moved) = (matched, Instant::now());
             }
             let silent = started.elapsed() > stall && !self.heard(stall).contains(&learner);
-            if silent || moved.elapsed() > stall * SNAPSHOT_PATIENCE {
+            if silent || moved.elapsed() > stall * SNAPSHOT_STALLS {
                 return Err(format!("{learner} does not catch up"));
             }
-            timer::sleep(LOOK_EVERY).await;
+            timer::sleep(CHECK_INTERVAL).await;
         }
     }
 }

@@ -1,5 +1,4 @@
-//! openraft's calls to a peer, over the mesh. Entries are pipelined: many appends are under way at
-//! once, and their answers come back in order.
+//! openraft's RPCs over the mesh. Appends are pipelined: many are in flight at once, and replies are yielded in order.
 
 use std::{
     collections::VecDeque,
@@ -29,11 +28,11 @@ use tokio::time::Instant;
 
 use super::{
     answers::{Answers, Sent},
-    backlog::{Way, is_backlog},
+    backlog::{SendMode, is_backlog},
     body::Body,
     codec,
     log::GroupLog,
-    probe::Sounding,
+    probe::Probe,
     transfer,
     types::{RaftVote, Snapshot, Types},
 };
@@ -43,16 +42,16 @@ use crate::{
     mistake, reached, timer,
 };
 
-/// After an entry, the commit index waits this long for the next one to travel with, and as long as entries were
-/// apart lately, if they come quickly. It halves the messages of a busy group; its followers apply that much later.
-const COMPANY: Duration = Duration::from_millis(2);
+/// In a busy group, a commit index waits this long, plus the recent interval between entries, to piggyback on the next
+/// entry. This halves the group's messages, and its followers apply that much later.
+const COMMIT_LINGER: Duration = Duration::from_millis(2);
 /// A group that has sent an entry within this time is busy.
 const BUSY: Duration = Duration::from_millis(10);
 
-/// So often a stream waits once more for an append that may still be queued. One that is given up stays in the link's
-/// queue and is sent again behind itself, until nothing is answered in time any more. But not without end: openraft
-/// purges nothing that a stream has yet to send, and a link may be too thin for good.
-const REPRIEVES: u32 = 30;
+/// How often a stream extends the timeout for appends that may still be queued on the link. An abandoned append stays
+/// queued and is resent behind itself, until every reply is late. The number is bounded because openraft cannot purge
+/// what a stream has yet to send, and a link may be permanently too slow.
+const MAX_EXTENSIONS: u32 = 30;
 
 /// How to reach the peers of one group.
 #[derive(Clone)]
@@ -62,13 +61,13 @@ pub(crate) struct Links {
     pub answers: Arc<Answers>,
     /// A stream that has sent no entries for this long has paused.
     pub heartbeat: Duration,
-    /// An append without an answer for this long ends the stream, but see [`REPRIEVES`].
-    pub patience: Duration,
+    /// An append that is unanswered for this long ends the stream, but see [`MAX_EXTENSIONS`].
+    pub timeout: Duration,
     pub snapshot_stall: Duration,
     pub snapshot_chunk: usize,
 }
 
-/// What openraft makes a group's links with.
+/// openraft's factory for a group's links.
 pub(super) struct Network {
     pub links: Links,
     pub log: GroupLog,
@@ -78,16 +77,15 @@ impl RaftNetworkFactory<Types> for Network {
     type Network = Link;
 
     async fn new_client(&mut self, target: RaftId, _node: &EmptyNode) -> Link {
-        let sounding =
-            if mistake!("link.sends_what_he_has") { Sounding::Over } else { Sounding::New(self.log.clone()) };
-        Link { links: self.links.clone(), target, sounding }
+        let probe = if mistake!("link.sends_what_he_has") { Probe::Over } else { Probe::New(self.log.clone()) };
+        Link { links: self.links.clone(), target, probe }
     }
 }
 
 pub(crate) struct Link {
     links: Links,
     target: RaftId,
-    sounding: Sounding,
+    probe: Probe,
 }
 
 fn lost(why: Lost) -> RPCError<Types> {
@@ -101,7 +99,7 @@ fn unanswered(what: &str) -> RPCError<Types> {
     RPCError::Unreachable(Unreachable::from_string(format!("no usable answer to {what}")))
 }
 
-/// What has become of one append.
+/// The result of one append.
 type Appended = Result<StreamAppendResult<Types>, RPCError<Types>>;
 
 impl Link {
@@ -109,10 +107,10 @@ impl Link {
         Pipeline {
             link: self,
             input: Some(input),
-            under_way: VecDeque::new(),
-            way: Way::Live,
-            alarm: Box::pin(timer::sleep(self.links.patience)),
-            reprieves: if mistake!("link.sends_again_what_is_queued") { 0 } else { REPRIEVES },
+            in_flight: VecDeque::new(),
+            mode: SendMode::Live,
+            alarm: Box::pin(timer::sleep(self.links.timeout)),
+            extensions: if mistake!("link.sends_again_what_is_queued") { 0 } else { MAX_EXTENSIONS },
             held: None,
             entries_sent: None,
             pace: None,
@@ -121,14 +119,14 @@ impl Link {
         }
     }
 
-    /// The answers to a stream, while the [sounding](super::sounding) may spare some of its first request.
-    async fn sound<S>(&mut self, mut input: S) -> BoxStream<'_, Appended>
+    /// Runs a stream while the [probe](super::probe) is active, which may trim or skip its first request.
+    async fn probe_and_stream<S>(&mut self, mut input: S) -> BoxStream<'_, Appended>
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
     {
         let Some(mut first) = input.next().await else { return stream::empty().boxed() };
-        let questions = self.sounding.questions(&first);
-        let answers: Vec<Appended> = self.pipeline(stream::iter(questions)).collect().await;
+        let requests = self.probe.requests(&first);
+        let answers: Vec<Appended> = self.pipeline(stream::iter(requests)).collect().await;
         let mut found = None;
         for answer in answers {
             match answer {
@@ -138,11 +136,11 @@ impl Link {
             }
         }
         if let Some(found) = found {
-            self.sounding = Sounding::Found(found);
+            self.probe = Probe::Found(found);
         }
-        if self.sounding.spares(&mut first) {
+        if self.probe.trim(&mut first) {
             reached!("link.spared_what_he_has");
-            // openraft begins another stream for what is left.
+            // openraft starts another stream for the remaining entries.
             return stream::iter([Ok(Ok(first.prev_log_id))]).boxed();
         }
         self.pipeline(stream::iter([first]).chain(input)).boxed()
@@ -197,9 +195,9 @@ impl RaftNetworkV2<Types> for Link {
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + Send + Unpin + 'static,
     {
-        let answers = match self.sounding {
-            Sounding::Over => self.pipeline(input).boxed(),
-            _ => self.sound(input).flatten_stream().boxed(),
+        let answers = match self.probe {
+            Probe::Over => self.pipeline(input).boxed(),
+            _ => self.probe_and_stream(input).flatten_stream().boxed(),
         };
         async move { Ok(answers) }.boxed()
     }
@@ -227,8 +225,8 @@ impl RaftNetworkV2<Types> for Link {
         cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
-        // Not to be cancelled: half a file would stay, and nobody would hear of a write that fails.
-        snapshot.snapshot = snapshot.snapshot.mended().await.map_err(transfer::disk_failed)?;
+        // Not cancellable: that would leave a partial file and hide a write error.
+        snapshot.snapshot = snapshot.snapshot.rebuilt().await.map_err(transfer::disk_failed)?;
         tokio::select! {
             biased;
             closed = cancel => Err(StreamingError::Closed(closed)),
@@ -261,7 +259,7 @@ impl RaftNetworkV2<Types> for Link {
     }
 }
 
-struct UnderWay {
+struct InFlight {
     answer: Call,
     sent: Sent,
 }
@@ -271,18 +269,16 @@ struct UnderWay {
 struct Pipeline<'s, S> {
     link: &'s Link,
     input: Option<S>,
-    under_way: VecDeque<UnderWay>,
-    way: Way,
-    /// Goes off no earlier than the oldest answer is overdue; looked at once per period, not set
-    /// again for every request.
+    in_flight: VecDeque<InFlight>,
+    mode: SendMode,
+    /// Fires when the oldest reply may be overdue. It is reset only after firing, not for every request.
     alarm: Pin<Box<timer::Sleep>>,
-    /// What is left of [`REPRIEVES`].
-    reprieves: u32,
-    /// A request without entries, which tells of a new commit index and can wait for the next one
-    /// with entries: that tells of the same or a newer one.
+    /// Remaining timeout extensions, out of [`MAX_EXTENSIONS`].
+    extensions: u32,
+    /// A delayed empty request, which only carries a commit index. The next request with entries supersedes it.
     held: Option<(AppendEntriesRequest<Types>, Pin<Box<timer::Sleep>>)>,
     entries_sent: Option<Instant>,
-    /// How long the last two requests with entries were apart.
+    /// The interval between the last two requests with entries.
     pace: Option<Duration>,
     /// The last request had no entries although more were committed.
     stood_still: bool,
@@ -293,30 +289,30 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Pipeline<'_, S> {
     fn send(&mut self, request: &AppendEntriesRequest<Types>) {
         let Link { links, target, .. } = self.link;
         let paused = self.pace.is_none_or(|pace| pace >= links.heartbeat);
-        self.way = self.way.next(is_backlog(request), self.under_way.len(), paused);
-        if let (Way::CatchingUp, Some(committed)) = (self.way, request.leader_commit) {
+        self.mode = self.mode.next(is_backlog(request), self.in_flight.len(), paused);
+        if let (SendMode::CatchingUp, Some(committed)) = (self.mode, request.leader_commit) {
             reached!("link.backlog_as_bulk");
             links.answers.sending_backlog(*target, committed.index);
         }
-        let answer = links.mesh.call_as(self.way.class(), target.node(), Kind::Append, links.group, |to| {
+        let answer = links.mesh.call_as(self.mode.class(), target.node(), Kind::Append, links.group, |to| {
             codec::put_target(to, *target);
             codec::put_append(to, request);
         });
-        self.under_way.push_back(UnderWay { answer, sent: links.answers.sending(request.vote.leader_id.term) });
+        self.in_flight.push_back(InFlight { answer, sent: links.answers.sending(request.vote.leader_id.term) });
     }
 
-    /// Whether what this stream is to send is purged. openraft would go on with empty requests for as long as the
-    /// follower takes them, and begin no other stream. It takes two in a row to tell: a heartbeat looks the same.
+    /// Whether the stream's next entries have been purged. openraft would keep sending empty requests and never start
+    /// another stream. Detection needs two in a row, because a single one looks like a heartbeat.
     fn is_stuck(&mut self, request: &AppendEntriesRequest<Types>) -> bool {
         let stands = request.entries.is_empty() && request.leader_commit > request.prev_log_id;
         std::mem::replace(&mut self.stood_still, stands) && stands && !mistake!("link.stuck_behind_a_purge")
     }
 
-    /// Sends a request, or holds it back to be dropped for the next.
+    /// Sends a request, or holds back an empty one that the next may supersede.
     fn take(&mut self, request: AppendEntriesRequest<Types>) {
         if request.entries.is_empty() {
             if self.entries_sent.is_some_and(|sent| sent.elapsed() < BUSY) {
-                let wait = COMPANY + self.pace.filter(|pace| *pace < BUSY).unwrap_or_default();
+                let wait = COMMIT_LINGER + self.pace.filter(|pace| *pace < BUSY).unwrap_or_default();
                 let until = Box::pin(timer::sleep(wait));
                 let until = self.held.take().map_or(until, |(_, until)| until);
                 self.held = Some((request, until));
@@ -330,7 +326,7 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Pipeline<'_, S> {
         self.send(&request);
     }
 
-    /// Sends what was held back, if it has waited long enough or nothing follows.
+    /// Sends the held request once its delay has passed or the input has ended.
     fn release(&mut self, cx: &mut Context<'_>) {
         let alone = self.input.is_none();
         if self.held.as_mut().is_some_and(|(_, until)| alone || until.as_mut().poll(cx).is_ready())
@@ -341,16 +337,16 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Pipeline<'_, S> {
     }
 
     fn overdue(&mut self, cx: &mut Context<'_>) -> bool {
-        let patience = self.link.links.patience;
+        let timeout = self.link.links.timeout;
         while self.alarm.as_mut().poll(cx).is_ready() {
-            let due = match self.under_way.front() {
-                Some(oldest) if oldest.sent.at.elapsed() < patience => oldest.sent.at + patience,
-                Some(oldest) if self.reprieves == 0 || oldest.answer.is_overtaken() => return true,
+            let due = match self.in_flight.front() {
+                Some(oldest) if oldest.sent.at.elapsed() < timeout => oldest.sent.at + timeout,
+                Some(oldest) if self.extensions == 0 || oldest.answer.is_overtaken() => return true,
                 Some(_) => {
-                    self.reprieves -= 1;
-                    Instant::now() + patience
+                    self.extensions -= 1;
+                    Instant::now() + timeout
                 }
-                None => Instant::now() + patience,
+                None => Instant::now() + timeout,
             };
             self.alarm.as_mut().reset(due);
         }
@@ -366,7 +362,7 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Stream for Pipeline<
         if this.failed {
             return Poll::Ready(None);
         }
-        while this.under_way.len() < this.way.window() {
+        while this.in_flight.len() < this.mode.window() {
             let Some(input) = &mut this.input else { break };
             match Pin::new(input).poll_next(cx) {
                 Poll::Ready(Some(request)) if this.is_stuck(&request) => {
@@ -384,12 +380,12 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Stream for Pipeline<
             this.failed = true;
             return Poll::Ready(Some(Err(unanswered("an append in time"))));
         }
-        let Some(oldest) = this.under_way.front_mut() else {
+        let Some(oldest) = this.in_flight.front_mut() else {
             return if this.input.is_none() { Poll::Ready(None) } else { Poll::Pending };
         };
         let answer = ready!(Pin::new(&mut oldest.answer).poll(cx));
         let sent = oldest.sent;
-        this.under_way.pop_front();
+        this.in_flight.pop_front();
         if answer.as_ref().is_ok_and(Bytes::is_empty) {
             this.link.links.answers.refused(this.link.target, sent);
         }
@@ -413,7 +409,7 @@ mod tests {
         seam::{Class, Transport},
     };
 
-    /// Takes everything, and answers nothing.
+    /// A transport that accepts every frame and never replies.
     struct Silent;
 
     impl Transport for Silent {
@@ -432,11 +428,11 @@ mod tests {
             group: 0,
             answers: Arc::default(),
             heartbeat: Duration::from_millis(100),
-            patience: Duration::from_secs(1),
+            timeout: Duration::from_secs(1),
             snapshot_stall: Duration::from_secs(5),
             snapshot_chunk: 1_024,
         };
-        Link { links, target: RaftId::new(NodeId(2), 0), sounding: Sounding::Over }
+        Link { links, target: RaftId::new(NodeId(2), 0), probe: Probe::Over }
     }
 
     fn without_entries((prev, committed): (u64, u64)) -> AppendEntriesRequest<Types> {
@@ -462,15 +458,15 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn an_append_that_may_be_queued_is_waited_for_longer_and_not_for_ever() {
         let (mut link, option) = (link(), RPCOption::new(Duration::from_secs(1)));
-        let (patience, began) = (link.links.patience, Instant::now());
+        let (timeout, began) = (link.links.timeout, Instant::now());
         let input = stream::iter([without_entries((0, 0))]);
         let mut answers = link.stream_append(input, option).await.expect("it is connected");
-        assert!(matches!(timer::timeout(patience * 2 * REPRIEVES, answers.next()).await, Ok(Some(Err(_)))));
-        assert!(began.elapsed() > patience * REPRIEVES, "in virtual time");
+        assert!(matches!(timer::timeout(timeout * 2 * MAX_EXTENSIONS, answers.next()).await, Ok(Some(Err(_)))));
+        assert!(began.elapsed() > timeout * MAX_EXTENSIONS, "in virtual time");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_stream_ends_that_stays_behind_what_is_committed() {
+    async fn a_stream_stuck_behind_the_commit_index_ends() {
         for (requests, ends) in [(vec![(5, 9), (5, 9)], true), (vec![(5, 9)], false), (vec![(5, 4), (5, 5)], false)] {
             let (mut link, option) = (link(), RPCOption::new(Duration::from_secs(1)));
             let input = stream::iter(requests.clone()).map(without_entries);

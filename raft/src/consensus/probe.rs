@@ -1,11 +1,11 @@
-//! How a new leader finds out what a follower has.
+//! Lets a new leader find a follower's match index in one round trip.
 //!
-//! openraft bisects the whole log for that. Each step is a round trip with a full append, mostly of entries that the
-//! follower has, and nothing is committed before the last. But nearly always he lacks nothing, or the last few. So he
-//! is first asked about the end of the log, and some places before it, all at once and without entries. What he has
-//! then said that he has is not sent, and steps that hold nothing else are answered here.
+//! openraft bisects the whole log. Each step is a round trip with a full append, mostly of entries that the follower
+//! has, and nothing commits before the last. But a follower usually lacks at most a few entries. The link therefore
+//! first pipelines empty appends for the end of the log and a few earlier positions. It then omits the confirmed
+//! entries, and answers locally any bisection step that contains no others.
 //!
-//! What must hold here: only entries of earlier terms are answered for. No number of copies commits one of those.
+//! Invariant: only entries of earlier terms are acknowledged locally. Raft never commits those by counting replicas.
 
 use std::collections::VecDeque;
 
@@ -16,38 +16,39 @@ use super::{
     types::{LogId, RaftEntry, Types},
 };
 
-/// Of one link, which lasts no longer than its leader's term.
-pub(super) enum Sounding {
+/// The probe state of one link. A link never outlives its leader's term.
+pub(super) enum Probe {
     /// The link has sent nothing yet.
     New(GroupLog),
     /// The follower has not answered yet.
     Asked(GroupLog),
-    /// He has just said that he has the log up to here.
+    /// The follower has just confirmed that its log matches up to this entry.
     Found(LogId),
-    /// Entries have been sent, or it is a link for heartbeats.
+    /// Entries have been sent, or the link carries only heartbeats.
     Over,
 }
 
-impl Sounding {
-    /// What the follower is to be asked before this request, in the order of the log.
-    pub fn questions(&mut self, request: &AppendEntriesRequest<Types>) -> Vec<AppendEntriesRequest<Types>> {
+impl Probe {
+    /// The empty appends to send before `request`, in log order.
+    pub fn requests(&mut self, request: &AppendEntriesRequest<Types>) -> Vec<AppendEntriesRequest<Types>> {
         match (&*self, request.entries.first()) {
             (Self::New(_), None) => *self = Self::Over,
             (Self::New(log) | Self::Asked(log), Some(first)) => {
                 let vote = request.vote;
-                let places = log.with_entries(|entries| places(entries, vote.leader_id.term, first.log_id.index));
+                let positions = log.with_entries(|entries| positions(entries, vote.leader_id.term, first.log_id.index));
                 *self = Self::Asked(log.clone());
                 let ask =
                     |id| AppendEntriesRequest { vote, prev_log_id: Some(id), entries: Vec::new(), leader_commit: None };
-                return places.into_iter().map(ask).collect();
+                return positions.into_iter().map(ask).collect();
             }
             _ => {}
         }
         Vec::new()
     }
 
-    /// Takes out of a request the entries that the follower has. True if that was all of them: it need not be sent.
-    pub fn spares(&mut self, request: &mut AppendEntriesRequest<Types>) -> bool {
+    /// Removes the entries that the follower already has. Returns true if that was all of them, so that the request
+    /// need not be sent.
+    pub fn trim(&mut self, request: &mut AppendEntriesRequest<Types>) -> bool {
         if request.entries.is_empty() {
             return false;
         }
@@ -62,18 +63,20 @@ impl Sounding {
     }
 }
 
-/// The last entry before `term`, and those 1, 4, 16 … before it as long as they are `above` an index, in their order.
-fn places(entries: &VecDeque<RaftEntry>, term: u64, above: u64) -> Vec<LogId> {
+/// The positions to probe, in log order: the last entry before `term` and those 1, 4, 16, … before it, with indexes
+/// greater than `above`.
+fn positions(entries: &VecDeque<RaftEntry>, term: u64, above: u64) -> Vec<LogId> {
     let earlier = entries.partition_point(|entry| entry.log_id.leader_id.term < term);
-    // Without his own first entry the log may be his successor's by now, and who is asked cuts off what does not match.
+    // Without an entry of `term`, a successor may have overwritten this log. Probing is then unsafe, because a follower
+    // truncates entries that do not match.
     if entries.get(earlier).is_none_or(|entry| entry.log_id.leader_id.term != term) {
         return Vec::new();
     }
     let distances = std::iter::successors(Some(0), |distance| Some((distance * 4).max(1)));
     let ids = distances.map_while(|distance| Some(entries[earlier.checked_sub(distance + 1)?].log_id));
-    let mut places: Vec<LogId> = ids.take_while(|id| id.index > above).collect();
-    places.reverse();
-    places
+    let mut positions: Vec<LogId> = ids.take_while(|id| id.index > above).collect();
+    positions.reverse();
+    positions
 }
 
 #[cfg(test)]
@@ -93,17 +96,17 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_asks_only_about_earlier_terms_of_a_log_that_is_still_his() {
+    fn a_leader_probes_only_earlier_terms_of_its_own_log() {
         let log = entries(1, 30..101).chain(entries(3, 101..110)).collect();
-        let asked = |term, above| places(&log, term, above).iter().map(|id| id.index).collect::<Vec<_>>();
+        let asked = |term, above| positions(&log, term, above).iter().map(|id| id.index).collect::<Vec<_>>();
         assert_eq!(asked(3, 0), [36, 84, 96, 99, 100]);
         assert_eq!(asked(3, 96), [99, 100]);
         assert!([asked(1, 0), asked(2, 0), asked(4, 0), asked(3, 100)].iter().all(Vec::is_empty));
     }
 
     #[test]
-    fn what_the_follower_has_is_spared_until_he_is_sent_something() {
-        let mut sounding = Sounding::Found(log_id(1, 20));
+    fn confirmed_entries_are_trimmed_until_an_entry_is_sent() {
+        let mut probe = Probe::Found(log_id(1, 20));
         let mut left_of = |indexes: Range<u64>| {
             let mut request = AppendEntriesRequest {
                 vote: RaftVote::new(2, RaftId::new(NodeId(1), 0)),
@@ -111,11 +114,11 @@ mod tests {
                 entries: entries(1, indexes).collect(),
                 leader_commit: None,
             };
-            (sounding.spares(&mut request), request.prev_log_id.map(|id| id.index), request.entries.len())
+            (probe.trim(&mut request), request.prev_log_id.map(|id| id.index), request.entries.len())
         };
         assert_eq!(left_of(5..10), (true, Some(9), 0));
-        assert_eq!(left_of(10..10), (false, Some(9), 0), "it tells of a commit");
+        assert_eq!(left_of(10..10), (false, Some(9), 0), "it carries a commit index");
         assert_eq!(left_of(15..25), (false, Some(20), 4));
-        assert_eq!(left_of(5..10), (false, Some(4), 5), "he may have lost them since");
+        assert_eq!(left_of(5..10), (false, Some(4), 5), "the follower may have lost them since");
     }
 }

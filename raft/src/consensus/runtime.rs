@@ -21,7 +21,7 @@ pub(crate) fn with_entropy<F: Future>(entropy: Arc<dyn Entropy>, future: F) -> i
     ENTROPY.scope(entropy, future)
 }
 
-/// Random numbers of the node whose task this is.
+/// The random number generator of the node that owns the current task.
 pub(crate) struct NodeRng(Arc<dyn Entropy>);
 
 impl TryRng for NodeRng {
@@ -43,17 +43,17 @@ impl TryRng for NodeRng {
     }
 }
 
-/// A sleep; or for the microsecond in which openraft gathers flush notifications, which must not become
-/// a timer's millisecond, one turn of the scheduler.
+/// A timer, or a single yield for the 1 µs sleep in which openraft batches flush notifications. A tokio timer would
+/// round that up to a millisecond.
 ///
-/// What must hold: nothing but that wakes early. openraft's ticks are on a grid; one that came before
-/// its line would be followed by another for the same line, at once.
+/// Invariant: no other sleep wakes early. openraft schedules ticks on a fixed grid, so an early tick would immediately
+/// be followed by another for the same instant.
 pub(crate) enum Sleep {
-    Turn { asked: tokio::time::Instant, deadline: tokio::time::Instant, turned: bool },
+    Yield { asked: tokio::time::Instant, deadline: tokio::time::Instant, yielded: bool },
     Timer(Pin<Box<timer::Sleep>>),
 }
 
-const GATHERING: Duration = Duration::from_micros(1);
+const FLUSH_BATCHING: Duration = Duration::from_micros(1);
 
 impl Sleep {
     #[track_caller]
@@ -61,8 +61,8 @@ impl Sleep {
         let asked = tokio::time::Instant::now();
         let early = deadline.saturating_duration_since(asked) < Duration::from_micros(500);
         let deadline = if early && mistake!("tick.before_its_line") { asked } else { deadline };
-        if deadline.saturating_duration_since(asked) <= GATHERING {
-            Sleep::Turn { asked, deadline, turned: false }
+        if deadline.saturating_duration_since(asked) <= FLUSH_BATCHING {
+            Sleep::Yield { asked, deadline, yielded: false }
         } else {
             Sleep::Timer(Box::pin(timer::sleep_until(deadline)))
         }
@@ -71,7 +71,7 @@ impl Sleep {
     #[track_caller]
     fn during(duration: Duration) -> Self {
         let now = tokio::time::Instant::now();
-        Self::until(if duration <= GATHERING { now } else { now + duration })
+        Self::until(if duration <= FLUSH_BATCHING { now } else { now + duration })
     }
 }
 
@@ -79,22 +79,22 @@ impl Future for Sleep {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> task::Poll<()> {
-        if let Sleep::Turn { asked, deadline, turned } = *self {
+        if let Sleep::Yield { asked, deadline, yielded } = *self {
             let now = tokio::time::Instant::now();
-            let whole = deadline.saturating_duration_since(asked) == GATHERING;
-            if turned && (now >= deadline || whole) {
+            let whole = deadline.saturating_duration_since(asked) == FLUSH_BATCHING;
+            if yielded && (now >= deadline || whole) {
                 return task::Poll::Ready(());
             }
-            if !turned || now > asked {
-                *self = Sleep::Turn { asked, deadline, turned: true };
+            if !yielded || now > asked {
+                *self = Sleep::Yield { asked, deadline, yielded: true };
                 cx.waker().wake_by_ref();
                 return task::Poll::Pending;
             }
-            // Virtual time, which does not pass while anybody is awake.
+            // The clock has not moved, so time is virtual and only advances once all tasks sleep.
             *self = Sleep::Timer(Box::pin(timer::sleep_until(deadline)));
         }
         match &mut *self {
-            Sleep::Turn { .. } => task::Poll::Pending,
+            Sleep::Yield { .. } => task::Poll::Pending,
             Sleep::Timer(sleep) => sleep.as_mut().poll(cx),
         }
     }
@@ -155,12 +155,12 @@ impl AsyncRuntime for SeededRuntime {
     }
 
     /// # Panics
-    /// Outside of [`with_entropy`]: the host starts every group inside of it.
+    /// Panics outside [`with_entropy`], within which every group is started.
     fn thread_rng() -> Self::ThreadLocalRng {
         NodeRng(ENTROPY.with(Arc::clone))
     }
 
-    /// openraft calls these two only in its own tests; the host is started by its caller's runtime.
+    /// openraft calls `new` and `block_on` only in its own tests. The host runs on its caller's runtime.
     fn new(threads: usize) -> Self {
         Self(TokioRuntime::new(threads))
     }

@@ -1,8 +1,7 @@
-//! A replica of any machine as consensus drives it: applies committed batches, and stops at an entry that breaks an
+//! The typed side of the state machine: applies committed batches to a replica, and halts at an entry that breaks an
 //! invariant.
 //!
-//! What must hold here: an entry is applied once, in order, or not at all; a panic in `apply`
-//! halts this replica of this cell, and nothing else in the process.
+//! Invariants: entries are applied in order and at most once. A panic in `apply` halts only this replica.
 
 use std::{
     any::Any,
@@ -13,7 +12,7 @@ use std::{
 use openraft::LogIdOptionExt;
 
 use super::{
-    applier::{Driven, Entry, Frozen, Install},
+    applier::{DynReplica, Entry, Frozen, Install},
     types::{LogId, Payload, SnapshotMeta, StoredMembership},
 };
 use crate::{
@@ -24,24 +23,24 @@ use crate::{
     replica::{Applied, Batch, FrozenReplica, Replica},
 };
 
-/// What the host wants to know. Called on the group's task, without the replica's lock.
+/// The host's callbacks. They run on the group's task, without the replica's lock.
 pub(crate) trait Watcher<M: Machine>: Send + Sync + 'static {
-    /// An entry was applied; `applied` is empty for entries of openraft's own.
-    fn applied(&self, at: At, applied: Option<Applied<M>>, next_deadline: Option<Stamp>);
+    /// An entry was applied. `applied` is `None` for blank and membership entries.
+    fn applied(&self, at: LogPosition, applied: Option<Applied<M>>, next_deadline: Option<Stamp>);
     /// The state was replaced by a snapshot.
-    fn restored(&self, at: At);
-    /// The entry could not be applied: this replica goes no further.
-    fn halted(&self, at: At, message: String);
+    fn restored(&self, at: LogPosition);
+    /// The entry could not be applied, and the replica has halted.
+    fn halted(&self, at: LogPosition, message: String);
 }
 
-/// A place in a group's log.
+/// A position in a group's log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct At {
+pub(crate) struct LogPosition {
     pub term: u64,
     pub index: u64,
 }
 
-impl From<LogId> for At {
+impl From<LogId> for LogPosition {
     fn from(id: LogId) -> Self {
         Self { term: id.leader_id.term, index: id.index }
     }
@@ -71,15 +70,15 @@ impl<M: Machine> Shared<M> {
         f(&self.lock().replica)
     }
 
-    pub fn applied(&self) -> At {
-        self.lock().applied.map(At::from).unwrap_or_default()
+    pub fn applied(&self) -> LogPosition {
+        self.lock().applied.map(LogPosition::from).unwrap_or_default()
     }
 }
 
-/// A cell's replica, and who wants to know what becomes of it.
+/// A replica together with its [`Watcher`].
 pub(crate) struct Watched<M: Machine> {
-    /// Its cell and its name there.
-    #[cfg_attr(not(feature = "simulation"), expect(dead_code, reason = "only a witness asks"))]
+    /// Identifies the replica to the simulator.
+    #[cfg_attr(not(feature = "simulation"), expect(dead_code, reason = "only the simulator reads it"))]
     id: (CellId, RaftId),
     shared: Arc<Shared<M>>,
     watcher: Arc<dyn Watcher<M>>,
@@ -91,7 +90,7 @@ impl<M: Machine> Watched<M> {
     }
 }
 
-impl<M: Machine> Driven for Watched<M> {
+impl<M: Machine> DynReplica for Watched<M> {
     fn applied(&self) -> (Option<LogId>, StoredMembership) {
         let state = self.shared.lock();
         (state.applied, state.membership.clone())
@@ -132,7 +131,7 @@ impl<M: Machine> Driven for Watched<M> {
                 None
             }
             Entry::Normal(Payload(body)) => {
-                // Until the entry is through, whatever happens, nobody may take this state for whole.
+                // Set in advance, so that any failure leaves the partly updated state marked as halted.
                 state.halted = true;
                 #[cfg(feature = "simulation")]
                 if crate::points::halts(self.id) {
@@ -140,7 +139,7 @@ impl<M: Machine> Driven for Watched<M> {
                 }
                 let batch: Batch<M::Command> =
                     plain::read(&body[1..]).map_err(|e| format!("the entry is unreadable: {e}"))?;
-                let applied = catch_unwind(AssertUnwindSafe(|| state.replica.apply(batch))).map_err(message_of)?;
+                let applied = catch_unwind(AssertUnwindSafe(|| state.replica.apply(batch))).map_err(panic_message)?;
                 state.halted = false;
                 Some(applied)
             }
@@ -157,7 +156,7 @@ impl<M: Machine> Driven for Watched<M> {
         Ok(())
     }
 
-    fn halted(&self, at: At, message: String) {
+    fn halted(&self, at: LogPosition, message: String) {
         self.watcher.halted(at, message);
     }
 
@@ -182,7 +181,7 @@ impl<M: Machine> Driven for Watched<M> {
                 state.membership = meta.last_membership.clone();
             }
             drop(state);
-            watcher.restored(meta.last_log_id.map(At::from).unwrap_or_default());
+            watcher.restored(meta.last_log_id.map(LogPosition::from).unwrap_or_default());
         }))
     }
 }
@@ -197,8 +196,8 @@ impl<M: Machine> Frozen for FrozenReplica<M> {
     }
 }
 
-/// What a panic says.
-pub(crate) fn message_of(panic: Box<dyn Any + Send>) -> String {
+/// Extracts the message from a panic payload.
+pub(crate) fn panic_message(panic: Box<dyn Any + Send>) -> String {
     match panic.downcast::<String>() {
         Ok(message) => *message,
         Err(panic) => match panic.downcast::<&'static str>() {

@@ -1,5 +1,5 @@
-//! Snapshots on the wire: in chunks, each answered, so that a transfer is bounded by progress and
-//! not by size, and resumes where it stopped after a broken connection.
+//! Snapshot transfer. Each chunk is acknowledged, so a transfer times out on lack of progress rather than on size, and
+//! resumes after a broken connection.
 
 use std::{
     io,
@@ -29,24 +29,24 @@ use crate::{
     mistake, reached, seldom, timer,
 };
 
-/// "Go on from this offset."
+/// Reply tag: continue from the offset that follows.
 const MORE: u8 = 0;
-/// "Installed, or refused for a newer leader: here is my vote."
+/// Reply tag: installed, or refused because of a newer leader. The follower's vote follows.
 const DONE: u8 = 1;
 
-/// A follower that has everything may take this many stall limits to install it, and so may a chunk on a full link.
-const INSTALL_PATIENCE: u32 = 12;
+/// Stall timeouts allowed for installing a complete snapshot, or for a chunk on a congested link.
+const INSTALL_STALLS: u32 = 12;
 const RETRY: Duration = Duration::from_millis(100);
 
-/// Which snapshot a chunk belongs to: one that was begun is resumed only if it is the same.
+/// Identifies a chunk's snapshot. A partial transfer resumes only if this matches.
 #[derive(Clone, PartialEq, Eq)]
-struct Whole {
+struct SnapshotId {
     meta: Bytes,
     total: u64,
     hash: u64,
 }
 
-/// What a follower knows the whole by, taken in steps: others run in between.
+/// Hashes a snapshot in steps, yielding between them.
 async fn hash(data: &[u8]) -> u64 {
     const STEP: usize = 8 << 20;
     let mut hasher = Xxh3::new();
@@ -59,25 +59,25 @@ async fn hash(data: &[u8]) -> u64 {
     hasher.digest()
 }
 
-/// Ends the node, as any error of its disk does.
+/// Wraps a disk error as a storage error, which terminates the node.
 pub(super) fn disk_failed(error: io::Error) -> StorageError<Types> {
     StorageError::read_snapshot(None, <Types as RaftTypeConfig>::ErrorSource::from_error(&error))
 }
 
-async fn until(is_so: impl Fn() -> bool) {
-    while !is_so() {
+async fn until(condition: impl Fn() -> bool) {
+    while !condition() {
         timer::sleep(RETRY).await;
     }
 }
 
-/// A snapshot's bytes, if the follower is there to take them.
+/// Loads a snapshot's bytes if the follower can receive them.
 ///
-/// They are read from the disk with each try. For a follower that is away, or a voter that has lost its data and is not
-/// replaced yet, that would be all the time. So this try lasts until somebody is there, and holds nothing.
+/// Every attempt reads the disk, and openraft would retry constantly for a follower that is down, or that lost its data
+/// and is not replaced yet. In that case this drops the body and waits for the follower before failing.
 async fn read_for(links: &Links, target: RaftId, body: Body) -> Result<Bytes, StreamingError<Types>> {
     let again = |why| StreamingError::Unreachable(Unreachable::from_string(why));
     let connected = || links.mesh.connected(target.node());
-    let refuses = || links.answers.refuses(target, links.patience);
+    let refuses = || links.answers.refuses(target, links.timeout);
     if connected() {
         tokio::select! {
             biased;
@@ -91,10 +91,10 @@ async fn read_for(links: &Links, target: RaftId, body: Body) -> Result<Bytes, St
     Err(again("the follower has only now come back"))
 }
 
-/// None, if a chunk has no answer in time. The `last` is installed first. Any other may be queued behind those of
-/// other groups: if all of them began anew for that, the queue would only grow.
+/// Waits for a chunk's reply, or returns `None` on timeout. The `last` chunk gets extra time for installation. Others
+/// get it while they may be queued behind other groups' chunks, since resending would only lengthen the queue.
 async fn answer_to(mut chunk: Call, last: bool, stall: Duration) -> Option<Result<Bytes, Lost>> {
-    for _ in 0..INSTALL_PATIENCE {
+    for _ in 0..INSTALL_STALLS {
         if let Ok(answer) = timer::timeout(stall, &mut chunk).await {
             return Some(answer);
         }
@@ -113,32 +113,35 @@ pub(super) async fn send(
     snapshot: Snapshot,
 ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
     let data = read_for(links, target, snapshot.snapshot).await?;
-    let whole =
-        Whole { meta: codec::encode_meta(&snapshot.meta).into(), total: data.len() as u64, hash: hash(&data).await };
+    let id = SnapshotId {
+        meta: codec::encode_meta(&snapshot.meta).into(),
+        total: data.len() as u64,
+        hash: hash(&data).await,
+    };
     let mut offset = 0u64;
     let mut moved = Instant::now();
     loop {
         if offset > 0 && seldom!("snapshot.transfer_given_up") {
             return Err(StreamingError::Unreachable(Unreachable::from_string("the snapshot transfer was given up")));
         }
-        let end = (offset + links.snapshot_chunk as u64).min(whole.total);
+        let end = (offset + links.snapshot_chunk as u64).min(id.total);
         let chunk = data.slice(offset as usize..end as usize);
         let call = links.mesh.call(target.node(), Kind::SnapshotChunk, links.group, |to| {
             codec::put_target(to, target);
             codec::put_vote(to, &vote);
-            to.extend_from_slice(&(whole.meta.len() as u32).to_le_bytes());
-            to.extend_from_slice(&whole.meta);
-            to.extend_from_slice(&whole.total.to_le_bytes());
-            to.extend_from_slice(&whole.hash.to_le_bytes());
+            to.extend_from_slice(&(id.meta.len() as u32).to_le_bytes());
+            to.extend_from_slice(&id.meta);
+            to.extend_from_slice(&id.total.to_le_bytes());
+            to.extend_from_slice(&id.hash.to_le_bytes());
             to.extend_from_slice(&offset.to_le_bytes());
             to.extend_from_slice(&chunk);
         });
-        let last = end == whole.total;
+        let last = end == id.total;
         match answer_to(call, last, links.snapshot_stall).await {
             Some(Ok(mut answer)) => match answer.try_get_u8() {
                 Ok(MORE) => {
                     let wanted = answer.try_get_u64_le().unwrap_or(u64::MAX);
-                    if wanted > whole.total {
+                    if wanted > id.total {
                         return Err(StreamingError::Network(NetworkError::from_string(
                             "a snapshot answer is unreadable",
                         )));
@@ -161,65 +164,65 @@ pub(super) async fn send(
         if moved.elapsed() > links.snapshot_stall && !last {
             return Err(StreamingError::Unreachable(Unreachable::from_string("the snapshot transfer does not move")));
         }
-        if moved.elapsed() > links.snapshot_stall * INSTALL_PATIENCE {
+        if moved.elapsed() > links.snapshot_stall * INSTALL_STALLS {
             return Err(StreamingError::Unreachable(Unreachable::from_string("the snapshot is not being installed")));
         }
     }
 }
 
-/// What a follower has of a snapshot so far.
-struct Part {
-    whole: Whole,
+/// A partly received snapshot.
+struct Partial {
+    id: SnapshotId,
     have: Vec<u8>,
-    /// Of what it has.
+    /// Running hash of the received bytes.
     hasher: Xxh3,
-    /// When the last piece came.
+    /// When the last chunk arrived.
     heard: Instant,
 }
 
-impl Part {
-    /// Nothing yet, with room for all of it: to grow would copy all that is there. None if there is no room.
-    fn none_of(whole: Whole) -> Option<Self> {
+impl Partial {
+    /// Allocates the whole buffer up front, to avoid copying as it grows. `None` if the allocation fails.
+    fn allocate(id: SnapshotId) -> Option<Self> {
         let mut have = Vec::new();
-        have.try_reserve_exact(usize::try_from(whole.total).ok()?).ok()?;
-        Some(Self { whole, have, hasher: Xxh3::new(), heard: Instant::now() })
+        have.try_reserve_exact(usize::try_from(id.total).ok()?).ok()?;
+        Some(Self { id, have, hasher: Xxh3::new(), heard: Instant::now() })
     }
 }
 
-/// The snapshot that a follower is being sent.
+/// The follower's side of a snapshot transfer.
 #[derive(Default)]
-pub(super) struct Receiving(Mutex<Option<Part>>);
+pub(super) struct Receiving(Mutex<Option<Partial>>);
 
 /// What to do after a chunk.
-pub(super) enum Taken {
+pub(super) enum ChunkOutcome {
     /// Answer with these bytes.
     Answer(Vec<u8>),
-    /// It is complete: install it and answer with [`done`].
+    /// The snapshot is complete: install it and reply with [`done`].
     Install(RaftVote, Snapshot),
-    /// Not understood.
+    /// The chunk is malformed, the hash is wrong, or the buffer cannot be allocated.
     Refuse,
 }
 
 impl Receiving {
-    fn lock(&self) -> MutexGuard<'_, Option<Part>> {
+    fn lock(&self) -> MutexGuard<'_, Option<Partial>> {
         self.0.lock().expect("no code that holds this lock panics")
     }
 
-    /// Forgets a snapshot of which nothing has come for long. Not as soon as its sender gives up: after a short break
-    /// it goes on where it stopped.
+    /// Drops a partial snapshot after a long time without chunks. It outlasts the sender's timeout, so that a transfer
+    /// can resume after a short interruption.
     pub fn forget_abandoned(&self, stall: Duration) {
         let mut guard = self.lock();
-        if guard.as_ref().is_some_and(|part| part.heard.elapsed() > stall * INSTALL_PATIENCE) {
+        if guard.as_ref().is_some_and(|part| part.heard.elapsed() > stall * INSTALL_STALLS) {
             *guard = None;
         }
     }
 
-    /// Takes a chunk; `body` follows the target.
-    pub fn take(&self, body: Bytes) -> Taken {
-        self.try_take(body).unwrap_or(Taken::Refuse)
+    /// Handles a chunk. `body` starts after the target id.
+    pub fn take(&self, body: Bytes) -> ChunkOutcome {
+        self.try_take(body).unwrap_or(ChunkOutcome::Refuse)
     }
 
-    fn try_take(&self, mut body: Bytes) -> Option<Taken> {
+    fn try_take(&self, mut body: Bytes) -> Option<ChunkOutcome> {
         let vote = codec::take_vote(&mut body)?;
         let meta_len = body.try_get_u32_le().ok()? as usize;
         if meta_len > body.len() {
@@ -230,12 +233,12 @@ impl Receiving {
         let total = body.try_get_u64_le().ok()?;
         let hash = body.try_get_u64_le().ok()?;
         let offset = body.try_get_u64_le().ok()?;
-        let whole = Whole { meta, total, hash };
+        let id = SnapshotId { meta, total, hash };
         let mut guard = self.lock();
-        let goes_on = |part: &Part| part.whole == whole || mistake!("transfer.two_in_one");
-        let mut part = match guard.take().filter(goes_on) {
+        let resumes = |part: &Partial| part.id == id || mistake!("transfer.two_in_one");
+        let mut part = match guard.take().filter(resumes) {
             Some(part) => part,
-            None => Part::none_of(whole)?,
+            None => Partial::allocate(id)?,
         };
         part.heard = Instant::now();
         if offset == part.have.len() as u64 && offset + body.len() as u64 <= total {
@@ -247,16 +250,16 @@ impl Receiving {
             *guard = Some(part);
             let mut answer = vec![MORE];
             answer.extend_from_slice(&have.to_le_bytes());
-            return Some(Taken::Answer(answer));
+            return Some(ChunkOutcome::Answer(answer));
         }
         if part.hasher.digest() != hash && !mistake!("transfer.two_in_one") {
             return None;
         }
-        Some(Taken::Install(vote, Snapshot { meta: parsed, snapshot: Body::Here(part.have.into()) }))
+        Some(ChunkOutcome::Install(vote, Snapshot { meta: parsed, snapshot: Body::InMemory(part.have.into()) }))
     }
 }
 
-/// The answer when a snapshot is installed.
+/// Encodes the reply to an installed snapshot.
 pub(super) fn done(response: &SnapshotResponse<Types>) -> Vec<u8> {
     let mut answer = vec![DONE];
     codec::put_vote(&mut answer, &response.vote);
@@ -300,19 +303,19 @@ mod tests {
             group: 0,
             answers: Arc::default(),
             heartbeat: Duration::from_millis(100),
-            patience: Duration::from_secs(1),
+            timeout: Duration::from_secs(1),
             snapshot_stall: Duration::from_secs(5),
             snapshot_chunk: 1_024,
         };
         let data = Bytes::from(vec![7; 10_000]);
-        let snapshot = Snapshot { meta: SnapshotMeta::default(), snapshot: Body::Here(data.clone()) };
+        let snapshot = Snapshot { meta: SnapshotMeta::default(), snapshot: Body::InMemory(data.clone()) };
         let target = RaftId::new(NodeId(2), 0);
         let mut sent = std::pin::pin!(send(&links, target, RaftVote::new(1, target), snapshot));
         assert!(timer::timeout(Duration::from_secs(3_600), sent.as_mut()).await.is_err(), "it is tried again");
         assert!(data.is_unique(), "it is kept in memory");
         wire.0.store(true, Ordering::Relaxed);
         // Its node is back, with an empty disk.
-        let snapshot = Snapshot { meta: SnapshotMeta::default(), snapshot: Body::Here(data.clone()) };
+        let snapshot = Snapshot { meta: SnapshotMeta::default(), snapshot: Body::InMemory(data.clone()) };
         let mut next = std::pin::pin!(send(&links, target, RaftVote::new(1, target), snapshot));
         for _ in 0..1_000 {
             links.answers.refused(target, links.answers.sending(1));
@@ -324,7 +327,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_comes_in_pieces_is_taken_as_a_whole_or_not_at_all() {
+    async fn chunks_are_installed_only_if_the_hash_matches() {
         const PIECE: usize = 1_000_003;
         let data: Vec<u8> = (0..9_u32 << 20).map(|n| (n / 4_099) as u8).collect();
         let hash = hash(&data).await;
@@ -332,7 +335,7 @@ mod tests {
         let meta = codec::encode_meta(&SnapshotMeta::default());
         let receiving = Receiving::default();
         let send = |hash: u64| {
-            let mut taken = Taken::Refuse;
+            let mut taken = ChunkOutcome::Refuse;
             for (number, piece) in data.chunks(PIECE).enumerate() {
                 let mut body = Vec::new();
                 codec::put_vote(&mut body, &RaftVote::new(1, RaftId::new(NodeId(2), 0)));
@@ -346,15 +349,17 @@ mod tests {
             }
             taken
         };
-        assert!(matches!(send(hash), Taken::Install(_, Snapshot { snapshot: Body::Here(body), .. }) if body == data));
-        assert!(matches!(send(!hash), Taken::Refuse));
+        assert!(
+            matches!(send(hash), ChunkOutcome::Install(_, Snapshot { snapshot: Body::InMemory(body), .. }) if body == data)
+        );
+        assert!(matches!(send(!hash), ChunkOutcome::Refuse));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_came_of_an_abandoned_snapshot_is_forgotten_after_a_while() {
+    async fn an_abandoned_partial_snapshot_expires() {
         let (receiving, stall) = (Receiving::default(), Duration::from_secs(5));
-        *receiving.lock() = Part::none_of(Whole { meta: Bytes::new(), total: 2, hash: 0 });
-        timer::sleep(stall * (INSTALL_PATIENCE - 1)).await;
+        *receiving.lock() = Partial::allocate(SnapshotId { meta: Bytes::new(), total: 2, hash: 0 });
+        timer::sleep(stall * (INSTALL_STALLS - 1)).await;
         receiving.forget_abandoned(stall);
         assert!(receiving.lock().is_some(), "its sender may go on");
         timer::sleep(stall * 2).await;

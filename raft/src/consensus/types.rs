@@ -30,8 +30,8 @@ impl fmt::Debug for Payload {
     }
 }
 
-/// Told what became of a proposal. Verdicts do not come this way (the response type is empty):
-/// they reach their waiters when the entry applies.
+/// Callback for a proposal's result. The response type is empty, because verdicts reach their waiters when the entry is
+/// applied.
 pub(crate) struct Outcome<T>(pub Box<dyn FnOnce(T) + Send>);
 
 impl<T: Send + 'static> Responder<Types, T> for Outcome<T> {

@@ -1,8 +1,7 @@
-//! One turn of the node's scheduler: what has become ready is gathered and sent together.
+//! Node-wide batching of proposals, deliveries and frames.
 //!
-//! Proposals, deliveries and frames are not sent where they arise: their cell or stream is marked,
-//! and one task looks at all marks when everything that was ready to run has run. That is what
-//! makes one entry of many commands, and one frame of many messages.
+//! Producers do not send directly. They mark their cell or stream as pending, and one task processes all marks after
+//! the other runnable tasks have run. Many commands thus share an entry, and many messages a frame.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -31,22 +30,22 @@ use crate::{
     timer,
 };
 
-/// The longest that a round is put off, in rounds.
-const ROUNDS: u32 = 4;
+/// Maximum linger time, as a multiple of the round latency.
+const LINGER_ROUNDS: u32 = 4;
 const LINGER_MAX: Duration = Duration::from_millis(10);
-/// The runtime's timers are no finer.
-const TIMER_GRAIN: Duration = Duration::from_millis(1);
-/// A turn is put off no longer for what keeps coming: heartbeats wait for it, too.
+/// Resolution of the runtime's timers.
+const TIMER_RESOLUTION: Duration = Duration::from_millis(1);
+/// Maximum time that a pass waits for more work. Short, because it delays heartbeats too.
 const GATHER_MAX: Duration = Duration::from_micros(500);
 
-/// What a turn finds to do.
+/// Pending work for the next pass.
 #[derive(Debug, Default)]
 pub(crate) struct Marks {
-    /// Cells whose queue may be proposed.
+    /// Cells that may have a round to propose.
     pub cells: BTreeSet<CellId>,
     /// Streams between cells (from, to) with messages to send.
     pub streams: BTreeSet<(CellId, CellId)>,
-    /// Another cell's messages have come for one of the cells.
+    /// Whether any local cell has received a delivery.
     pub delivered: bool,
 }
 
@@ -55,9 +54,9 @@ pub(crate) struct Marks {
 pub(crate) enum Alarm {
     /// The machine of the cell has a deadline.
     Deadline(CellId),
-    /// Acknowledgements of the cell have waited for an entry to ride on.
+    /// The cell's acknowledgements have waited long enough to piggyback on an entry.
     Acks(CellId),
-    /// A stream is to be tried again.
+    /// A stream's retry backoff has ended.
     Stream(CellId, CellId),
 }
 
@@ -67,32 +66,32 @@ struct Alarms {
     by_alarm: BTreeMap<Alarm, Instant>,
 }
 
-/// What all cells of a node share: marks, alarms, the clock, and a number for each proposal.
-pub(crate) struct Turn {
-    /// Notified for marks here and for messages in the mesh alike: one task, one wake-up.
+/// Scheduling state shared by all cells of a node: pending work, alarms, the clock and round numbers.
+pub(crate) struct Batcher {
+    /// Wakes the batching task, both for marks and for outgoing mesh messages.
     pub wake: Arc<Notify>,
     pub clock: Arc<dyn Clock>,
     pub clocks: Clocks,
     pub formats: Formats,
-    /// A random number of this life of the node: entries of an earlier life have another.
-    pub life: u64,
+    /// A random id chosen at start-up, which distinguishes this process's entries from those of earlier runs.
+    pub boot_id: u64,
     numbers: AtomicU64,
-    /// Microseconds from a round's beginning to its apply here, lately.
+    /// Moving average of the time from proposing a round to applying it locally, in microseconds.
     round_us: AtomicU64,
-    /// How many rounds' time the next may be put off: see [`Turn::linger`].
+    /// Upper bound on [`Batcher::linger`], as a multiple of the round latency.
     rounds: u32,
     marks: Mutex<Marks>,
     alarms: Mutex<Alarms>,
     alarm_set: Notify,
 }
 
-impl Turn {
+impl Batcher {
     pub fn new(world: &World, config: &HostConfig) -> Self {
         let entropy: &dyn Entropy = &*world.entropy;
         let peers = config.members.iter().map(|member| member.node).filter(|peer| *peer != world.node);
         let stale = stale_after(config);
         let clocks = Clocks::new(peers.clone().next().is_some(), stale);
-        let rounds = if config.cells.count() == 1 { ROUNDS / 2 } else { ROUNDS };
+        let rounds = if config.cells.count() == 1 { LINGER_ROUNDS / 2 } else { LINGER_ROUNDS };
         let formats = Formats::new(config.format, peers, stale);
         if config.found && config.found_in_newest_format {
             formats.found_in_newest();
@@ -100,13 +99,13 @@ impl Turn {
         Self::with(world.clock.clone(), clocks, entropy.next_u64(), formats, rounds)
     }
 
-    fn with(clock: Arc<dyn Clock>, clocks: Clocks, life: u64, formats: Formats, rounds: u32) -> Self {
+    fn with(clock: Arc<dyn Clock>, clocks: Clocks, boot_id: u64, formats: Formats, rounds: u32) -> Self {
         Self {
             wake: Arc::default(),
             clock,
             clocks,
             formats,
-            life,
+            boot_id,
             numbers: AtomicU64::new(0),
             round_us: AtomicU64::new(0),
             rounds,
@@ -120,36 +119,36 @@ impl Turn {
         self.numbers.fetch_add(1, Ordering::Relaxed) + 1
     }
 
-    /// A round of this node's was applied so long after it began.
+    /// Records the time from proposing a round to applying it locally.
     pub fn round_took(&self, time: Duration) {
         let (known, now) = (self.round_us.load(Ordering::Relaxed), time.as_micros() as u64);
         self.round_us.store(known - known / 8 + now / 8, Ordering::Relaxed);
     }
 
-    /// How long the cells' rounds are put off after the last ones began, so that more share them.
+    /// The minimum time between the starts of consecutive rounds, which lets more commands share each.
     ///
-    /// A round costs its node and its peers the same work, whatever it carries. How much that is shows in how long
-    /// rounds take: each command that could share the next one is worth half a round's time, and all of them never
-    /// more than [four rounds](ROUNDS). A cluster with time to spare does not wait at all, and nobody waits alone.
+    /// A round has a fixed cost for this node and its peers, estimated by the round latency. Each command beyond the
+    /// first adds half of that latency, up to [`LINGER_ROUNDS`] times the latency. A lightly loaded cluster or a single
+    /// command never lingers.
     ///
-    /// What another cell has sent waits half as long: it has gathered there already, and behind it are clients who
-    /// wait for two or three rounds, one after the other. So a busy cell seldom waits longer, and the only cell of a
-    /// cluster, to which nobody sends, never does.
+    /// Deliveries linger half as long: the sending cell has already batched them, and their clients wait for two or
+    /// three rounds in sequence. A busy cell therefore seldom uses more than half the limit. A single-cell cluster has
+    /// no deliveries, so its limit is halved instead.
     pub fn linger(&self, in_flight: usize) -> Duration {
         let round = Duration::from_micros(self.round_us.load(Ordering::Relaxed));
-        if round * 2 < TIMER_GRAIN {
+        if round * 2 < TIMER_RESOLUTION {
             return Duration::ZERO;
         }
         let others = in_flight.saturating_sub(1);
         let worth = (round / 2).saturating_mul(u32::try_from(others).unwrap_or(u32::MAX));
         let wait = worth.min(round * self.rounds).min(LINGER_MAX);
-        if wait < TIMER_GRAIN { Duration::ZERO } else { wait }
+        if wait < TIMER_RESOLUTION { Duration::ZERO } else { wait }
     }
 
-    /// Returns when all other tasks have run once without a new mark or message, or [after a moment](GATHER_MAX).
+    /// Yields until all other tasks have run once without adding a mark or message, for at most [`GATHER_MAX`].
     ///
-    /// What comes in while some are at work is a few tasks away from its proposal or its frame. A turn that did not wait
-    /// for it would be followed by another at once, and each costs a packet to every peer.
+    /// An incoming request crosses several tasks before it becomes a proposal or frame. Without this wait a second pass
+    /// would follow at once, and each pass costs a packet to every peer.
     pub async fn gather(&self) {
         let until = Instant::now() + GATHER_MAX;
         loop {
@@ -170,7 +169,7 @@ impl Turn {
         }
     }
 
-    /// Another cell's messages wait for a round: [`Turn::linger`] says what that changes.
+    /// Notes that a delivery is queued, which halves [`Batcher::linger`].
     pub fn mark_delivered(&self) {
         self.marks().delivered = true;
         self.wake.notify_one();
@@ -215,7 +214,7 @@ impl Turn {
         }
     }
 
-    /// An alarm after `wait`, unless an earlier one is set.
+    /// Sets the alarm to fire after `wait`, unless it is already set to fire earlier.
     pub fn set_alarm_by(&self, alarm: Alarm, wait: Duration) {
         let at = Instant::now() + wait;
         if self.alarms().by_alarm.get(&alarm).is_none_or(|set| *set > at) {
@@ -259,33 +258,43 @@ impl Turn {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use super::{super::health::clocks::STALE, *};
+    use super::{super::health::clocks::MIN_STALE_AFTER, *};
 
     #[test]
-    fn nobody_waits_where_rounds_are_quick_or_clients_few() {
+    fn no_linger_with_fast_rounds_or_a_single_command() {
         let ms = Duration::from_millis;
-        let turn =
-            Turn::with(Arc::new(Still), Clocks::new(false, STALE), 1, Formats::new(1, [].into_iter(), STALE), ROUNDS);
-        assert_eq!(turn.linger(1_000), Duration::ZERO, "nothing is known of rounds yet");
+        let batcher = Batcher::with(
+            Arc::new(FrozenClock),
+            Clocks::new(false, MIN_STALE_AFTER),
+            1,
+            Formats::new(1, [].into_iter(), MIN_STALE_AFTER),
+            LINGER_ROUNDS,
+        );
+        assert_eq!(batcher.linger(1_000), Duration::ZERO, "nothing is known of rounds yet");
         for _ in 0..100 {
-            turn.round_took(ms(3));
+            batcher.round_took(ms(3));
         }
-        assert_eq!([turn.linger(0), turn.linger(1)], [Duration::ZERO; 2]);
-        assert_eq!(turn.linger(3), ms(3));
-        assert_eq!(turn.linger(usize::MAX), LINGER_MAX);
+        assert_eq!([batcher.linger(0), batcher.linger(1)], [Duration::ZERO; 2]);
+        assert_eq!(batcher.linger(3), ms(3));
+        assert_eq!(batcher.linger(usize::MAX), LINGER_MAX);
         for _ in 0..100 {
-            turn.round_took(Duration::from_micros(400));
+            batcher.round_took(Duration::from_micros(400));
         }
-        assert_eq!(turn.linger(1_000), Duration::ZERO, "two rounds are over before the timer goes off");
+        assert_eq!(batcher.linger(1_000), Duration::ZERO, "two rounds are over before the timer goes off");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_turn_waits_for_what_keeps_coming_but_not_for_long() {
-        let turn =
-            Turn::with(Arc::new(Still), Clocks::new(false, STALE), 1, Formats::new(1, [].into_iter(), STALE), ROUNDS);
-        let mut gathering = std::pin::pin!(turn.gather());
+    async fn gathering_waits_for_new_work_up_to_a_limit() {
+        let batcher = Batcher::with(
+            Arc::new(FrozenClock),
+            Clocks::new(false, MIN_STALE_AFTER),
+            1,
+            Formats::new(1, [].into_iter(), MIN_STALE_AFTER),
+            LINGER_ROUNDS,
+        );
+        let mut gathering = std::pin::pin!(batcher.gather());
         let mut is_over_after_a_mark = |cell| {
-            turn.mark_cell(CellId(cell));
+            batcher.mark_cell(CellId(cell));
             gathering.as_mut().now_or_never().is_some()
         };
         assert!(!(0..10).any(&mut is_over_after_a_mark));
@@ -293,13 +302,13 @@ pub(super) mod tests {
         assert!(is_over_after_a_mark(10));
 
         let began = Instant::now();
-        turn.gather().await;
-        assert_eq!(began.elapsed(), Duration::ZERO, "nobody waits for what does not come");
+        batcher.gather().await;
+        assert_eq!(began.elapsed(), Duration::ZERO, "no wait without new work");
     }
 
-    pub struct Still;
+    pub struct FrozenClock;
 
-    impl Clock for Still {
+    impl Clock for FrozenClock {
         fn now_ms(&self) -> u64 {
             0
         }

@@ -1,5 +1,4 @@
-//! How a host is set up. Every bound and every timeout of replication is here, with the reason for
-//! its default; nothing below this module has constants of its own that an operator might want.
+//! Host settings: every replication limit and timeout that an operator might want to change, and its default.
 
 use std::time::Duration;
 
@@ -14,24 +13,23 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct HostConfig {
     pub cells: Cells,
-    /// Further groups beside `cells`, such as [`CellId::META`]; their replicas are on all members.
+    /// Groups in addition to `cells`, such as [`CellId::META`]. They have a replica on every member.
     pub extra: Vec<CellId>,
     pub members: Vec<Member>,
-    /// Replicas of each cell.
+    /// Number of replicas per cell.
     pub replicas: usize,
-    /// Whether this node, when its directory is empty, may found groups that nobody has founded
-    /// yet. Only where a founding permit says so: a wiped node that founds again would be a second
-    /// cluster. The permit is used up when the host has started; without it an empty directory
-    /// means that everything was lost, and the node asks to be taken in.
+    /// Whether this node may found groups if its data directory is empty. Set it only with a founding permit, which is
+    /// consumed once the host has started: a wiped node that founded again would create a second cluster. Without it,
+    /// an empty directory means data loss, and the node rejoins.
     pub found: bool,
-    /// The newest format of what cells write and do that this node's program knows: told to the other
-    /// nodes, so that none is used which one of them cannot read. What it means is the machine's.
+    /// The newest cell format that this build supports. It is reported to peers, so that no cell uses a format that
+    /// some node cannot read. The machine defines what each format means.
     pub format: u16,
     /// Whether a founder raises new cells to [`format`](Self::format) before they serve. Otherwise they start in the
     /// first format and are raised as in an upgrade.
     pub found_in_newest_format: bool,
-    /// Whether entries that a cell cannot let go may be written once more at the log's end. Older programs refuse a
-    /// log with such a record; without it the log grows for as long as the cell stands still.
+    /// Whether entries that a cell cannot purge may be rewritten at the end of the log. Older versions refuse a log
+    /// with such records. If disabled, the log grows for as long as any cell is stalled.
     pub carry_forward: bool,
     /// The cluster's id: a log of another cluster is refused.
     pub identity: [u8; 32],
@@ -39,19 +37,18 @@ pub struct HostConfig {
     pub log_dir: String,
     /// Size of one segment file of the log, in bytes.
     pub segment_bytes: u64,
-    /// Kept prepared ahead of what is written, in bytes: what cancels and settlement live on when the
-    /// disk is full.
+    /// Bytes preallocated ahead of the log's end. Cancels and settlement use them when the disk is full.
     pub reserve_bytes: u64,
-    /// Between two times that the log, the snapshots and the archive are read back. For about so long damage stays
-    /// unseen, and to the first two it costs the replica if the node stops.
+    /// Interval between scrubs of the log, snapshots and archive. Corruption can go undetected for about this long. In
+    /// the log or a snapshot, it costs the replica its data if the node stops in that time.
     pub scrub_every: Duration,
-    /// Between two heartbeats of a leader. An answer that takes longer comes too late: where no quorum is nearer
-    /// than that, leaders refuse all writes.
+    /// Heartbeat interval, and the timeout for a heartbeat's reply. A leader whose round trip to a quorum takes longer
+    /// refuses all writes.
     pub heartbeat: Duration,
-    /// A follower that has heard nothing for a random time in this range campaigns.
+    /// Range of the randomised election timeout.
     pub election: (Duration, Duration),
-    /// Entries between two snapshots of a cell, at most: a log that has grown as large as the snapshots that
-    /// would replace it asks for them sooner.
+    /// Maximum number of entries between two snapshots of a cell. Compaction takes one sooner if the log has grown as
+    /// large as the snapshots.
     pub snapshot_every: u64,
     /// Entries kept behind a snapshot for followers that lag. Compaction may purge up to the snapshot.
     ///
@@ -59,30 +56,30 @@ pub struct HostConfig {
     /// clamps a requested purge to the snapshot, a local snapshot holds only applied entries, and an apply starts behind
     /// the last entry submitted for applying. Only installing a peer's snapshot purges further, whatever this value is.
     pub keep_log: u64,
-    /// Rounds (log entries) of one cell that may be under way at once.
+    /// Maximum number of rounds (log entries) in flight per cell.
     pub max_in_flight: usize,
-    /// While a round is under way, the next begins only when so many items have gathered, or when
-    /// that one is through: an entry costs about as much as forty items.
+    /// Number of queued items needed to start a round while another is in flight. An entry's fixed cost is about that
+    /// of forty items.
     pub gather: usize,
-    /// Commands and messages that may wait for a round of one cell; above it, commands are told Busy.
+    /// Number of queued commands and deliveries per cell at which further commands fail with `Busy`.
     pub max_queue: usize,
-    /// Items in one round.
+    /// Maximum number of items per round.
     pub max_round: usize,
-    /// Messages in one delivery to another cell, and deliveries under way per pair of cells.
+    /// Maximum number of messages per delivery to another cell. `max_runs` limits the deliveries in flight per stream.
     pub max_run: usize,
     pub max_runs: usize,
-    /// Messages that may wait for one cell before it is sent no more funding; the same on all nodes.
+    /// Outbox depth at which a stream is congested and takes no more fundings. Must be the same on all nodes.
     pub congested_at: usize,
-    /// Requests under way to one peer, of each class; above it they are refused at once.
+    /// Maximum number of requests in flight per peer and traffic class. Further ones fail at once.
     pub max_pending: usize,
-    /// How long an acknowledgement may wait for an entry to ride on before it gets its own.
+    /// How long an acknowledgement waits to piggyback on an entry before it gets its own.
     pub idle_ack: Duration,
-    /// A snapshot transfer without progress for this long is given up. A chunk that may still be queued on its link,
-    /// or is being installed, has twelve times as long.
+    /// A snapshot transfer is aborted after this long without progress. A chunk that may still be queued on its link,
+    /// or is being installed, gets twelve times as long.
     pub snapshot_stall: Duration,
     /// Bytes in one chunk of a snapshot transfer.
     pub snapshot_chunk: usize,
-    /// Effects a subscriber may be behind before it is told that it lagged.
+    /// Number of entries whose effects are buffered for subscribers. One that falls further behind gets `Lagged`.
     pub effects_kept: usize,
 }
 
@@ -122,8 +119,10 @@ impl HostConfig {
         }
     }
 
+    /// Validates the settings for `node`.
+    ///
     /// # Errors
-    /// A sentence when the settings do not fit together.
+    /// Describes the first inconsistency.
     pub fn check(&self, node: NodeId) -> Result<(), String> {
         if !self.members.iter().any(|member| member.node == node) {
             return Err(format!("{node} is not among the members"));
@@ -135,26 +134,26 @@ impl HostConfig {
         Ok(())
     }
 
-    /// Whether leaders are elected and stay with this [`heartbeat`](Self::heartbeat) and these
-    /// [`election`](Self::election) timeouts.
+    /// Checks that this [`heartbeat`](Self::heartbeat) and these [`election`](Self::election) timeouts allow stable
+    /// leadership.
     ///
     /// # Errors
-    /// What is wrong with them, in a sentence.
+    /// Describes the violated constraint.
     pub fn check_timers(heartbeat: Duration, (least, most): (Duration, Duration)) -> Result<(), &'static str> {
         if heartbeat.is_zero() {
             Err("some time must pass between two heartbeats")
         } else if least <= heartbeat * 2 {
             Err("the shortest election timeout must be more than two heartbeats")
         } else if most < least + heartbeat {
-            // Two who stand before either has heard of the other split the vote. Only different timeouts end that, and
-            // all that is known of the way between them is that there and back takes less than a heartbeat.
+            // Two replicas that campaign before hearing from each other split the vote. Their timeouts must be able to
+            // differ by a round trip, whose only known bound is the heartbeat interval.
             Err("the longest election timeout must be at least a heartbeat more than the shortest")
         } else {
             Ok(())
         }
     }
 
-    /// Where every cell lives, by these settings.
+    /// The placement of all cells under these settings.
     pub fn placement(&self) -> Placement {
         let mut placement = place(self.cells.all(), &self.members, self.replicas);
         placement.extend(place(self.extra.iter().copied(), &self.members, self.members.len()));
@@ -167,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn timers_leave_room_for_a_late_heartbeat_and_for_one_to_stand_first() {
+    fn timers_must_tolerate_a_late_heartbeat_and_resolve_split_votes() {
         let ms = Duration::from_millis;
         let work = |(heartbeat, least, most)| HostConfig::check_timers(ms(heartbeat), (ms(least), ms(most))).is_ok();
         assert_eq!([(100, 201, 301), (100, 400, 500)].map(work), [true; 2]);

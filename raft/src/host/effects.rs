@@ -1,4 +1,4 @@
-//! Effects as they are applied, for feeds and whoever else listens. Nothing is kept for nobody.
+//! Broadcasts the effects of applied entries to subscribers such as feeds. Without subscribers, nothing is buffered.
 
 use std::{fmt, sync::Arc};
 
@@ -6,7 +6,7 @@ use tokio::sync::broadcast::{self, error::RecvError};
 
 use super::error::EffectsError;
 
-/// What one entry told the world, the same on every replica.
+/// The effects of one entry, identical on every replica.
 pub struct Effects<E> {
     /// Index of the entry in the cell's log.
     pub index: u64,
@@ -25,24 +25,24 @@ impl<E: fmt::Debug> fmt::Debug for Effects<E> {
     }
 }
 
-/// What a listener is sent.
-pub(super) enum Told<E> {
+/// An item of the broadcast channel.
+pub(super) enum EffectEvent<E> {
     Effects(Effects<E>),
-    /// A snapshot took the place of so many entries.
+    /// Installing a snapshot skipped this many entries.
     Gap(u64),
 }
 
-impl<E> Clone for Told<E> {
+impl<E> Clone for EffectEvent<E> {
     fn clone(&self) -> Self {
         match self {
-            Told::Effects(effects) => Told::Effects(effects.clone()),
-            Told::Gap(missed) => Told::Gap(*missed),
+            EffectEvent::Effects(effects) => EffectEvent::Effects(effects.clone()),
+            EffectEvent::Gap(missed) => EffectEvent::Gap(*missed),
         }
     }
 }
 
-/// One listener's place in a cell's effects.
-pub struct Subscription<E>(broadcast::Receiver<Told<E>>);
+/// A subscription to a cell's effects.
+pub struct Subscription<E>(broadcast::Receiver<EffectEvent<E>>);
 
 impl<E> fmt::Debug for Subscription<E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -51,19 +51,19 @@ impl<E> fmt::Debug for Subscription<E> {
 }
 
 impl<E> Subscription<E> {
-    pub(super) fn new(receiver: broadcast::Receiver<Told<E>>) -> Self {
+    pub(super) fn new(receiver: broadcast::Receiver<EffectEvent<E>>) -> Self {
         Self(receiver)
     }
 
-    /// The next entry that had effects.
+    /// Waits for the next entry that has effects.
     ///
     /// # Errors
-    /// When entries were missed, because this listener was too slow or a snapshot took their place,
-    /// or when the cell has stopped.
+    /// Fails if the cell has stopped, or if entries were missed because the subscriber was too slow or a snapshot
+    /// skipped them.
     pub async fn next(&mut self) -> Result<Effects<E>, EffectsError> {
         match self.0.recv().await {
-            Ok(Told::Effects(effects)) => Ok(effects),
-            Ok(Told::Gap(missed)) | Err(RecvError::Lagged(missed)) => Err(EffectsError::Lagged(missed)),
+            Ok(EffectEvent::Effects(effects)) => Ok(effects),
+            Ok(EffectEvent::Gap(missed)) | Err(RecvError::Lagged(missed)) => Err(EffectsError::Lagged(missed)),
             Err(RecvError::Closed) => Err(EffectsError::Closed),
         }
     }

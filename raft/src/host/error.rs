@@ -1,4 +1,4 @@
-//! What can go wrong between a caller and a replicated cell, each with what to do next.
+//! Errors of the host and its groups.
 
 use thiserror::Error;
 
@@ -27,7 +27,7 @@ pub enum HostError {
     Config(String),
 }
 
-/// Why a command was not decided, or not known to be.
+/// Why a proposal returned no verdict.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum ProposeError {
     /// Nothing was proposed: the queue of the cell is full. Retry after a moment.
@@ -36,8 +36,8 @@ pub enum ProposeError {
     /// Nothing was proposed. Retry at the leader, if it is known.
     #[error("this node does not lead the cell")]
     NotLeader { leader: Option<NodeId> },
-    /// The leader changed while the command was under way: it may or may not be committed. Retry
-    /// with the same reference.
+    /// Leadership changed while the command was in flight, so it may or may not be committed. Retry with the same
+    /// reference.
     #[error("the outcome is not known; ask again with the same reference")]
     Unknown,
     /// This replica of the cell has stopped at an entry it could not apply.
@@ -45,7 +45,7 @@ pub enum ProposeError {
     Halted,
 }
 
-/// Why a linearizable read was not possible here and now.
+/// Why a linearizable read failed.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum ReadError {
     #[error("this node does not lead the cell")]
@@ -56,27 +56,27 @@ pub enum ReadError {
     Halted,
 }
 
-/// Why a request to another node has no answer.
+/// Why a request to another node failed.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RequestError {
     #[error("{0} is not connected")]
     NotConnected(NodeId),
     #[error("too many requests to {0} are under way")]
     Busy(NodeId),
-    /// The connection broke or the deadline passed: it may or may not have been carried out.
+    /// The connection broke or the deadline passed. The request may or may not have been executed.
     #[error("no answer from {0}; it may or may not have been carried out")]
     NoAnswer(NodeId),
     #[error("{0} cannot answer this")]
     Refused(NodeId),
-    /// It was carried out, and its answer is larger than any message between nodes may be.
+    /// The request was executed, but its reply exceeds the mesh's message size limit.
     #[error("the answer of {0} is too large to be sent")]
     TooLarge(NodeId),
 }
 
-/// A subscriber was too slow, or there is nothing more to come.
+/// Why a subscription returned no effects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum EffectsError {
-    /// So many entries' effects were missed: read the state again, then go on.
+    /// The effects of this many entries were missed. Read the state again, then continue.
     #[error("{0} entries were missed: read the state again")]
     Lagged(u64),
     #[error("the cell has stopped")]

@@ -1,8 +1,7 @@
-//! Which format all nodes of the cluster know.
+//! Negotiates the newest format that all nodes support.
 //!
-//! A cluster is upgraded node by node. Whoever asks a node the time is told the newest format that its
-//! program knows as well, and a cell is raised to a newer format only when that is safe: when no replica can
-//! meet what its program cannot read. What must never be here: what a format means.
+//! Clusters are upgraded node by node. Each node reports its newest format in replies to time requests, and a cell is
+//! raised to a format only once every replica can read it. Formats are opaque numbers here.
 
 use std::{
     collections::BTreeMap,
@@ -14,23 +13,23 @@ use tokio::time::Instant;
 
 use crate::{ids::NodeId, mistake, reached};
 
-/// Every program knows this one; one that says nothing of formats knows no other.
+/// The format that every version supports, assumed for a peer that reports none.
 pub const FIRST: u16 = 1;
 
 #[derive(Debug)]
 pub(crate) struct Formats {
-    /// The newest that this node's program knows.
+    /// The newest format that this build supports.
     own: u16,
-    /// For how long what a peer has said counts.
+    /// How long a peer's report stays fresh.
     stale: Duration,
     known: Mutex<Known>,
 }
 
 #[derive(Debug)]
 struct Known {
-    /// What each other node said last, and when.
+    /// Each peer's last reported format, and when it arrived.
     peers: BTreeMap<NodeId, Option<(u16, Instant)>>,
-    /// The newest that all have said they know, and since when that is so.
+    /// The newest format that all nodes support, and when that last changed.
     common: (u16, Instant),
     /// On a founder, the oldest format that it or any peer has ever reported. [`FIRST`] on other nodes.
     founding: u16,
@@ -42,7 +41,7 @@ impl Formats {
         Self { own, stale, known: Mutex::new(Known { peers, common: (FIRST, Instant::now()), founding: FIRST }) }
     }
 
-    /// Makes this node found cells in the newest format that the nodes it hears from know.
+    /// Makes this node found cells in the newest format that it and all reporting peers support.
     pub fn found_in_newest(&self) {
         self.known().founding = self.own;
     }
@@ -69,15 +68,16 @@ impl Formats {
         known.founding = known.founding.min(format);
     }
 
-    /// Compares what the nodes have said; to be called more often than what they say gets stale.
-    pub fn judge(&self) {
+    /// Recomputes the common format. Must be called more often than reports become stale.
+    pub fn evaluate(&self) {
         let mut known = self.known();
-        let fresh =
-            |said: &Option<(u16, Instant)>| said.filter(|(_, at)| at.elapsed() < self.stale).map(|(format, _)| format);
+        let fresh = |report: &Option<(u16, Instant)>| {
+            report.filter(|(_, at)| at.elapsed() < self.stale).map(|(format, _)| format)
+        };
         let common = if mistake!("format.raised_without_asking") {
             Some(self.own)
         } else {
-            known.peers.values().map(fresh).try_fold(self.own, |least, said| said.map(|format| least.min(format)))
+            known.peers.values().map(fresh).try_fold(self.own, |least, report| report.map(|format| least.min(format)))
         };
         reached!("format.not_known_to_all", common.is_some_and(|common| common < self.own));
         let common = common.unwrap_or(FIRST);
@@ -86,8 +86,8 @@ impl Formats {
         }
     }
 
-    /// The newest format that all nodes know. They have said so for as long as what they say counts: a node
-    /// that was started again with an older program meanwhile has been heard since.
+    /// The newest format that all nodes support. It must have held for a whole staleness period, so that a node which
+    /// restarted with an older version has been noticed.
     pub fn agreed(&self) -> u16 {
         let (common, since) = self.known().common;
         let for_long = since.elapsed() > self.stale || mistake!("format.agreed_at_once");
@@ -97,21 +97,21 @@ impl Formats {
 
 #[cfg(test)]
 mod tests {
-    use super::{super::health::clocks::STALE, *};
+    use super::{super::health::clocks::MIN_STALE_AFTER, *};
 
     async fn pass(formats: &Formats, steps: u32, say: &[(u16, u16)]) {
         for _ in 0..steps {
             for (peer, format) in say {
                 formats.learn(NodeId(*peer), *format);
             }
-            formats.judge();
-            tokio::time::advance(STALE / 6).await;
+            formats.evaluate();
+            tokio::time::advance(MIN_STALE_AFTER / 6).await;
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_all_have_said_for_a_while_is_agreed() {
-        let formats = Formats::new(2, [2, 3].map(NodeId).into_iter(), STALE);
+    async fn a_format_is_agreed_once_all_nodes_have_reported_it_for_a_while() {
+        let formats = Formats::new(2, [2, 3].map(NodeId).into_iter(), MIN_STALE_AFTER);
         pass(&formats, 20, &[(2, 2)]).await;
         assert_eq!(formats.agreed(), FIRST, "nothing is known of node 3");
         pass(&formats, 20, &[(2, 2), (3, 1)]).await;
@@ -128,7 +128,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_founder_takes_the_oldest_format_that_it_has_heard_from_a_majority() {
-        let formats = Formats::new(5, [2, 3].map(NodeId).into_iter(), STALE);
+        let formats = Formats::new(5, [2, 3].map(NodeId).into_iter(), MIN_STALE_AFTER);
         assert_eq!(formats.founding(), Some(FIRST), "not a founder");
         formats.found_in_newest();
         assert_eq!(formats.founding(), None);
@@ -140,7 +140,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_node_without_peers_agrees_with_itself() {
-        let formats = Formats::new(2, [].into_iter(), STALE);
+        let formats = Formats::new(2, [].into_iter(), MIN_STALE_AFTER);
         pass(&formats, 8, &[]).await;
         assert_eq!(formats.agreed(), 2);
     }

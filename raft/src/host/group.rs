@@ -1,8 +1,12 @@
-//! One cell with a replica on this node: gathering, proposing, waiting for verdicts, reading.
+//! A local replica of a cell: queues commands, proposes them in rounds, returns verdicts and serves reads.
 //!
-//! What must hold here: a waiter is answered exactly once; `Unknown` is never said of something
-//! that was certainly not proposed as if it might not have been, nor the reverse; a verdict is
-//! given only when the entry has been applied here, hence is committed.
+//! A *round* is a batch of items that is proposed as one Raft entry.
+//!
+//! Invariants:
+//!
+//! - Every waiter is answered exactly once.
+//! - A command that may have been committed fails only with `Unknown`. Every other error means it was not proposed.
+//! - A verdict is returned only after its entry has been applied locally, and is therefore committed.
 
 mod leading;
 mod view;
@@ -24,14 +28,14 @@ use tokio::{
 };
 
 use super::{
-    batcher::{Alarm, Turn},
+    batcher::{Alarm, Batcher},
     config::HostConfig,
-    effects::{Effects, Subscription, Told},
+    effects::{EffectEvent, Effects, Subscription},
     error::ProposeError,
     status::Halted,
 };
 use crate::{
-    consensus::{At, BATCH, Driven, Engine, Rejected, Shared, Watched, Watcher},
+    consensus::{BATCH, DynReplica, Engine, LogPosition, Rejected, Shared, Watched, Watcher},
     ids::{CellId, NodeId, RaftId},
     limit,
     machine::{Machine, Stamp},
@@ -43,22 +47,22 @@ pub use leading::Leadership;
 use leading::Leading;
 use view::Readers;
 
-/// After a rejected round, a deadline that is due is tried again no earlier than this.
+/// Minimum delay before a due deadline is retried after a rejected round.
 const REJECTED_WAIT: Duration = Duration::from_millis(20);
-/// An alarm counts the time that passes here, and a deadline is a time of day: the clock may be set, and the machine
-/// may sleep. So it is looked at again after this, at the latest.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
-/// How long a round is put off when a simulation asks for it.
-const DELAY: Duration = Duration::from_millis(3);
-/// Bytes of most items in a batch: growing the buffer costs more than asking for a little too much.
-const USUAL_ITEM: usize = 128;
+/// Maximum interval between checks of a deadline. Alarms use the monotonic clock and deadlines the wall clock, and the
+/// two diverge when the clock is stepped or the machine is suspended.
+const DEADLINE_RECHECK: Duration = Duration::from_secs(1);
+/// Delay that the simulator can inject before a round.
+const INJECTED_DELAY: Duration = Duration::from_millis(3);
+/// A generous estimate of an encoded item's size. Growing the buffer costs more than over-allocating.
+const TYPICAL_ITEM_BYTES: usize = 128;
 
-/// Who waits for what becomes of an item.
+/// The recipient of an item's outcome.
 enum Waiter<M: Machine> {
     Client(oneshot::Sender<Result<M::Verdict, ProposeError>>),
-    /// A delivery from another cell: its receipt, or nothing.
+    /// Called with the receipt for a delivery from another cell, or `None` on failure.
     Stream(Box<dyn FnOnce(Option<Receipt>) + Send>),
-    Nobody,
+    None,
 }
 
 impl<M: Machine> Waiter<M> {
@@ -75,7 +79,7 @@ impl<M: Machine> Waiter<M> {
         match self {
             Waiter::Client(tx) => drop(tx.send(Err(why))),
             Waiter::Stream(done) => done(None),
-            Waiter::Nobody => {}
+            Waiter::None => {}
         }
     }
 }
@@ -89,14 +93,14 @@ struct Round<M: Machine> {
 
 struct Queue<M: Machine> {
     waiting: VecDeque<(Item<M::Command>, Waiter<M>)>,
-    under_way: BTreeMap<u64, Round<M>>,
+    in_flight: BTreeMap<u64, Round<M>>,
     acks: BTreeMap<CellId, Ack>,
     acks_due: bool,
     ticking: bool,
     next_deadline: Option<Stamp>,
     leading: Leading,
     leader: Option<RaftId>,
-    applied: At,
+    applied: LogPosition,
     halted: Option<Halted>,
     handing_over: bool,
 }
@@ -105,21 +109,22 @@ struct Queue<M: Machine> {
 pub struct Group<M: Machine> {
     id: CellId,
     pub(crate) raft_id: RaftId,
-    turn: Arc<Turn>,
+    batcher: Arc<Batcher>,
     max_queue: usize,
-    /// Room beyond that for deliveries: as many as all other cells may have under way. They end what was begun, and a
-    /// stream that is refused waits ever longer, while new commands take each place that comes free.
+    /// Extra queue capacity for deliveries: as many as all other cells can have in flight. Deliveries complete work
+    /// that has already started. Without the reserve, new commands would take every free slot while a refused stream
+    /// backs off.
     max_deliveries: usize,
     max_in_flight: usize,
     gather: usize,
     max_round: usize,
     idle_ack: Duration,
-    /// A round that takes longer is looked into.
+    /// A round in flight for longer than this triggers a quorum check.
     slow: Duration,
     shared: Arc<Shared<M>>,
     engine: OnceLock<Engine>,
     queue: Mutex<Queue<M>>,
-    effects: broadcast::Sender<Told<M::Effect>>,
+    effects: broadcast::Sender<EffectEvent<M::Effect>>,
     leadership: watch::Sender<Leadership>,
     /// Changes with every receipt for this cell's messages.
     receipts: watch::Sender<()>,
@@ -132,7 +137,7 @@ impl<M: Machine> fmt::Debug for Group<M> {
     }
 }
 
-/// A command on its way: resolves to its verdict once it is committed and applied here.
+/// A pending command. Resolves to its verdict once it is committed and applied locally.
 #[must_use = "a command without anyone to hear its verdict is still carried out"]
 #[derive(Debug)]
 pub struct Proposal<V>(oneshot::Receiver<Result<V, ProposeError>>);
@@ -146,11 +151,17 @@ impl<V> Future for Proposal<V> {
 }
 
 impl<M: Machine> Group<M> {
-    pub(crate) fn new(id: CellId, raft_id: RaftId, replica: Replica<M>, turn: Arc<Turn>, config: &HostConfig) -> Self {
+    pub(crate) fn new(
+        id: CellId,
+        raft_id: RaftId,
+        replica: Replica<M>,
+        batcher: Arc<Batcher>,
+        config: &HostConfig,
+    ) -> Self {
         Self {
             id,
             raft_id,
-            turn,
+            batcher,
             max_queue: config.max_queue,
             max_deliveries: config.max_runs * usize::from(config.cells.count()),
             max_in_flight: config.max_in_flight,
@@ -162,14 +173,14 @@ impl<M: Machine> Group<M> {
             engine: OnceLock::new(),
             queue: Mutex::new(Queue {
                 waiting: VecDeque::new(),
-                under_way: BTreeMap::new(),
+                in_flight: BTreeMap::new(),
                 acks: BTreeMap::new(),
                 acks_due: false,
                 ticking: false,
                 next_deadline: None,
                 leading: Leading::default(),
                 leader: None,
-                applied: At::default(),
+                applied: LogPosition::default(),
                 halted: None,
                 handing_over: false,
             }),
@@ -180,8 +191,8 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// The replica as consensus drives it; this group hears of it.
-    pub(crate) fn driven(self: &Arc<Self>) -> Arc<dyn Driven> {
+    /// The handle through which consensus drives the replica and notifies this group.
+    pub(crate) fn dyn_replica(self: &Arc<Self>) -> Arc<dyn DynReplica> {
         Arc::new(Watched::new((self.id, self.raft_id), self.shared.clone(), self.clone()))
     }
 
@@ -201,40 +212,41 @@ impl<M: Machine> Group<M> {
         self.id
     }
 
-    /// This replica's name in its group.
+    /// This replica's Raft id.
     pub fn raft_id(&self) -> RaftId {
         self.raft_id
     }
 
-    /// Whether this node leads the cell and takes proposals now.
+    /// Whether this node leads the cell and currently accepts proposals.
     pub fn is_leader(&self) -> bool {
         self.takes_proposals(&self.queue())
     }
 
-    /// The same, and as far as it knows a quorum is there to commit them. A leader whose followers are gone stays one.
+    /// Like [`is_leader`](Self::is_leader), but false if the quorum is known to be lost. A leader does not step down
+    /// when its followers disappear.
     pub fn can_commit(&self) -> bool {
         self.is_leader() && !self.engine().is_some_and(Engine::has_lost_quorum)
     }
 
-    /// Whether it leads, and by the clocks no other can have been elected: it has applied all that any client was
-    /// told. Costs no round trip, and is less sure than [`read_index`](Self::read_index).
+    /// Whether this node leads and its lease rules out another leader, so that it has applied every acknowledged write.
+    /// Unlike [`read_index`](Self::read_index), this needs no round trip but relies on clocks.
     pub fn holds_lease(&self) -> bool {
         self.is_leader() && self.engine().is_some_and(Engine::holds_lease)
     }
 
     fn takes_proposals(&self, q: &Queue<M>) -> bool {
-        q.leading.ready && !q.handing_over && self.turn.clocks.ahead().is_none()
+        q.leading.ready && !q.handing_over && self.batcher.clocks.ahead().is_none()
     }
 
-    /// The newest format that all nodes of the cluster know, as far as this one can say.
+    /// The newest format that all nodes are known to support.
     pub fn agreed_format(&self) -> u16 {
-        self.turn.formats.agreed()
+        self.batcher.formats.agreed()
     }
 
     /// The format that a cell of a new cluster gets before it serves, once that is known. The first format on a node
     /// that is not founding.
     pub fn founding_format(&self) -> Option<u16> {
-        self.turn.formats.founding()
+        self.batcher.formats.founding()
     }
 
     /// The leader, as far as this replica knows.
@@ -242,26 +254,25 @@ impl<M: Machine> Group<M> {
         self.queue().leader.map(RaftId::node)
     }
 
-    /// Gathers the command with everything else that arrives for the cell; several rounds may be
-    /// under way at once, and what arrives meanwhile makes up the next.
+    /// Queues a command for the cell's next round. Several rounds can be in flight at once.
     ///
     /// # Errors
-    /// At once, and then certainly nothing was proposed: Busy, NotLeader, Halted. Later, from the
-    /// future: the same, or Unknown.
+    /// `Busy`, `NotLeader` or `Halted`, all of which mean that nothing was proposed. The returned future can fail with
+    /// these too, or with `Unknown`.
     pub fn propose(&self, command: M::Command) -> Result<Proposal<M::Verdict>, ProposeError> {
         let (tx, rx) = oneshot::channel();
         self.enqueue(Item::Command(command), Waiter::Client(tx))?;
         Ok(Proposal(rx))
     }
 
-    /// Takes in a run of messages from another cell's outbox.
+    /// Queues a delivery from another cell's outbox.
     pub(crate) fn deliver(
         &self,
         delivery: Delivery,
         done: impl FnOnce(Option<Receipt>) + Send + 'static,
     ) -> Result<(), ProposeError> {
         self.enqueue(Item::Deliver(delivery), Waiter::Stream(Box::new(done)))?;
-        self.turn.mark_delivered();
+        self.batcher.mark_delivered();
         Ok(())
     }
 
@@ -274,27 +285,27 @@ impl<M: Machine> Group<M> {
             let leader = q.leader.map(RaftId::node).filter(|leader| *leader != self.raft_id.node());
             return Err(ProposeError::NotLeader { leader });
         }
-        if self.is_alone(&q) {
+        if self.lacks_quorum(&q) {
             reached!("lead.alone");
             return Err(ProposeError::NotLeader { leader: None });
         }
         let is_delivery = matches!(item, Item::Deliver(_)) && !mistake!("stream.crowded_out_by_commands");
-        let room = self.max_queue + if is_delivery { self.max_deliveries } else { 0 };
-        if q.waiting.len() >= room || seldom!("busy.queue_full") {
+        let capacity = self.max_queue + if is_delivery { self.max_deliveries } else { 0 };
+        if q.waiting.len() >= capacity || seldom!("busy.queue_full") {
             reached!("busy.cell_refused");
             return Err(ProposeError::Busy(self.id));
         }
         q.waiting.push_back((item, waiter));
         if self.may_begin(&q) {
-            self.turn.mark_cell(self.id);
+            self.batcher.mark_cell(self.id);
         }
         Ok(())
     }
 
-    /// Whether no quorum has answered lately: what is taken in now would wait for one, and its outcome be open
-    /// as long. Looked into when a cell that was idle gets something to do, and when a round takes too long.
-    fn is_alone(&self, q: &Queue<M>) -> bool {
-        let suspicious = match q.under_way.first_key_value() {
+    /// Whether no quorum has replied recently, so that a new proposal's outcome would stay unknown until one returns.
+    /// The quorum is checked only when an idle cell gets work or a round is slow.
+    fn lacks_quorum(&self, q: &Queue<M>) -> bool {
+        let suspicious = match q.in_flight.first_key_value() {
             Some((_, oldest)) => oldest.began.elapsed() > self.slow,
             None => q.waiting.is_empty(),
         };
@@ -311,10 +322,10 @@ impl<M: Machine> Group<M> {
                 if !q.leading.ready {
                     return false;
                 }
-                // What rides on an entry by now is no longer among those that wait for one.
-                let riding = q.under_way.values().flat_map(|round| &round.acks);
-                let said = q.acks.values().chain(riding).any(|ack| ack.by == to && ack.through >= number);
-                if said || self.read(|replica| replica.acknowledged(to)) >= number {
+                // Acknowledgements in an in-flight round have already left `q.acks`.
+                let proposed = q.in_flight.values().flat_map(|round| &round.acks);
+                let acked = q.acks.values().chain(proposed).any(|ack| ack.by == to && ack.through >= number);
+                if acked || self.read(|replica| replica.acknowledged(to)) >= number {
                     return true;
                 }
             }
@@ -324,7 +335,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// A committed watermark of a receiver, to ride on the next entry.
+    /// Records a receiver's committed watermark, to piggyback on the next entry.
     pub(crate) fn acknowledge(&self, ack: Ack) {
         let mut q = self.queue();
         tracing::debug!(cell = %self.id, ?ack, ready = q.leading.ready, known = ?q.acks, "acknowledged");
@@ -332,7 +343,7 @@ impl<M: Machine> Group<M> {
             return;
         }
         if q.acks.is_empty() {
-            self.turn.set_alarm_by(Alarm::Acks(self.id), self.idle_ack);
+            self.batcher.set_alarm_by(Alarm::Acks(self.id), self.idle_ack);
         }
         let known = q.acks.entry(ack.by).or_insert(ack);
         if ack.through > known.through {
@@ -341,31 +352,31 @@ impl<M: Machine> Group<M> {
         self.receipts.send_replace(());
     }
 
-    /// An alarm of this cell went off.
+    /// Handles an expired alarm of this cell.
     pub(crate) fn alarm(&self, alarm: Alarm) {
         let mut q = self.queue();
         match alarm {
             Alarm::Acks(_) => q.acks_due = true,
             Alarm::Deadline(_) => {
-                let now = self.turn.clock.now_ms();
+                let now = self.batcher.clock.now_ms();
                 if q.next_deadline.is_none_or(|due| due > now) {
                     return self.arm(&mut q, Duration::ZERO);
                 }
                 if q.leading.ready && !q.ticking {
                     q.ticking = true;
-                    q.waiting.push_back((Item::Tick, Waiter::Nobody));
+                    q.waiting.push_back((Item::Tick, Waiter::None));
                 }
             }
             Alarm::Stream(..) => return,
         }
-        self.turn.mark_cell(self.id);
+        self.batcher.mark_cell(self.id);
     }
 
-    /// Proposes what has gathered, as far as rounds may be under way.
+    /// Proposes the queued items, up to the limit on rounds in flight.
     pub(crate) async fn propose_rounds(self: &Arc<Self>) {
         while let Some((number, body)) = self.next_round() {
             if seldom!("round.delayed") {
-                timer::sleep(DELAY).await;
+                timer::sleep(INJECTED_DELAY).await;
             }
             let Some(engine) = self.engine() else { return };
             let group = self.clone();
@@ -373,14 +384,14 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Whether another round may begin: always when none is under way.
+    /// Whether another round may start. Always true if none is in flight.
     fn may_begin(&self, q: &Queue<M>) -> bool {
-        q.under_way.is_empty() || (q.under_way.len() < self.max_in_flight && q.waiting.len() >= self.gather)
+        q.in_flight.is_empty() || (q.in_flight.len() < self.max_in_flight && q.waiting.len() >= self.gather)
     }
 
     fn next_round(&self) -> Option<(u64, Bytes)> {
-        // Bytes: an entry has to fit in a frame between nodes, and leave room there.
-        const MOST: usize = 1 << 20;
+        // An entry must fit in a mesh frame with space to spare.
+        const MAX_ENTRY_BYTES: usize = 1 << 20;
         let mut q = self.queue();
         if !q.leading.ready || !self.may_begin(&q) {
             return None;
@@ -389,35 +400,35 @@ impl<M: Machine> Group<M> {
         if q.waiting.is_empty() && !acks_alone && !mistake!("round.of_nothing") {
             return None;
         }
-        let stamp = self.turn.clocks.stamp(&*self.turn.clock)?;
-        let number = self.turn.next_number();
+        let stamp = self.batcher.clocks.stamp(&*self.batcher.clock)?;
+        let number = self.batcher.next_number();
         let count = q.waiting.len().min(if seldom!("round.small") { 1 } else { self.max_round });
         let (items, mut waiters): (Vec<_>, Vec<_>) = q.waiting.drain(..count).unzip();
         let acks: Vec<Ack> = mem::take(&mut q.acks).into_values().collect();
         q.acks_due = false;
         let began = Instant::now();
-        let mut batch = Batch { stamp, origin: Origin { node: self.turn.life, number }, acks, items };
+        let mut batch = Batch { stamp, origin: Origin { node: self.batcher.boot_id, number }, acks, items };
         let body = loop {
-            let mut body = Vec::with_capacity(USUAL_ITEM * (1 + batch.items.len()));
+            let mut body = Vec::with_capacity(TYPICAL_ITEM_BYTES * (1 + batch.items.len()));
             body.push(BATCH);
             let body = plain::write(&batch, body);
             let half = batch.items.len() / 2;
-            if body.len() <= limit!(MOST, miniature = 512) || half == 0 {
+            if body.len() <= limit!(MAX_ENTRY_BYTES, miniature = 512) || half == 0 {
                 break body;
             }
             reached!("round.halved");
-            // The rear half is for the next round, and comes before whatever has arrived since.
+            // Requeue the second half at the front, to preserve the order.
             let rest = batch.items.split_off(half).into_iter().zip(waiters.split_off(half));
             rest.rev().for_each(|waiting| q.waiting.push_front(waiting));
         };
         let ticks = batch.items.iter().any(|item| matches!(item, Item::Tick));
-        q.under_way.insert(number, Round { began, waiters, acks: batch.acks, ticks });
+        q.in_flight.insert(number, Round { began, waiters, acks: batch.acks, ticks });
         Some((number, body.into()))
     }
 
     fn rejected(&self, number: u64, why: Rejected) {
         let mut q = self.queue();
-        let Some(round) = q.under_way.remove(&number) else { return };
+        let Some(round) = q.in_flight.remove(&number) else { return };
         let error = match why {
             Rejected::NotLeader(leader) => {
                 let leader = leader.map(RaftId::node).filter(|leader| *leader != self.raft_id.node());
@@ -427,7 +438,7 @@ impl<M: Machine> Group<M> {
         };
         reached!("round.rejected");
         q.ticking &= !round.ticks;
-        // What was not said can be said again.
+        // Requeue the round's acknowledgements.
         for ack in round.acks {
             let known = q.acks.entry(ack.by).or_insert(ack);
             if ack.through > known.through {
@@ -435,9 +446,9 @@ impl<M: Machine> Group<M> {
             }
         }
         if q.leading.ready {
-            // A leader that has lost touch with its quorum rejects at once, and would be asked at once again.
+            // Back off: a leader without a quorum rejects immediately, so retrying at once would spin.
             let again = if q.waiting.is_empty() { self.idle_ack } else { REJECTED_WAIT };
-            self.turn.set_alarm_by(Alarm::Acks(self.id), again);
+            self.batcher.set_alarm_by(Alarm::Acks(self.id), again);
             let least = if mistake!("lead.spins_without_quorum") { Duration::ZERO } else { REJECTED_WAIT };
             self.arm(&mut q, least);
         }
@@ -447,34 +458,34 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Sets the alarm for the machine's next deadline, on the leader, no earlier than after `least`.
+    /// On the leader, sets the alarm for the machine's next deadline, at least `least` from now.
     fn arm(&self, q: &mut Queue<M>, least: Duration) {
         if !q.leading.ready || q.ticking || mistake!("lead.never_ticks") {
             return;
         }
         let at = q.next_deadline.map(|due| {
-            let wait = Duration::from_millis(due.saturating_sub(self.turn.clock.now_ms()));
-            Instant::now() + wait.min(LOOK_AGAIN).max(least)
+            let wait = Duration::from_millis(due.saturating_sub(self.batcher.clock.now_ms()));
+            Instant::now() + wait.min(DEADLINE_RECHECK).max(least)
         });
-        self.turn.set_alarm(Alarm::Deadline(self.id), at);
+        self.batcher.set_alarm(Alarm::Deadline(self.id), at);
     }
 
-    /// What this replica has applied, perhaps a little behind the leader.
+    /// Reads the locally applied state, which may lag behind the leader's.
     pub fn read<R>(&self, f: impl FnOnce(&Replica<M>) -> R) -> R {
         self.shared.read(f)
     }
 
-    /// The effects of entries as this replica applies them, from now on.
+    /// Subscribes to the effects of entries that this replica applies from now on.
     pub fn subscribe(&self) -> Subscription<M::Effect> {
         Subscription::new(self.effects.subscribe())
     }
 
-    /// Replaces a voter by another incarnation, or by another node's: the new one learns first and
-    /// votes when it has caught up. A learner that is silent for `stall` is given up. May be called
-    /// again for a change that was interrupted.
+    /// Replaces voter `old` with `new`, a later incarnation or another node's replica. `new` joins as a learner and is
+    /// promoted once it has caught up. Call again to resume an interrupted change.
     ///
     /// # Errors
-    /// A sentence, when this node does not lead the cell or another change is under way.
+    /// Fails if this node does not lead the cell, another change is in progress, or the learner does not reply for
+    /// `stall`.
     pub async fn replace(&self, old: RaftId, new: RaftId, stall: Duration) -> Result<(), String> {
         match self.engine() {
             Some(engine) => engine.replace(old, new, stall).await,
@@ -482,16 +493,16 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Commands that wait for their verdict here.
+    /// Number of items that are queued or in an in-flight round.
     pub(crate) fn in_flight(&self) -> usize {
         let q = self.queue();
-        q.waiting.len() + q.under_way.values().map(|round| round.waiters.len()).sum::<usize>()
+        q.waiting.len() + q.in_flight.values().map(|round| round.waiters.len()).sum::<usize>()
     }
 
-    /// Nothing of this node's is under way in the cell.
+    /// Whether no item is queued and no round is in flight.
     pub(crate) fn is_idle(&self) -> bool {
         let q = self.queue();
-        q.waiting.is_empty() && q.under_way.is_empty()
+        q.waiting.is_empty() && q.in_flight.is_empty()
     }
 
     /// Whether this replica has stopped at an entry it could not apply.
@@ -501,7 +512,7 @@ impl<M: Machine> Group<M> {
 }
 
 impl<M: Machine> Watcher<M> for Group<M> {
-    fn applied(&self, at: At, applied: Option<Applied<M>>, next_deadline: Option<Stamp>) {
+    fn applied(&self, at: LogPosition, applied: Option<Applied<M>>, next_deadline: Option<Stamp>) {
         let mut answers = None;
         let mut sent_to = Vec::new();
         let mut effects = Vec::new();
@@ -512,14 +523,14 @@ impl<M: Machine> Watcher<M> for Group<M> {
             if let Some(applied) = applied {
                 sent_to.extend(applied.sent_to);
                 effects = applied.effects;
-                if applied.origin.node == self.turn.life
-                    && let Some(round) = q.under_way.remove(&applied.origin.number)
+                if applied.origin.node == self.batcher.boot_id
+                    && let Some(round) = q.in_flight.remove(&applied.origin.number)
                 {
-                    self.turn.round_took(round.began.elapsed());
+                    self.batcher.round_took(round.began.elapsed());
                     q.ticking &= !round.ticks;
-                    // What became due while the round was under way is not due again.
+                    // Work that became due during the round will not mark the cell a second time.
                     if !q.waiting.is_empty() || (q.acks_due && !mistake!("round.due_acknowledgement_lost")) {
-                        self.turn.mark_cell(self.id);
+                        self.batcher.mark_cell(self.id);
                     }
                     answers = Some((round.waiters, applied.outcomes));
                 }
@@ -536,15 +547,15 @@ impl<M: Machine> Watcher<M> for Group<M> {
             }
         }
         if !sent_to.is_empty() {
-            self.turn.mark_streams(self.id, sent_to);
+            self.batcher.mark_streams(self.id, sent_to);
         }
         if !effects.is_empty() && self.effects.receiver_count() > 0 {
-            // Nobody may have stayed to listen.
-            let _ = self.effects.send(Told::Effects(Effects { index: at.index, effects: Arc::new(effects) }));
+            // The last subscriber may have just left.
+            let _ = self.effects.send(EffectEvent::Effects(Effects { index: at.index, effects: Arc::new(effects) }));
         }
     }
 
-    fn restored(&self, at: At) {
+    fn restored(&self, at: LogPosition) {
         let next_deadline = self.shared.read(|replica| replica.machine().next_deadline());
         let mut q = self.queue();
         let missed = at.index.saturating_sub(q.applied.index);
@@ -552,12 +563,12 @@ impl<M: Machine> Watcher<M> for Group<M> {
         q.next_deadline = next_deadline;
         drop(q);
         if missed > 0 && !mistake!("feed.gap_not_told") {
-            // Nobody may be listening.
-            let _ = self.effects.send(Told::Gap(missed));
+            // There may be no subscribers.
+            let _ = self.effects.send(EffectEvent::Gap(missed));
         }
     }
 
-    fn halted(&self, at: At, message: String) {
+    fn halted(&self, at: LogPosition, message: String) {
         self.queue().halted = Some(Halted { term: at.term, index: at.index, message });
         self.stopped();
     }

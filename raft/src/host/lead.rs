@@ -1,8 +1,7 @@
-//! Who should lead: founding groups, following leadership, keeping leaders spread over the nodes,
-//! and handing everything over before a node goes.
+//! Leadership policy: founds groups, tracks leader changes, balances leaders over the nodes and drains a node.
 //!
-//! Leadership moves only to a voter that has nearly everything: back to its place one cell of a node at a time, and
-//! away from a node that leaves or is in trouble all at once.
+//! Leadership is transferred only to a voter that has nearly caught up. A node returns cells to their preferred leaders
+//! one at a time. A draining or unhealthy node transfers all its cells at once.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -16,7 +15,7 @@ use tokio::time::Instant;
 use super::{
     Group, Host,
     health::clocks,
-    membership::{incarnation::Standing, rejoin},
+    membership::{incarnation::StartState, rejoin},
 };
 use crate::{
     consensus::Engine,
@@ -27,30 +26,30 @@ use crate::{
     seldom, timer,
 };
 
-/// A voter may be this many entries behind to be handed leadership.
-const NEAR: u64 = 100;
-/// How often a node looks whether it leads what another should.
-const REBALANCE: Duration = Duration::from_secs(1);
-/// How often a node that leaves tries to hand over what it still leads.
-const LEAVE_AGAIN: Duration = Duration::from_millis(50);
-/// A disk that is slow for so long is not just busy.
-const SLOW_DISK: Duration = Duration::from_secs(5);
-/// A disk that was full counts as nearly so for as long as a segment lasts at so many bytes a second, which a node with
-/// little to do writes; and for so long at least.
-const TRICKLE: u64 = 128 << 10;
-const NEARLY_FULL: Duration = Duration::from_secs(8);
+/// Maximum lag of a transfer target, in entries.
+const MAX_LAG: u64 = 100;
+/// Interval between checks for cells that another node should lead.
+const REBALANCE_INTERVAL: Duration = Duration::from_secs(1);
+/// Interval between a draining node's transfer attempts.
+const DRAIN_RETRY: Duration = Duration::from_millis(50);
+/// How long syncs must stay slow before the disk counts as slow rather than briefly busy.
+const SLOW_DISK_AFTER: Duration = Duration::from_secs(5);
+/// The write rate of a lightly loaded node. A disk that was full counts as nearly full for the time it takes to fill a
+/// segment at this rate, and at least for [`MIN_NEARLY_FULL`].
+const LIGHT_LOAD_BYTES_PER_SEC: u64 = 128 << 10;
+const MIN_NEARLY_FULL: Duration = Duration::from_secs(8);
 
 impl<M: Machine> Host<M> {
     fn declining(&self) -> MutexGuard<'_, BTreeSet<NodeId>> {
         self.declining.lock().expect("no code that holds this lock panics")
     }
 
-    /// Whether a peer has said that it is to be handed nothing.
+    /// Whether the peer has declined leadership.
     pub(super) fn is_declining(&self, peer: NodeId) -> bool {
         self.declining().contains(&peer)
     }
 
-    /// A peer says whether it is to be handed anything.
+    /// Records whether the peer declines leadership.
     pub(super) fn note_declining(&self, peer: NodeId, declines: bool) {
         if declines {
             self.declining().insert(peer);
@@ -59,49 +58,48 @@ impl<M: Machine> Host<M> {
         }
     }
 
-    /// Whether this node is to be handed nothing.
+    /// Whether this node declines leadership.
     pub(super) fn declines(&self) -> bool {
-        self.is_draining() || self.disk_is_full() || self.is_starved() || self.turn.clocks.ahead().is_some()
+        self.is_draining() || self.disk_is_full() || self.is_starved() || self.batcher.clocks.ahead().is_some()
     }
 
-    /// Whether this node is to give up what it leads. What is left of a disk is for what must get through, and others
-    /// may have room for new orders, too; what waits for a starved node, or for a clock that is behind, need not wait
-    /// for another.
+    /// Whether this node should transfer all its cells. Another leader may have the disk space to accept new orders,
+    /// and spares clients the delays of a starved CPU or a lagging clock.
     fn is_unfit(&self) -> bool {
         self.declines() || self.clock_behind_ms().is_some()
     }
 
-    /// Whether this node is about to leave.
+    /// Whether this node is draining before shutdown.
     pub fn is_draining(&self) -> bool {
         self.draining.load(Ordering::Relaxed)
     }
 
-    /// Whether nobody has led a cell with a replica here for longer than this, and nobody can: too few of those that
-    /// vote are in reach.
+    /// Whether a cell with a local replica has been leaderless for `longer_than`, with too few voters connected to
+    /// elect a leader.
     pub fn is_cut_off(&self, cell: CellId, longer_than: Duration) -> bool {
         let Some(engine) = self.live_cell(cell).and_then(|group| group.engine()) else { return false };
         let members = engine.members();
-        let there = |id: &RaftId| id.node() == self.world.node || self.world.net.connected(id.node());
-        let can_vote = members.voters().into_iter().filter(there).collect();
-        // One that was rebuilt, and has learnt nothing yet, has no members.
-        !members.configs.is_empty() && !members.is_quorum(&can_vote) && engine.is_deserted(longer_than)
+        let connected = |id: &RaftId| id.node() == self.world.node || self.world.net.connected(id.node());
+        let can_vote = members.voters().into_iter().filter(connected).collect();
+        // A rebuilt replica knows no membership until it receives entries.
+        !members.configs.is_empty() && !members.is_quorum(&can_vote) && engine.is_leaderless(longer_than)
     }
 
-    /// Whether the cell is [cut off](Self::is_cut_off), and no other node reaches more than this one: its replicas are
-    /// gone, and not only this node's links to them.
+    /// Whether the cell is [cut off](Self::is_cut_off) and no peer is better connected than this node. Its replicas are
+    /// then down, rather than just unreachable from here.
     pub fn is_down(&self, cell: CellId, longer_than: Duration) -> bool {
         self.is_cut_off(cell, longer_than) && self.unreached().is_empty()
     }
 
     pub(super) fn disk_is_slow(&self) -> bool {
-        self.wal.slow_for() >= Some(SLOW_DISK)
+        self.wal.slow_for() >= Some(SLOW_DISK_AFTER)
     }
 
-    /// Whether the disk was full lately. Each segment that the log lets go makes room for the next, and no more: if cells
-    /// came back then, their bets would be refused every time.
+    /// Whether the disk was full recently. Each deleted segment frees only enough space for the next, so cells that
+    /// returned at that point would repeatedly refuse orders.
     pub(super) fn disk_is_nearly_full(&self) -> bool {
-        let lately = Duration::from_secs(self.config.segment_bytes / TRICKLE).max(NEARLY_FULL);
-        self.wal.was_full_within(lately) && !mistake!("lead.back_to_a_disk_nearly_full")
+        let window = Duration::from_secs(self.config.segment_bytes / LIGHT_LOAD_BYTES_PER_SEC).max(MIN_NEARLY_FULL);
+        self.wal.was_full_within(window) && !mistake!("lead.back_to_a_disk_nearly_full")
     }
 
     pub(super) fn is_starved(&self) -> bool {
@@ -109,40 +107,40 @@ impl<M: Machine> Host<M> {
     }
 }
 
-/// How a replica begins.
-pub(super) enum Beginning {
-    /// With what the log has of it.
-    Again,
-    /// With nothing, having lost nothing: it founds the group.
+/// How a replica starts.
+pub(super) enum StartMode {
+    /// From its recovered log.
+    Recovered,
+    /// Empty, as a founder of the group.
     New,
-    /// Under a later incarnation than the first, and why if that was found out just now.
+    /// With an incarnation above 0. Holds the cause if this start-up detected the data loss.
     Rebuilt(Option<String>),
 }
 
-impl Beginning {
-    pub fn of(standing: &Standing) -> Self {
-        match standing.incarnation {
-            0 if standing.may_be_founded() => Self::New,
-            0 => Self::Again,
-            _ => Self::Rebuilt(standing.lost.clone()),
+impl StartMode {
+    pub fn of(start_state: &StartState) -> Self {
+        match start_state.incarnation {
+            0 if start_state.may_be_founded() => Self::New,
+            0 => Self::Recovered,
+            _ => Self::Rebuilt(start_state.lost.clone()),
         }
     }
 }
 
-pub(super) fn spawn<M: Machine>(host: &Arc<Host<M>>, beginnings: BTreeMap<CellId, Beginning>) {
+pub(super) fn spawn<M: Machine>(host: &Arc<Host<M>>, start_modes: BTreeMap<CellId, StartMode>) {
     let origin = Instant::now();
-    for (cell, beginning) in beginnings {
+    for (cell, start_mode) in start_modes {
         let Some(group) = host.groups.get(&cell) else { continue };
         host.spawn(follow(Arc::downgrade(host), group.clone()));
         host.spawn(beat(group.clone(), origin, host.config.heartbeat, host.world.net.clone()));
         host.spawn(purge(group.clone()));
-        match beginning {
-            Beginning::Again => {}
-            Beginning::New => {
+        match start_mode {
+            StartMode::Recovered => {}
+            StartMode::New => {
                 let rank = host.placement[&cell].iter().take_while(|node| **node != host.world.node).count();
                 host.spawn(found(group.clone(), rank as u32, host.config.election.1));
             }
-            Beginning::Rebuilt(why) => {
+            StartMode::Rebuilt(why) => {
                 if let Some(why) = why {
                     host.rejoins.lost(cell, group.raft_id, why);
                 }
@@ -151,7 +149,7 @@ pub(super) fn spawn<M: Machine>(host: &Arc<Host<M>>, beginnings: BTreeMap<CellId
         }
     }
     host.spawn(rebalance(Arc::downgrade(host)));
-    host.spawn(rejoin::ask_when_deserted(Arc::downgrade(host)));
+    host.spawn(rejoin::ask_when_leaderless(Arc::downgrade(host)));
 }
 
 async fn follow<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
@@ -159,7 +157,7 @@ async fn follow<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
     engine
         .follow_leadership(|lead| {
             if let Some(host) = host.upgrade() {
-                host.pump.reset(group.id());
+                host.outbox.reset(group.id());
                 group.lead_changed(lead);
                 host.moves.send_replace(());
             } else {
@@ -167,8 +165,8 @@ async fn follow<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
             }
         })
         .await;
-    // Whoever stops the host has ended this task before. What ends a group is its disk: the node must
-    // not go on with the others and be a replica short; started again, it is whole again or says why.
+    // `Host::stop` aborts this task first, so the group has failed, typically on a disk error. Terminate rather than
+    // run one replica short: a restart either recovers it or reports the cause.
     if let (Some(reason), Some(host)) = (group.died(engine.failure().as_deref()), host.upgrade())
         && !mistake!("lead.node_goes_on_without_a_cell")
     {
@@ -189,45 +187,46 @@ async fn purge<M: Machine>(group: Arc<Group<M>>) {
     }
 }
 
-/// The preferred leader stands at once; the others, each at its `rank`, only if nobody has after a while.
+/// Runs the first election. The preferred leader campaigns at once. The others wait in proportion to their `rank`, and
+/// campaign only if no replica has by then.
 async fn found<M: Machine>(group: Arc<Group<M>>, rank: u32, election: Duration) {
     let Some(engine) = group.engine() else { return };
     let for_ever = rank > 0 && mistake!("founding.waits_for_the_preferred");
     engine.found(if for_ever { Duration::MAX } else { election * 4 * rank }).await;
 }
 
-/// Whether a peer may be handed leadership now.
+/// Whether the peer is currently eligible for a leadership transfer.
 fn may_lead<M: Machine>(host: &Host<M>, node: NodeId) -> bool {
-    let there = node != host.world.node && host.world.net.connected(node);
+    let connected = node != host.world.node && host.world.net.connected(node);
     let takes = !host.is_declining(node) || mistake!("lead.handed_to_who_declines");
-    there && takes && host.turn.clocks.is_right(node, host.declines())
+    connected && takes && host.batcher.clocks.is_acceptable(node, host.declines())
 }
 
-/// The voter to hand leadership to: the first of `preferred` that is connected, near and takes it; one that is
-/// slow only if there is no other.
-fn heir<'a, M: Machine>(
+/// The transfer target: the first voter in `preferred` that is eligible and has nearly caught up. A slow one is chosen
+/// only as a last resort.
+fn successor<'a, M: Machine>(
     host: &Host<M>,
     engine: &Engine,
     preferred: impl IntoIterator<Item = &'a NodeId>,
 ) -> Option<RaftId> {
-    let facts = engine.facts();
-    let heirs = preferred.into_iter().filter_map(|node| {
-        // While an incarnation is being replaced, its successor.
-        let id = facts.members.target().into_iter().rfind(|id| id.node() == *node)?;
-        let matched = facts.matched.get(&id)?;
-        let near = facts.last_log.saturating_sub(*matched) <= NEAR && !engine.is_catching_up(id, *matched);
-        // In a quiet cell, who needs a snapshot, has halted or has lost his disk stays near. Each hand-over to him costs
-        // an election, which also ends whatever he is being sent.
-        let needs_snapshot = *matched < facts.purged && !mistake!("lead.handed_to_who_needs_a_snapshot");
+    let status = engine.raft_status();
+    let candidates = preferred.into_iter().filter_map(|node| {
+        // If an incarnation is being replaced, choose the new one.
+        let id = status.members.target().into_iter().rfind(|id| id.node() == *node)?;
+        let matched = status.matched.get(&id)?;
+        let near = status.last_log.saturating_sub(*matched) <= MAX_LAG && !engine.is_catching_up(id, *matched);
+        // In a quiet cell, a replica shows little lag even if it needs a snapshot, has halted or has lost its disk.
+        // Each transfer to it would cost an election and abort any snapshot that it is receiving.
+        let needs_snapshot = *matched < status.purged && !mistake!("lead.handed_to_who_needs_a_snapshot");
         (near && !needs_snapshot && !engine.is_refused_by(id) && may_lead(host, *node)).then_some(id)
     });
-    heirs.min_by_key(|id| !host.round_trips.is_prompt(id.node()))
+    candidates.min_by_key(|id| !host.round_trips.is_prompt(id.node()))
 }
 
 async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
     let (mut unreached, mut slow_disk) = (Vec::new(), false);
     loop {
-        timer::sleep(REBALANCE).await;
+        timer::sleep(REBALANCE_INTERVAL).await;
         let Some(host) = host.upgrade() else { return };
         if host.is_draining() || mistake!("lead.never_spread") {
             return;
@@ -260,7 +259,7 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
                     "this node does not reach all that others do, or too slowly, and hands over what it leads: repair the network between them"
                 );
             }
-            give_way(&host).await;
+            yield_to_better_connected(&host).await;
         }
         for group in host.groups.values().filter(|group| group.is_leader()) {
             let (Some(engine), Some(replicas)) = (group.engine(), host.placement.get(&group.id())) else { continue };
@@ -273,7 +272,7 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
             };
             let is_prompt = |node: &&NodeId| host.round_trips.is_prompt(**node);
             let better = replicas[..better].iter().filter(reaches_as_many).filter(is_prompt);
-            let Some(to) = heir(&host, engine, better) else { continue };
+            let Some(to) = successor(&host, engine, better) else { continue };
             tracing::info!(cell = %group.id(), %to, "handing leadership to its preferred node");
             hand_over(&host, group, to).await;
             break;
@@ -281,39 +280,40 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
     }
 }
 
-/// Hands over every cell of which another replica [reaches](super::reach) more nodes than this one: some nodes cannot
-/// use it here.
-async fn give_way<M: Machine>(host: &Host<M>) {
+/// Transfers every cell with a replica that [reaches](super::health::reach) more nodes than this one, since some
+/// gateways cannot reach the cell here.
+async fn yield_to_better_connected<M: Machine>(host: &Host<M>) {
     if !mistake!("lead.kept_behind_a_broken_link") {
         let tried = hand_over_all(host, |node| host.reach.is_more(node, host.reaches())).await;
         reached!("lead.given_up_behind_a_broken_link", tried > 0);
     }
 }
 
-/// Hands over every cell that has a replica on a better disk. Its followers would commit without this one, but only as
-/// long as all of them are there.
+/// Transfers every cell with a replica on a healthy disk. Followers can commit without the leader's disk, but only
+/// while all of them are up.
 async fn leave_poor_disk<M: Machine>(host: &Host<M>) {
-    // One that reaches fewer would give way to this node again.
+    // A peer that reaches fewer nodes would transfer the cell back.
     hand_over_all(host, |node| host.round_trips.is_prompt(node) && !host.reach.is_less(node, host.reaches())).await;
 }
 
-/// Hands over every cell that this node leads and that has an [heir] among the better nodes; how many it tried.
+/// Transfers every locally led cell that has a [`successor`] satisfying `is_better`. Returns the number of attempts.
 ///
-/// All at once. Each takes a round trip and two syncs, one that is lost takes seconds, and a node may lead hundreds.
+/// The transfers run concurrently: each takes a round trip and two syncs, a lost one takes seconds, and a node may lead
+/// hundreds of cells.
 async fn hand_over_all<M: Machine>(host: &Host<M>, is_better: impl Fn(NodeId) -> bool) -> usize {
     let mut hand_overs = Vec::new();
     for group in host.groups.values().filter(|group| group.leadership().leading) {
         let (Some(engine), Some(replicas)) = (group.engine(), host.placement.get(&group.id())) else { continue };
-        match heir(host, engine, replicas.iter().filter(|node| is_better(**node))) {
+        match successor(host, engine, replicas.iter().filter(|node| is_better(**node))) {
             Some(to) if mistake!("lead.given_up_one_by_one") => hand_over(host, group, to).await,
             Some(to) => hand_overs.push(hand_over(host, group, to)),
-            None => tracing::debug!(cell = %group.id(), "there is nobody to be handed leadership"),
+            None => tracing::debug!(cell = %group.id(), "no replica can take over leadership"),
         }
     }
     join_all(hand_overs).await.len()
 }
 
-/// Hands one cell over and waits until it has another leader, or keeps it.
+/// Transfers one cell and waits until this node stops leading it. Resumes leading on timeout.
 async fn hand_over<M: Machine>(host: &Host<M>, group: &Group<M>, to: RaftId) {
     let mut leadership = group.on_leadership();
     if seldom!("lead.hand_over_lost") {
@@ -327,35 +327,35 @@ async fn hand_over<M: Machine>(host: &Host<M>, group: &Group<M>, to: RaftId) {
     }
 }
 
-/// Hands over every cell this node leads, if there is somebody to take it and the node is still unfit. What goes when
-/// the reason is gone comes back, and its clients wait twice.
+/// Transfers every cell that has a successor, provided that this node is still unfit. A cell transferred after the node
+/// has recovered would come back, interrupting its clients twice.
 pub(super) async fn give_up<M: Machine>(host: &Host<M>) {
     if host.is_unfit() {
         hand_over_all(host, |_| true).await;
     }
 }
 
-/// The same, for a node that is to be handed nothing from now on. Others are told first: they would hand back what
-/// is theirs to hand back as soon as they lead it. A clock that is behind they see for themselves.
+/// Like [`give_up`], but first announces that this node declines leadership, so that peers do not return its preferred
+/// cells at once. Peers detect a lagging clock themselves.
 async fn retire<M: Machine>(host: &Host<M>) {
-    clocks::tell_all(host).await;
+    clocks::announce(host).await;
     if !mistake!("drain.hands_nothing_over") {
         give_up(host).await;
     }
 }
 
-/// Whether this node leads the cell, and another may be able to soon.
-fn may_find_heir<M: Machine>(host: &Host<M>, group: &Group<M>) -> bool {
+/// Whether this node leads the cell and an eligible peer has a replica, caught up or not.
+fn may_find_successor<M: Machine>(host: &Host<M>, group: &Group<M>) -> bool {
     let leading = group.leadership().leading;
     leading && host.placement.get(&group.id()).into_iter().flatten().any(|node| may_lead(host, *node))
 }
 
-/// Hands over what this node leads, and waits for what is under way. Whoever is too far behind for it catches up, and
-/// an election may bring back what was handed over.
+/// Transfers all cells and waits for in-flight proposals. It retries because a successor may still be catching up, and
+/// an election may return a transferred cell.
 pub(super) async fn drain<M: Machine>(host: &Host<M>) {
     retire(host).await;
-    while host.groups.values().any(|group| !group.is_idle() || may_find_heir(host, group)) {
-        timer::sleep(LEAVE_AGAIN).await;
+    while host.groups.values().any(|group| !group.is_idle() || may_find_successor(host, group)) {
+        timer::sleep(DRAIN_RETRY).await;
         retire(host).await;
     }
 }

@@ -1,4 +1,4 @@
-//! Who leads which cell, as far as this node knows: from its own replica, or from what others said.
+//! Finds the leader of a cell, from the local replica or from peers' hints.
 
 use std::{collections::BTreeMap, sync::MutexGuard};
 
@@ -16,8 +16,7 @@ impl<M: Machine> Host<M> {
         self.hints.lock().expect("no code that holds this lock panics")
     }
 
-    /// The node that leads the cell, to the best of this node's knowledge; None while an election
-    /// is under way.
+    /// The presumed leader of the cell. `None` during an election.
     pub fn leader_of(&self, cell: CellId) -> Option<NodeId> {
         match self.live_cell(cell) {
             Some(group) if group.raft_id().incarnation() == 0 => group.leader(),
@@ -25,7 +24,7 @@ impl<M: Machine> Host<M> {
             None => {
                 let hinted = self.hints().get(&cell).copied();
                 let replicas = self.placement.get(&cell).into_iter().flatten().copied();
-                // Whoever cannot be reached cannot say either who leads by now.
+                // Prefer a connected node, which can at least redirect to the current leader.
                 let mut known = hinted.into_iter().chain(replicas).filter(|node| *node != self.world.node);
                 let there = |node: &NodeId| self.world.net.connected(*node);
                 known.clone().find(there).or_else(|| known.next())
@@ -33,14 +32,14 @@ impl<M: Machine> Host<M> {
         }
     }
 
-    /// Another node said who leads a cell: remembered for cells without a live replica here.
+    /// Records a leader reported by a peer. Used for cells without a live local replica.
     pub fn hint_leader(&self, cell: CellId, leader: NodeId) {
         self.hints().insert(cell, leader);
         self.moves.send_replace(());
     }
 
-    /// Whom this node took for a cell's leader does not lead it, and cannot say who does: it may be cut off from those
-    /// who can. Where there is no live replica here, the next one is asked from now on.
+    /// Reports that `asked`, the presumed leader, neither leads the cell nor knows its leader, perhaps because it is
+    /// partitioned. Without a live local replica, the hint advances to the next connected replica.
     pub fn doubt_leader(&self, cell: CellId, asked: NodeId) {
         if self.live_cell(cell).is_some()
             || self.leader_of(cell) != Some(asked)
@@ -58,7 +57,7 @@ impl<M: Machine> Host<M> {
         }
     }
 
-    /// Changes whenever [`leader_of`](Self::leader_of) may answer otherwise for some cell.
+    /// Notifies whenever [`leader_of`](Self::leader_of) may have changed for any cell.
     pub fn moves(&self) -> watch::Receiver<()> {
         self.moves.subscribe()
     }

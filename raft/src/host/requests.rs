@@ -1,4 +1,4 @@
-//! Requests of the layer above to other nodes, and theirs to this one. The body is opaque here.
+//! Application-level RPCs between nodes. Bodies are opaque to this crate.
 
 use std::{
     fmt,
@@ -18,11 +18,11 @@ use crate::{
 
 type Handler = Box<dyn Fn(NodeId, Bytes, Replier) + Send + Sync>;
 
-/// The first byte of an answer: whether there is one.
+/// The status byte that starts every reply.
 const ANSWERED: u8 = 1;
 const REFUSED: u8 = 0;
 
-/// Answers one request. Dropped without an answer, it refuses.
+/// Replies to one request. Dropping it refuses the request.
 pub struct Replier {
     mesh: Arc<Mesh>,
     to: Option<ReplyTo>,
@@ -71,19 +71,20 @@ impl Requests {
 }
 
 impl<M: Machine> Host<M> {
-    /// Answers requests of other nodes from now on. Called on the runtime's thread: must not block.
+    /// Installs the handler for requests from other nodes. It runs on the runtime's thread and must not block.
     ///
     /// # Panics
-    /// When called a second time: there is one layer above.
+    /// Panics if a handler is already installed.
     pub fn serve(&self, handler: impl Fn(NodeId, Bytes, Replier) + Send + Sync + 'static) {
         assert!(self.requests.0.set(Box::new(handler)).is_ok(), "requests are served by one handler");
     }
 
-    /// Asks another node. `write` appends the request to the outgoing frame, under the mesh's lock: it must not send.
-    /// Requests to one node that are made in the same turn travel in one frame.
+    /// Sends a request to another node. `write` appends the body to the outgoing frame under the mesh's lock, so it
+    /// must not send anything itself. Requests to one node between two flushes share a frame.
     ///
     /// # Errors
-    /// NotConnected, Busy and Refused: it was not carried out. NoAnswer: it may have been. TooLarge: it was.
+    /// After `NotConnected`, `Busy` or `Refused` the request was not executed. After `NoAnswer` it may have been, and
+    /// after `TooLarge` it was.
     pub fn request<W: FnOnce(&mut Vec<u8>)>(
         &self,
         to: NodeId,
@@ -94,7 +95,7 @@ impl<M: Machine> Host<M> {
         async move {
             match timer::timeout_at(deadline, call).await {
                 Ok(Ok(mut answer)) if answer.first() == Some(&ANSWERED) => Ok(answer.split_off(1)),
-                // Even a refusal has its byte: the mesh has left out what no frame has room for.
+                // Even a refusal has a status byte, so the mesh must have dropped an oversized body.
                 Ok(Ok(answer)) if answer.is_empty() => Err(RequestError::TooLarge(to)),
                 Ok(Ok(_)) => Err(RequestError::Refused(to)),
                 Ok(Err(Lost::NotConnected)) => Err(RequestError::NotConnected(to)),

@@ -1,8 +1,8 @@
-//! Reads the log and the snapshots back now and then, and has what is damaged written anew from memory.
+//! Periodically reads back the log and snapshots, and rewrites corrupt data from memory.
 //!
-//! Otherwise they are read only when a node starts, and damage costs the replica then. Over months it could gather unseen
-//! on two nodes, and one power cut would end a cell for good. A node that runs has all of both in memory: it has lost
-//! nothing, needs no peer, and goes on voting. The histories are not in memory, and are left to [`super::volumes`].
+//! Otherwise they are read only at start-up, when corruption costs the replica its data. Over months it could
+//! accumulate unnoticed on two nodes, and one power failure would destroy a cell. A running node has both in memory, so
+//! it repairs them without a peer and keeps voting. Histories are not in memory; [`super::volumes`] repairs those.
 
 use std::sync::Weak;
 
@@ -14,7 +14,7 @@ pub(super) async fn scrub<M: Machine>(host: Weak<Host<M>>) {
         timer::sleep(every).await;
         let Some(host) = host.upgrade() else { return };
         if !mistake!("scrub.log_left_out") {
-            // Who has entries in a segment that is given up is asked by `compact` to let go of them.
+            // `compact` later clears out the entries that pin a corrupt segment.
             host.wal.scrub().await;
         }
         for (cell, group) in host.groups.iter().filter(|_| !mistake!("scrub.snapshots_left_out")) {
@@ -22,7 +22,7 @@ pub(super) async fn scrub<M: Machine>(host: Weak<Host<M>>) {
                 (Ok(()), _) => {}
                 (Err(damage @ SnapshotError::Damaged { .. }), Some(engine)) => {
                     reached!("scrub.snapshot_damaged");
-                    tracing::error!(%cell, "{damage}: it is written anew; look at the disk");
+                    tracing::error!(%cell, "{damage}: rewriting it; check the disk");
                     engine.make_snapshot().await;
                 }
                 (Err(error), _) => tracing::warn!(%cell, %error, "a snapshot could not be read back"),

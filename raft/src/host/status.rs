@@ -1,11 +1,11 @@
-//! What an operator sees of a host: plain data, taken at one moment.
+//! Point-in-time status of a host, for operators.
 
 use std::collections::BTreeMap;
 
 use serde::{Serialize, Serializer};
 
 use crate::{
-    consensus::{Facts, Role},
+    consensus::{RaftStatus, Role},
     ids::{CellId, NodeId, RaftId},
     mesh::MeshStatus,
 };
@@ -14,14 +14,14 @@ use crate::{
 pub struct HostStatus {
     pub node: NodeId,
     pub cells: BTreeMap<CellId, CellStatus>,
-    /// What else an operator should know of a cell, in a sentence: its replica here lost its data
-    /// and is being rebuilt, or so many others did that there is no quorum.
+    /// Operator messages by cell, for example that the local replica is being rebuilt, or that too many replicas lost
+    /// their data to form a quorum.
     pub notices: BTreeMap<CellId, String>,
-    /// Milliseconds by which this node's clock is too far ahead of the others': it leads nothing.
+    /// Milliseconds by which this node's clock is ahead of its peers', if too far for it to lead.
     pub clock_ahead_ms: Option<u64>,
-    /// Whether this node gets so little processor time that it leads only what no other node can.
+    /// Whether this node is starved of CPU time. It then leads only the cells that no other node can take.
     pub starved: bool,
-    /// The nodes that this one does not reach, or too slowly, if another reaches more: that one leads then.
+    /// Peers that this node reaches too slowly or not at all. Empty unless a better-connected node exists to take over.
     pub unreached: Vec<NodeId>,
     pub log: LogStatus,
     pub mesh: MeshStatus,
@@ -33,10 +33,10 @@ pub struct CellStatus {
     #[serde(serialize_with = "name")]
     pub id: RaftId,
     pub role: Role,
-    /// The last that is known; whether it still leads, [`Group::is_led`](super::Group::is_led) says.
+    /// The last known leader. [`Group::is_led`](super::Group::is_led) tells whether it is still live.
     pub leader: Option<NodeId>,
     pub term: u64,
-    /// Index of the last entry in the log, of the last committed and of the last applied.
+    /// Index of the last entry in the log. `committed` and `applied` are log indexes too.
     pub last_log: u64,
     pub committed: u64,
     pub applied: u64,
@@ -53,7 +53,7 @@ pub struct CellStatus {
     pub lag: BTreeMap<NodeId, u64>,
     /// Unacknowledged messages to other cells.
     pub outbox: BTreeMap<CellId, usize>,
-    /// Commands waiting for a round, and rounds under way.
+    /// Number of items queued for a round. `in_flight` counts rounds.
     pub waiting: usize,
     pub in_flight: usize,
     pub halted: Option<Halted>,
@@ -68,7 +68,7 @@ fn names<S: Serializer>(ids: &[RaftId], to: S) -> Result<S::Ok, S::Error> {
 }
 
 impl CellStatus {
-    /// A replica of which nothing is known: it is not running.
+    /// The status of a replica that is not running.
     pub(super) fn stopped(id: RaftId) -> Self {
         Self {
             id,
@@ -89,19 +89,19 @@ impl CellStatus {
         }
     }
 
-    /// Adds what consensus knows.
-    pub(super) fn with(self, facts: Facts) -> Self {
-        let lag = |(id, at): (&RaftId, &u64)| (id.node(), facts.last_log.saturating_sub(*at));
+    /// Fills in the fields that come from consensus.
+    pub(super) fn with(self, raft_status: RaftStatus) -> Self {
+        let lag = |(id, at): (&RaftId, &u64)| (id.node(), raft_status.last_log.saturating_sub(*at));
         Self {
-            role: if self.halted.is_some() { Role::Stopped } else { facts.role },
-            leader: facts.leader.map(RaftId::node),
-            term: facts.term,
-            last_log: facts.last_log,
-            committed: facts.committed,
-            snapshot: facts.snapshot,
-            voters: facts.members.voters().into_iter().collect(),
-            learners: facts.members.learners.into_iter().collect(),
-            lag: facts.matched.iter().filter(|(id, _)| **id != self.id).map(lag).collect(),
+            role: if self.halted.is_some() { Role::Stopped } else { raft_status.role },
+            leader: raft_status.leader.map(RaftId::node),
+            term: raft_status.term,
+            last_log: raft_status.last_log,
+            committed: raft_status.committed,
+            snapshot: raft_status.snapshot,
+            voters: raft_status.members.voters().into_iter().collect(),
+            learners: raft_status.members.learners.into_iter().collect(),
+            lag: raft_status.matched.iter().filter(|(id, _)| **id != self.id).map(lag).collect(),
             ..self
         }
     }
@@ -120,17 +120,16 @@ pub struct LogStatus {
     pub syncs: u64,
     pub bytes: u64,
     pub records: u64,
-    /// Entries in those records; with `syncs` it says how well the log gathers.
+    /// Entries in those records. The ratio to `syncs` measures group commit.
     pub entries: u64,
     /// Segment files that hold records.
     pub segments: u64,
-    /// So many sealed ones may lie about before cells are asked to make a snapshot: as much as their snapshots
-    /// take, within bounds.
+    /// Number of sealed segments allowed before compaction starts. It follows the snapshots' total size, within bounds.
     pub segments_kept: usize,
-    /// The disk has no room for another segment: what is prepared is for cancels and settlement.
+    /// The disk lacks space for another segment. The preallocated space is reserved for cancels and settlement.
     pub full: bool,
-    /// The disk was full lately: other nodes lead meanwhile, so that it does not fill again. Never on a lone node.
+    /// The disk was full recently, and other nodes lead so that it does not fill again. Never set on a single node.
     pub nearly_full: bool,
-    /// Every sync has taken a heartbeat or more for some seconds: nodes with quicker disks lead meanwhile.
+    /// Every sync for several seconds has taken at least a heartbeat interval. Nodes with faster disks take over.
     pub slow: bool,
 }

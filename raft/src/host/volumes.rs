@@ -1,7 +1,8 @@
-//! The cells' histories on this node: a volume that is missing or rotten here is fetched from another replica.
+//! Keeps the local archive complete by fetching missing or corrupt volumes from other replicas.
 //!
-//! A replica that was sent a snapshot has none of the volumes that the snapshot names. And what nobody reads for
-//! years rots unseen, until the last good one is gone: so all of them are read, one after the other, now and then.
+//! A snapshot refers to volumes but does not contain them, so a replica must fetch them after installing one. All
+//! volumes are also scrubbed periodically, since corruption of unread data could go unnoticed until no good copy is
+//! left.
 
 use std::{
     collections::BTreeMap,
@@ -22,23 +23,23 @@ use crate::{
     mistake, reached, timer,
 };
 
-/// How often a node looks whether there is anything to fetch or to read back.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
-const ANSWER_WITHIN: Duration = Duration::from_secs(2);
-/// Volumes are read back at 10 MB a second or less: the log's syncs need the same disk.
+/// Interval between checks for volumes to fetch or scrub.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
+/// Limits scrubbing to 10 MB/s, because the log's syncs share the disk.
 const PAUSE_PER_BYTE: Duration = Duration::from_nanos(100);
 
-/// How long each peer has taken when it was last asked for a volume. One whose disk hangs is connected and answers
-/// everything else: asked first, it would be waited for with each of thousands.
+/// The duration of the last volume request to each peer. A peer with a hung disk looks healthy otherwise, and trying it
+/// first would cost a timeout for each of thousands of volumes.
 #[derive(Debug, Default)]
-pub(super) struct Lenders(Mutex<BTreeMap<NodeId, Duration>>);
+pub(super) struct FetchLatencies(Mutex<BTreeMap<NodeId, Duration>>);
 
-impl Lenders {
+impl FetchLatencies {
     fn took(&self) -> MutexGuard<'_, BTreeMap<NodeId, Duration>> {
         self.0.lock().expect("no code that holds this lock panics")
     }
 
-    /// Who was never asked may be the quickest.
+    /// Sorts peers by latency, with untried ones first.
     fn quickest_first(&self, mut peers: Vec<NodeId>) -> Vec<NodeId> {
         let took = self.took();
         peers.sort_by_key(|peer| took.get(peer));
@@ -47,10 +48,10 @@ impl Lenders {
 }
 
 impl<M: Machine> Host<M> {
-    /// A closed volume of a cell's history: from memory, from the disk, or from another replica. None if there is no
-    /// such, or nobody who has it answers.
+    /// Reads a closed volume of a cell's history from memory, the disk or another replica. `None` if it does not exist
+    /// or no replica supplies it.
     pub async fn volume(&self, cell: CellId, volume: u32) -> Option<Bytes> {
-        let (must, here) = self.cell(cell)?.read(|replica| {
+        let (expected, here) = self.cell(cell)?.read(|replica| {
             let history = replica.machine().history()?;
             Some((history.hash(volume)?, history.volume(volume).cloned()))
         })?;
@@ -58,38 +59,38 @@ impl<M: Machine> Host<M> {
             return here;
         }
         if self.archive.has(cell.0, volume) && mistake!("history.reader_is_sent_away") {
-            return self.archive.read(cell.0, volume, &must).await.ok()?;
+            return self.archive.read(cell.0, volume, &expected).await.ok()?;
         }
-        match self.archive.read(cell.0, volume, &must).await {
+        match self.archive.read(cell.0, volume, &expected).await {
             Ok(Some(body)) => return Some(body),
             Ok(None) => {}
             Err(error) => tracing::warn!(%cell, volume, %error, "a volume of the history cannot be read"),
         }
-        self.fetch(cell, volume, &must).await
+        self.fetch(cell, volume, &expected).await
     }
 
-    async fn fetch(&self, cell: CellId, volume: u32, must: &VolumeHash) -> Option<Bytes> {
+    async fn fetch(&self, cell: CellId, volume: u32, expected: &VolumeHash) -> Option<Bytes> {
         let peers = self.placement.get(&cell)?.iter().copied().filter(|node| *node != self.world.node);
-        for node in self.lenders.quickest_first(peers.collect()) {
+        for node in self.fetch_latencies.quickest_first(peers.collect()) {
             let asked = Instant::now();
             let call = self.mesh.call(node, Kind::Volume, cell.0, |to| {
                 to.extend_from_slice(&volume.to_le_bytes());
-                to.extend_from_slice(must);
+                to.extend_from_slice(expected);
             });
-            let answer = timer::timeout(ANSWER_WITHIN, call).await;
-            self.lenders.took().insert(node, asked.elapsed());
+            let answer = timer::timeout(REPLY_TIMEOUT, call).await;
+            self.fetch_latencies.took().insert(node, asked.elapsed());
             let Ok(Ok(body)) = answer else { continue };
-            if hash(&body) != *must && !mistake!("history.any_answer_is_the_volume") {
+            if hash(&body) != *expected && !mistake!("history.any_answer_is_the_volume") {
                 continue;
             }
             reached!("history.volume_fetched");
             match self.archive.write(cell.0, volume, body.clone()).await {
                 Ok(()) => {}
-                // It is of use to whoever asked, and will be fetched again.
+                // The caller can still use the volume, and it will be fetched again later.
                 Err(error) if error.kind() == io::ErrorKind::StorageFull => {
                     tracing::warn!(%cell, volume, "the disk has no room for a volume of the history: make room");
                 }
-                // Nobody knows what else such a disk has not kept.
+                // A disk that fails a write may have lost other data too.
                 Err(error) => {
                     self.world.fate.end(&format!("writing volume {volume} of the history of {cell}: {error}"));
                 }
@@ -99,19 +100,19 @@ impl<M: Machine> Host<M> {
         None
     }
 
-    /// Another replica lacks a volume.
-    pub(super) fn take_volume(&self, incoming: Incoming) {
+    /// Handles a peer's request for a volume.
+    pub(super) fn handle_volume_request(&self, incoming: Incoming) {
         let (cell, mut asked) = (CellId(incoming.group), incoming.body);
         let volume = asked.try_get_u32_le().ok();
-        // Whoever wants another one than this replica has closed differs from it: the file here is not rotten for that.
+        // A different hash means that the replicas have diverged. It must not mark the local file as corrupt.
         let own = volume.and_then(|volume| self.cell(cell)?.read(|replica| replica.machine().history()?.hash(volume)));
-        let must = VolumeHash::try_from(&*asked).ok().filter(|must| own.is_none_or(|own| own == *must));
+        let expected = VolumeHash::try_from(&*asked).ok().filter(|expected| own.is_none_or(|own| own == *expected));
         let here = volume
             .and_then(|volume| self.cell(cell)?.read(|replica| replica.machine().history()?.volume(volume).cloned()));
         let (archive, mesh) = (self.archive.clone(), self.mesh.clone());
         let answer = async move {
-            let body = match (here, volume.zip(must)) {
-                (None, Some((volume, must))) => archive.read(cell.0, volume, &must).await.ok().flatten(),
+            let body = match (here, volume.zip(expected)) {
+                (None, Some((volume, expected))) => archive.read(cell.0, volume, &expected).await.ok().flatten(),
                 (here, _) => here,
             };
             mesh.reply(incoming.reply, |to| to.extend_from_slice(body.as_deref().unwrap_or_default()));
@@ -129,7 +130,7 @@ impl<M: Machine> Host<M> {
         self.cell(cell)?.read(|replica| {
             let history = replica.machine().history()?;
             let mut volume = self.archive.first_missing(cell.0, first);
-            // What is in memory need not be on the disk yet.
+            // A volume that is still in memory need not be on disk yet.
             while history.volume(volume).is_some() {
                 volume = self.archive.first_missing(cell.0, volume + 1);
             }
@@ -137,7 +138,7 @@ impl<M: Machine> Host<M> {
         })
     }
 
-    /// Fetches what is missing from this volume on, without a pause, up to one that cannot be had or kept: that one.
+    /// Fetches missing volumes from `first` on, unthrottled. Stops at and returns one that cannot be fetched or stored.
     async fn fetch_from(&self, cell: CellId, first: u32) -> Option<u32> {
         loop {
             let missing = self.missing_from(cell, first)?;
@@ -148,7 +149,8 @@ impl<M: Machine> Host<M> {
         }
     }
 
-    /// Reads a volume's file, if there is one, and pauses. False if it is still not known whether that is good.
+    /// Verifies a volume's file, if present, and sleeps to limit the read rate. Returns false if the check was
+    /// inconclusive.
     async fn check(&self, cell: CellId, volume: u32) -> bool {
         if self.archive.has(cell.0, volume) {
             let Some(body) = self.volume(cell, volume).await else { return !self.archive.has(cell.0, volume) };
@@ -158,11 +160,11 @@ impl<M: Machine> Host<M> {
     }
 }
 
-/// Fetches what is missing here. A volume that nobody can give holds up those behind it until the next look.
+/// Periodically fetches missing volumes. An unavailable one delays those after it until the next interval.
 pub(super) async fn fetch_missing<M: Machine>(host: Weak<Host<M>>) {
     let mut next: BTreeMap<CellId, u32> = BTreeMap::new();
     loop {
-        timer::sleep(LOOK_EVERY).await;
+        timer::sleep(CHECK_INTERVAL).await;
         let Some(host) = host.upgrade() else { return };
         for cell in host.groups.keys().filter(|_| !mistake!("history.never_fetched")) {
             let first = next.remove(cell).unwrap_or(0);
@@ -173,12 +175,12 @@ pub(super) async fn fetch_missing<M: Machine>(host: Weak<Host<M>>) {
     }
 }
 
-/// Finds what is rotten: in a round when the node starts, and then as often as [the rest](super::scrub) is read back.
-/// A round goes on until the next begins, since a replica that is rebuilt learns only later what its files must be.
-pub(super) async fn read_back<M: Machine>(host: Weak<Host<M>>) {
+/// Scrubs all volumes at start-up, and then as often as [the log and snapshots](super::scrub). A pass stays open until
+/// the next starts, because a rebuilt replica learns the expected hashes only later.
+pub(super) async fn scrub_volumes<M: Machine>(host: Weak<Host<M>>) {
     let (mut began, mut next) = (Instant::now(), BTreeMap::<CellId, u32>::new());
     loop {
-        timer::sleep(LOOK_EVERY).await;
+        timer::sleep(CHECK_INTERVAL).await;
         let Some(host) = host.upgrade() else { return };
         if began.elapsed() >= host.config.scrub_every && !mistake!("history.read_back_only_once") {
             began = Instant::now();

@@ -1,5 +1,4 @@
-//! What of openraft lies on disks and travels between nodes, pinned to the byte: openraft may change
-//! what it likes, a log may not.
+//! Golden tests that pin the disk and wire encodings, so that an openraft upgrade cannot change them.
 
 use super::*;
 use crate::{
@@ -15,7 +14,7 @@ fn vote(committed: bool) -> RaftVote {
     RaftVote { leader_id: leader_id_std::LeaderId::new(0x0102_0304, id(2, 1_700_000_000)), committed }
 }
 
-/// One voter is being replaced, and the new one learns.
+/// A joint configuration that replaces one voter, plus a learner.
 fn membership() -> Membership {
     let (first, second, third, again) = (id(1, 0), id(2, 0), id(3, 0), id(3, 1_700_000_000));
     let configs = vec![BTreeSet::from([first, second, third]), BTreeSet::from([first, second, again])];
@@ -27,15 +26,15 @@ fn membership() -> Membership {
 fn entries() -> Vec<RaftEntry> {
     let batch = Bytes::from_static(&[BATCH, 0, 0, 0, 0, 0]);
     let payloads = [EntryPayload::Blank, EntryPayload::Normal(Payload(batch)), EntryPayload::Membership(membership())];
-    // A payload of another kind goes above as well.
+    // Fails to compile if openraft adds a payload kind, which must then be added above.
     let _: fn(&EntryPayload<Payload, RaftId, EmptyNode>) = |payload| match payload {
         EntryPayload::Blank | EntryPayload::Normal(_) | EntryPayload::Membership(_) => (),
     };
     (1_000..).zip(payloads).map(|(index, payload)| RaftEntry { log_id: log_id(7, index), payload }).collect()
 }
 
-/// Compares a value, and the value that is read from its line, as both are written.
-fn both_ways<T>(
+/// Checks that `value` encodes to its golden line, and that the line decodes to a value with the same encoding.
+fn round_trip<T>(
     lines: &mut Lines,
     name: &str,
     value: &T,
@@ -58,14 +57,14 @@ fn both_ways<T>(
 }
 
 #[test]
-fn what_lies_on_a_disk_is_what_it_ever_was() {
+fn disk_encoding_is_stable() {
     check("consensus.txt", include_str!("../../../tests/golden/consensus.txt"), |lines| {
-        both_ways(lines, "vote", &vote(false), put_vote, take_vote);
-        both_ways(lines, "vote of a leader", &vote(true), put_vote, take_vote);
-        both_ways(lines, "log id", &log_id(7, 1_000), put_log_id, take_log_id);
+        round_trip(lines, "vote", &vote(false), put_vote, take_vote);
+        round_trip(lines, "vote of a leader", &vote(true), put_vote, take_vote);
+        round_trip(lines, "log id", &log_id(7, 1_000), put_log_id, take_log_id);
         for (name, of) in ["blank entry", "batch entry", "membership entry"].into_iter().zip(entries()) {
             let put = |to: &mut Vec<u8>, of: &RaftEntry| to.extend_from_slice(&entry_body(of));
-            both_ways(lines, name, &of, put, |from| entry(7, 1_000, from.split_off(0)));
+            round_trip(lines, name, &of, put, |from| entry(7, 1_000, from.split_off(0)));
         }
         let put = |to: &mut Vec<u8>, meta: &SnapshotMeta| to.extend_from_slice(&encode_meta(meta));
         let whole = SnapshotMeta {
@@ -74,28 +73,28 @@ fn what_lies_on_a_disk_is_what_it_ever_was() {
         };
         let nothing = SnapshotMeta { last_log_id: None, last_membership: StoredMembership::default() };
         for (name, meta) in [("meta of a snapshot", whole), ("meta of no snapshot", nothing)] {
-            both_ways(lines, name, &meta, put, |from| decode_meta(&from.split_off(0)));
+            round_trip(lines, name, &meta, put, |from| decode_meta(&from.split_off(0)));
         }
     });
 }
 
 #[test]
-fn what_voters_tell_each_other_is_what_it_ever_was() {
+fn wire_encoding_is_stable() {
     check("voters.txt", include_str!("../../../tests/golden/voters.txt"), |lines| {
-        both_ways(lines, "target", &id(2, 1_700_000_000), |to, id| put_target(to, *id), take_target);
+        round_trip(lines, "target", &id(2, 1_700_000_000), |to, id| put_target(to, *id), take_target);
         let optional = |to: &mut Vec<u8>, id: &Option<LogId>| put_optional_log_id(to, id.as_ref());
-        both_ways(lines, "some log id", &Some(log_id(7, 1_000)), optional, take_optional_log_id);
-        both_ways(lines, "no log id", &None, optional, take_optional_log_id);
+        round_trip(lines, "some log id", &Some(log_id(7, 1_000)), optional, take_optional_log_id);
+        round_trip(lines, "no log id", &None, optional, take_optional_log_id);
         let append = |entries| AppendEntriesRequest {
             vote: vote(true),
             prev_log_id: Some(log_id(7, 999)),
             entries,
             leader_commit: Some(log_id(6, 998)),
         };
-        // It reads a copy, and leaves what it was given as it is.
+        // `take_append` decodes entries from a copy and does not consume them from its input.
         let take = |from: &mut Bytes| take_append(&mut from.split_off(0));
-        both_ways(lines, "append", &append(entries()), put_append, take);
-        both_ways(lines, "heartbeat", &append(vec![]), put_append, take);
+        round_trip(lines, "append", &append(entries()), put_append, take);
+        round_trip(lines, "heartbeat", &append(vec![]), put_append, take);
         let replies = [
             ("appended", Ok(Some(log_id(7, 1_002)))),
             ("appended to nothing", Ok(None)),
@@ -103,22 +102,22 @@ fn what_voters_tell_each_other_is_what_it_ever_was() {
             ("higher vote", Err(StreamAppendError::HigherVote(vote(false)))),
         ];
         for (name, reply) in replies {
-            both_ways(lines, name, &reply, put_append_reply, take_append_reply);
+            round_trip(lines, name, &reply, put_append_reply, take_append_reply);
         }
         for (name, leadership_transfer) in [("vote request", false), ("vote request of a successor", true)] {
             let mut request = VoteRequest::new(vote(false), Some(log_id(7, 1_000)));
             request.leadership_transfer = leadership_transfer;
-            both_ways(lines, name, &request, put_vote_request, take_vote_request);
+            round_trip(lines, name, &request, put_vote_request, take_vote_request);
         }
         for (name, granted) in [("vote granted", true), ("vote refused", false)] {
             let response = VoteResponse::new(vote(false), Some(log_id(7, 1_000)), granted);
-            both_ways(lines, name, &response, put_vote_response, take_vote_response);
+            round_trip(lines, name, &response, put_vote_response, take_vote_response);
         }
     });
 }
 
 #[test]
-fn entries_that_do_not_follow_each_other_are_no_append() {
+fn an_append_with_non_consecutive_entries_is_rejected() {
     for (prev, indexes, is_one) in [
         (None, [0, 1], true),
         (Some(4), [5, 6], true),

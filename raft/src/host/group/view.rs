@@ -1,4 +1,4 @@
-//! Looking at a cell: linearizable reads and what an operator sees.
+//! Linearizable reads, freshness checks and the status of a group.
 
 use std::{mem, sync::Arc};
 
@@ -13,24 +13,24 @@ use crate::{
     mistake, reached, seldom, timer,
 };
 
-/// How long a round is put off when a simulation asks for it.
-const LATE: std::time::Duration = std::time::Duration::from_millis(3);
+/// Delay that the simulator can inject before a ReadIndex round.
+const INJECTED_DELAY: std::time::Duration = std::time::Duration::from_millis(3);
 
 type ReadResult = Result<(), ReadError>;
 
 #[derive(Default)]
 pub(super) struct Readers {
     waiting: Vec<oneshot::Sender<ReadResult>>,
-    /// A read index round is under way, and another follows for those who came after it began.
+    /// Whether the task that runs ReadIndex rounds is active.
     busy: bool,
 }
 
 impl<M: Machine> Group<M> {
-    /// Makes a following [`read`](Self::read) linearizable. All readers of a cell that wait at the
-    /// same time share one round; whoever comes while it is under way shares the next.
+    /// Makes a subsequent [`read`](Self::read) linearizable, using Raft's ReadIndex. Concurrent readers share one
+    /// round. Those that arrive during a round share the next.
     ///
     /// # Errors
-    /// When this node does not lead the cell, or no quorum confirms it.
+    /// Fails if the replica has halted or does not lead, or if no quorum confirms its leadership.
     pub async fn read_index(self: &Arc<Self>) -> Result<(), ReadError> {
         {
             let q = self.queue();
@@ -59,7 +59,7 @@ impl<M: Machine> Group<M> {
 
     async fn read_rounds(self: Arc<Self>) {
         loop {
-            // Whoever is ready to ask in this turn of the scheduler asks in this round.
+            // Let all runnable readers join this round.
             tokio::task::yield_now().await;
             let mut waiting = {
                 let mut readers = self.readers.lock().expect("no code that holds this lock panics");
@@ -71,7 +71,7 @@ impl<M: Machine> Group<M> {
             };
             reached!("read.index_shared", waiting.len() > 1);
             if seldom!("read.late_round") {
-                timer::sleep(LATE).await;
+                timer::sleep(INJECTED_DELAY).await;
             }
             let result = match self.engine() {
                 Some(engine) => engine.read_index().await.map_err(|leader| match leader {
@@ -91,19 +91,19 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Whether somebody leads the cell now, as far as can be seen from here.
+    /// Whether the cell has a live leader, as seen from this replica.
     pub fn is_led(&self) -> bool {
         self.engine().is_some_and(Engine::is_led)
     }
 
-    /// Whether this replica is known to lack what was committed more than a moment ago: it waits for a snapshot, or for
-    /// its disk. One that is not [led](Self::is_led) cannot know.
+    /// Whether this replica is known to lag behind the commit index for more than a moment, because it waits for a
+    /// snapshot or its disk. A replica without a [live leader](Self::is_led) cannot tell.
     pub fn is_behind(&self) -> bool {
         self.engine().is_some_and(Engine::is_behind)
     }
 
-    /// Whether what this replica has is the cell's present state, but for a moment: it hears a leader who has committed
-    /// something, and keeps up with him.
+    /// Whether this replica is at most momentarily stale: it hears a leader that has committed an entry in its term,
+    /// and keeps up with it.
     pub fn is_up_to_date(&self) -> bool {
         let can_tell =
             |engine: &Engine| engine.has_reached_its_term() || mistake!("feed.trusts_a_leader_who_commits_nothing");
@@ -113,18 +113,18 @@ impl<M: Machine> Group<M> {
     pub fn status(&self) -> CellStatus {
         let outbox = self.read(|replica| replica.outbox_depths().map(|(to, depth, _)| (to, depth)).collect());
         let applied = self.shared.applied();
-        let facts = self.engine().map(Engine::facts);
+        let raft_status = self.engine().map(Engine::raft_status);
         let q = self.queue();
         let status = CellStatus {
             applied: applied.index,
             outbox,
             waiting: q.waiting.len(),
-            in_flight: q.under_way.len(),
+            in_flight: q.in_flight.len(),
             halted: q.halted.clone(),
             ..CellStatus::stopped(self.raft_id)
         };
-        match facts {
-            Some(facts) => status.with(facts),
+        match raft_status {
+            Some(raft_status) => status.with(raft_status),
             None => status,
         }
     }

@@ -1,25 +1,22 @@
-//! Whether this node's clock is right, as far as its peers' can tell.
+//! Detects wall-clock skew by comparing this node's clock with its peers'.
 //!
-//! A cell's time is `max(what it was, the leader's clock)`: a leader whose clock is ahead would take
-//! the cell into the future and pin it there, long after its clock was set right. So a node that is
-//! ahead of its peers' median by more than [`TOLERATED`] proposes nothing and hands over what it
-//! leads. A clock may be set at any moment, and what an entry says of the time stays said: so it is
-//! looked at for each of them ([`Clocks::stamp`]).
+//! A cell's time is `max(previous time, leader's clock)`, which gives three cases:
 //!
-//! With a leader whose clock is behind, a cell's time stands still until that clock has caught up: nothing is lost, but
-//! markets do not start and nothing expires. So whoever is more than [`SLOW`] behind most others hands over what it
-//! leads as well, and is handed nothing; but it goes on leading what nobody better can.
+//! - **Ahead.** The leader would move the cell into the future, where it would stay long after the clock was corrected.
+//!   A node more than [`MAX_AHEAD_MS`] ahead of its peers' median therefore stops proposing and transfers leadership. A
+//!   clock can be stepped at any moment and timestamps are permanent, so [`Clocks::stamp`] checks it for every entry.
+//! - **Behind.** The cell's time freezes until the leader's clock catches up. No data is lost, but no deadline fires. A
+//!   node more than [`MAX_BEHIND_MS`] behind the majority transfers leadership and is given none, but keeps the cells
+//!   that no better node can take.
+//! - **All ahead together**, or a single node ahead. This is undetectable. Once the clocks are set back, cell time
+//!   freezes under any leader, and the node can only [report it](Host::cells_ahead_ms).
 //!
-//! Clocks that are ahead together look right, and so does that of a node without peers. When they are set back, the
-//! cells stay where they were taken, and no other leader would help: all a node can do is [say so](Host::cells_ahead_ms).
+//! Nodes poll each other for the time. The peer reads its clock between request and reply, which bounds the skew
+//! whatever the latency. Only these bounds are used, so a slow network never looks like skew. The request also says
+//! whether its sender declines leadership.
 //!
-//! Nodes ask each other the time. An answer says something for certain, however long it took: the
-//! peer's clock was read after the question was sent and before the answer came. Only what is
-//! certain counts, so a slow network makes nobody look fast. And since everybody is asked anyway, a node
-//! that is to be handed nothing says so with the question.
-//!
-//! A node that has just started may have been set anyhow, and be elected before it has asked anybody: until a peer
-//! has answered, it stamps nothing.
+//! A node can start with any clock and be elected before its first poll, so it stamps no entry until a peer has
+//! replied.
 
 use std::{
     collections::BTreeMap,
@@ -46,32 +43,32 @@ use crate::{
 };
 
 /// Milliseconds that a leader's clock may be ahead of its peers' median.
-pub(in crate::host) const TOLERATED: i64 = 500;
-/// Milliseconds that it may be behind. Others hand it nothing at [`TOLERATED`] already: what it gives up does not
-/// come back at once.
-const SLOW: i64 = 2 * TOLERATED;
-const ASK_EVERY: Duration = Duration::from_millis(500);
-/// The same, while no peer has answered yet: whatever this node leads waits for it.
-const ASK_FIRST_EVERY: Duration = Duration::from_millis(50);
-/// An answer is waited for at least so long.
-const PATIENCE: Duration = Duration::from_millis(400);
-/// A node that only wants to be heard before it hands over waits at most so long, or a heartbeat if that is longer.
-const IN_A_HURRY: Duration = Duration::from_secs(2);
-/// What a peer has said counts at least so long: see [`stale_after`].
-pub(in crate::host) const STALE: Duration = Duration::from_secs(3);
-/// Where only one peer is left, it counts for so long, to tell which of the two clocks is wrong: one that nobody sets
-/// strays by less than is tolerated meanwhile.
-const REMEMBERED: Duration = Duration::from_secs(3_600);
+pub(in crate::host) const MAX_AHEAD_MS: i64 = 500;
+/// Milliseconds that a leader's clock may be behind. Peers stop transferring to it at [`MAX_AHEAD_MS`] already, so the
+/// cells that it gives up do not return at once.
+const MAX_BEHIND_MS: i64 = 2 * MAX_AHEAD_MS;
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// Poll interval until the first reply. Short, because proposals wait for that reply.
+const INITIAL_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// Minimum timeout of a poll.
+const MIN_POLL_TIMEOUT: Duration = Duration::from_millis(400);
+/// Maximum timeout of the poll that precedes a leadership transfer, unless the heartbeat interval is longer.
+const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(2);
+/// Minimum time for which a peer's report stays fresh. See [`stale_after`].
+pub(in crate::host) const MIN_STALE_AFTER: Duration = Duration::from_secs(3);
+/// How long stale samples serve as tie-breakers when only one peer still replies. A clock that is not stepped drifts by
+/// less than the tolerance in this time.
+const TIE_BREAKER_TTL: Duration = Duration::from_secs(3_600);
 
-/// What is certain of a peer's clock, in milliseconds; negative where nothing is.
+/// Lower bounds on the skew against one peer, in milliseconds. A negative bound proves no skew.
 #[derive(Clone, Copy, Debug)]
 struct Bounds {
-    /// This node's clock is ahead by at least so much.
+    /// The local clock is ahead by at least this much.
     ahead: i64,
-    /// The peer's clock is ahead by at least so much.
+    /// The local clock is behind by at least this much.
     behind: i64,
-    /// How far this node's clock was then from the one that only goes on: what it has been set by since makes
-    /// it so much further ahead, whether or not the peer can still be asked.
+    /// Local wall clock minus monotonic clock at the time of the sample. A change reveals a later clock step, even if
+    /// the peer has become unreachable.
     offset: i64,
     at: Instant,
 }
@@ -79,30 +76,30 @@ struct Bounds {
 #[derive(Debug)]
 pub(crate) struct Clocks {
     peers: Mutex<BTreeMap<NodeId, Bounds>>,
-    /// How far the clock that only goes on is ahead of the peers' median; [`UNHEARD`] until one has answered, and
-    /// [`ALONE`] if there are none.
-    steady: AtomicI64,
-    /// By how much this node is ahead of its peers' median, if that is more than is tolerated.
+    /// Local monotonic clock minus the peers' median wall clock, in milliseconds. [`UNHEARD`] until a peer has replied,
+    /// and [`ALONE`] without peers.
+    monotonic_skew: AtomicI64,
+    /// Milliseconds ahead of the peers' median, or 0 if within the tolerance.
     ahead: AtomicU64,
-    /// By how much this node is behind more than half of all nodes.
+    /// Milliseconds behind the majority of nodes.
     behind: AtomicI64,
     /// See [`stale_after`].
     stale: Duration,
 }
 
-/// Far behind everybody, both of them: nobody is ahead of peers of whom nothing is known.
+/// Both sentinels are hugely negative, so a node without samples never counts as ahead.
 const UNHEARD: i64 = i64::MIN;
 const ALONE: i64 = i64::MIN + 1;
 
 impl Clocks {
     pub fn new(has_peers: bool, stale: Duration) -> Self {
-        let steady = AtomicI64::new(if has_peers { UNHEARD } else { ALONE });
-        Self { peers: Mutex::default(), steady, ahead: AtomicU64::new(0), behind: AtomicI64::new(0), stale }
+        let monotonic_skew = AtomicI64::new(if has_peers { UNHEARD } else { ALONE });
+        Self { peers: Mutex::default(), monotonic_skew, ahead: AtomicU64::new(0), behind: AtomicI64::new(0), stale }
     }
 
-    /// Whether this node has peers of whose clocks it knows nothing yet.
+    /// Whether this node has peers but no clock sample yet.
     fn unheard(&self) -> bool {
-        self.steady.load(Ordering::Relaxed) == UNHEARD
+        self.monotonic_skew.load(Ordering::Relaxed) == UNHEARD
     }
 
     /// Milliseconds by which this node's clock is too far ahead, if it is.
@@ -112,11 +109,11 @@ impl Clocks {
 
     /// Milliseconds by which this node's clock is too far behind, if it is.
     pub fn behind(&self) -> Option<u64> {
-        Some(self.behind.load(Ordering::Relaxed)).filter(|ms| *ms > SLOW).map(i64::unsigned_abs)
+        Some(self.behind.load(Ordering::Relaxed)).filter(|ms| *ms > MAX_BEHIND_MS).map(i64::unsigned_abs)
     }
 
-    /// The time for an entry, unless this node's clock is too far ahead by now, or may be. That stays so until the
-    /// clocks are [judged](Self::judge) again: whoever does that takes up what waits.
+    /// The timestamp for a new entry, or `None` if the clock is too far ahead or has not been compared yet. `None`
+    /// persists until the next [`evaluate`](Self::evaluate), whose caller resumes the deferred work.
     pub fn stamp(&self, clock: &dyn Clock) -> Option<u64> {
         let unheard = self.unheard();
         reached!("clock.not_compared_yet", unheard);
@@ -124,25 +121,26 @@ impl Clocks {
             return None;
         }
         let now = clock.now_ms();
-        let Some(ahead) = self.too_far(now as i64 - steady_ms(clock)) else { return Some(now) };
+        let Some(ahead) = self.too_far(now as i64 - monotonic_ms(clock)) else { return Some(now) };
         self.ahead.store(ahead, Ordering::Relaxed);
         None
     }
 
-    /// Whether a peer was asked lately and its clock is not certainly wrong. One that has just come back may have been
-    /// set anyhow. To a node that must not lead any longer, `in_need`, a clock that is slow is better than none.
-    pub fn is_right(&self, peer: NodeId, in_need: bool) -> bool {
+    /// Whether the peer has a fresh sample that proves no excessive skew. A stale one is not enough, since a peer can
+    /// restart with any clock. With `urgent`, this node must stop leading and accepts a peer whose clock is behind.
+    pub fn is_acceptable(&self, peer: NodeId, urgent: bool) -> bool {
         let peers = self.peers.lock().expect("no code that holds this lock panics");
         peers.get(&peer).is_some_and(|known| {
-            // To whoever is behind, those who are right look fast, and those who are behind as well look right.
+            // Correct for this node's own lag, which makes accurate peers look fast and lagging peers look accurate.
             let behind = self.behind.load(Ordering::Relaxed);
-            let fast = known.behind > TOLERATED + behind;
-            let slow = known.ahead + behind > TOLERATED && !in_need;
+            let fast = known.behind > MAX_AHEAD_MS + behind;
+            let slow = known.ahead + behind > MAX_AHEAD_MS && !urgent;
             !fast && !slow && known.at.elapsed() < self.stale
         })
     }
 
-    /// A peer that was asked at `sent` read `theirs` on its clock; the answer was here at `received`.
+    /// Records a sample: the request left at `sent`, the peer's clock read `theirs`, and the reply arrived at
+    /// `received`.
     fn learn(&self, peer: NodeId, sent: u64, theirs: u64, received: u64, offset: i64) {
         let minus = |a: u64, b: u64| a as i64 - b as i64;
         let (ahead, behind) = (minus(sent, theirs), minus(theirs, received));
@@ -150,29 +148,31 @@ impl Clocks {
         self.peers.lock().expect("no code that holds this lock panics").insert(peer, bounds);
     }
 
-    /// Judges by what is known now; whether this node could not stamp until now. Of an even number of peers the
-    /// lower median counts: one whose clock lags makes nobody else fast. Nor does one that is fast make anybody slow.
-    fn judge(&self, offset: i64) -> bool {
+    /// Recomputes the skew from the samples. Returns whether stamping was blocked until now.
+    ///
+    /// With an even number of peers the lower median is used, so one skewed peer cannot make this node look fast or
+    /// slow.
+    fn evaluate(&self, offset: i64) -> bool {
         let peers = self.peers.lock().expect("no code that holds this lock panics");
-        let known = peers.values().copied().filter(|b| b.at.elapsed() < REMEMBERED);
+        let known = peers.values().copied().filter(|b| b.at.elapsed() < TIE_BREAKER_TTL);
         let (fresh, old): (Vec<Bounds>, Vec<Bounds>) = known.partition(|b| b.at.elapsed() < self.stale);
         drop(peers);
-        let mut steady: Vec<i64> = fresh.iter().map(|b| b.ahead - b.offset).collect();
+        let mut monotonic_skew: Vec<i64> = fresh.iter().map(|b| b.ahead - b.offset).collect();
         let mut behind: Vec<i64> = fresh.iter().map(|b| b.behind).collect();
         if fresh.len() == 1 {
-            // Which of the two is wrong, only others can say. Whoever agreed with this node speaks for it, until its
-            // clock is set.
-            let agreed = old.iter().filter(|b| b.ahead.max(b.behind) <= TOLERATED);
-            steady.extend(agreed.map(|b| b.ahead - b.offset));
+            // Two clocks cannot show which of them is wrong. Stale samples that agreed with this node break the tie,
+            // unless its clock has been stepped since.
+            let agreed = old.iter().filter(|b| b.ahead.max(b.behind) <= MAX_AHEAD_MS);
+            monotonic_skew.extend(agreed.map(|b| b.ahead - b.offset));
             behind.extend(old.iter().map(|b| b.behind + b.offset - offset));
         }
-        steady.sort_unstable();
+        monotonic_skew.sort_unstable();
         behind.sort_unstable();
         let unheard = self.unheard();
-        // While nobody can be asked, what was known holds: setting this node's clock does not change it.
+        // Without fresh samples, keep the previous estimate. It is independent of steps of the local clock.
         if let Some(last) = fresh.len().checked_sub(1) {
-            self.steady.store(steady[last / 2], Ordering::Relaxed);
-            // One voice is not enough to call a clock slow.
+            self.monotonic_skew.store(monotonic_skew[last / 2], Ordering::Relaxed);
+            // One sample is not enough to declare this clock behind.
             let most = if behind.len() > 1 { behind[last.saturating_sub(1) / 2] } else { 0 };
             self.behind.store(most.max(0), Ordering::Relaxed);
         }
@@ -182,50 +182,51 @@ impl Clocks {
 
     /// Milliseconds by which a clock with this offset is ahead of the peers' median, if that is more than is tolerated.
     fn too_far(&self, offset: i64) -> Option<u64> {
-        let ahead = self.steady.load(Ordering::Relaxed).saturating_add(offset);
-        let too_far = ahead > TOLERATED && !mistake!("clock.fast_leader_leads");
+        let ahead = self.monotonic_skew.load(Ordering::Relaxed).saturating_add(offset);
+        let too_far = ahead > MAX_AHEAD_MS && !mistake!("clock.fast_leader_leads");
         reached!("clock.ahead_so_leads_nothing", too_far);
         too_far.then_some(ahead as u64)
     }
 }
 
 impl<M: Machine> Host<M> {
-    /// Milliseconds by which this node's clock is too far behind the others', if it is: it leads only what no better
-    /// one can.
+    /// Milliseconds by which this node's clock is behind its peers', if beyond the tolerance. The node then leads only
+    /// the cells that no better node can take.
     pub fn clock_behind_ms(&self) -> Option<u64> {
-        self.turn.clocks.behind()
+        self.batcher.clocks.behind()
     }
 
-    /// Milliseconds by which the time of a cell that this node leads is too far ahead of its clock, if any is, though
-    /// that clock is not [behind the others'](Self::clock_behind_ms). For so long the cell's time stands still.
+    /// The most milliseconds by which a locally led cell's time is ahead of this node's clock. That cell's time stays
+    /// frozen for as long. `None` within the tolerance, or if the clock is [behind its peers'](Self::clock_behind_ms).
     pub fn cells_ahead_ms(&self) -> Option<u64> {
         let led = self.groups.values().filter(|group| group.is_leader());
         let latest = led.map(|group| group.read(Replica::stamp)).max()?;
         let ahead = latest.saturating_sub(self.world.clock.now_ms());
-        (ahead > SLOW.unsigned_abs() && self.clock_behind_ms().is_none()).then_some(ahead)
+        (ahead > MAX_BEHIND_MS.unsigned_abs() && self.clock_behind_ms().is_none()).then_some(ahead)
     }
 }
 
-/// The clock that only goes on, in milliseconds.
-fn steady_ms(clock: &dyn Clock) -> i64 {
+/// The monotonic clock in milliseconds.
+fn monotonic_ms(clock: &dyn Clock) -> i64 {
     (clock.monotonic_ns() / 1_000_000) as i64
 }
 
-/// Milliseconds from the clock that only goes on to the one that is set.
+/// Wall clock minus monotonic clock, in milliseconds.
 fn offset(clock: &dyn Clock) -> i64 {
-    clock.now_ms() as i64 - steady_ms(clock)
+    clock.now_ms() as i64 - monotonic_ms(clock)
 }
 
-/// What a node that is to be handed nothing says when it asks; others say nothing.
+/// Body of a time request from a node that declines leadership. The body is normally empty.
 const DECLINES: u8 = 1;
-/// The same for programs that do not see by themselves whose clock is behind: others take it for nothing.
+/// Body from a node whose clock is behind. Older versions, which cannot detect that themselves, read it as
+/// [`DECLINES`]. Newer ones ignore it.
 const IS_BEHIND: [u8; 2] = [DECLINES, 0];
 
-/// Answers a peer that asks the time, and says what this node knows.
-pub(in crate::host) fn tell<M: Machine>(host: &Host<M>, incoming: &Incoming) {
+/// Replies to a time request with this node's [`Report`].
+pub(in crate::host) fn handle_time_request<M: Machine>(host: &Host<M>, incoming: &Incoming) {
     let report = Report {
         now_ms: host.world.clock.now_ms(),
-        format: host.turn.formats.own(),
+        format: host.batcher.formats.own(),
         reaches: Some(host.reaches()),
         poor_disk: host.wal.slow_for().is_some() || host.disk_is_nearly_full(),
         lease: Some(host.config.election.1),
@@ -233,32 +234,32 @@ pub(in crate::host) fn tell<M: Machine>(host: &Host<M>, incoming: &Incoming) {
     host.mesh.reply(incoming.reply, |to| report.put(to));
 }
 
-/// Whether the peer that asks the time is to be handed nothing.
-pub(in crate::host) fn declines(question: &Incoming) -> bool {
-    question.body[..] == [DECLINES]
+/// Whether the sender of a time request declines leadership.
+pub(in crate::host) fn declines(request: &Incoming) -> bool {
+    request.body[..] == [DECLINES]
 }
 
-/// Compares clocks, and what nodes know, for as long as the host lives.
+/// Polls the peers and acts on clock skew until the host stops.
 pub(in crate::host) async fn watch<M: Machine>(host: Weak<Host<M>>) {
     let (mut was_ahead, mut was_behind, mut stood_still) = (false, false, false);
     loop {
         let Some(host) = host.upgrade() else { return };
-        ask_all(&host, patience(&host.config)).await;
-        host.turn.formats.judge();
-        // A round may have noticed since, and put off what it was to carry.
-        let put_off = host.turn.clocks.judge(offset(&*host.world.clock));
-        let ahead = host.turn.clocks.ahead();
+        poll_peers(&host, poll_timeout(&host.config)).await;
+        host.batcher.formats.evaluate();
+        // `stamp` may have detected skew since the last poll and deferred a round.
+        let deferred = host.batcher.clocks.evaluate(offset(&*host.world.clock));
+        let ahead = host.batcher.clocks.ahead();
         match ahead {
             Some(ms) if !was_ahead => tracing::error!(
                 ms,
                 "this node's clock is ahead of the others': it hands over what it leads and proposes nothing until the clock is right; set it by NTP"
             ),
-            None if put_off => {
+            None if deferred => {
                 if was_ahead {
                     tracing::info!("this node's clock is right again");
                 }
                 for group in host.groups.values() {
-                    group.begin_anew();
+                    group.resume_deferred();
                 }
             }
             _ => {}
@@ -288,37 +289,41 @@ pub(in crate::host) async fn watch<M: Machine>(host: Weak<Host<M>>) {
         if was_ahead {
             lead::give_up(&host).await;
         }
-        let pause = if host.turn.clocks.unheard() { ASK_FIRST_EVERY } else { ASK_EVERY };
+        let pause = if host.batcher.clocks.unheard() { INITIAL_POLL_INTERVAL } else { POLL_INTERVAL };
         drop(host);
         timer::sleep(pause).await;
     }
 }
 
-/// When this returns, all peers that can be reached know whether this node is to be handed anything.
-pub(in crate::host) async fn tell_all<M: Machine>(host: &Host<M>) {
-    ask_all(host, patience(&host.config).min(IN_A_HURRY).max(host.config.heartbeat)).await;
+/// Polls all peers now, so that every reachable one learns whether this node declines leadership.
+pub(in crate::host) async fn announce<M: Machine>(host: &Host<M>) {
+    poll_peers(host, poll_timeout(&host.config).min(ANNOUNCE_TIMEOUT).max(host.config.heartbeat)).await;
 }
 
-async fn ask_all<M: Machine>(host: &Host<M>, patience: Duration) {
-    join_all(host.peers().map(|peer| ask(host, peer, patience))).await;
+async fn poll_peers<M: Machine>(host: &Host<M>, poll_timeout: Duration) {
+    join_all(host.peers().map(|peer| poll_peer(host, peer, poll_timeout))).await;
 }
 
-/// For longer than a leader's lease. Whoever is answered within that does not fall silent, however little he gets done:
-/// he has to learn here that others [reach](super::reach) more.
-fn patience(config: &HostConfig) -> Duration {
+/// The timeout of a poll. It exceeds the leader lease: a leader whose replies arrive within the lease never suspends
+/// its heartbeats, however slow it is, so it must learn from the poll that other nodes [reach](super::reach) more.
+fn poll_timeout(config: &HostConfig) -> Duration {
     let lease = if mistake!("reach.not_heard_within_the_lease") { Duration::ZERO } else { config.election.1 };
-    (lease + config.heartbeat).max(PATIENCE)
+    (lease + config.heartbeat).max(MIN_POLL_TIMEOUT)
 }
 
-/// What a peer said longer ago than this counts no more, as long as another has said something since; but see
-/// [`REMEMBERED`]. It is asked again only when the slowest has been waited for.
+/// The age at which a peer's report becomes stale. It covers a whole poll cycle, which waits for the slowest peer. A
+/// stale clock sample is dropped once another peer has a fresh one, but see [`TIE_BREAKER_TTL`].
 pub(in crate::host) fn stale_after(config: &HostConfig) -> Duration {
-    if mistake!("reach.stale_before_asked_again") { STALE } else { STALE.max(patience(config) + 2 * ASK_EVERY) }
+    if mistake!("reach.stale_before_asked_again") {
+        MIN_STALE_AFTER
+    } else {
+        MIN_STALE_AFTER.max(poll_timeout(config) + 2 * POLL_INTERVAL)
+    }
 }
 
-async fn ask<M: Machine>(host: &Host<M>, peer: NodeId, patience: Duration) {
+async fn poll_peer<M: Machine>(host: &Host<M>, peer: NodeId, poll_timeout: Duration) {
     let clock = &host.world.clock;
-    // Before anything is waited for: the clock may be set meanwhile.
+    // Read both before awaiting, since the clock may be stepped during the call.
     let (sent, offset) = (clock.now_ms(), offset(&**clock));
     let says: &[u8] = match (host.declines(), host.clock_behind_ms()) {
         (true, _) => &[DECLINES],
@@ -328,7 +333,7 @@ async fn ask<M: Machine>(host: &Host<M>, peer: NodeId, patience: Duration) {
     let heartbeat = host.config.heartbeat;
     let asked = Instant::now();
     let call = host.mesh.call(peer, Kind::Time, CellId::META.0, |to| to.extend_from_slice(says));
-    let answer = timer::timeout(patience, call).await;
+    let answer = timer::timeout(poll_timeout, call).await;
     if !matches!(answer, Ok(Err(_))) && host.round_trips.took(peer, asked.elapsed(), heartbeat) {
         tracing::warn!(
             %peer,
@@ -340,8 +345,8 @@ async fn ask<M: Machine>(host: &Host<M>, peer: NodeId, patience: Duration) {
     if let Ok(Ok(body)) = answer
         && let Some(Report { now_ms: theirs, format, reaches, poor_disk, lease }) = Report::take(body)
     {
-        host.turn.clocks.learn(peer, sent, theirs, clock.now_ms(), offset);
-        host.turn.formats.learn(peer, format);
+        host.batcher.clocks.learn(peer, sent, theirs, clock.now_ms(), offset);
+        host.batcher.formats.learn(peer, format);
         host.reach.learn(peer, reaches, host.reaches());
         host.round_trips.learn(peer, poor_disk);
         if host.leases.learn(peer, lease) {
@@ -358,111 +363,115 @@ async fn ask<M: Machine>(host: &Host<M>, peer: NodeId, patience: Duration) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::host::batcher::tests::Still;
+    use crate::host::batcher::tests::FrozenClock;
 
     #[tokio::test(start_paused = true)]
-    async fn only_what_is_certain_counts() {
-        let clocks = Clocks::new(true, STALE);
-        // 600 ms apart as it seems, and all of it may be the network's.
+    async fn only_proven_skew_counts() {
+        let clocks = Clocks::new(true, MIN_STALE_AFTER);
+        // The apparent skew of 600 ms could be latency.
         clocks.learn(NodeId(2), 10_000, 9_500, 10_700, 0);
         clocks.learn(NodeId(3), 10_000, 10_000, 10_001, 0);
-        clocks.judge(0);
+        clocks.evaluate(0);
         assert_eq!(clocks.ahead(), None);
-        // Ahead of one of two: that one may be slow.
+        // Ahead of only one of two peers, which may itself be behind.
         clocks.learn(NodeId(2), 10_000, 2_000, 10_001, 0);
-        clocks.judge(0);
+        clocks.evaluate(0);
         assert_eq!(clocks.ahead(), None);
         // Ahead of both: by at least the smaller of the two.
         clocks.learn(NodeId(3), 10_000, 9_400, 10_001, 0);
-        clocks.judge(0);
+        clocks.evaluate(0);
         assert_eq!(clocks.ahead(), Some(600));
-        // Nobody is left to ask: the clock is as wrong as it was, until it is set.
-        tokio::time::advance(STALE * 2).await;
-        clocks.judge(0);
+        // With no peer reachable, the estimate holds until the clock is stepped.
+        tokio::time::advance(MIN_STALE_AFTER * 2).await;
+        clocks.evaluate(0);
         assert_eq!(clocks.ahead(), Some(600));
-        clocks.judge(-600);
+        clocks.evaluate(-600);
         assert_eq!(clocks.ahead(), None);
     }
 
     #[tokio::test(start_paused = true)]
     async fn nothing_is_stamped_until_a_peer_has_been_heard() {
-        let clocks = Clocks::new(true, STALE);
-        assert_eq!(clocks.stamp(&Still), None);
-        assert!(!clocks.judge(0), "still nobody");
+        let clocks = Clocks::new(true, MIN_STALE_AFTER);
+        assert_eq!(clocks.stamp(&FrozenClock), None);
+        assert!(!clocks.evaluate(0), "still no sample");
         clocks.learn(NodeId(2), 10_000, 10_000, 10_001, 0);
-        assert!(clocks.judge(0), "whatever waits is to be taken up");
-        assert_eq!(clocks.stamp(&Still), Some(0));
-        tokio::time::advance(STALE * 2).await;
-        assert!(!clocks.judge(0));
-        assert_eq!(clocks.stamp(&Still), Some(0), "a peer that is lost later is no reason to stop");
-        assert_eq!(Clocks::new(false, STALE).stamp(&Still), Some(0), "a node without peers asks nobody");
+        assert!(clocks.evaluate(0), "deferred work must resume");
+        assert_eq!(clocks.stamp(&FrozenClock), Some(0));
+        tokio::time::advance(MIN_STALE_AFTER * 2).await;
+        assert!(!clocks.evaluate(0));
+        assert_eq!(clocks.stamp(&FrozenClock), Some(0), "a peer that is lost later is no reason to stop");
+        assert_eq!(
+            Clocks::new(false, MIN_STALE_AFTER).stamp(&FrozenClock),
+            Some(0),
+            "a node without peers needs no sample"
+        );
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_fast_peer_is_known_as_one() {
-        let clocks = Clocks::new(true, STALE);
+    async fn a_fast_peer_is_detected() {
+        let clocks = Clocks::new(true, MIN_STALE_AFTER);
         clocks.learn(NodeId(2), 10_000, 10_600, 10_050, 0);
         clocks.learn(NodeId(3), 10_000, 10_600, 10_150, 0);
-        assert!(!clocks.is_right(NodeId(2), false));
-        assert!(clocks.is_right(NodeId(3), false), "450 ms at least, and perhaps no more");
-        assert!(!clocks.is_right(NodeId(4), false), "it was never asked");
+        assert!(!clocks.is_acceptable(NodeId(2), false));
+        assert!(clocks.is_acceptable(NodeId(3), false), "450 ms at least, and perhaps no more");
+        assert!(!clocks.is_acceptable(NodeId(4), false), "it was never asked");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_clock_is_slow_where_more_than_one_says_so() {
-        let clocks = Clocks::new(true, STALE);
+    async fn a_clock_is_behind_only_if_several_peers_agree() {
+        let clocks = Clocks::new(true, MIN_STALE_AFTER);
         clocks.learn(NodeId(2), 10_000, 15_001, 10_001, 0);
-        clocks.judge(0);
+        clocks.evaluate(0);
         assert_eq!(clocks.behind(), None, "that one may be fast");
         clocks.learn(NodeId(3), 10_000, 10_000, 10_001, 0);
-        clocks.judge(0);
+        clocks.evaluate(0);
         assert_eq!(clocks.behind(), None, "it is");
         clocks.learn(NodeId(3), 10_000, 14_001, 10_001, 0);
-        clocks.judge(0);
+        clocks.evaluate(0);
         assert_eq!(clocks.behind(), Some(4_000));
-        assert!(clocks.is_right(NodeId(3), false), "it is ahead of this one only");
-        assert!(!clocks.is_right(NodeId(2), false), "it is ahead of both");
-        // One of them is lost, and the other still says so.
-        tokio::time::advance(STALE * 2).await;
+        assert!(clocks.is_acceptable(NodeId(3), false), "it is ahead of this one only");
+        assert!(!clocks.is_acceptable(NodeId(2), false), "it is ahead of both");
+        // One peer is lost, and the other still shows the skew.
+        tokio::time::advance(MIN_STALE_AFTER * 2).await;
         clocks.learn(NodeId(2), 16_000, 21_001, 16_001, 0);
-        clocks.judge(0);
+        clocks.evaluate(0);
         assert_eq!(clocks.behind(), Some(4_000));
-        // The clock is set.
+        // The clock is corrected.
         clocks.learn(NodeId(2), 21_000, 21_000, 21_001, 5_000);
-        clocks.judge(5_000);
+        clocks.evaluate(5_000);
         assert_eq!(clocks.behind(), None);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn beside_a_slow_peer_nobody_looks_fast_whom_another_found_right() {
-        let clocks = Clocks::new(true, STALE);
+    async fn a_stale_sample_breaks_the_tie_with_a_lagging_peer() {
+        let clocks = Clocks::new(true, MIN_STALE_AFTER);
         clocks.learn(NodeId(2), 10_000, 2_000, 10_001, 0);
         clocks.learn(NodeId(3), 10_000, 10_000, 10_001, 0);
-        clocks.judge(0);
-        assert!(clocks.is_right(NodeId(3), false) && !clocks.is_right(NodeId(2), false));
-        // Only the slow one is left.
-        tokio::time::advance(STALE * 2).await;
+        clocks.evaluate(0);
+        assert!(clocks.is_acceptable(NodeId(3), false) && !clocks.is_acceptable(NodeId(2), false));
+        // Only the lagging peer is left.
+        tokio::time::advance(MIN_STALE_AFTER * 2).await;
         clocks.learn(NodeId(2), 16_000, 8_000, 16_001, 0);
-        clocks.judge(0);
+        clocks.evaluate(0);
         assert_eq!(clocks.ahead(), None);
-        assert!(!clocks.is_right(NodeId(2), false), "it is to be handed nothing");
-        clocks.judge(600);
+        assert!(!clocks.is_acceptable(NodeId(2), false), "it must not be given leadership");
+        clocks.evaluate(600);
         assert_eq!(clocks.ahead(), Some(600), "this clock was set since");
-        // Too long ago: now nobody can say which of the two is wrong, and the earlier one leads.
-        tokio::time::advance(REMEMBERED).await;
+        // The tie-breaker has expired, so the node with the earlier clock leads.
+        tokio::time::advance(TIE_BREAKER_TTL).await;
         clocks.learn(NodeId(2), 16_000, 8_000, 16_001, 0);
-        clocks.judge(0);
+        clocks.evaluate(0);
         assert_eq!(clocks.ahead(), Some(8_000));
-        assert!(clocks.is_right(NodeId(2), true));
+        assert!(clocks.is_acceptable(NodeId(2), true));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_a_lost_peer_said_before_the_clock_was_set_is_no_excuse() {
-        let clocks = Clocks::new(true, STALE);
+    async fn an_earlier_sample_does_not_hide_a_clock_step() {
+        let clocks = Clocks::new(true, MIN_STALE_AFTER);
         clocks.learn(NodeId(2), 10_000, 10_000, 10_001, 7);
-        // The clock is set, and only the other peer is there to compare it with.
+        // The clock is stepped, and only the other peer is still reachable.
         clocks.learn(NodeId(3), 15_000, 10_000, 15_001, 5_007);
-        clocks.judge(5_007);
+        clocks.evaluate(5_007);
         assert_eq!(clocks.ahead(), Some(5_000));
     }
 }

@@ -1,9 +1,8 @@
-//! Whether this node gets the processor's time that it needs.
+//! Detects CPU starvation by measuring how late timers fire.
 //!
-//! At the limit of its container, or on a machine with too many others, a node still says soon enough that it
-//! lives, and is followed; but whatever it leads is as slow as it is, and no election ends that. So a node looks how
-//! late its own timers are. While they are far behind it hands over what it leads, and is handed nothing. Where the
-//! others are as late, they take nothing either, and everything stays where it is.
+//! A node that is throttled by its container or shares an overloaded machine still sends heartbeats in time. Its cells
+//! are slow, but no election replaces it. A starved node therefore transfers and declines leadership. If all nodes are
+//! starved, all decline and no cell moves.
 
 use std::{
     sync::{Weak, atomic::Ordering},
@@ -14,51 +13,51 @@ use tokio::time::Instant;
 
 use crate::{host::Host, machine::Machine, timer};
 
-const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// A look is a few short sleeps in a row.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Number of consecutive short sleeps in one sample.
 const SLEEPS: u32 = 5;
 const SLEEP: Duration = Duration::from_millis(10);
-/// Where they take so many times longer than they should, the node is late. One that is busy is a little late, too.
-const LATE: u32 = 4;
-/// So many looks in a row have to differ from what held until then: a pause, or a burst of work, is over before.
-const SURE: u32 = 5;
+/// Timers this many times slower than requested indicate CPU starvation. A merely busy node lags less.
+const STARVATION_FACTOR: u32 = 4;
+/// Consecutive contrary samples needed to change state, enough to outlast a pause or a burst of work.
+const DEBOUNCE_SAMPLES: u32 = 5;
 
-/// What looks have said so far.
+/// The debounced starvation state.
 #[derive(Debug, Default)]
-struct Looks {
+struct Detector {
     starved: bool,
-    otherwise: u32,
+    contrary: u32,
 }
 
-impl Looks {
-    /// One more look. True if it changes what holds.
+impl Detector {
+    /// Adds a sample. Returns whether the state changed.
     fn add(&mut self, took: Duration) -> bool {
-        let late = took > SLEEP * SLEEPS * LATE;
-        self.otherwise = if late == self.starved { 0 } else { self.otherwise + 1 };
-        if self.otherwise < SURE {
+        let late = took > SLEEP * SLEEPS * STARVATION_FACTOR;
+        self.contrary = if late == self.starved { 0 } else { self.contrary + 1 };
+        if self.contrary < DEBOUNCE_SAMPLES {
             return false;
         }
-        *self = Self { starved: late, otherwise: 0 };
+        *self = Self { starved: late, contrary: 0 };
         true
     }
 }
 
-/// Looks for as long as the host lives.
+/// Samples timer lag until the host stops.
 pub(in crate::host) async fn watch<M: Machine>(host: Weak<Host<M>>) {
-    let mut looks = Looks::default();
+    let mut detector = Detector::default();
     loop {
-        timer::sleep(LOOK_EVERY).await;
+        timer::sleep(CHECK_INTERVAL).await;
         let began = Instant::now();
         for _ in 0..SLEEPS {
             timer::sleep(SLEEP).await;
         }
         let took = began.elapsed();
         let Some(host) = host.upgrade() else { return };
-        if !looks.add(took) {
+        if !detector.add(took) {
             continue;
         }
-        host.starved.store(looks.starved, Ordering::Relaxed);
-        if looks.starved {
+        host.starved.store(detector.starved, Ordering::Relaxed);
+        if detector.starved {
             tracing::warn!(
                 ?took,
                 should_take = ?SLEEP * SLEEPS,
@@ -75,15 +74,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_is_starved_when_it_is_late_again_and_again() {
+    fn starvation_needs_consecutive_late_samples() {
         let (well, busy, late) = (Duration::from_millis(55), Duration::from_millis(150), Duration::from_millis(500));
-        let mut looks = Looks::default();
-        let mut changes = |took: &[Duration]| took.iter().filter(|took| looks.add(**took)).count();
+        let mut detector = Detector::default();
+        let mut changes = |took: &[Duration]| took.iter().filter(|took| detector.add(**took)).count();
         assert_eq!(changes(&[late, late, late, late, busy]), 0, "it was a burst");
         assert_eq!(changes(&[late, late, late, late]), 0);
         assert_eq!(changes(&[late]), 1, "now it is starved");
         assert_eq!(changes(&[late, well, well, well, well, late, well, well, well, well]), 0, "and stays so");
         assert_eq!(changes(&[well]), 1, "until it has been well for as long");
-        assert!(!looks.starved);
+        assert!(!detector.starved);
     }
 }

@@ -1,12 +1,12 @@
-//! Who reaches how many of the others: a cell is best led by a node that all can ask.
+//! Detects partial partitions, so that cells are led by the best-connected nodes.
 //!
-//! A link between two nodes may be broken while both are well, and no election ends that. Each keeps its quorums
-//! through a third, and neither can send anything to the cells that the other leads. With four replicas or more it is
-//! worse: a leader that has one follower left keeps him from voting, and the others may have no quorum without him.
+//! A broken link between two healthy nodes causes no election. Each keeps its quorums through a third node, but cannot
+//! reach the cells that the other leads. With four or more replicas it is worse: a leader's last follower refuses to
+//! vote for others, which may have no quorum without it.
 //!
-//! So whoever is asked the time also says how many peers it reaches, and a leader hands over to a replica that reaches
-//! more than it does itself. A link that is [too slow](super::round_trips) is as good as broken. A node that is gone is
-//! missed by all alike, and moves nothing.
+//! Each node therefore reports how many peers it reaches, and a leader transfers to a replica that reaches more. A link
+//! that is [too slow](super::round_trips) counts as broken. A node that is down lowers all counts equally and causes no
+//! transfer.
 
 use std::{
     collections::BTreeMap,
@@ -18,56 +18,56 @@ use tokio::time::Instant;
 
 use crate::{host::Host, ids::NodeId, machine::Machine, mistake};
 
-/// For so long a peer has to reach more: not all notice at the same moment that a node has gone, or come.
-const SURE: Duration = Duration::from_secs(2);
+/// How long a peer must report a higher count. Nodes do not all notice a connect or disconnect at the same moment.
+const DEBOUNCE: Duration = Duration::from_secs(2);
 
-/// What a peer has said last.
+/// A peer's latest report.
 #[derive(Clone, Copy, Debug)]
-struct Said {
-    /// How many it reaches.
+struct PeerReach {
+    /// Number of nodes that it reaches.
     peers: u16,
     at: Instant,
-    /// Since when that is more than this node is, at each of its answers.
+    /// Since when every report has exceeded this node's count.
     more_since: Option<Instant>,
 }
 
-/// What peers have said. One whose program says nothing of it counts as reaching what this node does.
+/// The peers' reported connectivity. An older version that reports none counts as equal to this node.
 #[derive(Debug)]
 pub(in crate::host) struct Reach {
-    said: Mutex<BTreeMap<NodeId, Said>>,
-    /// For how long that counts.
+    reported: Mutex<BTreeMap<NodeId, PeerReach>>,
+    /// How long a report stays fresh.
     stale: Duration,
 }
 
 impl Reach {
     pub fn new(stale: Duration) -> Self {
-        Self { said: Mutex::default(), stale }
+        Self { reported: Mutex::default(), stale }
     }
 
-    fn said(&self) -> MutexGuard<'_, BTreeMap<NodeId, Said>> {
-        self.said.lock().expect("no code that holds this lock panics")
+    fn reported(&self) -> MutexGuard<'_, BTreeMap<NodeId, PeerReach>> {
+        self.reported.lock().expect("no code that holds this lock panics")
     }
 
-    /// A peer reaches `theirs` others, and this node with `own`.
+    /// Records that `peer` reaches `theirs` nodes while this node reaches `own`.
     pub fn learn(&self, peer: NodeId, theirs: Option<u16>, own: u16) {
-        let (mut said, at) = (self.said(), Instant::now());
-        let before = said.remove(&peer).filter(|before| at - before.at < self.stale);
+        let (mut reported, at) = (self.reported(), Instant::now());
+        let before = reported.remove(&peer).filter(|before| at - before.at < self.stale);
         let Some(peers) = theirs else { return };
         let more_since = (peers > own).then(|| before.and_then(|before| before.more_since).unwrap_or(at));
-        said.insert(peer, Said { peers, at, more_since });
+        reported.insert(peer, PeerReach { peers, at, more_since });
     }
 
-    /// Whether a peer reaches more than `own` others, and has for a while.
+    /// Whether the peer has reached more than `own` nodes for at least [`DEBOUNCE`].
     pub fn is_more(&self, peer: NodeId, own: u16) -> bool {
-        self.said().get(&peer).is_some_and(|said| {
-            let sure = said.more_since.is_some_and(|since| said.at - since >= SURE);
-            sure && said.peers > own && said.at.elapsed() < self.stale
+        self.reported().get(&peer).is_some_and(|reported| {
+            let sure = reported.more_since.is_some_and(|since| reported.at - since >= DEBOUNCE);
+            sure && reported.peers > own && reported.at.elapsed() < self.stale
         })
     }
 
-    /// Whether a peer reaches fewer than `own` others. That is believed at once: nothing moves because of it.
+    /// Whether the peer reaches fewer than `own` nodes. Not debounced, since it can only prevent a transfer.
     pub fn is_less(&self, peer: NodeId, own: u16) -> bool {
-        self.said().get(&peer).is_some_and(|said| said.peers < own)
+        self.reported().get(&peer).is_some_and(|reported| reported.peers < own)
     }
 }
 
@@ -77,20 +77,23 @@ impl<M: Machine> Host<M> {
         self.config.members.iter().map(|member| member.node).filter(|peer| *peer != self.world.node)
     }
 
-    /// A starved peer is late now for one and now for another, whatever their links: they would pass all cells back and
-    /// forth. It declines to lead, so no other node has to wait for it.
+    /// Whether the peer is connected and replies in time.
+    ///
+    /// A peer that declines leadership may reply late, since no node depends on it. A starved peer is late for
+    /// different nodes at different times, and counting that would move cells back and forth.
     fn is_in_reach(&self, peer: NodeId) -> bool {
         let may_be_late = || self.is_declining(peer) && !mistake!("reach.starved_peer_is_a_slow_link");
         self.world.net.connected(peer)
-            && (!self.round_trips.is_too_far(peer) || may_be_late() || mistake!("reach.however_slow"))
+            && (!self.round_trips.is_too_slow(peer) || may_be_late() || mistake!("reach.however_slow"))
     }
 
-    /// How many of the other nodes this one reaches, and in time.
+    /// Number of peers that are connected and reply in time.
     pub fn reaches(&self) -> u16 {
         self.peers().filter(|peer| self.is_in_reach(*peer)).count() as u16
     }
 
-    /// Whom this node does not reach, if another reaches more: then it is not only that some are down.
+    /// The peers that this node does not reach. Empty unless another node reaches more, which shows that they are not
+    /// simply down.
     pub(in crate::host) fn unreached(&self) -> Vec<NodeId> {
         let own = self.reaches();
         let is_short = self.peers().any(|peer| self.reach.is_more(peer, own));
@@ -100,7 +103,7 @@ impl<M: Machine> Host<M> {
 
 #[cfg(test)]
 mod tests {
-    use super::{super::clocks::STALE, *};
+    use super::{super::clocks::MIN_STALE_AFTER, *};
 
     const PEER: NodeId = NodeId(2);
 
@@ -114,21 +117,21 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_peer_reaches_more_when_it_has_said_so_for_a_while() {
-        let reach = Reach::new(STALE);
+        let reach = Reach::new(MIN_STALE_AFTER);
         answers(&reach, &[2, 2, 2, 2, 1, 2, 2, 2, 2]).await;
-        assert!(!reach.is_more(PEER, 1), "it noticed later than this node that somebody went, twice");
+        assert!(!reach.is_more(PEER, 1), "it noticed later than this node that a node left, twice");
         answers(&reach, &[2]).await;
         assert!(reach.is_more(PEER, 1));
-        assert!(!reach.is_more(PEER, 2), "the link is mended");
-        tokio::time::advance(STALE).await;
-        assert!(!reach.is_more(PEER, 1), "nobody knows what became of it");
+        assert!(!reach.is_more(PEER, 2), "the link is repaired");
+        tokio::time::advance(MIN_STALE_AFTER).await;
+        assert!(!reach.is_more(PEER, 1), "its report is stale");
         answers(&reach, &[2]).await;
-        assert!(!reach.is_more(PEER, 1), "nor what it reached meanwhile");
+        assert!(!reach.is_more(PEER, 1), "the debounce restarts after a gap");
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_peer_reaches_less_as_soon_as_it_says_so_and_not_when_it_says_nothing() {
-        let reach = Reach::new(STALE);
+        let reach = Reach::new(MIN_STALE_AFTER);
         assert!(!reach.is_less(PEER, 1));
         answers(&reach, &[0]).await;
         assert!(reach.is_less(PEER, 1));

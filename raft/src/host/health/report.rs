@@ -1,6 +1,6 @@
-//! What a node says of itself to a peer that [asks it the time](super::clocks).
+//! The health report with which a node replies to a [time request](super::clocks).
 //!
-//! Programs of all versions read this. What must hold here: a new field comes last, and it may be missing.
+//! All versions read this format, so a new field must come last and be optional.
 
 use std::time::Duration;
 
@@ -8,16 +8,16 @@ use bytes::{Buf, BufMut};
 
 use crate::host::formats;
 
-/// None where the node's program is too old to say it.
+/// A node's report. Optional fields are `None` if its version predates them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Report {
     /// Its clock, in milliseconds since the Unix epoch.
     pub now_ms: u64,
-    /// The newest format that its program knows.
+    /// The newest format that it supports.
     pub format: u16,
     /// How many nodes it [reaches](super::reach).
     pub reaches: Option<u16>,
-    /// Its disk is slow, or nearly full: others had better lead.
+    /// Whether its disk is slow or nearly full, so that other nodes should lead.
     pub poor_disk: bool,
     /// Its longest election timeout.
     pub lease: Option<Duration>,
@@ -34,7 +34,7 @@ impl Report {
         to.put_u32_le(lease.as_millis().try_into().unwrap_or(u32::MAX));
     }
 
-    /// Whatever follows is of a newer program.
+    /// Decodes a report, ignoring trailing fields from newer versions.
     pub fn take(mut body: impl Buf) -> Option<Self> {
         Some(Self {
             now_ms: body.try_get_u64_le().ok()?,
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn programs_of_all_times_understand_each_other() {
+    fn reports_are_compatible_across_versions() {
         let lease = Some(Duration::from_millis(500));
         let mut report = Report { now_ms: 1_700_000_000_000, format: 2, reaches: Some(4), poor_disk: true, lease };
         let mut bytes = Vec::new();

@@ -1,9 +1,9 @@
-//! Whether peers answer within a heartbeat.
+//! Tracks whether peers reply within a heartbeat interval.
 //!
-//! openraft waits for the answer to a heartbeat until the next is due, and no longer. Where the way there and back
-//! takes more, a leader is heard, so nobody takes its place, and hears no quorum, so it refuses every write. From
-//! outside that looks like a cluster that is well; this is where it is told. If it is so with some links only, those
-//! count as [broken](super::reach).
+//! openraft waits for a heartbeat's reply only until the next is due. With a longer round trip, followers still hear
+//! the leader and elect no other, but the leader sees no quorum and refuses every write. Such a cluster looks healthy
+//! from outside, so this module detects the condition. If only some links are slow, they count as
+//! [broken](super::reach).
 
 use std::{
     collections::BTreeMap,
@@ -13,15 +13,16 @@ use std::{
 
 use crate::{ids::NodeId, mistake};
 
-/// So many slow answers in a row are the distance, and not a moment's load.
-const IN_A_ROW: u32 = 10;
-/// After so many the peer is out of reach, until it answers in time again.
-const TOO_FAR: u32 = 4;
-/// After so many, cells have moved because of it.
-const MOVED: u32 = 2 * TOO_FAR;
-/// If that happens again within so many timely answers, some minutes, the way takes about a heartbeat: cells would go
-/// back and forth all day. Then it stays out of reach until so many in a row have been in time.
-const RELAPSE: u32 = 600;
+/// Consecutive late replies that trigger a warning, since they indicate latency rather than transient load.
+const WARN_AFTER: u32 = 10;
+/// Consecutive late replies after which the peer counts as unreachable, until it replies in time again.
+const UNREACHABLE_AFTER: u32 = 4;
+/// Consecutive late replies after which leadership is assumed to have moved.
+const MOVED_AFTER: u32 = 2 * UNREACHABLE_AFTER;
+/// Flap damping. If [`MOVED_AFTER`] is reached again within this many timely replies (a few minutes), the round trip is
+/// close to the heartbeat interval and cells would keep moving. The peer then stays unreachable until [`PROBATION`]
+/// consecutive replies are timely.
+const FLAP_WINDOW: u32 = 600;
 const PROBATION: u32 = 10;
 
 #[derive(Debug, Default)]
@@ -29,13 +30,13 @@ pub(in crate::host) struct RoundTrips(Mutex<BTreeMap<NodeId, Peer>>);
 
 #[derive(Debug, Default)]
 struct Peer {
-    /// How many of its last answers have come too late.
+    /// Number of consecutive late replies.
     late: u32,
-    /// For so many more timely ones it is remembered that cells have moved.
-    remembered: u32,
-    /// So many in a row still have to be in time.
+    /// Timely replies left in the [`FLAP_WINDOW`].
+    flap_window: u32,
+    /// Consecutive timely replies still needed to count as reachable.
     probation: u32,
-    /// It has said that its disk takes as long, or may soon have no room.
+    /// Whether the peer reported a slow or nearly full disk.
     poor_disk: bool,
 }
 
@@ -44,13 +45,13 @@ impl RoundTrips {
         self.0.lock().expect("no code that holds this lock panics")
     }
 
-    /// Whether the peer's answers come too late.
-    pub fn is_too_far(&self, peer: NodeId) -> bool {
-        self.peers().get(&peer).is_some_and(|peer| peer.late >= TOO_FAR || peer.probation > 0)
+    /// Whether the link is slow enough to count as broken.
+    pub fn is_too_slow(&self, peer: NodeId) -> bool {
+        self.peers().get(&peer).is_some_and(|peer| peer.late >= UNREACHABLE_AFTER || peer.probation > 0)
     }
 
-    /// Whether, by its very last answer, the peer would be elected in time if it were handed a cell. If not, nobody
-    /// leads that until the next election.
+    /// Whether the peer's latest reply suggests that it would complete a leadership transfer in time. Otherwise the
+    /// cell would be leaderless until the next election.
     pub fn is_prompt(&self, peer: NodeId) -> bool {
         self.peers().get(&peer).is_none_or(|peer| {
             (peer.late == 0 || mistake!("lead.back_to_who_is_late"))
@@ -58,24 +59,24 @@ impl RoundTrips {
         })
     }
 
-    /// A peer has taken so long to answer, or has not answered yet. True once it has been slow for a while.
+    /// Records the duration of a round trip or timeout. Returns true once per streak, at [`WARN_AFTER`].
     pub fn took(&self, peer: NodeId, time: Duration, heartbeat: Duration) -> bool {
         let mut peers = self.peers();
-        let Peer { late, remembered, probation, .. } = peers.entry(peer).or_default();
+        let Peer { late, flap_window, probation, .. } = peers.entry(peer).or_default();
         if time < heartbeat {
-            *remembered = if *late >= MOVED { RELAPSE } else { remembered.saturating_sub(1) };
+            *flap_window = if *late >= MOVED_AFTER { FLAP_WINDOW } else { flap_window.saturating_sub(1) };
             (*late, *probation) = (0, probation.saturating_sub(1));
         } else {
             *late = late.saturating_add(1);
-            let again = *late >= MOVED && *remembered > 0 && !mistake!("reach.starved_peer_is_a_slow_link");
+            let again = *late >= MOVED_AFTER && *flap_window > 0 && !mistake!("reach.starved_peer_is_a_slow_link");
             if again || *probation > 0 {
                 *probation = PROBATION;
             }
         }
-        *late == IN_A_ROW
+        *late == WARN_AFTER
     }
 
-    /// A peer says whether its disk is slow, or nearly full.
+    /// Records whether the peer reports a slow or nearly full disk.
     pub fn learn(&self, peer: NodeId, poor_disk: bool) {
         self.peers().entry(peer).or_default().poor_disk = poor_disk;
     }
@@ -86,36 +87,36 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_peer_that_is_too_far_again_and_again_stays_so_until_it_has_long_been_in_time() {
+    fn a_flapping_peer_stays_unreachable_during_probation() {
         let (trips, peer) = (RoundTrips::default(), NodeId(2));
         let is_far_after = |answers: u32, ms| {
             for _ in 0..answers {
                 trips.took(peer, Duration::from_millis(ms), Duration::from_millis(100));
             }
-            trips.is_too_far(peer)
+            trips.is_too_slow(peer)
         };
         for _ in 0..2 {
-            assert!(is_far_after(MOVED, 101) && !is_far_after(1, 99), "once is nothing");
-            assert!(is_far_after(MOVED - 1, 101) && !is_far_after(1, 99), "nor is a moment's load");
-            assert!(is_far_after(MOVED, 101) && is_far_after(PROBATION - 1, 99));
+            assert!(is_far_after(MOVED_AFTER, 101) && !is_far_after(1, 99), "once is nothing");
+            assert!(is_far_after(MOVED_AFTER - 1, 101) && !is_far_after(1, 99), "nor is a moment's load");
+            assert!(is_far_after(MOVED_AFTER, 101) && is_far_after(PROBATION - 1, 99));
             assert!(is_far_after(1, 101) && is_far_after(PROBATION - 1, 99));
-            assert!(!is_far_after(1, 99) && !is_far_after(RELAPSE, 99));
+            assert!(!is_far_after(1, 99) && !is_far_after(FLAP_WINDOW, 99));
         }
     }
 
     #[test]
-    fn a_peer_too_far_away_is_told_once_and_a_busy_one_is_not() {
+    fn a_slow_link_warns_once_and_transient_load_never() {
         let ms = Duration::from_millis;
         let trips = RoundTrips::default();
-        let told =
+        let warnings =
             |peer, times: &[u64]| times.iter().filter(|time| trips.took(NodeId(peer), ms(**time), ms(100))).count();
-        assert_eq!(told(2, &[150; 50]), 1);
-        assert_eq!(told(3, &[&[150; 9][..], &[20], &[150; 9]].concat()[..]), 0);
-        assert!(trips.is_too_far(NodeId(2)));
-        assert_eq!(told(2, &[20, 150, 150, 150]), 0);
-        assert!(!trips.is_too_far(NodeId(2)), "it was in time lately");
+        assert_eq!(warnings(2, &[150; 50]), 1);
+        assert_eq!(warnings(3, &[&[150; 9][..], &[20], &[150; 9]].concat()[..]), 0);
+        assert!(trips.is_too_slow(NodeId(2)));
+        assert_eq!(warnings(2, &[20, 150, 150, 150]), 0);
+        assert!(!trips.is_too_slow(NodeId(2)), "it was in time lately");
         assert!(!trips.is_prompt(NodeId(2)));
-        assert_eq!(told(2, &[20]), 0);
+        assert_eq!(warnings(2, &[20]), 0);
         assert!(trips.is_prompt(NodeId(2)));
         trips.learn(NodeId(2), true);
         assert!(!trips.is_prompt(NodeId(2)));

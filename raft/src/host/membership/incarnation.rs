@@ -1,18 +1,17 @@
-//! Under which incarnation each replica of this node comes up.
+//! Chooses the incarnation of each local replica at start-up.
 //!
-//! What must hold here: a replica that lost anything it acknowledged never votes, pre-votes or
-//! campaigns again under its old id, for with an empty memory it could help elect a leader that
-//! lacks an acknowledged command. Its log and its snapshots are forgotten and it gets a later
-//! incarnation, which is on disk before anything uses it; it learns, and votes when the others
-//! have made it a voter ([`super::rejoin`]). Unless there are no others: what is left of a cell's only
-//! replica is all that anybody has, so it is kept, and the node does not start.
+//! Invariant: a replica that lost acknowledged data never votes, pre-votes or campaigns under its old id, since it
+//! could help elect a leader that lacks an acknowledged command. Its log and snapshots are discarded, and a higher
+//! incarnation is persisted before first use. It then [rejoins](super::rejoin) as a learner. The exception is a cell's
+//! only replica: its remains are the only copy, so they are kept and the node refuses to start.
 //!
-//! A later incarnation is the number of seconds since the epoch, and more than any that is noted.
-//! It is always higher than those before: founding uses 0, and a directory that was wiped, note and
-//! all, was wiped after its last incarnation was chosen. Two in one second are kept apart by not
-//! asking to be taken in before the second is over, and by not choosing one before its second has come.
-//! Should a clock have been set back, the leader refuses the incarnation, because it knows a later one.
-//! And it refuses one from a clock that is far ahead: the node's next ones would be earlier.
+//! Founders use incarnation 0. A new incarnation is the Unix time in seconds, and at least one more than the recorded
+//! one. It increases even if the record was wiped, because the wipe came after the previous choice. Two rules prevent
+//! duplicates within one second: an incarnation is not chosen before its second starts, and does not ask to rejoin
+//! until that second ends.
+//!
+//! If the clock was set back, the leader knows a higher incarnation and refuses the new one. It also refuses one from a
+//! clock that is far ahead, since the node's next incarnations would be lower.
 
 use std::{collections::BTreeMap, io, time::Duration};
 
@@ -32,47 +31,47 @@ use crate::{
 };
 
 const NOTE: &str = "incarnation";
-/// An empty file in the place of the last snapshots, from before a start removes them until the log has forgotten that
-/// it needed them. It tells the next start that their folder is mounted.
+/// An empty marker file, created before start-up removes the last snapshots and deleted once the log no longer needs
+/// them. After a crash in between, it shows that the snapshot directory is mounted.
 const CLEARED: &str = "cleared";
 
-/// How a replica comes up.
+/// The state in which a replica starts.
 #[derive(Debug, Default)]
-pub(in crate::host) struct Standing {
+pub(in crate::host) struct StartState {
     pub incarnation: u32,
-    /// What the log holds of it.
+    /// The state recovered from the log.
     pub state: GroupState,
-    /// Why it has to be rebuilt, if it was found to be damaged or gone just now.
+    /// Why the replica must be rebuilt, if this start-up found it corrupt or missing.
     pub lost: Option<String>,
 }
 
-impl Standing {
-    /// It has nothing and has lost nothing: it is one of the founders.
+impl StartState {
+    /// Whether the replica is a founder: it has no entries and has never lost data.
     pub fn may_be_founded(&self) -> bool {
         self.incarnation == 0 && self.state.entries.is_empty() && self.state.purged.is_none()
     }
 }
 
-/// The clock as an incarnation.
-pub(in crate::host) fn second(clock: &dyn Clock) -> u32 {
+/// The Unix time in seconds, which serves as an incarnation number.
+pub(in crate::host) fn unix_seconds(clock: &dyn Clock) -> u32 {
     u32::try_from(clock.now_ms() / 1_000).unwrap_or(u32::MAX)
 }
 
-/// An incarnation after the `known` one. One that ran ahead of the clock would be chosen again after a wipe, so the
-/// next second is waited for; a clock that was set back is not.
+/// An incarnation higher than `known`. If `known` is the current second, waits for the next, because a number ahead of
+/// the clock could be chosen again after a wipe. Does not wait for a clock that was set back.
 async fn later_than(known: u32, clock: &dyn Clock) -> u32 {
-    if second(clock) == known && !mistake!("incarnation.ahead_of_the_clock") {
-        // A fifth of a second longer: timers and the clock need not go at the same pace.
+    if unix_seconds(clock) == known && !mistake!("incarnation.ahead_of_the_clock") {
+        // The extra 200 ms allow for drift between the timer and the wall clock.
         timer::sleep(Duration::from_millis(1_200 - clock.now_ms() % 1_000)).await;
     }
-    second(clock).max(known.saturating_add(1))
+    unix_seconds(clock).max(known.saturating_add(1))
 }
 
-/// Decides for every cell of this node, and makes it durable.
+/// Chooses and persists the incarnation of every local replica.
 ///
 /// # Errors
-/// When the disk cannot be read or written, a snapshot is of a newer program, the whole log or all snapshots are
-/// missing, or a cell's only replica is damaged.
+/// Fails on a disk error, if a snapshot is from a newer version, if the whole log or all snapshots are missing, or if a
+/// cell's only replica is corrupt.
 pub(in crate::host) async fn settle(
     world: &World,
     wal: &Wal,
@@ -80,12 +79,12 @@ pub(in crate::host) async fn settle(
     mut recovered: Recovered,
     placement: &Placement,
     found: bool,
-) -> Result<BTreeMap<CellId, Standing>, HostError> {
+) -> Result<BTreeMap<CellId, StartState>, HostError> {
     let was_cleared = world.disk.len(&cleared_file()).await.is_ok();
     refuse_half_a_directory(&recovered, snapshots, was_cleared)?;
-    // A founding permit is good for an empty directory, and for nothing else.
+    // A founding permit applies only to an empty directory.
     let founding = found && recovered.is_empty();
-    let mut standings = BTreeMap::new();
+    let mut start_states = BTreeMap::new();
     let mut notes = Vec::new();
     let mut useless = Vec::new();
     for (&cell, replicas) in placement.iter().filter(|(_, replicas)| replicas.contains(&world.node)) {
@@ -124,17 +123,17 @@ pub(in crate::host) async fn settle(
             notes.push((cell.0, false, Some(incarnation)));
         }
         let state = state.filter(|_| lost.is_none()).unwrap_or_default();
-        standings.insert(cell, Standing { incarnation, state, lost });
+        start_states.insert(cell, StartState { incarnation, state, lost });
     }
-    // Groups that no longer live here: while they count as damaged, no segment is unlinked.
+    // Forget damaged groups that are no longer placed here, or they would prevent all segment deletion.
     notes.extend(recovered.damaged.keys().map(|group| (*group, true, None)));
-    // Before the log forgets: a snapshot without its log is never taken for a state.
+    // Remove snapshots first, so that a crash cannot leave one without its log to be mistaken for valid state.
     let is_cleared = remove_snapshots(&*world.disk, snapshots, &useless).await?;
     write(wal, notes).await?;
     if was_cleared || is_cleared {
         world.disk.remove(&cleared_file()).await.map_err(cleared_failed)?;
     }
-    Ok(standings)
+    Ok(start_states)
 }
 
 fn cleared_file() -> String {
@@ -145,12 +144,12 @@ fn cleared_failed(source: io::Error) -> HostError {
     unusable(SnapshotError::Io { file: cleared_file(), source })
 }
 
-/// Removes those of these groups. True if they were the last, so that [`CLEARED`] may be there.
+/// Removes the snapshots of `groups`. Returns whether they were the last, in which case [`CLEARED`] may exist.
 async fn remove_snapshots(disk: &dyn Disk, snapshots: &SnapshotStore, groups: &[Group]) -> Result<bool, HostError> {
     let last = !snapshots.is_empty() && snapshots.is_empty_without(groups);
     if last && !mistake!("start.misses_what_it_has_removed") {
         match disk.create(&cleared_file(), 0).await {
-            // What follows makes room.
+            // Continue without the marker: removing the snapshots frees space.
             Err(error) if error.kind() == io::ErrorKind::StorageFull => {}
             made => made.map_err(cleared_failed)?,
         }
@@ -161,11 +160,12 @@ async fn remove_snapshots(disk: &dyn Disk, snapshots: &SnapshotStore, groups: &[
     Ok(last)
 }
 
-/// Refuses snapshots without any log, and a log that needs some without any snapshot. That is a volume which is not
-/// mounted, or a copy that is not complete, and likely so on all nodes: were each to forget the half that it has, putting
-/// the other back would bring back nothing.
+/// Refuses to start with snapshots but no log, or with a purged log but no snapshots.
+///
+/// This indicates a missing mount or an incomplete copy, probably on all nodes. If each discarded the half that it has,
+/// restoring the other half would recover nothing.
 fn refuse_half_a_directory(recovered: &Recovered, snapshots: &SnapshotStore, cleared: bool) -> Result<(), HostError> {
-    // A damaged group's snapshots may have been removed by a start that did not get to its end.
+    // An interrupted start-up may already have removed a damaged group's snapshots.
     let mut whole = recovered.groups.iter().filter(|(group, _)| !recovered.damaged.contains_key(group));
     let needs_some = whole.any(|(_, state)| state.purged.is_some());
     if snapshots.is_empty() && !cleared && needs_some && !mistake!("start.without_snapshots") {
@@ -177,8 +177,8 @@ fn refuse_half_a_directory(recovered: &Recovered, snapshots: &SnapshotStore, cle
     }
 }
 
-/// The same, before a log is founded where there is none. A place to mount a volume at is often full or not ours to write
-/// in, and who is told that mends the wrong thing. What cannot be listed is left to those who open it.
+/// Checks for a missing log before a new one is created in its place. A bare mount point is often full or read-only,
+/// and that error would mislead the operator. Listing errors are left to the code that opens the directories.
 pub(in crate::host) async fn refuse_a_missing_log(disk: &dyn Disk, log_dir: &str) -> Result<(), HostError> {
     if disk.list(log_dir).await.is_ok_and(|names| names.is_empty())
         && SnapshotStore::any_in(disk, SNAPSHOT_DIR).await.is_ok_and(|any| any)
@@ -190,8 +190,8 @@ pub(in crate::host) async fn refuse_a_missing_log(disk: &dyn Disk, log_dir: &str
     Ok(())
 }
 
-/// Forgets and notes, in one go: the log writes what is submitted together in one batch, so that a
-/// crash finds all of it or nothing.
+/// Writes the `(group, forget, incarnation)` records atomically: the log puts records that are submitted together into
+/// one batch.
 async fn write(wal: &Wal, notes: Vec<(u16, bool, Option<u32>)>) -> Result<(), HostError> {
     let mut durable = Vec::new();
     for (group, forget, incarnation) in notes {
@@ -202,7 +202,7 @@ async fn write(wal: &Wal, notes: Vec<(u16, bool, Option<u32>)>) -> Result<(), Ho
             let (tx, rx) = oneshot::channel();
             let value = Bytes::copy_from_slice(&incarnation.to_le_bytes());
             let done = Box::new(move |result: io::Result<()>| {
-                // Nobody waits any longer when the start was given up.
+                // The receiver is gone if start-up was aborted.
                 let _ = tx.send(result);
             });
             wal.submit(group, Record::Note { key: NOTE.into(), value }, Some(done));
@@ -227,7 +227,7 @@ fn unusable(error: SnapshotError) -> HostError {
     HostError::Snapshots(error.to_string())
 }
 
-/// A sentence if the cell's snapshot is not whole, or the log begins after one that is not there.
+/// Describes the damage if the cell's snapshot is corrupt, or if no snapshot covers the purged part of the log.
 async fn snapshot_damage(
     snapshots: &SnapshotStore,
     cell: CellId,

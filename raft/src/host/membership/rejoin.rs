@@ -1,14 +1,12 @@
-//! How a replica that lost its data is taken in again under its new incarnation.
+//! Returns a replica that lost its data to its group, under a new incarnation.
 //!
-//! It starts empty, follows nobody, and asks the cell's other replicas until the committed
-//! membership says that it votes ([`ask`]). The leader sees that the cell stands without it, lets it learn, and then
-//! puts it in the place of the incarnation before ([`Group::replace`]): one replica of a cell at a
-//! time and a few cells at a time. Everything is asked again until it is done, so nothing here
-//! needs to survive: not the asking, not the leader.
+//! The replica starts empty and sends join requests to the cell's other replicas until the committed membership lists
+//! it as a voter ([`ask`]). The leader checks that it has a quorum without the replica, adds it as a learner, and then
+//! swaps it for the previous incarnation ([`Group::replace`]). A node replaces one replica per cell, in a few cells at
+//! a time. Requests repeat until they succeed, so this module needs no durable state and tolerates leader changes.
 //!
-//! What must hold here: nobody but the leader, with a quorum of others it has just heard, decides;
-//! and a cell without a quorum stays as it is and says so, for whoever voted in it and lost what
-//! it knew may be the only one who knew it.
+//! Invariant: only a leader that has just heard from a quorum of other replicas admits one. A cell without such a
+//! quorum stays unchanged and reports it, because the lost replicas may have held the only copies of committed entries.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,7 +17,7 @@ use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Duration, Instant};
 
-use super::incarnation::second;
+use super::incarnation::unix_seconds;
 use crate::{
     host::{Group, Host},
     ids::{CellId, NodeId, RaftId},
@@ -28,76 +26,75 @@ use crate::{
     mistake, plain, timer,
 };
 
-/// How often a replica asks, and how long it waits for an answer.
-const ASK_EVERY: Duration = Duration::from_millis(250);
-const ANSWER_WITHIN: Duration = Duration::from_secs(1);
-/// A replica that has asked within this time has lost its data and is not a voter again yet.
-const ASKS_STILL: Duration = Duration::from_secs(3);
-/// Elections take a moment; a cell without a leader for longer is worth a sentence.
+/// Interval between join requests.
+const JOIN_INTERVAL: Duration = Duration::from_millis(250);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
+/// A remote replica counts as lost for this long after its last join request.
+const JOIN_TTL: Duration = Duration::from_secs(3);
+/// A cell that is leaderless for longer than this is reported to the operator. Normal elections are shorter.
 const NO_LEADER_AFTER: Duration = Duration::from_secs(5);
-/// Cells in which a replica is being replaced at once, on one leading node: each may be sent a
-/// whole snapshot.
-const AT_ONCE: usize = 4;
-/// Seconds that a new incarnation may be ahead of the leader's clock: for so long the node's next one may be refused.
-const AHEAD: u32 = 60;
+/// Maximum number of concurrent replacements per leading node. Each may transfer a whole snapshot.
+const MAX_REPLACEMENTS: usize = 4;
+/// Seconds that a new incarnation may be ahead of the leader's clock. The node's next one may be refused for as long.
+const MAX_AHEAD_SECS: u32 = 60;
 
-/// What a replica says when it asks.
+/// A join request.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct Join {
     id: RaftId,
-    /// It does not vote, as far as it knows: it has lost its data and not caught up yet.
+    /// Whether the sender has lost its data and does not yet know itself as a voter.
     lost: bool,
 }
 
-/// What a node says to a replica that asks to be taken in.
+/// The reply to a [`Join`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Reply {
-    /// This node leads, and the asking replica is a voter, as it will learn from its log.
+    /// From the leader: the requester is already a voter, as its log will show.
     Voter,
-    /// This node leads, and is at it.
+    /// From the leader: a replacement in this cell is in progress.
     Working,
-    /// This node leads, and others come first.
+    /// From the leader: all replacement slots are taken.
     Waits,
-    /// This node leads, and will not, for this reason.
+    /// From the leader: refused for this reason.
     Refused(String),
-    /// This node has a replica with its data, and this is the leader it knows.
+    /// The responder has not lost data but does not lead. Holds the leader that it knows.
     Follows(Option<NodeId>),
-    /// This node's replica has lost its data as well.
+    /// The responder's replica has lost its data too.
     LostToo,
 }
 
 impl Reply {
-    /// There is a leader, and not the earlier incarnation of the one who asks.
-    fn knows_leader(&self, asker: NodeId) -> bool {
+    /// Whether the reply shows a leader other than the requester's previous incarnation.
+    fn knows_leader(&self, requester: NodeId) -> bool {
         match self {
             Reply::Voter | Reply::Working | Reply::Waits | Reply::Refused(_) => true,
-            Reply::Follows(leader) => leader.is_some_and(|leader| leader != asker),
+            Reply::Follows(leader) => leader.is_some_and(|leader| leader != requester),
             Reply::LostToo => false,
         }
     }
 }
 
-/// What a host knows of replicas that are being rebuilt, here and elsewhere.
+/// Tracks local and remote replicas that are being rebuilt.
 #[derive(Debug, Default)]
 pub(in crate::host) struct Rejoins(Mutex<Inner>);
 
 #[derive(Debug, Default)]
 struct Inner {
-    /// Replicas here that are not voters yet, or no longer and do not know it.
+    /// Local replicas that are not voters yet, or were replaced without knowing it.
     here: BTreeMap<CellId, Rebuilding>,
-    /// Who has last answered them as the leader.
+    /// The node that last replied to each local replica as its leader.
     leaders: BTreeMap<CellId, NodeId>,
-    /// Replicas elsewhere that have lost their data and ask.
+    /// Remote replicas that lost their data, with the time of their last join request.
     asking: BTreeMap<(CellId, NodeId), (RaftId, Instant)>,
     /// Cells in which this node is replacing a replica.
-    under_way: BTreeSet<CellId>,
+    in_flight: BTreeSet<CellId>,
 }
 
 #[derive(Debug, Default)]
 struct Rebuilding {
-    /// What was found to be lost, if it was at this start.
+    /// The cause of the data loss, if this start-up detected it.
     why: Option<String>,
-    /// How it stands.
+    /// The progress message for the operator.
     stage: String,
 }
 
@@ -106,14 +103,14 @@ impl Rejoins {
         self.0.lock().expect("no code that holds this lock panics")
     }
 
-    /// A replica here lost what it had, and begins anew as `new`.
+    /// Records that a local replica lost its data and restarts as `new`.
     pub fn lost(&self, cell: CellId, new: RaftId, why: String) {
         let stage = format!("the replica of cell {cell} lost its data and is rebuilt as {new}");
         self.lock().here.insert(cell, Rebuilding { why: Some(why), stage });
     }
 
-    /// How a replica here stands; into the log only if it is new.
-    fn say(&self, cell: CellId, stage: String) {
+    /// Updates a local replica's progress message, and logs it if it changed.
+    fn set_stage(&self, cell: CellId, stage: String) {
         let mut inner = self.lock();
         let known = inner.here.entry(cell).or_default();
         if known.stage != stage {
@@ -126,33 +123,33 @@ impl Rejoins {
         self.lock().here.remove(&cell);
     }
 
-    /// Who leads a cell whose replica here asks to be taken in. Until it is its turn no leader speaks to it, and
-    /// meanwhile this node may lead other cells, which have money for that one.
+    /// The leader of a cell whose local replica is rejoining. That replica gets no appends until it has a slot, but
+    /// other cells on this node may need to deliver messages to the cell in the meantime.
     pub fn leader(&self, cell: CellId) -> Option<NodeId> {
         self.lock().leaders.get(&cell).copied().filter(|_| !mistake!("rejoin.knows_no_leader_meanwhile"))
     }
 
-    /// Replicas of the cell that have lost their data and ask to be taken in.
+    /// The cell's remote replicas that lost their data and are asking to rejoin.
     fn asking(&self, cell: CellId) -> BTreeSet<RaftId> {
         let inner = self.lock();
         let of_cell = inner.asking.range((cell, NodeId(0))..=(cell, NodeId(u16::MAX)));
-        of_cell.filter(|(_, (_, at))| at.elapsed() <= ASKS_STILL).map(|(_, (id, _))| *id).collect()
+        of_cell.filter(|(_, (_, at))| at.elapsed() <= JOIN_TTL).map(|(_, (id, _))| *id).collect()
     }
 
-    /// Takes one of the places for replacing; false if there is none.
+    /// Acquires a replacement slot for the cell. Returns false if none is available.
     fn begin(&self, cell: CellId) -> bool {
         let mut inner = self.lock();
-        inner.under_way.len() < AT_ONCE && inner.under_way.insert(cell)
+        inner.in_flight.len() < MAX_REPLACEMENTS && inner.in_flight.insert(cell)
     }
 }
 
-/// Gives its place back, however the replacing ends.
-struct Place(Arc<Rejoins>, CellId);
+/// Releases a replacement slot on drop.
+struct SlotGuard(Arc<Rejoins>, CellId);
 
-impl Drop for Place {
+impl Drop for SlotGuard {
     fn drop(&mut self) {
         if !mistake!("rejoin.place_stays_taken") {
-            self.0.lock().under_way.remove(&self.1);
+            self.0.lock().in_flight.remove(&self.1);
         }
     }
 }
@@ -176,13 +173,13 @@ fn no_quorum(cell: CellId, lost: &BTreeSet<NodeId>) -> String {
 }
 
 impl<M: Machine> Host<M> {
-    /// Sentences about cells whose replicas are being rebuilt, or cannot be.
+    /// Operator messages about cells whose replicas are being rebuilt, cannot be rebuilt or lack a volume.
     pub fn notices(&self) -> BTreeMap<CellId, String> {
-        let sentence = |(cell, known): (&CellId, &Rebuilding)| match &known.why {
+        let notice = |(cell, known): (&CellId, &Rebuilding)| match &known.why {
             Some(why) => (*cell, format!("{} ({why})", known.stage)),
             None => (*cell, known.stage.clone()),
         };
-        let mut notices: BTreeMap<CellId, String> = self.rejoins.lock().here.iter().map(sentence).collect();
+        let mut notices: BTreeMap<CellId, String> = self.rejoins.lock().here.iter().map(notice).collect();
         for (cell, group) in &self.groups {
             let voters = group.engine().map(|engine| engine.members().voters()).unwrap_or_default();
             if !voters.contains(&group.raft_id) {
@@ -197,16 +194,16 @@ impl<M: Machine> Host<M> {
         }
         for cell in self.groups.keys() {
             if let Some(volume) = self.missing_volume(*cell) {
-                let told =
+                let reported =
                     || format!("volume {volume} of its history is missing here, and asked for at the other replicas");
-                notices.entry(*cell).or_insert_with(told);
+                notices.entry(*cell).or_insert_with(reported);
             }
         }
         notices
     }
 
-    /// Another node's replica asks to be taken in.
-    pub(in crate::host) fn take_join(&self, incoming: &Incoming) {
+    /// Handles a peer's join request.
+    pub(in crate::host) fn handle_join(&self, incoming: &Incoming) {
         let cell = CellId(incoming.group);
         let join = plain::read::<Join>(&incoming.body).ok().filter(|join| join.id.node() == incoming.from);
         let reply = join.map(|join| self.consider(cell, join));
@@ -220,59 +217,59 @@ impl<M: Machine> Host<M> {
     fn consider(&self, cell: CellId, join: Join) -> Reply {
         let Some(group) = self.groups.get(&cell) else { return Reply::Follows(self.leader_of(cell)) };
         let Some(engine) = group.engine() else { return Reply::Follows(None) };
-        let asker = join.id;
+        let requester = join.id;
         if join.lost {
-            self.rejoins.lock().asking.insert((cell, asker.node()), (asker, Instant::now()));
+            self.rejoins.lock().asking.insert((cell, requester.node()), (requester, Instant::now()));
         }
         let members = engine.members();
         if !group.is_leader() {
             let lost = group.raft_id.incarnation() > 0 && !members.voters().contains(&group.raft_id);
             return if lost { Reply::LostToo } else { Reply::Follows(group.leader()) };
         }
-        if members.settled && members.target().contains(&asker) {
+        if members.settled && members.target().contains(&requester) {
             return Reply::Voter;
         }
-        let of_node = |id: &RaftId| id.node() == asker.node();
+        let of_node = |id: &RaftId| id.node() == requester.node();
         let Some(old) = members.target().into_iter().rfind(of_node) else {
-            return Reply::Refused(format!("{} is not a member of cell {cell}", asker.node()));
+            return Reply::Refused(format!("{} is not a member of cell {cell}", requester.node()));
         };
         let latest = members.voters().into_iter().chain(members.learners.iter().copied()).filter(of_node).max();
         let latest = latest.unwrap_or(old);
-        if latest > asker {
+        if latest > requester {
             return Reply::Refused(format!(
-                "cell {cell} knows {latest}, which is later than {asker}: an old disk has come back, or the clock of {} was set back; set the clock right, empty the data directory and start it again",
-                asker.node()
+                "cell {cell} knows {latest}, which is later than {requester}: an old disk has come back, or the clock of {} was set back; set the clock right, empty the data directory and start it again",
+                requester.node()
             ));
         }
-        let most = second(&*self.world.clock).max(latest.incarnation()).saturating_add(AHEAD);
-        if asker.incarnation() > most {
+        let most = unix_seconds(&*self.world.clock).max(latest.incarnation()).saturating_add(MAX_AHEAD_SECS);
+        if requester.incarnation() > most {
             return Reply::Refused(format!(
-                "{asker} got its number from a clock that is far ahead of {}'s: set the clock of {} right, empty its data directory and start it again",
+                "{requester} got its number from a clock that is far ahead of {}'s: set the clock of {} right, empty its data directory and start it again",
                 self.world.node,
-                asker.node()
+                requester.node()
             ));
         }
         let mut healthy = engine.heard(self.config.election.1 * 2);
-        healthy.retain(|id| id.node() != asker.node());
+        healthy.retain(|id| id.node() != requester.node());
         if !members.is_quorum(&healthy) {
             return Reply::Refused(format!(
                 "cell {cell} has no quorum without this replica: start the nodes that are away, or restore this one's disk as it was last (an earlier copy lacks what was acknowledged since)"
             ));
         }
-        if self.rejoins.lock().under_way.contains(&cell) {
+        if self.rejoins.lock().in_flight.contains(&cell) {
             return Reply::Working;
         }
         if !self.rejoins.begin(cell) {
             return Reply::Waits;
         }
-        let place = Place(self.rejoins.clone(), cell);
-        self.spawn(replace(place, group.clone(), old, asker, self.config.snapshot_stall));
+        let slot = SlotGuard(self.rejoins.clone(), cell);
+        self.spawn(replace(slot, group.clone(), old, requester, self.config.snapshot_stall));
         Reply::Working
     }
 }
 
-async fn replace<M: Machine>(place: Place, group: Arc<Group<M>>, old: RaftId, new: RaftId, stall: Duration) {
-    let cell = place.1;
+async fn replace<M: Machine>(slot: SlotGuard, group: Arc<Group<M>>, old: RaftId, new: RaftId, stall: Duration) {
+    let cell = slot.1;
     tracing::info!(%cell, %old, %new, "replacing a replica that lost its data");
     match group.replace(old, new, stall).await {
         Ok(()) => tracing::info!(%cell, %old, %new, "the replica is replaced"),
@@ -280,7 +277,7 @@ async fn replace<M: Machine>(place: Place, group: Arc<Group<M>>, old: RaftId, ne
     }
 }
 
-/// Asks until this replica is a voter again.
+/// Sends join requests until this replica is a voter again.
 pub(in crate::host) async fn ask<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
     let (cell, me) = (group.id(), group.raft_id);
     let Some(engine) = group.engine() else { return };
@@ -298,14 +295,14 @@ pub(in crate::host) async fn ask<M: Machine>(host: Weak<Host<M>>, group: Arc<Gro
             return;
         }
         if group.is_leader() {
-            // It was promoted and elected before the change ended: nobody else can end it now.
+            // This replica was elected during the joint configuration, so it must complete the change itself.
             if let Err(reason) = group.replace(me, me, host.config.snapshot_stall).await {
                 tracing::warn!(%cell, %me, reason, "the change of members is not ended yet");
             }
         }
-        // A directory wiped twice within a second must not come up with one incarnation twice.
+        // Wait out the incarnation's second, so that two wipes within it cannot join under the same id.
         let again = mistake!("rejoin.asks_in_its_first_second");
-        if second(&*host.world.clock) != me.incarnation() || again {
+        if unix_seconds(&*host.world.clock) != me.incarnation() || again {
             let lost = !members.voters().contains(&me);
             let replies = ask_all(&host, cell, Join { id: me, lost }).await;
             if replies.values().any(|reply| reply.knows_leader(me.node())) {
@@ -316,67 +313,67 @@ pub(in crate::host) async fn ask<M: Machine>(host: Weak<Host<M>>, group: Arc<Gro
             {
                 host.moves.send_replace(());
             }
-            if let Some(sentence) = sentence(&host, cell, me, &replies, led.elapsed()).filter(|_| lost) {
-                host.rejoins.say(cell, sentence);
+            if let Some(notice) = notice(&host, cell, me, &replies, led.elapsed()).filter(|_| lost) {
+                host.rejoins.set_stage(cell, notice);
             }
         }
         drop(host);
-        timer::sleep(ASK_EVERY).await;
+        timer::sleep(JOIN_INTERVAL).await;
     }
 }
 
-/// Asks in the name of replicas that vote, as far as they know, and hear of no leader. Where the others know a later
-/// incarnation, an old disk has come back: this question is all of such a replica's that they answer.
-pub(in crate::host) async fn ask_when_deserted<M: Machine>(host: Weak<Host<M>>) {
-    let mut told: BTreeSet<CellId> = BTreeSet::new();
+/// Sends join requests for local voters that hear from no leader, to detect a restored old disk. Peers that know a
+/// later incarnation ignore all other messages from such a replica.
+pub(in crate::host) async fn ask_when_leaderless<M: Machine>(host: Weak<Host<M>>) {
+    let mut reported: BTreeSet<CellId> = BTreeSet::new();
     loop {
         timer::sleep(NO_LEADER_AFTER).await;
         let Some(host) = host.upgrade() else { return };
-        let mut deserted = BTreeMap::new();
+        let mut leaderless = BTreeMap::new();
         for (cell, group) in &host.groups {
-            let Some(engine) = group.engine().filter(|engine| engine.is_deserted(NO_LEADER_AFTER)) else { continue };
+            let Some(engine) = group.engine().filter(|engine| engine.is_leaderless(NO_LEADER_AFTER)) else { continue };
             if engine.members().voters().contains(&group.raft_id) {
-                deserted.insert(*cell, group.raft_id);
+                leaderless.insert(*cell, group.raft_id);
             }
         }
-        for cell in told.extract_if(.., |cell| !deserted.contains_key(cell)) {
+        for cell in reported.extract_if(.., |cell| !leaderless.contains_key(cell)) {
             host.rejoins.done(cell);
         }
-        let asked = deserted.iter().map(|(cell, me)| ask_all(&host, *cell, Join { id: *me, lost: false }));
-        for (cell, replies) in deserted.keys().zip(join_all(asked).await) {
+        let asked = leaderless.iter().map(|(cell, me)| ask_all(&host, *cell, Join { id: *me, lost: false }));
+        for (cell, replies) in leaderless.keys().zip(join_all(asked).await) {
             for reply in replies.into_values() {
                 if let Reply::Refused(why) = reply {
-                    host.rejoins.say(*cell, why);
-                    told.insert(*cell);
+                    host.rejoins.set_stage(*cell, why);
+                    reported.insert(*cell);
                 }
             }
         }
     }
 }
 
-/// Asks every other replica of the cell: the leader is one of them, whoever it is by now, and
-/// those who do not lead tell how the cell stands.
+/// Sends `join` to every other replica of the cell. That includes the current leader, and the other replies show
+/// whether a quorum is possible.
 async fn ask_all<M: Machine>(host: &Host<M>, cell: CellId, join: Join) -> BTreeMap<NodeId, Reply> {
     let body = postcard::to_stdvec(&join).expect("plain data");
     let others = host.placement.get(&cell).into_iter().flatten().filter(|node| **node != join.id.node());
     let calls = others.map(|node| {
         let call = host.mesh.call(*node, Kind::Join, cell.0, |to| to.extend_from_slice(&body));
         async move {
-            let answer = timer::timeout(ANSWER_WITHIN, call).await.ok()?.ok()?;
+            let answer = timer::timeout(REPLY_TIMEOUT, call).await.ok()?.ok()?;
             Some((*node, plain::read(&answer).ok()?))
         }
     });
     join_all(calls).await.into_iter().flatten().collect()
 }
 
-/// Who says that he leads. One who refuses may do so because he has been deposed, and does not know it.
+/// The node that replied as leader. One that refused comes last, since it may have been deposed without knowing.
 fn leader_among(replies: &BTreeMap<NodeId, Reply>) -> Option<NodeId> {
     let leaders = replies.iter().filter(|(_, reply)| !matches!(reply, Reply::Follows(_) | Reply::LostToo));
     leaders.min_by_key(|(_, reply)| matches!(reply, Reply::Refused(_))).map(|(node, _)| *node)
 }
 
-/// What to tell an operator, if these replies say anything new.
-fn sentence<M: Machine>(
+/// The progress message for the operator, if the replies warrant one.
+fn notice<M: Machine>(
     host: &Host<M>,
     cell: CellId,
     me: RaftId,
@@ -413,7 +410,7 @@ mod tests {
     use crate::lines::{check, variants};
 
     #[test]
-    fn who_asks_to_be_taken_in_speaks_as_ever() {
+    fn join_encoding_is_stable() {
         check("rejoin.txt", include_str!("../../../tests/golden/rejoin.txt"), |lines| {
             lines.value("join", &Join { id: RaftId::new(NodeId(2), 1_700_000_000), lost: true });
             variants!(lines, Reply {
