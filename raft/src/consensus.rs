@@ -70,7 +70,7 @@ use crate::{
     archive::Archive,
     ids::{CellId, RaftId},
     mesh::{Incoming, Kind, Mesh, ReplyTo},
-    mistake, reached,
+    reached,
     seam::Entropy,
     snapshots::SnapshotStore,
     timer,
@@ -237,14 +237,9 @@ impl Engine {
     /// # Errors
     /// `Some(leader)` if this replica does not lead, or `None` if no quorum replied.
     pub async fn read_index(&self) -> Result<(), Option<Option<RaftId>>> {
-        let refuses = if self.is_silent() {
-            // A ReadIndex round would send heartbeats.
-            !mistake!("read.breaks_the_silence")
-        } else {
-            // Fail fast: heartbeats detect when the quorum returns.
-            self.has_lost_quorum() && !mistake!("read.waits_for_a_quorum_that_is_gone")
-        };
-        if refuses {
+        // A silent leader must not send the heartbeats of a ReadIndex round. One without a quorum fails fast, since its
+        // regular heartbeats detect when the quorum returns.
+        if self.is_silent() || self.has_lost_quorum() {
             return Err(None);
         }
         let limit = self.election * 2;
@@ -254,13 +249,8 @@ impl Engine {
                 RaftError::APIError(LinearizableReadError::ForwardToLeader(to)) => Some(to.leader_id),
                 _ => None,
             })?;
-            if !mistake!("read.confirmed_by_an_earlier_append") {
-                let term = linearizer.read_log_id().committed_leader_id().term;
-                self.answers.confirmed(read, term, |followers| self.is_quorum_with(followers)).await;
-            }
-            if mistake!("lead.reads_before_it_has_applied") {
-                return Ok(());
-            }
+            let term = linearizer.read_log_id().committed_leader_id().term;
+            self.answers.confirmed(read, term, |followers| self.is_quorum_with(followers)).await;
             linearizer.await_ready(&self.raft).await.map(|_| ()).map_err(|_| None)
         };
         timer::timeout(limit, confirm).await.unwrap_or(Err(None))
@@ -298,7 +288,7 @@ impl Engine {
         let asked = self.purging.swap(status.snapshot, Ordering::Relaxed);
         // openraft neither runs nor reschedules a purge that it deferred as leader once the replica is a follower. Only
         // a newer snapshot helps, and the new leader's first entry makes one possible.
-        let purge_stuck = asked == status.snapshot && !mistake!("log.purge_asked_for_ever");
+        let purge_stuck = asked == status.snapshot;
         // The trigger fails only if the group has stopped.
         if status.snapshot > status.purged && !purge_stuck {
             let _ = self.raft.trigger().purge_log(status.snapshot).await;
@@ -354,14 +344,11 @@ impl Engine {
         let window = self.election * 2;
         let leader = self.raft.metrics().borrow_watched().current_leader;
         if leader == Some(self.id) {
-            let (members, heard) = (self.members(), self.heard(window));
-            return members.is_quorum(&heard)
-                && (members.voters().is_subset(&heard) || !mistake!("lead.led_only_by_all"));
+            return self.members().is_quorum(&self.heard(window));
         }
         let (by, at) = *self.last_leader();
-        let longer = self.leases.longer(by.node()).filter(|_| !mistake!("ready.only_with_a_leader_as_quick"));
-        let heard = leader == Some(by) && at.elapsed() <= longer.map_or(window, |lease| lease * 2);
-        heard || (leader.is_some() && mistake!("ready.while_cut_off"))
+        let longer = self.leases.longer(by.node());
+        leader == Some(by) && at.elapsed() <= longer.map_or(window, |lease| lease * 2)
     }
 
     /// Whether this leader has suspended its heartbeats, because its followers reply too late or are a minority.
@@ -385,7 +372,7 @@ impl Engine {
     /// future to completion.
     pub fn answer(&self, mesh: &Arc<Mesh>, incoming: Incoming) -> Option<Answer> {
         let Incoming { from, kind, mut body, reply, .. } = incoming;
-        let for_me = codec::take_target(&mut body) == Some(self.id) || mistake!("members.removed_voter_alive");
+        let for_me = codec::take_target(&mut body) == Some(self.id);
         let sender = codec::sender(&body).filter(|id| id.node() == from && !self.is_superseded(*id));
         let Some(sender) = sender.filter(|_| for_me) else {
             reached!("rejoin.former_incarnation_ignored");
@@ -403,19 +390,14 @@ impl Engine {
                 }
                 // Do this even for an append over the limit: a replica that cannot write has no other way to learn the
                 // leader and the commit index.
-                if let Some(request) =
-                    request.as_ref().filter(|_| has_capacity || !mistake!("append.unread_without_room"))
-                {
+                if let Some(request) = &request {
                     self.observe_leader(request.vote.leader_id.term, sender);
                     request.leader_commit.inspect(|committed| self.observe_commit(committed.index));
                 }
                 let request = request.filter(|_| has_capacity);
                 request.map(|request| append(raft, request, mesh.clone(), reply, self.appending.clone()))
             }
-            Kind::Vote | Kind::PreVote => codec::take_vote_request(&mut body).map(|mut request| {
-                if mistake!("raft.vote_without_log") {
-                    request.last_log_id = Some(codec::log_id(u64::MAX, u64::MAX));
-                }
+            Kind::Vote | Kind::PreVote => codec::take_vote_request(&mut body).map(|request| {
                 let mesh = mesh.clone();
                 Box::pin(async move {
                     let response = match kind {
@@ -528,12 +510,12 @@ fn config(cell: CellId, timing: &Timing) -> Result<openraft::Config, String> {
         election_timeout_max: ms(timing.election.1),
         // A leader that resumed its term after losing its unflushed log tail would write different entries under the
         // same log ids, losing acknowledged writes.
-        enable_leader_restore: Some(mistake!("raft.leader_restore")),
+        enable_leader_restore: Some(false),
         // A follower whose disk lost acknowledged entries must not crash the leader. The leader resends them, and does
         // not count the follower for them until then.
-        allow_log_reversion: Some(!mistake!("raft.follower_never_forgets")),
+        allow_log_reversion: Some(true),
         // A replica that cannot win an election must not disrupt the group.
-        enable_pre_vote: Some(!mistake!("raft.no_pre_vote")),
+        enable_pre_vote: Some(true),
         snapshot_policy: SnapshotPolicy::LogsSinceLast(timing.snapshot_every),
         // A follower that lags further gets a snapshot, so the retained log must cover this distance.
         replication_lag_threshold: timing.keep_log,

@@ -69,7 +69,6 @@ use crate::{
     ids::{CellId, NodeId, RaftId},
     machine::Machine,
     mesh::{Incoming, Kind, Mesh},
-    mistake,
     outbox::{self, Cells, OutboxSender},
     placement::Placement,
     replica::Replica,
@@ -195,7 +194,7 @@ impl<M: Machine> Host<M> {
             match Engine::start(start).await {
                 Ok(engine) => group.set_engine(engine),
                 // Keep the group without an engine, so that its status shows where it halted.
-                Err(_) if group.is_halted() || mistake!("start.a_cell_short") => {}
+                Err(_) if group.is_halted() => {}
                 // Corruption was handled earlier, so this is a read failure. Starting without the cell would leave it
                 // one replica short, unnoticed, for the life of the process.
                 Err(reason) => {

@@ -19,7 +19,7 @@ use crate::{
     ids::{CellId, NodeId},
     machine::Machine,
     mesh::{Incoming, Kind, Mesh},
-    mistake, plain, reached,
+    plain, reached,
     replica::{Ack, Delivery, Receipt},
     seldom, timer,
 };
@@ -243,7 +243,6 @@ impl<M: Machine> OutboxSender<M> {
             cells.hint(to, leader);
         }
         match pause {
-            Some(_) if mistake!("pump.refusal_blocks") => {}
             Some(failures) => {
                 let wait = MIN_BACKOFF.saturating_mul(1 << failures.clamp(1, 8).saturating_sub(1)).min(MAX_BACKOFF);
                 self.batcher.set_alarm_by(Alarm::Stream(from, to), wait);
@@ -280,11 +279,6 @@ impl<M: Machine> OutboxSender<M> {
         let Some(group) = cells.group(to) else {
             return answer(&Answer::NotLeader(cells.route(to, 0).filter(|node| *node != cells.here())));
         };
-        if mistake!("pump.receipt_before_commit") {
-            let taken = delivery.messages.len() as u64;
-            let watermark = delivery.first + taken - 1;
-            answer(&Answer::Receipt(Receipt { watermark, hash: delivery.hash, taken, refused: false }));
-        }
         let later = answer.clone();
         let done = move |receipt: Option<Receipt>| match receipt {
             Some(receipt) => later(&Answer::Receipt(receipt)),
@@ -302,9 +296,7 @@ pub(crate) async fn watch<M: Machine>(outbox: Weak<OutboxSender<M>>, election: D
     loop {
         timer::sleep(timeout / 2).await;
         let Some(outbox) = outbox.upgrade() else { return };
-        if !mistake!("pump.waits_for_the_silent") {
-            outbox.restart_stalled(timeout);
-        }
+        outbox.restart_stalled(timeout);
     }
 }
 

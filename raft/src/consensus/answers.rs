@@ -17,7 +17,7 @@ use std::{
 
 use tokio::{sync::watch, time::Instant};
 
-use crate::{ids::RaftId, mistake, seam::Clock};
+use crate::{ids::RaftId, seam::Clock};
 
 /// Milliseconds for which a successful lease check is cached. Followers wait far longer than this after a lease ends.
 const LEASE_CACHE_MS: u64 = 5;
@@ -118,10 +118,7 @@ impl Answers {
         if now_ms.abs_diff(self.leased_ms.load(Ordering::Relaxed)) <= LEASE_CACHE_MS {
             return true;
         }
-        let age = |sent: &Sent| match mistake!("lead.lease_outlasts_a_suspended_machine") {
-            true => sent.at.elapsed(),
-            false => sent.at.elapsed().max(Duration::from_millis(now_ms.saturating_sub(sent.wall_ms))),
-        };
+        let age = |sent: &Sent| sent.at.elapsed().max(Duration::from_millis(now_ms.saturating_sub(sent.wall_ms)));
         let holds = enough(self.to(|sent| age(sent) <= lease));
         if holds {
             self.leased_ms.store(now_ms, Ordering::Relaxed);

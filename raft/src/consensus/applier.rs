@@ -31,7 +31,7 @@ use crate::{
     ids::{CellId, RaftId},
     limit,
     machine::Chunks,
-    mistake, reached, seldom,
+    reached, seldom,
     snapshots::{SnapshotError, SnapshotMeta as StoredMeta, SnapshotStore},
     timer,
 };
@@ -104,9 +104,7 @@ impl Applier {
 /// Sleeps before a retry if the disk is full. Returns any other error.
 async fn wait_for_space(error: SnapshotError) -> Result<(), io::Error> {
     match error {
-        SnapshotError::Io { source, .. }
-            if source.kind() == io::ErrorKind::StorageFull && !mistake!("snapshot.full_disk_ends_the_node") =>
-        {
+        SnapshotError::Io { source, .. } if source.kind() == io::ErrorKind::StorageFull => {
             reached!("snapshot.disk_full");
             timer::sleep(FULL_RETRY).await;
             Ok(())
@@ -180,9 +178,7 @@ impl RaftStateMachine<Types> for Applier {
         };
         let install = self.replica.restore(&data).map_err(io::Error::other)?;
         // An error would stop the group, so retry on a full disk. The replica merely lags in the meantime.
-        while !mistake!("install.not_kept")
-            && let Err(error) = self.persist(meta, &data).await
-        {
+        while let Err(error) = self.persist(meta, &data).await {
             wait_for_space(error).await?;
         }
         install(meta);
@@ -194,7 +190,7 @@ impl RaftStateMachine<Types> for Applier {
             let builder = Box::new(self.get_snapshot_builder().await);
             return Ok(Some(Snapshot { meta: builder.meta.clone(), snapshot: Body::Rebuild(builder) }));
         }
-        let at_once = self.replica.applied().0.is_none() || mistake!("snapshot.read_between_entries");
+        let at_once = self.replica.applied().0.is_none();
         let (meta, snapshot) = match self.snapshots.hold(self.cell.0).filter(|_| !at_once) {
             Some(held) => (held.meta.clone(), Body::OnDisk { held: held.into(), damaged: self.damaged.clone() }),
             // At start-up there are no entries to delay, so read the snapshot on this task.
@@ -278,22 +274,14 @@ impl Builder {
         // The volumes that a snapshot refers to must be durable first, because the snapshot allows the log to be
         // purged.
         for (number, volume) in frozen.history().into_iter().flat_map(History::unsaved) {
-            if !mistake!("history.named_and_not_written") {
-                let written = self.archive.write(self.cell.0, number, volume.clone()).await;
-                written.map_err(|source| SnapshotError::Io { file: format!("volume {number}"), source })?;
-            }
+            let written = self.archive.write(self.cell.0, number, volume.clone()).await;
+            written.map_err(|source| SnapshotError::Io { file: format!("volume {number}"), source })?;
         }
-        let mut meta = self.meta.clone();
-        if let Some(last) = meta.last_log_id.as_mut().filter(|last| last.index > 0 && mistake!("snapshot.says_less")) {
-            last.index -= 1;
-        }
-        let mut writer = self.snapshots.begin(self.cell.0, stored(&meta)).await?;
+        let mut writer = self.snapshots.begin(self.cell.0, stored(&self.meta)).await?;
         let mut chunks = frozen.snapshot();
         while let Some(piece) = next_piece(&mut chunks) {
             if let Err(error) = writer.push(piece.into()).await {
-                if !mistake!("snapshot.without_room_keeps_what_it_had") {
-                    writer.abandon().await?;
-                }
+                writer.abandon().await?;
                 return Err(error);
             }
             tokio::task::yield_now().await;

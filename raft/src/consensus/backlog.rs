@@ -10,7 +10,7 @@
 use openraft::{LogIdOptionExt, raft::AppendEntriesRequest};
 
 use super::{codec, types::Types};
-use crate::{limit, mistake, seam::Class};
+use crate::{limit, seam::Class};
 
 /// Maximum number of appends in flight to one follower.
 pub(super) const WINDOW: usize = 64;
@@ -20,7 +20,7 @@ const BULK_WINDOW: usize = 8;
 /// Whether the follower lacks more than a few packets of committed entries, estimated from this request's entry sizes.
 pub(super) fn is_backlog(request: &AppendEntriesRequest<Types>) -> bool {
     let lacks = request.leader_commit.next_index().saturating_sub(request.prev_log_id.next_index());
-    if lacks == 0 || request.entries.is_empty() || mistake!("link.backlog_before_heartbeats") {
+    if lacks == 0 || request.entries.is_empty() {
         return false;
     }
     let bytes: usize = request.entries.iter().map(|entry| codec::entry_body(entry).len()).sum();

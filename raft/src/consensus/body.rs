@@ -15,7 +15,7 @@ use bytes::Bytes;
 
 use super::applier::Builder;
 use crate::{
-    mistake, reached,
+    reached,
     snapshots::{Held, SnapshotError},
 };
 
@@ -55,7 +55,7 @@ impl Body {
         match held.read().await {
             // The receiving peer may have lost its data. An error would terminate this node, which would discard its
             // own replica on restart, and the cell would lose its quorum permanently.
-            Err(damage @ SnapshotError::Damaged { .. }) if !mistake!("snapshot.damaged_one_ends_the_leader") => {
+            Err(damage @ SnapshotError::Damaged { .. }) => {
                 tracing::error!("{damage}: rewriting it; check the disk");
                 damaged.store(true, Ordering::Relaxed);
                 Ok(None)

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::types::{
     CommittedLeaderId, LeaderId, LogId, Membership, Payload, RaftEntry, RaftVote, SnapshotMeta, StoredMembership, Types,
 };
-use crate::{ids::RaftId, mistake, plain};
+use crate::{ids::RaftId, plain};
 
 const BLANK: u8 = 0;
 /// The kind byte of a batch. The proposer writes it as part of the payload.
@@ -182,7 +182,7 @@ pub(crate) fn take_append(from: &mut Bytes) -> Option<AppendEntriesRequest<Types
     let first = prev_log_id.map_or(Some(0), |prev| prev.index.checked_add(1))?;
     for nth in 0..count as u64 {
         let id = take_log_id(&mut own)?;
-        if id.index != first.checked_add(nth)? && !mistake!("append.leaves_a_gap") {
+        if id.index != first.checked_add(nth)? {
             return None;
         }
         let length = own.try_get_u32_le().ok()? as usize;

@@ -14,7 +14,7 @@ use super::{
     Engine, codec,
     types::{Membership, RaftEntry},
 };
-use crate::{ids::RaftId, mistake, timer};
+use crate::{ids::RaftId, timer};
 
 /// The first entry of a group with these voters.
 pub(super) fn first_entry(founders: BTreeSet<RaftId>) -> RaftEntry {
@@ -31,8 +31,6 @@ impl Engine {
         if timer::timeout(after, another_campaigns).await.is_err() {
             // No pre-vote is needed, since term 1 cannot depose a leader. Fails only if the group has stopped.
             let _ = self.raft.trigger().elect(false).await;
-        } else if mistake!("founding.who_has_voted_never_stands") {
-            let _ = metrics.wait_until(|m| m.current_leader.is_some()).await;
         }
         self.raft.runtime_config().elect(true);
     }

@@ -20,7 +20,7 @@ use openraft::{ServerState, async_runtime::WatchReceiver};
 use tokio::time::Instant;
 
 use super::Engine;
-use crate::{ids::RaftId, mistake, reached, seam::Transport, timer};
+use crate::{ids::RaftId, reached, seam::Transport, timer};
 
 /// Heartbeat intervals without an append after which ticks resume. A leader skips a heartbeat only after an append.
 const MISSED_AFTER: u32 = 2;
@@ -34,8 +34,7 @@ impl Engine {
         let metrics = self.raft.server_metrics();
         let mut unanswered_since = None;
         loop {
-            let too_long = mistake!("beat.idle_leader_too_seldom") && metrics.borrow_watched().state.is_leader();
-            timer::sleep_until(next_beat(origin, if too_long { every * 8 } else { every }, Instant::now())).await;
+            timer::sleep_until(next_beat(origin, every, Instant::now())).await;
             let (state, leader) = {
                 let m = metrics.borrow_watched();
                 (m.state, m.current_leader)
@@ -47,8 +46,7 @@ impl Engine {
                 ServerState::Follower | ServerState::Learner => {
                     // Appends from a deposed leader must not delay an election.
                     let (by, at) = *self.last_leader();
-                    let beats = if mistake!("beat.silent_leader_missed_late") { 20 } else { MISSED_AFTER };
-                    let silent = at.elapsed() > every * beats && !mistake!("beat.silent_leader_not_missed");
+                    let silent = at.elapsed() > every * MISSED_AFTER;
                     leader != Some(by) || (silent && !self.may_be_silent(by, at.elapsed()))
                 }
             };
@@ -63,7 +61,6 @@ impl Engine {
             let silent =
                 unanswered_since.is_some_and(|since| is_silent(since.elapsed(), self.election * SILENCE_AFTER));
             reached!("lead.silent_when_unanswered", silent);
-            let silent = silent && !mistake!("beat.in_vain_for_ever");
             let silent = silent || (lapsed && self.leads_a_minority(net));
             self.silent.store(silent, Ordering::Relaxed);
             if leads && !silent && self.raft.trigger().heartbeat().await.is_err() {
@@ -75,7 +72,6 @@ impl Engine {
     /// Whether the leader has [slower timers](super::leases) than this replica, and the silence is within its lease.
     fn may_be_silent(&self, leader: RaftId, silence: Duration) -> bool {
         self.leases.longer(leader.node()).is_some_and(|lease| silence <= lease)
-            && !mistake!("beat.slower_leader_deposed")
     }
 
     /// The connected voters on other nodes.
@@ -87,7 +83,7 @@ impl Engine {
     /// Whether this leader is connected to some voters, but too few for a quorum.
     fn leads_a_minority(&self, net: &dyn Transport) -> bool {
         let reached = self.in_reach(net);
-        !reached.is_empty() && !self.is_quorum_with(reached) && !mistake!("beat.goes_on_in_a_minority")
+        !reached.is_empty() && !self.is_quorum_with(reached)
     }
 
     /// On the leader: whether no quorum has replied recently. Cheap enough for every read while the lease holds.

@@ -8,7 +8,7 @@ use openraft::{ServerState, async_runtime::WatchReceiver};
 use tokio::time::Instant;
 
 use super::Engine;
-use crate::{ids::RaftId, mistake};
+use crate::ids::RaftId;
 
 /// The group's leader as known to this node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub(crate) struct Lead {
 impl Engine {
     /// Records the sender of an append, which must be the elected leader of `term`.
     pub(super) fn observe_leader(&self, term: u64, leader: RaftId) {
-        if term > self.newest_leader.borrow().term && !mistake!("lead.successor_unknown_until_written") {
+        if term > self.newest_leader.borrow().term {
             self.newest_leader.send_replace(Lead { term, leader: Some(leader), here: false });
         }
     }
@@ -29,7 +29,7 @@ impl Engine {
     /// Whether a leader of a later term has been heard. Delayed appends from a deposed leader must not make its
     /// successor appear silent.
     pub(super) fn is_deposed(&self, term: u64) -> bool {
-        term < self.newest_leader.borrow().term && !mistake!("ready.deposed_leader_hides_his_successor")
+        term < self.newest_leader.borrow().term
     }
 
     /// Calls `changed` with the current leader and on every change, until the group stops.

@@ -31,7 +31,7 @@ use super::{
 };
 use crate::{
     ids::{CellId, RaftId},
-    kept, limit, mistake,
+    kept, limit,
     points::{EntryId, Kept, Vote},
     reached, seldom,
     wal::{GroupState, LogEntry, Record, Wal},
@@ -126,17 +126,11 @@ impl GroupLog {
             }
             mem.entries.push_back(entry);
         }
-        if mistake!("log.truncate_committed") {
-            mem.entries.pop_back();
-        }
         mem.found = mem.last().map(|id| id.index);
         if let Some(mut id) = found.committed {
             let id = codec::take_log_id(&mut id).ok_or_else(|| unreadable("the commit index"))?;
             // The commit index has no sync of its own, but is never written before the entries that it covers.
             mem.committed = Some(id).min(mem.last());
-        }
-        if mistake!("log.tail_taken_for_committed") {
-            mem.committed = mem.last();
         }
         kept!(
             replica,
@@ -222,7 +216,7 @@ impl RaftLogReader<Types> for GroupLog {
     /// stopped, for example after a follower's log reverted, and would send any result as if it began at `start`. The
     /// [network](super::network) ends such a stream.
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<RaftEntry>, io::Error> {
-        if start < self.mem().first() && !mistake!("append.leaves_a_gap") {
+        if start < self.mem().first() {
             return Ok(Vec::new());
         }
         let mut entries = self.mem().range(start..end);
@@ -251,10 +245,6 @@ impl RaftLogStorage<Types> for GroupLog {
         let mut bytes = Vec::new();
         codec::put_vote(&mut bytes, vote);
         self.mem().vote = Some(*vote);
-        if mistake!("log.vote_not_persisted") {
-            self.voted(vote);
-            return Ok(());
-        }
         self.write(Record::Vote { vote: bytes.into() }).await?;
         self.voted(vote);
         Ok(())
@@ -265,7 +255,7 @@ impl RaftLogStorage<Types> for GroupLog {
         {
             let mut mem = self.mem();
             mem.committed = committed;
-            let first = id.index < COMMITTED_EVERY && !mistake!("log.first_commits_not_noted");
+            let first = id.index < COMMITTED_EVERY;
             let soon = !first && id.index < mem.written + COMMITTED_EVERY;
             if soon || seldom!("log.commit_not_noted") {
                 return Ok(());
@@ -302,13 +292,7 @@ impl RaftLogStorage<Types> for GroupLog {
             }
             callback.io_completed(result);
         };
-        if mistake!("log.flush_not_awaited") {
-            self.wal.submit(self.group, record, Some(Box::new(|_| {})));
-            acknowledge(Ok(()));
-            return Ok(());
-        }
-        let done = Box::new(acknowledge);
-        self.wal.submit(self.group, record, Some(done));
+        self.wal.submit(self.group, record, Some(Box::new(acknowledge)));
         Ok(())
     }
 
@@ -323,10 +307,6 @@ impl RaftLogStorage<Types> for GroupLog {
         }
         kept!(self.replica, Kept::Truncated { after: last.map(|id| id.index) });
         let record = Record::Truncate { after: last.map(|id| id.index) };
-        if mistake!("log.truncation_not_awaited") {
-            self.wal.submit(self.group, record, None);
-            return Ok(());
-        }
         // Wait for the disk, since a snapshot may replace these entries next. If a crash left both, the log would
         // extend past the snapshot with an earlier term, which openraft treats as corruption.
         self.write(record).await
@@ -344,7 +324,7 @@ impl RaftLogStorage<Types> for GroupLog {
         let record = Record::Purge { through: id.index, id: log_id_bytes(&id) };
         // A peer's snapshot is acknowledged next, and only this record lets start-up detect its loss. Without it, the
         // replica could keep voting with less data than it acknowledged.
-        if is_of_a_peer && !mistake!("install.not_in_the_log") {
+        if is_of_a_peer {
             return self.write(record).await;
         }
         self.wal.submit(self.group, record, None);

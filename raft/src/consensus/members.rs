@@ -11,7 +11,7 @@ use openraft_rt::Instant as _;
 use tokio::time::Instant;
 
 use super::Engine;
-use crate::{ids::RaftId, mistake, reached, timer};
+use crate::{ids::RaftId, reached, timer};
 
 /// Maximum lag, in entries, at which a learner is promoted.
 const MAX_LAG: u64 = 100;
@@ -85,7 +85,7 @@ impl Engine {
     /// On the leader: whether the replica, which has all entries up to `matched`, still awaits some in the bulk class.
     /// However few they are, a leadership transfer would overtake them.
     pub fn is_catching_up(&self, id: RaftId, matched: u64) -> bool {
-        matched < self.answers.end_of_backlog(id) && !mistake!("lead.handed_over_before_the_backlog")
+        matched < self.answers.end_of_backlog(id)
     }
 
     /// Whether the membership has a later incarnation on the sender's node. The message then predates a data loss and
@@ -116,15 +116,13 @@ impl Engine {
         // Remove earlier learners of the same node, which lost their data before being promoted.
         let stale: BTreeSet<RaftId> =
             members.learners.iter().copied().filter(|id| id.node() == new.node() && *id != new).collect();
-        if !stale.is_empty() && !mistake!("rejoin.lost_learner_stays") {
+        if !stale.is_empty() {
             self.change(ChangeMembers::RemoveNodes(stale), true).await?;
         }
         if !members.learners.contains(&new) {
             self.change(ChangeMembers::AddNodes([(new, EmptyNode {})].into()), true).await?;
         }
-        if !mistake!("rejoin.votes_before_it_has_learnt") {
-            self.caught_up(new, stall).await?;
-        }
+        self.caught_up(new, stall).await?;
         voters.remove(&old);
         voters.insert(new);
         self.change(ChangeMembers::ReplaceAllVoters(voters), false).await?;

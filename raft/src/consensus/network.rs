@@ -39,7 +39,7 @@ use super::{
 use crate::{
     ids::RaftId,
     mesh::{Call, Kind, Lost, Mesh},
-    mistake, reached, timer,
+    reached, timer,
 };
 
 /// In a busy group, a commit index waits this long, plus the recent interval between entries, to piggyback on the next
@@ -77,8 +77,7 @@ impl RaftNetworkFactory<Types> for Network {
     type Network = Link;
 
     async fn new_client(&mut self, target: RaftId, _node: &EmptyNode) -> Link {
-        let probe = if mistake!("link.sends_what_he_has") { Probe::Over } else { Probe::New(self.log.clone()) };
-        Link { links: self.links.clone(), target, probe }
+        Link { links: self.links.clone(), target, probe: Probe::New(self.log.clone()) }
     }
 }
 
@@ -110,7 +109,7 @@ impl Link {
             in_flight: VecDeque::new(),
             mode: SendMode::Live,
             alarm: Box::pin(timer::sleep(self.links.timeout)),
-            extensions: if mistake!("link.sends_again_what_is_queued") { 0 } else { MAX_EXTENSIONS },
+            extensions: MAX_EXTENSIONS,
             held: None,
             entries_sent: None,
             pace: None,
@@ -239,9 +238,6 @@ impl RaftNetworkV2<Types> for Link {
         req: TransferLeaderRequest<Types>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
-        if mistake!("lead.heir_not_told") {
-            return Ok(Ok(()));
-        }
         self.call(Kind::Transfer, option.soft_ttl(), |to| {
             codec::put_vote(to, req.from_leader());
             codec::put_target(to, *req.to_node_id());
@@ -253,8 +249,7 @@ impl RaftNetworkV2<Types> for Link {
 
     fn backoff(&self) -> Option<Backoff> {
         const LIMIT: Duration = Duration::from_millis(500);
-        let limit = if mistake!("link.backs_off_for_long") { 60 * LIMIT } else { LIMIT };
-        let delays = std::iter::successors(Some(Duration::from_millis(20)), move |d| Some((*d * 2).min(limit)));
+        let delays = std::iter::successors(Some(Duration::from_millis(20)), |d| Some((*d * 2).min(LIMIT)));
         Some(Backoff::new(delays))
     }
 }
@@ -305,7 +300,7 @@ impl<S: Stream<Item = AppendEntriesRequest<Types>> + Unpin> Pipeline<'_, S> {
     /// another stream. Detection needs two in a row, because a single one looks like a heartbeat.
     fn is_stuck(&mut self, request: &AppendEntriesRequest<Types>) -> bool {
         let stands = request.entries.is_empty() && request.leader_commit > request.prev_log_id;
-        std::mem::replace(&mut self.stood_still, stands) && stands && !mistake!("link.stuck_behind_a_purge")
+        std::mem::replace(&mut self.stood_still, stands) && stands
     }
 
     /// Sends a request, or holds back an empty one that the next may supersede.

@@ -10,7 +10,7 @@ use openraft_rt::{AsyncRuntime, Instant};
 use openraft_rt_tokio::{TokioInstant, TokioMpsc, TokioMutex, TokioOneshot, TokioRuntime, TokioWatch};
 use rand::TryRng;
 
-use crate::{mistake, seam::Entropy, timer};
+use crate::{seam::Entropy, timer};
 
 tokio::task_local! {
     static ENTROPY: Arc<dyn Entropy>;
@@ -59,8 +59,6 @@ impl Sleep {
     #[track_caller]
     fn until(deadline: tokio::time::Instant) -> Self {
         let asked = tokio::time::Instant::now();
-        let early = deadline.saturating_duration_since(asked) < Duration::from_micros(500);
-        let deadline = if early && mistake!("tick.before_its_line") { asked } else { deadline };
         if deadline.saturating_duration_since(asked) <= FLUSH_BATCHING {
             Sleep::Yield { asked, deadline, yielded: false }
         } else {

@@ -19,7 +19,7 @@ use crate::{
     history::History,
     ids::{CellId, RaftId},
     machine::{Chunks, Machine, Stamp},
-    mistake, plain,
+    plain,
     replica::{Applied, Batch, FrozenReplica, Replica},
 };
 
@@ -125,9 +125,7 @@ impl<M: Machine> DynReplica for Watched<M> {
         let applied = match payload {
             Entry::Blank => None,
             Entry::Membership(membership) => {
-                if !mistake!("members.change_not_kept") {
-                    state.membership = StoredMembership::new(Some(id), membership);
-                }
+                state.membership = StoredMembership::new(Some(id), membership);
                 None
             }
             Entry::Normal(Payload(body)) => {
@@ -177,9 +175,7 @@ impl<M: Machine> DynReplica for Watched<M> {
             let mut state = shared.lock();
             state.replica = restored;
             state.applied = meta.last_log_id;
-            if !mistake!("install.members_forgotten") {
-                state.membership = meta.last_membership.clone();
-            }
+            state.membership = meta.last_membership.clone();
             drop(state);
             watcher.restored(meta.last_log_id.map(LogPosition::from).unwrap_or_default());
         }))

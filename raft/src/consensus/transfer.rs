@@ -26,7 +26,7 @@ use crate::{
     ids::RaftId,
     limit,
     mesh::{Call, Kind, Lost},
-    mistake, reached, seldom, timer,
+    reached, seldom, timer,
 };
 
 /// Reply tag: continue from the offset that follows.
@@ -98,7 +98,7 @@ async fn answer_to(mut chunk: Call, last: bool, stall: Duration) -> Option<Resul
         if let Ok(answer) = timer::timeout(stall, &mut chunk).await {
             return Some(answer);
         }
-        if !last && (chunk.is_overtaken() || mistake!("transfer.sends_again_what_is_queued")) {
+        if !last && chunk.is_overtaken() {
             break;
         }
     }
@@ -235,8 +235,7 @@ impl Receiving {
         let offset = body.try_get_u64_le().ok()?;
         let id = SnapshotId { meta, total, hash };
         let mut guard = self.lock();
-        let resumes = |part: &Partial| part.id == id || mistake!("transfer.two_in_one");
-        let mut part = match guard.take().filter(resumes) {
+        let mut part = match guard.take().filter(|part| part.id == id) {
             Some(part) => part,
             None => Partial::allocate(id)?,
         };
@@ -252,7 +251,7 @@ impl Receiving {
             answer.extend_from_slice(&have.to_le_bytes());
             return Some(ChunkOutcome::Answer(answer));
         }
-        if part.hasher.digest() != hash && !mistake!("transfer.two_in_one") {
+        if part.hasher.digest() != hash {
             return None;
         }
         Some(ChunkOutcome::Install(vote, Snapshot { meta: parsed, snapshot: Body::InMemory(part.have.into()) }))

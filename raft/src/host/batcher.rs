@@ -25,7 +25,6 @@ use super::{
 };
 use crate::{
     ids::CellId,
-    mistake,
     seam::{Clock, Entropy, World},
     timer,
 };
@@ -208,7 +207,7 @@ impl Batcher {
         }
         if let Some(at) = at {
             alarms.by_time.insert((at, alarm));
-            if before.is_none_or(|before| at < before && !mistake!("alarm.earlier_one_not_heard")) {
+            if before.is_none_or(|before| at < before) {
                 self.alarm_set.notify_one();
             }
         }

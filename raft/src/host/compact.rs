@@ -4,7 +4,7 @@
 use std::{sync::Weak, time::Duration};
 
 use super::Host;
-use crate::{consensus::Engine, ids::CellId, machine::Machine, mistake, seldom, timer, wal::WalStats};
+use crate::{consensus::Engine, ids::CellId, machine::Machine, seldom, timer, wal::WalStats};
 
 impl<M: Machine> Host<M> {
     /// Number of sealed segments allowed before compaction starts.
@@ -69,7 +69,7 @@ pub(super) async fn compact<M: Machine>(host: Weak<Host<M>>) {
         let pinning = host.wal.pinning(kept);
         let segment = host.config.segment_bytes;
         let carries = host.config.carry_forward && !pinning.is_empty() && may_carry(host.held_bytes(), &log, segment);
-        for group in pinning.iter().filter(|_| !mistake!("log.never_compacted")) {
+        for group in &pinning {
             let cell = CellId(*group);
             if let Some(engine) = host.can_compact(cell) {
                 engine.compact(urgent).await;
@@ -80,7 +80,7 @@ pub(super) async fn compact<M: Machine>(host: Weak<Host<M>>) {
         }
         // Purge records are normally written with the next awaited record. There is none on an idle node, or on one
         // that refuses work because its disk is full.
-        if !pinning.is_empty() && !mistake!("log.purge_waits_for_company") {
+        if !pinning.is_empty() {
             host.wal.write_out();
         }
     }

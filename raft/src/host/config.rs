@@ -52,9 +52,10 @@ pub struct HostConfig {
     pub snapshot_every: u64,
     /// Entries kept behind a snapshot for followers that lag. Compaction may purge up to the snapshot.
     ///
-    /// No margin is needed against openraft #2116, a panic when the first entry of an apply is already purged. openraft
-    /// clamps a requested purge to the snapshot, a local snapshot holds only applied entries, and an apply starts behind
-    /// the last entry submitted for applying. Only installing a peer's snapshot purges further, whatever this value is.
+    /// No margin is needed against openraft's panic (upstream #2116) when the first entry of an apply is already
+    /// purged. openraft clamps a requested purge to the snapshot, a local snapshot holds only applied entries, and an
+    /// apply starts behind the last entry submitted for applying. Only installing a peer's snapshot purges further,
+    /// whatever this value is.
     pub keep_log: u64,
     /// Maximum number of rounds (log entries) in flight per cell.
     pub max_in_flight: usize,

@@ -11,7 +11,7 @@ use std::{
 
 use tokio::time::Instant;
 
-use crate::{ids::NodeId, mistake, reached};
+use crate::{ids::NodeId, reached};
 
 /// The format that every version supports, assumed for a peer that reports none.
 pub const FIRST: u16 = 1;
@@ -74,11 +74,8 @@ impl Formats {
         let fresh = |report: &Option<(u16, Instant)>| {
             report.filter(|(_, at)| at.elapsed() < self.stale).map(|(format, _)| format)
         };
-        let common = if mistake!("format.raised_without_asking") {
-            Some(self.own)
-        } else {
-            known.peers.values().map(fresh).try_fold(self.own, |least, report| report.map(|format| least.min(format)))
-        };
+        let common =
+            known.peers.values().map(fresh).try_fold(self.own, |least, report| report.map(|format| least.min(format)));
         reached!("format.not_known_to_all", common.is_some_and(|common| common < self.own));
         let common = common.unwrap_or(FIRST);
         if common != known.common.0 {
@@ -90,8 +87,7 @@ impl Formats {
     /// restarted with an older version has been noticed.
     pub fn agreed(&self) -> u16 {
         let (common, since) = self.known().common;
-        let for_long = since.elapsed() > self.stale || mistake!("format.agreed_at_once");
-        if for_long { common } else { FIRST }
+        if since.elapsed() > self.stale { common } else { FIRST }
     }
 }
 

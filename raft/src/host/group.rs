@@ -39,7 +39,7 @@ use crate::{
     ids::{CellId, NodeId, RaftId},
     limit,
     machine::{Machine, Stamp},
-    mistake, plain, reached,
+    plain, reached,
     replica::{Ack, Applied, Batch, Delivery, Item, Origin, Outcome, Receipt, Replica},
     seldom, timer,
 };
@@ -289,7 +289,7 @@ impl<M: Machine> Group<M> {
             reached!("lead.alone");
             return Err(ProposeError::NotLeader { leader: None });
         }
-        let is_delivery = matches!(item, Item::Deliver(_)) && !mistake!("stream.crowded_out_by_commands");
+        let is_delivery = matches!(item, Item::Deliver(_));
         let capacity = self.max_queue + if is_delivery { self.max_deliveries } else { 0 };
         if q.waiting.len() >= capacity || seldom!("busy.queue_full") {
             reached!("busy.cell_refused");
@@ -397,7 +397,7 @@ impl<M: Machine> Group<M> {
             return None;
         }
         let acks_alone = q.acks_due && !q.acks.is_empty();
-        if q.waiting.is_empty() && !acks_alone && !mistake!("round.of_nothing") {
+        if q.waiting.is_empty() && !acks_alone {
             return None;
         }
         let stamp = self.batcher.clocks.stamp(&*self.batcher.clock)?;
@@ -449,8 +449,7 @@ impl<M: Machine> Group<M> {
             // Back off: a leader without a quorum rejects immediately, so retrying at once would spin.
             let again = if q.waiting.is_empty() { self.idle_ack } else { REJECTED_WAIT };
             self.batcher.set_alarm_by(Alarm::Acks(self.id), again);
-            let least = if mistake!("lead.spins_without_quorum") { Duration::ZERO } else { REJECTED_WAIT };
-            self.arm(&mut q, least);
+            self.arm(&mut q, REJECTED_WAIT);
         }
         drop(q);
         for waiter in round.waiters {
@@ -460,7 +459,7 @@ impl<M: Machine> Group<M> {
 
     /// On the leader, sets the alarm for the machine's next deadline, at least `least` from now.
     fn arm(&self, q: &mut Queue<M>, least: Duration) {
-        if !q.leading.ready || q.ticking || mistake!("lead.never_ticks") {
+        if !q.leading.ready || q.ticking {
             return;
         }
         let at = q.next_deadline.map(|due| {
@@ -529,7 +528,7 @@ impl<M: Machine> Watcher<M> for Group<M> {
                     self.batcher.round_took(round.began.elapsed());
                     q.ticking &= !round.ticks;
                     // Work that became due during the round will not mark the cell a second time.
-                    if !q.waiting.is_empty() || (q.acks_due && !mistake!("round.due_acknowledgement_lost")) {
+                    if !q.waiting.is_empty() || q.acks_due {
                         self.batcher.mark_cell(self.id);
                     }
                     answers = Some((round.waiters, applied.outcomes));
@@ -562,7 +561,7 @@ impl<M: Machine> Watcher<M> for Group<M> {
         q.applied = at;
         q.next_deadline = next_deadline;
         drop(q);
-        if missed > 0 && !mistake!("feed.gap_not_told") {
+        if missed > 0 {
             // There may be no subscribers.
             let _ = self.effects.send(EffectEvent::Gap(missed));
         }

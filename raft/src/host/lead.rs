@@ -21,7 +21,7 @@ use crate::{
     consensus::Engine,
     ids::{CellId, NodeId, RaftId},
     machine::Machine,
-    mistake, reached,
+    reached,
     seam::Transport,
     seldom, timer,
 };
@@ -99,11 +99,11 @@ impl<M: Machine> Host<M> {
     /// returned at that point would repeatedly refuse orders.
     pub(super) fn disk_is_nearly_full(&self) -> bool {
         let window = Duration::from_secs(self.config.segment_bytes / LIGHT_LOAD_BYTES_PER_SEC).max(MIN_NEARLY_FULL);
-        self.wal.was_full_within(window) && !mistake!("lead.back_to_a_disk_nearly_full")
+        self.wal.was_full_within(window)
     }
 
     pub(super) fn is_starved(&self) -> bool {
-        self.starved.load(Ordering::Relaxed) && !mistake!("lead.kept_while_starved")
+        self.starved.load(Ordering::Relaxed)
     }
 }
 
@@ -167,9 +167,7 @@ async fn follow<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
         .await;
     // `Host::stop` aborts this task first, so the group has failed, typically on a disk error. Terminate rather than
     // run one replica short: a restart either recovers it or reports the cause.
-    if let (Some(reason), Some(host)) = (group.died(engine.failure().as_deref()), host.upgrade())
-        && !mistake!("lead.node_goes_on_without_a_cell")
-    {
+    if let (Some(reason), Some(host)) = (group.died(engine.failure().as_deref()), host.upgrade()) {
         tracing::error!(cell = %group.id(), %reason, "this node ends");
         host.world.fate.end(&reason);
     }
@@ -191,15 +189,13 @@ async fn purge<M: Machine>(group: Arc<Group<M>>) {
 /// campaign only if no replica has by then.
 async fn found<M: Machine>(group: Arc<Group<M>>, rank: u32, election: Duration) {
     let Some(engine) = group.engine() else { return };
-    let for_ever = rank > 0 && mistake!("founding.waits_for_the_preferred");
-    engine.found(if for_ever { Duration::MAX } else { election * 4 * rank }).await;
+    engine.found(election * 4 * rank).await;
 }
 
 /// Whether the peer is currently eligible for a leadership transfer.
 fn may_lead<M: Machine>(host: &Host<M>, node: NodeId) -> bool {
     let connected = node != host.world.node && host.world.net.connected(node);
-    let takes = !host.is_declining(node) || mistake!("lead.handed_to_who_declines");
-    connected && takes && host.batcher.clocks.is_acceptable(node, host.declines())
+    connected && !host.is_declining(node) && host.batcher.clocks.is_acceptable(node, host.declines())
 }
 
 /// The transfer target: the first voter in `preferred` that is eligible and has nearly caught up. A slow one is chosen
@@ -217,7 +213,7 @@ fn successor<'a, M: Machine>(
         let near = status.last_log.saturating_sub(*matched) <= MAX_LAG && !engine.is_catching_up(id, *matched);
         // In a quiet cell, a replica shows little lag even if it needs a snapshot, has halted or has lost its disk.
         // Each transfer to it would cost an election and abort any snapshot that it is receiving.
-        let needs_snapshot = *matched < status.purged && !mistake!("lead.handed_to_who_needs_a_snapshot");
+        let needs_snapshot = *matched < status.purged;
         (near && !needs_snapshot && !engine.is_refused_by(id) && may_lead(host, *node)).then_some(id)
     });
     candidates.min_by_key(|id| !host.round_trips.is_prompt(id.node()))
@@ -228,7 +224,7 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
     loop {
         timer::sleep(REBALANCE_INTERVAL).await;
         let Some(host) = host.upgrade() else { return };
-        if host.is_draining() || mistake!("lead.never_spread") {
+        if host.is_draining() {
             return;
         }
         if host.is_unfit() && host.groups.values().any(|group| group.is_leader()) {
@@ -244,7 +240,7 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
             (true, false) => tracing::info!("the log's disk keeps up again"),
             _ => {}
         }
-        if (slow_disk && !mistake!("lead.kept_on_a_slow_disk")) || host.disk_is_nearly_full() {
+        if slow_disk || host.disk_is_nearly_full() {
             leave_poor_disk(&host).await;
         }
         let before = std::mem::replace(&mut unreached, host.unreached());
@@ -267,9 +263,7 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
             if seldom!("lead.given_away") {
                 better = replicas.len();
             }
-            let reaches_as_many = |node: &&NodeId| {
-                !host.reach.is_less(**node, host.reaches()) || mistake!("lead.back_behind_a_broken_link")
-            };
+            let reaches_as_many = |node: &&NodeId| !host.reach.is_less(**node, host.reaches());
             let is_prompt = |node: &&NodeId| host.round_trips.is_prompt(**node);
             let better = replicas[..better].iter().filter(reaches_as_many).filter(is_prompt);
             let Some(to) = successor(&host, engine, better) else { continue };
@@ -283,10 +277,8 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
 /// Transfers every cell with a replica that [reaches](super::health::reach) more nodes than this one, since some
 /// gateways cannot reach the cell here.
 async fn yield_to_better_connected<M: Machine>(host: &Host<M>) {
-    if !mistake!("lead.kept_behind_a_broken_link") {
-        let tried = hand_over_all(host, |node| host.reach.is_more(node, host.reaches())).await;
-        reached!("lead.given_up_behind_a_broken_link", tried > 0);
-    }
+    let tried = hand_over_all(host, |node| host.reach.is_more(node, host.reaches())).await;
+    reached!("lead.given_up_behind_a_broken_link", tried > 0);
 }
 
 /// Transfers every cell with a replica on a healthy disk. Followers can commit without the leader's disk, but only
@@ -305,7 +297,6 @@ async fn hand_over_all<M: Machine>(host: &Host<M>, is_better: impl Fn(NodeId) ->
     for group in host.groups.values().filter(|group| group.leadership().leading) {
         let (Some(engine), Some(replicas)) = (group.engine(), host.placement.get(&group.id())) else { continue };
         match successor(host, engine, replicas.iter().filter(|node| is_better(**node))) {
-            Some(to) if mistake!("lead.given_up_one_by_one") => hand_over(host, group, to).await,
             Some(to) => hand_overs.push(hand_over(host, group, to)),
             None => tracing::debug!(cell = %group.id(), "no replica can take over leadership"),
         }
@@ -339,9 +330,7 @@ pub(super) async fn give_up<M: Machine>(host: &Host<M>) {
 /// cells at once. Peers detect a lagging clock themselves.
 async fn retire<M: Machine>(host: &Host<M>) {
     clocks::announce(host).await;
-    if !mistake!("drain.hands_nothing_over") {
-        give_up(host).await;
-    }
+    give_up(host).await;
 }
 
 /// Whether this node leads the cell and an eligible peer has a replica, caught up or not.

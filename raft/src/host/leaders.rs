@@ -8,7 +8,7 @@ use super::Host;
 use crate::{
     ids::{CellId, NodeId},
     machine::Machine,
-    mistake, reached,
+    reached,
 };
 
 impl<M: Machine> Host<M> {
@@ -41,10 +41,7 @@ impl<M: Machine> Host<M> {
     /// Reports that `asked`, the presumed leader, neither leads the cell nor knows its leader, perhaps because it is
     /// partitioned. Without a live local replica, the hint advances to the next connected replica.
     pub fn doubt_leader(&self, cell: CellId, asked: NodeId) {
-        if self.live_cell(cell).is_some()
-            || self.leader_of(cell) != Some(asked)
-            || mistake!("gateway.asks_the_same_again")
-        {
+        if self.live_cell(cell).is_some() || self.leader_of(cell) != Some(asked) {
             return;
         }
         let Some(replicas) = self.placement.get(&cell) else { return };

@@ -7,17 +7,15 @@
 use std::sync::Weak;
 
 use super::Host;
-use crate::{machine::Machine, mistake, reached, snapshots::SnapshotError, timer};
+use crate::{machine::Machine, reached, snapshots::SnapshotError, timer};
 
 pub(super) async fn scrub<M: Machine>(host: Weak<Host<M>>) {
     while let Some(every) = host.upgrade().map(|host| host.config.scrub_every) {
         timer::sleep(every).await;
         let Some(host) = host.upgrade() else { return };
-        if !mistake!("scrub.log_left_out") {
-            // `compact` later clears out the entries that pin a corrupt segment.
-            host.wal.scrub().await;
-        }
-        for (cell, group) in host.groups.iter().filter(|_| !mistake!("scrub.snapshots_left_out")) {
+        // `compact` later clears out the entries that pin a corrupt segment.
+        host.wal.scrub().await;
+        for (cell, group) in &host.groups {
             match (host.snapshots.scrub(cell.0).await, group.engine().filter(|_| !group.is_halted())) {
                 (Ok(()), _) => {}
                 (Err(damage @ SnapshotError::Damaged { .. }), Some(engine)) => {

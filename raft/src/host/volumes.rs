@@ -20,7 +20,7 @@ use crate::{
     ids::{CellId, NodeId},
     machine::Machine,
     mesh::{Incoming, Kind},
-    mistake, reached, timer,
+    reached, timer,
 };
 
 /// Interval between checks for volumes to fetch or scrub.
@@ -58,9 +58,6 @@ impl<M: Machine> Host<M> {
         if here.is_some() {
             return here;
         }
-        if self.archive.has(cell.0, volume) && mistake!("history.reader_is_sent_away") {
-            return self.archive.read(cell.0, volume, &expected).await.ok()?;
-        }
         match self.archive.read(cell.0, volume, &expected).await {
             Ok(Some(body)) => return Some(body),
             Ok(None) => {}
@@ -80,7 +77,7 @@ impl<M: Machine> Host<M> {
             let answer = timer::timeout(REPLY_TIMEOUT, call).await;
             self.fetch_latencies.took().insert(node, asked.elapsed());
             let Ok(Ok(body)) = answer else { continue };
-            if hash(&body) != *expected && !mistake!("history.any_answer_is_the_volume") {
+            if hash(&body) != *expected {
                 continue;
             }
             reached!("history.volume_fetched");
@@ -166,7 +163,7 @@ pub(super) async fn fetch_missing<M: Machine>(host: Weak<Host<M>>) {
     loop {
         timer::sleep(CHECK_INTERVAL).await;
         let Some(host) = host.upgrade() else { return };
-        for cell in host.groups.keys().filter(|_| !mistake!("history.never_fetched")) {
+        for cell in host.groups.keys() {
             let first = next.remove(cell).unwrap_or(0);
             if let Some(failed) = host.fetch_from(*cell, first).await {
                 next.insert(*cell, failed + 1);
@@ -182,7 +179,7 @@ pub(super) async fn scrub_volumes<M: Machine>(host: Weak<Host<M>>) {
     loop {
         timer::sleep(CHECK_INTERVAL).await;
         let Some(host) = host.upgrade() else { return };
-        if began.elapsed() >= host.config.scrub_every && !mistake!("history.read_back_only_once") {
+        if began.elapsed() >= host.config.scrub_every {
             began = Instant::now();
             next.clear();
         }

@@ -10,7 +10,7 @@ use crate::{
     host::{batcher::Alarm, error::ProposeError, status::Halted},
     ids::{CellId, RaftId},
     machine::Machine,
-    mistake, reached,
+    reached,
 };
 
 /// This replica's state as leader.
@@ -43,13 +43,10 @@ impl<M: Machine> Group<M> {
                 reached!("lead.lost_with_rounds_under_way", !q.in_flight.is_empty());
                 q.leading = Leading { term, ready: false };
                 q.handing_over = false;
-                q.ticking &= mistake!("lead.ticking_stays");
+                q.ticking = false;
                 q.acks.clear();
-                let in_doubt = if mistake!("lead.unknown_is_refused") { &mut failed } else { &mut unknown };
-                in_doubt.extend(mem::take(&mut q.in_flight).into_values().flat_map(|round| round.waiters));
-                if !mistake!("lead.queue_kept") {
-                    failed.extend(q.waiting.drain(..).map(|(_, waiter)| waiter));
-                }
+                unknown.extend(mem::take(&mut q.in_flight).into_values().flat_map(|round| round.waiters));
+                failed.extend(q.waiting.drain(..).map(|(_, waiter)| waiter));
                 self.batcher.set_alarm(Alarm::Deadline(self.id), None);
                 self.leadership.send_replace(Leadership { leading: false, term: lead.term });
                 self.receipts.send_replace(());
@@ -68,16 +65,13 @@ impl<M: Machine> Group<M> {
     /// Starts accepting proposals if this leader has applied an entry of its own term.
     pub(super) fn become_ready(&self, q: &mut Queue<M>) {
         let Some(term) = q.leading.term else { return };
-        let applied = q.applied.term >= term || mistake!("lead.reads_before_it_has_applied");
-        if q.leading.ready || !applied || q.halted.is_some() {
+        if q.leading.ready || q.applied.term < term || q.halted.is_some() {
             return;
         }
         q.leading.ready = true;
         self.leadership.send_replace(Leadership { leading: true, term });
         self.arm(q, Duration::ZERO);
-        if !mistake!("lead.nothing_taken_up") {
-            self.resume_deferred();
-        }
+        self.resume_deferred();
     }
 
     /// Reschedules the cell's queue and all its streams. Work deferred by a leadership transfer or clock skew might
@@ -130,7 +124,7 @@ impl<M: Machine> Group<M> {
     /// Accepts proposals again after a failed transfer. openraft may still reject them.
     pub(crate) fn keep_leading(&self) {
         reached!("lead.kept_after_hand_over");
-        self.queue().handing_over = mistake!("lead.hand_over_never_over");
+        self.queue().handing_over = false;
         self.resume_deferred();
     }
 }

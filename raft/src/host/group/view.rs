@@ -10,7 +10,7 @@ use crate::{
     host::{error::ReadError, status::CellStatus},
     ids::RaftId,
     machine::Machine,
-    mistake, reached, seldom, timer,
+    reached, seldom, timer,
 };
 
 /// Delay that the simulator can inject before a ReadIndex round.
@@ -42,9 +42,6 @@ impl<M: Machine> Group<M> {
                 return Err(ReadError::NotLeader { leader });
             }
         }
-        if mistake!("read.without_quorum") {
-            return Ok(());
-        }
         let (tx, rx) = oneshot::channel();
         let start = {
             let mut readers = self.readers.lock().expect("no code that holds this lock panics");
@@ -61,7 +58,7 @@ impl<M: Machine> Group<M> {
         loop {
             // Let all runnable readers join this round.
             tokio::task::yield_now().await;
-            let mut waiting = {
+            let waiting = {
                 let mut readers = self.readers.lock().expect("no code that holds this lock panics");
                 if readers.waiting.is_empty() {
                     readers.busy = false;
@@ -81,9 +78,6 @@ impl<M: Machine> Group<M> {
                 None => Err(ReadError::NoQuorum),
             };
             reached!("read.no_quorum", matches!(result, Err(ReadError::NoQuorum)));
-            if mistake!("read.joins_a_round_under_way") {
-                waiting.append(&mut self.readers.lock().expect("no code that holds this lock panics").waiting);
-            }
             for reader in waiting {
                 // A reader may have gone away.
                 let _ = reader.send(result.clone());
@@ -105,9 +99,7 @@ impl<M: Machine> Group<M> {
     /// Whether this replica is at most momentarily stale: it hears a leader that has committed an entry in its term,
     /// and keeps up with it.
     pub fn is_up_to_date(&self) -> bool {
-        let can_tell =
-            |engine: &Engine| engine.has_reached_its_term() || mistake!("feed.trusts_a_leader_who_commits_nothing");
-        self.is_led() && self.engine().is_some_and(can_tell) && !self.is_behind()
+        self.is_led() && self.engine().is_some_and(Engine::has_reached_its_term) && !self.is_behind()
     }
 
     pub fn status(&self) -> CellStatus {

@@ -36,7 +36,7 @@ use crate::{
     ids::{CellId, NodeId},
     machine::Machine,
     mesh::{Incoming, Kind},
-    mistake, reached,
+    reached,
     replica::Replica,
     seam::Clock,
     timer,
@@ -183,7 +183,7 @@ impl Clocks {
     /// Milliseconds by which a clock with this offset is ahead of the peers' median, if that is more than is tolerated.
     fn too_far(&self, offset: i64) -> Option<u64> {
         let ahead = self.monotonic_skew.load(Ordering::Relaxed).saturating_add(offset);
-        let too_far = ahead > MAX_AHEAD_MS && !mistake!("clock.fast_leader_leads");
+        let too_far = ahead > MAX_AHEAD_MS;
         reached!("clock.ahead_so_leads_nothing", too_far);
         too_far.then_some(ahead as u64)
     }
@@ -307,18 +307,13 @@ async fn poll_peers<M: Machine>(host: &Host<M>, poll_timeout: Duration) {
 /// The timeout of a poll. It exceeds the leader lease: a leader whose replies arrive within the lease never suspends
 /// its heartbeats, however slow it is, so it must learn from the poll that other nodes [reach](super::reach) more.
 fn poll_timeout(config: &HostConfig) -> Duration {
-    let lease = if mistake!("reach.not_heard_within_the_lease") { Duration::ZERO } else { config.election.1 };
-    (lease + config.heartbeat).max(MIN_POLL_TIMEOUT)
+    (config.election.1 + config.heartbeat).max(MIN_POLL_TIMEOUT)
 }
 
 /// The age at which a peer's report becomes stale. It covers a whole poll cycle, which waits for the slowest peer. A
 /// stale clock sample is dropped once another peer has a fresh one, but see [`TIE_BREAKER_TTL`].
 pub(in crate::host) fn stale_after(config: &HostConfig) -> Duration {
-    if mistake!("reach.stale_before_asked_again") {
-        MIN_STALE_AFTER
-    } else {
-        MIN_STALE_AFTER.max(poll_timeout(config) + 2 * POLL_INTERVAL)
-    }
+    MIN_STALE_AFTER.max(poll_timeout(config) + 2 * POLL_INTERVAL)
 }
 
 async fn poll_peer<M: Machine>(host: &Host<M>, peer: NodeId, poll_timeout: Duration) {

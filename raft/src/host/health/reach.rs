@@ -16,7 +16,7 @@ use std::{
 
 use tokio::time::Instant;
 
-use crate::{host::Host, ids::NodeId, machine::Machine, mistake};
+use crate::{host::Host, ids::NodeId, machine::Machine};
 
 /// How long a peer must report a higher count. Nodes do not all notice a connect or disconnect at the same moment.
 const DEBOUNCE: Duration = Duration::from_secs(2);
@@ -82,9 +82,7 @@ impl<M: Machine> Host<M> {
     /// A peer that declines leadership may reply late, since no node depends on it. A starved peer is late for
     /// different nodes at different times, and counting that would move cells back and forth.
     fn is_in_reach(&self, peer: NodeId) -> bool {
-        let may_be_late = || self.is_declining(peer) && !mistake!("reach.starved_peer_is_a_slow_link");
-        self.world.net.connected(peer)
-            && (!self.round_trips.is_too_slow(peer) || may_be_late() || mistake!("reach.however_slow"))
+        self.world.net.connected(peer) && (!self.round_trips.is_too_slow(peer) || self.is_declining(peer))
     }
 
     /// Number of peers that are connected and reply in time.

@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use crate::{ids::NodeId, mistake};
+use crate::ids::NodeId;
 
 /// Consecutive late replies that trigger a warning, since they indicate latency rather than transient load.
 const WARN_AFTER: u32 = 10;
@@ -53,10 +53,7 @@ impl RoundTrips {
     /// Whether the peer's latest reply suggests that it would complete a leadership transfer in time. Otherwise the
     /// cell would be leaderless until the next election.
     pub fn is_prompt(&self, peer: NodeId) -> bool {
-        self.peers().get(&peer).is_none_or(|peer| {
-            (peer.late == 0 || mistake!("lead.back_to_who_is_late"))
-                && (!peer.poor_disk || mistake!("lead.back_to_a_slow_disk"))
-        })
+        self.peers().get(&peer).is_none_or(|peer| peer.late == 0 && !peer.poor_disk)
     }
 
     /// Records the duration of a round trip or timeout. Returns true once per streak, at [`WARN_AFTER`].
@@ -68,7 +65,7 @@ impl RoundTrips {
             (*late, *probation) = (0, probation.saturating_sub(1));
         } else {
             *late = late.saturating_add(1);
-            let again = *late >= MOVED_AFTER && *flap_window > 0 && !mistake!("reach.starved_peer_is_a_slow_link");
+            let again = *late >= MOVED_AFTER && *flap_window > 0;
             if again || *probation > 0 {
                 *probation = PROBATION;
             }

@@ -21,7 +21,6 @@ use tokio::sync::oneshot;
 use crate::{
     host::{SNAPSHOT_DIR, error::HostError},
     ids::CellId,
-    mistake,
     placement::Placement,
     reached,
     seam::{Clock, Disk, World},
@@ -60,7 +59,7 @@ pub(in crate::host) fn unix_seconds(clock: &dyn Clock) -> u32 {
 /// An incarnation higher than `known`. If `known` is the current second, waits for the next, because a number ahead of
 /// the clock could be chosen again after a wipe. Does not wait for a clock that was set back.
 async fn later_than(known: u32, clock: &dyn Clock) -> u32 {
-    if unix_seconds(clock) == known && !mistake!("incarnation.ahead_of_the_clock") {
+    if unix_seconds(clock) == known {
         // The extra 200 ms allow for drift between the timer and the wall clock.
         timer::sleep(Duration::from_millis(1_200 - clock.now_ms() % 1_000)).await;
     }
@@ -107,18 +106,17 @@ pub(in crate::host) async fn settle(
         };
         let known = note.ok().flatten();
         let incarnation = match &lost {
-            Some(_) if mistake!("incarnation.same_again") => known.unwrap_or(0).max(1),
-            Some(_) if !mistake!("rejoin.keeps_its_vote") => later_than(known.unwrap_or(0), &*world.clock).await,
-            _ => known.unwrap_or(0),
+            Some(_) => later_than(known.unwrap_or(0), &*world.clock).await,
+            None => known.unwrap_or(0),
         };
         if let Some(why) = &lost {
-            if replicas.len() == 1 && !mistake!("start.only_replica_thrown_away") {
+            if replicas.len() == 1 {
                 return Err(HostError::OnlyReplica { cell, why: why.clone() });
             }
             reached!("rejoin.new_incarnation");
             tracing::error!(%cell, incarnation, why, "the replica lost its data and comes back as a new incarnation");
             useless.push(cell.0);
-            notes.push((cell.0, true, Some(incarnation).filter(|_| !mistake!("incarnation.not_noted"))));
+            notes.push((cell.0, true, Some(incarnation)));
         } else if new {
             notes.push((cell.0, false, Some(incarnation)));
         }
@@ -147,7 +145,7 @@ fn cleared_failed(source: io::Error) -> HostError {
 /// Removes the snapshots of `groups`. Returns whether they were the last, in which case [`CLEARED`] may exist.
 async fn remove_snapshots(disk: &dyn Disk, snapshots: &SnapshotStore, groups: &[Group]) -> Result<bool, HostError> {
     let last = !snapshots.is_empty() && snapshots.is_empty_without(groups);
-    if last && !mistake!("start.misses_what_it_has_removed") {
+    if last {
         match disk.create(&cleared_file(), 0).await {
             // Continue without the marker: removing the snapshots frees space.
             Err(error) if error.kind() == io::ErrorKind::StorageFull => {}
@@ -168,9 +166,9 @@ fn refuse_half_a_directory(recovered: &Recovered, snapshots: &SnapshotStore, cle
     // An interrupted start-up may already have removed a damaged group's snapshots.
     let mut whole = recovered.groups.iter().filter(|(group, _)| !recovered.damaged.contains_key(group));
     let needs_some = whole.any(|(_, state)| state.purged.is_some());
-    if snapshots.is_empty() && !cleared && needs_some && !mistake!("start.without_snapshots") {
+    if snapshots.is_empty() && !cleared && needs_some {
         Err(HostError::HalfMissing { missing: "every snapshot" })
-    } else if recovered.is_empty() && !snapshots.is_empty() && !mistake!("start.without_the_log") {
+    } else if recovered.is_empty() && !snapshots.is_empty() {
         Err(HostError::HalfMissing { missing: "the whole log" })
     } else {
         Ok(())
@@ -182,8 +180,6 @@ fn refuse_half_a_directory(recovered: &Recovered, snapshots: &SnapshotStore, cle
 pub(in crate::host) async fn refuse_a_missing_log(disk: &dyn Disk, log_dir: &str) -> Result<(), HostError> {
     if disk.list(log_dir).await.is_ok_and(|names| names.is_empty())
         && SnapshotStore::any_in(disk, SNAPSHOT_DIR).await.is_ok_and(|any| any)
-        && !mistake!("start.without_the_log")
-        && !mistake!("start.log_founded_before_it_is_missed")
     {
         return Err(HostError::HalfMissing { missing: "the whole log" });
     }
@@ -233,9 +229,6 @@ async fn snapshot_damage(
     cell: CellId,
     state: &GroupState,
 ) -> Result<Option<String>, HostError> {
-    if mistake!("snapshot.missing_not_noticed") {
-        return Ok(None);
-    }
     let damage = match (snapshots.verify(cell.0).await, &state.purged) {
         (Ok(Some(meta)), Some((through, _))) if meta.index < *through => {
             format!("its snapshot ends at entry {} and its log begins after {through}", meta.index)

@@ -23,7 +23,7 @@ use crate::{
     ids::{CellId, NodeId, RaftId},
     machine::Machine,
     mesh::{Incoming, Kind},
-    mistake, plain, timer,
+    plain, timer,
 };
 
 /// Interval between join requests.
@@ -126,7 +126,7 @@ impl Rejoins {
     /// The leader of a cell whose local replica is rejoining. That replica gets no appends until it has a slot, but
     /// other cells on this node may need to deliver messages to the cell in the meantime.
     pub fn leader(&self, cell: CellId) -> Option<NodeId> {
-        self.lock().leaders.get(&cell).copied().filter(|_| !mistake!("rejoin.knows_no_leader_meanwhile"))
+        self.lock().leaders.get(&cell).copied()
     }
 
     /// The cell's remote replicas that lost their data and are asking to rejoin.
@@ -148,9 +148,7 @@ struct SlotGuard(Arc<Rejoins>, CellId);
 
 impl Drop for SlotGuard {
     fn drop(&mut self) {
-        if !mistake!("rejoin.place_stays_taken") {
-            self.0.lock().in_flight.remove(&self.1);
-        }
+        self.0.lock().in_flight.remove(&self.1);
     }
 }
 
@@ -285,13 +283,10 @@ pub(in crate::host) async fn ask<M: Machine>(host: Weak<Host<M>>, group: Arc<Gro
     loop {
         let Some(host) = host.upgrade() else { return };
         let members = engine.members();
-        let settled = members.settled || mistake!("members.change_left_half_done");
-        if settled && members.target().contains(&me) {
+        if members.settled && members.target().contains(&me) {
             tracing::info!(%cell, %me, "the rebuilt replica is a voter");
             host.rejoins.lock().leaders.remove(&cell);
-            if !mistake!("rejoin.notice_stays") {
-                host.rejoins.done(cell);
-            }
+            host.rejoins.done(cell);
             return;
         }
         if group.is_leader() {
@@ -301,8 +296,7 @@ pub(in crate::host) async fn ask<M: Machine>(host: Weak<Host<M>>, group: Arc<Gro
             }
         }
         // Wait out the incarnation's second, so that two wipes within it cannot join under the same id.
-        let again = mistake!("rejoin.asks_in_its_first_second");
-        if unix_seconds(&*host.world.clock) != me.incarnation() || again {
+        if unix_seconds(&*host.world.clock) != me.incarnation() {
             let lost = !members.voters().contains(&me);
             let replies = ask_all(&host, cell, Join { id: me, lost }).await;
             if replies.values().any(|reply| reply.knows_leader(me.node())) {
