@@ -1,8 +1,7 @@
-//! What a client can ask of any node, and what it answers. The same types serve JSON over HTTP,
-//! postcard over QUIC, and the hop from the node that was asked to the one that leads.
+//! The requests that any node accepts, and their responses. The same types are used for JSON over HTTP, for postcard
+//! over QUIC, and between a gateway and a cell's leader. [`Request::spec`] gives each request's properties.
 //!
-//! Amounts are integers in minor units, prices are odds in hundredths, times are milliseconds
-//! since the Unix epoch.
+//! Amounts are integers in minor units, prices are odds in hundredths, and times are milliseconds since the Unix epoch.
 
 mod spec;
 
@@ -26,21 +25,21 @@ use crate::domain::{
     },
 };
 
-/// Who asks. The node that took the call established it from the token.
+/// The authenticated caller, which the gateway derives from the token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Principal {
     /// May do everything, also on behalf of an account.
     Operator,
-    /// May see and touch only its own orders and wallet.
+    /// May read and change only its own orders and wallet.
     Account(AccountId),
 }
 
-/// A call's id as people see it: sixteen hex digits, in the log of every node as in the header of the answer.
+/// Formats a call's id as the sixteen hex digits that appear in logs and in the response header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RequestId(pub u64);
 
 impl RequestId {
-    /// The digits alone: each answer has them in a header, and needs no formatter for it.
+    /// Returns the digits without going through a formatter, since every response needs them.
     pub fn digits(self) -> [u8; 16] {
         std::array::from_fn(|at| b"0123456789abcdef"[(self.0 >> (60 - 4 * at)) as usize & 15])
     }
@@ -52,13 +51,13 @@ impl fmt::Display for RequestId {
     }
 }
 
-/// A call, with what must travel with it to the leader.
+/// A request and the context that is forwarded with it to the leader.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Call {
     pub principal: Principal,
-    /// Follows the call through every node and log line, where it is written as [`RequestId`].
+    /// Correlates the call across nodes. Logs format it as a [`RequestId`].
     pub request_id: u64,
-    /// After this nothing of the call may take effect any more.
+    /// The deadline. No part of the call may take effect after it.
     pub good_until: u64,
     pub request: Request,
 }
@@ -87,8 +86,8 @@ pub enum Request {
         cap: Option<Minor>,
         reference: Reference,
     },
-    /// How much less commission the account pays, in basis points of it: 10,000 is none at all. It
-    /// holds in a market from the account's next funded order there.
+    /// Sets the commission discount in basis points; 10,000 waives all commission. In each market it applies from the
+    /// account's next funded order.
     SetAccountDiscount {
         account: AccountId,
         discount_bp: u32,
@@ -109,7 +108,7 @@ pub enum Request {
         definition: Box<MarketDefinition>,
         reference: Reference,
     },
-    /// Those that are not final: of the others there are ever more.
+    /// Lists the markets that are not final. The number of final ones grows without bound.
     ListMarkets,
     GetMarket {
         market: MarketId,
@@ -138,8 +137,8 @@ pub enum Request {
         result: MarketResult,
         reference: Reference,
     },
-    /// Makes the settlement final: nothing corrects it any more. The market's orders can be looked at as before, and
-    /// what it answered under their references is forgotten.
+    /// Makes the settlement final, so that it can no longer be corrected. The market's orders can still be listed, but
+    /// their stored verdicts are dropped.
     Finalise {
         market: MarketId,
     },
@@ -187,15 +186,15 @@ pub enum Request {
     Status,
     Audit,
 
-    /// A part of what [`Request::ListOrders`] lists, by the orders' numbers: an account may have had very many.
+    /// One page of [`Request::ListOrders`], by ascending order id.
     PageOrders {
         account: AccountId,
         market: Option<MarketId>,
         page: OrdersPage,
     },
 
-    /// Accounts of all cells, by their numbers: at most `limit` of those with a greater number than `after`, or of
-    /// all. A node of a version that does not know this yet says so, with [`ApiError::Invalid`].
+    /// Lists up to `limit` accounts with an id above `after`, across all cells and by ascending id. A node that
+    /// predates this request returns [`ApiError::Invalid`].
     ListAccounts {
         after: Option<AccountId>,
         limit: u32,
@@ -209,12 +208,12 @@ pub enum Request {
     },
 }
 
-/// Which of an account's orders.
+/// Selects a page of an account's orders.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrdersPage {
-    /// Only those of which something is unmatched and in the market.
+    /// Include only orders that rest in a book.
     pub open: bool,
-    /// Only greater numbers: that of the last one, for the next page.
+    /// Exclusive lower bound: the last id of the previous page.
     pub after: Option<OrderId>,
     pub limit: u32,
 }
@@ -234,7 +233,7 @@ impl Request {
         }
     }
 
-    /// What names the first of the orders that it places, or the new price that it gives to one.
+    /// The key of the first instruction of a place or replace request.
     pub fn first_order(&self) -> Option<OrderKey> {
         match self {
             Self::Place { account, market, reference, .. } | Self::Replace { account, market, reference, .. } => {
@@ -263,7 +262,7 @@ pub struct NewOrder {
 }
 
 impl NewOrder {
-    /// An order without conditions: what is not matched rests, and lapses when the market turns in play.
+    /// An unconditional limit order. Its unmatched part rests until the market turns in-play.
     pub fn plain(runner: RunnerId, side: Side, price: u32, size: Minor) -> Self {
         let persistence = Persistence::Lapse;
         Self { runner, side, price, size, persistence, fill_or_kill: false, min_fill: None, post_only: false }
@@ -273,7 +272,7 @@ impl NewOrder {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CancelOrder {
     pub which: WhichOrder,
-    /// How much to take off what is unmatched; `None` takes all.
+    /// The amount to take off the unmatched size; `None` cancels all of it.
     pub reduction: Option<Minor>,
 }
 
@@ -305,34 +304,35 @@ pub enum Response {
 /// Facts about a [`Response`] for which its types, whose encoding is fixed, have no field.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Details {
-    /// Of a [`Response::Market`].
+    /// The policy of the market in a [`Response::Market`].
     pub non_runners: NonRunners,
     /// For each order that was placed or replaced, the account's own resting orders that it cancelled instead of
     /// matching them, if any: the first [`SELF_CANCELS_MAX`](crate::domain::market::SELF_CANCELS_MAX).
     pub self_cancelled: BTreeMap<OrderId, Vec<OrderId>>,
 }
 
-/// Why a call got no answer of the exchange, or a refusal.
+/// Why a call failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum ApiError {
     #[error("{}", .0.sentence())]
     Refused(Refusal),
-    /// Something in the request cannot be meant; the sentence says what.
+    /// The request is malformed; the message says how.
     #[error("{0}")]
     Invalid(String),
     #[error("This token may not do that; use the account's own token or the operator's.")]
     Forbidden,
-    /// This call did nothing, and will do nothing; an earlier one with its reference stands.
+    /// The exchange is overloaded. This call has no effect, now or later, but an earlier one with the same reference
+    /// stands.
     #[error("Too much is in flight; try again in {retry_after_ms} ms.")]
     Busy { retry_after_ms: u64 },
-    /// No leader within the deadline: like `Busy`, this call did nothing and will do nothing.
+    /// No leader was found before the deadline. As with `Busy`, this call has no effect.
     #[error("The cell that holds this has no leader just now; try again with the same reference.")]
     Unavailable,
-    /// The deadline passed while the outcome was still open; the same reference gives it later.
+    /// The deadline passed before the outcome was known. A retry with the same reference returns it.
     #[error("The outcome is not known yet; ask again with the same reference.")]
     Unknown,
-    /// This call did nothing; an earlier one with its reference stands. What is left of the disk is
-    /// for cancels, settlement and money on its way.
+    /// The remaining disk space is reserved for cancels, settlement and money in transit. As with `Busy`, this call has
+    /// no effect.
     #[error(
         "The disk of the node that holds this is full: make room there, and bet again; reads and cancels still work."
     )]
@@ -344,19 +344,19 @@ pub struct AccountView {
     pub account: AccountId,
     pub name: String,
     pub available: Minor,
-    /// Debt from corrected results; credits pay it first.
+    /// Debt from corrected results and non-runners. Credits repay it first.
     pub owed: Minor,
     /// Money that left the wallet for markets and has not come back.
     pub in_markets: Minor,
     pub cap: Option<Minor>,
-    /// Off the commission it pays, in basis points of that.
+    /// Commission discount in basis points.
     pub discount_bp: u32,
     /// Markets the account has entered.
     pub markets: Vec<MarketId>,
     pub heartbeat_ms: u64,
 }
 
-/// An account as a list of many shows it.
+/// One row of the account list.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AccountSummary {
     pub account: AccountId,
@@ -372,7 +372,7 @@ pub struct WalletReceipt {
     pub account: AccountId,
     pub reference: Reference,
     pub amount: Minor,
-    /// What was available right after the call took effect the first time.
+    /// The available balance right after the call first took effect.
     pub available: Minor,
 }
 
@@ -380,8 +380,8 @@ pub struct WalletReceipt {
 pub struct StatementLine {
     pub number: u64,
     pub at: u64,
-    /// `deposit`, `withdraw`, `fund`, `release`, `return`, `settle` (of nothing, too, for who has lost all he had in
-    /// the market), `correct`, `collect`.
+    /// One of `deposit`, `withdraw`, `fund`, `release`, `return`, `settle`, `correct` and `collect`. An account that
+    /// loses its whole margin gets a `settle` line with amount zero.
     pub kind: String,
     pub amount: Minor,
     pub available: Minor,
@@ -407,9 +407,9 @@ pub struct MarketView {
     pub summary: MarketSummary,
     pub definition: MarketDefinition,
     pub runners: Vec<RunnerView>,
-    /// Rises with suspend, reopen, in-play turn, close and non-runner.
+    /// Advances when the market opens, suspends, turns in-play, closes or loses a runner.
     pub epoch: u64,
-    /// 0 until settled; rises with every resettlement.
+    /// 0 until the market is settled, then incremented by each resettlement.
     pub settlement: u32,
     pub result: Option<MarketResult>,
     pub finalised: bool,
@@ -431,7 +431,7 @@ pub struct BookView {
     pub market: MarketId,
     pub status: MarketStatus,
     pub in_play: bool,
-    /// Rises with every change of this market's book or state: what a feed delta carries.
+    /// The [`MarketDelta::sequence`] of the last change that this view includes.
     pub sequence: u64,
     pub runners: Vec<RunnerBook>,
 }
@@ -456,12 +456,12 @@ pub struct PlaceReport {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CancelReport {
     pub order: Option<OrderId>,
-    /// How much was cancelled.
+    /// The cancelled size.
     pub outcome: Result<Minor, Refusal>,
 }
 
-/// One change of a market, as a feed carries it: apply them in order and the book is exactly the
-/// book. `sequence` rises by one with each.
+/// One change of a market in a feed. Applying deltas in order to a [`BookView`] reproduces the book exactly. `sequence`
+/// increases by one per delta.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MarketDelta {
     pub market: MarketId,
@@ -474,7 +474,7 @@ pub struct MarketDelta {
     pub trades: Few<Trade>,
 }
 
-/// A list of any length that asks for no memory while it is as short as most bets make it.
+/// A vector that holds up to three items inline, which is enough for most bets.
 pub type Few<T> = SmallVec<[T; 3]>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -501,8 +501,8 @@ pub struct ClusterStatus {
 }
 
 impl ClusterStatus {
-    /// Whether all nodes are reachable, and each cell has a leader and so many replicas, all at the same entry
-    /// with the same hash. False as well while a hash is left out.
+    /// Whether all nodes are reachable and every cell has a leader and `replicas` running replicas with the same
+    /// applied index and state hash. False while any hash is omitted.
     pub fn agrees(&self, replicas: usize) -> bool {
         let same = |cell: &CellView| {
             let first = cell.replicas.first().map(|replica| (replica.applied, &replica.digest));
@@ -535,7 +535,7 @@ pub struct CellView {
     pub leader: Option<u16>,
     pub term: u64,
     pub replicas: Vec<ReplicaView>,
-    /// (to cell, messages waiting)
+    /// Number of unacknowledged messages per destination cell.
     pub outbox: Vec<(String, u64)>,
 }
 
@@ -544,14 +544,14 @@ pub struct ReplicaView {
     pub node: u16,
     pub applied: u64,
     pub committed: u64,
-    /// Hex of the state hash at `applied`; empty where the state is too large to hash in passing, or has
-    /// changed since it was hashed a moment ago.
+    /// The state hash at `applied`, in hex. Empty if the state is too large to hash for a status call, or has changed
+    /// since a recent hash.
     pub digest: String,
     pub halted: Option<String>,
 }
 
-/// One cell's ledger: how much was ever posted, and a hash over all of it in its order. As many postings
-/// have the same hash for ever, on every replica.
+/// A checkpoint of one cell's ledger. The hash for a given number of postings never changes and is the same on every
+/// replica.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LedgerView {
     pub cell: String,
@@ -566,7 +566,7 @@ impl LedgerView {
     }
 }
 
-/// The books, summed at a consistent cut while bets flow. Everything adds up to zero.
+/// The ledgers of all cells, summed at a consistent cut while trading continues.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditView {
     /// The sum over all accounts of all cells; anything but zero is a bug.
@@ -583,8 +583,8 @@ pub struct AuditView {
     /// Deposits minus withdrawals.
     pub external: i128,
     pub cells: u32,
-    /// What each cell's ledger was at the cut: a later audit's begins with the same.
+    /// Each cell's checkpoint at the cut. The ledgers of a later audit extend these.
     pub ledgers: Vec<LedgerView>,
-    /// Sentences about whatever invariant does not hold; empty when all is well.
+    /// One message per violated invariant.
     pub problems: Vec<String>,
 }

@@ -1,13 +1,12 @@
-//! The exchange.
+//! The betting exchange.
 //!
-//! - [`domain`]: prices, books, exposure, settlement, wallets, the money protocol. Pure: no async,
-//!   no clock, no floats, no hash order. What decides money is here, and nowhere else.
-//! - [`api`]: what a client can ask of any node, and what it answers; the same types serve HTTP,
-//!   QUIC and the hop from node to node.
-//! - [`shell`]: the ractor actors of markets and wallets on top of raft's handles, and the gateway
-//!   in front of them.
+//! - [`domain`]: prices, books, exposure, settlement, wallets and the funding protocol, as a deterministic state
+//!   machine. Every decision about money is made here. Start at [`domain::market::Market`] and [`domain::cell::Cell`].
+//! - [`api`]: requests and responses, shared by HTTP, QUIC and forwarding between nodes.
+//! - [`shell`]: the gateway, and the market and wallet actors that drive replicated cells.
 //!
-//! What never lives here: sockets, files, HTTP, command lines (all in `node/`), Raft (in `raft/`).
+//! Each module depends only on those listed before it. Sockets, files, HTTP and the command line are in `node/`;
+//! replication is in `raft/`.
 
 pub mod api;
 pub mod domain;

@@ -1,12 +1,10 @@
 //! The unmatched orders of one runner, in price-time priority.
 //!
-//! Each side is a bitmap of the ladder, one bit a tick, beside a compact array of the levels that
-//! are not empty: the best price is a bit scan, and the n-th set bit's level is the n-th in the
-//! array. Within a level the orders queue in the order in which they came. A book without orders
-//! is two bitmaps and no allocation, because there are hundreds of thousands of those.
+//! Each side is a bitmap with one bit per tick, plus a dense array of the non-empty levels. The best price is a bit
+//! scan, and a level's index is the rank of its bit. Each level is a FIFO queue, doubly linked through a slab. A new
+//! book allocates nothing, because a node holds hundreds of thousands of empty ones.
 //!
-//! What never lives here: accounts, money, and who may match whom. The market decides; the book
-//! keeps the queues.
+//! The book only maintains queues. Accounts, money and matching rules belong to the market.
 
 use std::iter::successors;
 
@@ -19,12 +17,12 @@ use super::{
     types::{Minor, Side},
 };
 
-/// The number under which the market keeps an order.
+/// An index into a market's order list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct OrderNo(pub u32);
 
-/// Where an order rests in a book; void once it has left.
+/// A handle to a resting order. It is invalid once the order leaves the book.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Slot(u32);
@@ -32,7 +30,7 @@ pub struct Slot(u32);
 /// The end of a queue.
 const NIL: u32 = u32::MAX;
 
-/// An order as it rests.
+/// A resting order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Resting {
     pub slot: Slot,
@@ -47,7 +45,7 @@ struct Entry {
     size: Minor,
     order: OrderNo,
     earlier: u32,
-    /// The next in the queue; of a vacant slot, the next vacant one.
+    /// The next entry in the queue, or in the free list if this slot is vacant.
     later: u32,
     tick: Tick,
     side: Side,
@@ -74,7 +72,7 @@ impl Levels {
         self.occupied[tick.index() / 64] >> (tick.index() % 64) & 1 == 1
     }
 
-    /// How many occupied ticks lie below.
+    /// Number of occupied ticks below `tick`.
     fn rank(&self, tick: Tick) -> usize {
         let (word, bit) = (tick.index() / 64, tick.index() % 64);
         let below: u32 = self.occupied[..word].iter().map(|w| w.count_ones()).sum();
@@ -184,8 +182,8 @@ impl Book {
         Slot(slot)
     }
 
-    /// Takes `amount` off an order, which keeps its place, or leaves when nothing is left.
-    /// Returns whether it left; then its slot is void.
+    /// Takes `amount` off an order without changing its queue position. Returns `true` if that removed the order, which
+    /// invalidates `slot`.
     pub fn reduce(&mut self, slot: Slot, amount: Minor) -> bool {
         let entry = &mut self.entries[slot.0 as usize];
         assert!(amount.is_positive() && amount <= entry.size, "a resting order cannot give {amount:?}");
@@ -217,14 +215,14 @@ impl Book {
         true
     }
 
-    /// What an order of the `taker`'s side and limit meets first: the oldest at the best price.
+    /// The first order that a taker with this side and limit would match: the oldest at the best price.
     pub fn first_against(&self, taker: Side, limit: Tick) -> Option<Resting> {
         let tick = self.best(opposite(taker)).filter(|&tick| accepts(taker, limit, tick))?;
         let next = |level: &Level| if mistake!("match.latest_first") { level.last } else { level.first };
         self.level(opposite(taker), tick).map(|level| self.resting(next(level)))
     }
 
-    /// Everything an order of the `taker`'s side and limit could meet, in the order it would.
+    /// All orders that such a taker could match, in priority order.
     pub fn against(&self, taker: Side, limit: Tick) -> impl Iterator<Item = Resting> {
         let levels = self.side(opposite(taker));
         let mut queue = self.first_against(taker, limit);
@@ -244,7 +242,7 @@ impl Book {
         })
     }
 
-    /// The same level by level: their side, their price, and how much rests there.
+    /// Like [`against`](Self::against), but yields the side, price and total size of each level.
     pub fn levels_against(&self, taker: Side, limit: Tick) -> impl Iterator<Item = (Side, Tick, Minor)> {
         let side = opposite(taker);
         let ticks = successors(self.best(side), move |&tick| match side {
@@ -262,12 +260,12 @@ impl Book {
         }
     }
 
-    /// How much rests at a price.
+    /// Total resting size at a price.
     pub fn total(&self, side: Side, tick: Tick) -> Minor {
         self.level(side, tick).map_or(Minor::ZERO, |level| level.total)
     }
 
-    /// Prices and how much rests there, best first.
+    /// Prices and their resting sizes, best first.
     pub fn depth(&self, side: Side) -> Vec<(Tick, Minor)> {
         let levels = self.side(side);
         let totals = levels.levels.iter().map(|level| level.total);
@@ -281,14 +279,14 @@ impl Book {
         self.backs.levels.is_empty() && self.lays.levels.is_empty()
     }
 
-    /// The levels of both sides, and the slot that is taken next.
+    /// Prefetches the levels of both sides and the next free slot.
     pub(super) fn prefetch_levels(&self) {
         prefetch::value(&*self.backs.levels);
         prefetch::value(&*self.lays.levels);
         self.entries.get(self.vacant as usize).map_or_else(|| prefetch::end(&self.entries), prefetch::value);
     }
 
-    /// What an order of this side and limit would meet first, or queue behind.
+    /// Prefetches the entries that a taker would match first or queue behind.
     pub(super) fn prefetch_queues(&self, taker: Side, limit: Tick) {
         let met = self.best(opposite(taker)).filter(|&tick| accepts(taker, limit, tick));
         let first = met.and_then(|tick| self.level(opposite(taker), tick)).map(|level| level.first);
@@ -320,8 +318,7 @@ fn opposite(side: Side) -> Side {
     }
 }
 
-/// Whether an order of this side and limit takes an offer at `tick`: a back any price from its
-/// limit up, a lay any down.
+/// Whether a taker accepts an offer at `tick`: a back at its limit or higher, a lay at its limit or lower.
 fn accepts(taker: Side, limit: Tick, tick: Tick) -> bool {
     match taker {
         Side::Back => tick >= limit,
@@ -335,7 +332,7 @@ mod tests {
 
     use super::*;
 
-    /// All orders in the order in which they came: (order, side, tick, size).
+    /// The reference model: all orders in arrival order.
     type Naive = Vec<(OrderNo, Side, Tick, Minor)>;
 
     fn naive_against(naive: &Naive, taker: Side, limit: Tick) -> Vec<(OrderNo, Minor)> {
@@ -369,7 +366,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig { cases: 10_000, failure_persistence: None, ..ProptestConfig::default() })]
 
-        /// (what to do, which tick, how much)
+        /// Each step is (operation, tick, amount).
         #[test]
         fn a_book_keeps_what_a_list_keeps(steps in prop::collection::vec((0..4u8, 0..12usize, 1..50i64), 1..24)) {
             let ticks = [0, 1, 62, 63, 64, 65, 127, 128, 200, 319, 320, 349].map(|n| Tick::new(n).unwrap());

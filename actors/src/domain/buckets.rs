@@ -1,6 +1,8 @@
-//! A map in copy-on-write buckets: cloning it costs one pointer a bucket, and the first change of a
-//! bucket after that copies only that bucket. This is what makes a snapshot cheap to take and keeps
-//! its serialisation out of the way of applies. In snapshots a bucket looks like any ordered map.
+//! A copy-on-write map, split into buckets.
+//!
+//! A clone copies one pointer per bucket, and the next write to a bucket copies only that bucket. A snapshot is
+//! therefore cheap to take and can be serialised while the cell keeps applying entries. Each bucket is encoded as an
+//! ordered map.
 
 use std::{collections::BTreeMap, mem, sync::Arc};
 
@@ -10,41 +12,41 @@ use stakehold_raft::{limit, plain};
 
 use super::prefetch;
 
-/// At 64,000 entries a cell, a bucket holds 64: few looks, and little to copy.
+/// With 64,000 entries a bucket holds about 64, which keeps searches and copies short.
 const BUCKETS: usize = 1_024;
-/// A bucket with more entries is kept in several runs: however keys are chosen, no more are ever moved or copied at once.
+/// A run is split at this length. That bounds the entries moved or copied per write, even for adversarial keys.
 const RUN_MAX: usize = 256;
 /// Buckets in one chunk of a snapshot.
 const TOGETHER: usize = 64;
-/// All that a snapshot has of an empty bucket: the number of its entries.
+/// The encoding of an empty bucket: its length.
 const EMPTY: u8 = 0;
 
-/// A key that says where it belongs: taken modulo the number of buckets.
+/// A key that selects its bucket. The result is taken modulo the number of buckets.
 pub trait Keyed: Ord + Copy {
     fn bucket(&self) -> usize;
 }
 
 #[derive(Clone, Debug)]
 pub struct Buckets<K, V> {
-    /// Up to the last that holds anything: a small map is quickly copied, written and gone through.
+    /// Ends at the last non-empty bucket, so that a small map is cheap to clone, encode and iterate.
     buckets: Vec<Bucket<K, V>>,
     len: u64,
 }
 
-/// Runs in the order of their keys, none of them empty.
+/// Non-empty runs in key order.
 #[derive(Clone, Debug)]
 struct Bucket<K, V>(SmallVec<[Arc<Run<K, V>>; 1]>);
 
-/// Two lists and no tree: all that a search looks at lies together, and can be [asked for](prefetch) at once.
+/// Parallel arrays keep the searched keys contiguous, so that they can be [prefetched](prefetch) at once.
 #[derive(Clone, Debug)]
 struct Run<K, V> {
-    /// In their order.
+    /// Sorted.
     keys: Vec<K>,
     values: Vec<V>,
 }
 
 impl<K: Ord + Clone, V: Clone> Bucket<K, V> {
-    /// The place of the run where the key is, or would be.
+    /// Index of the run that holds or would hold `key`.
     fn run_of(&self, key: &K) -> usize {
         self.0.get(1..).map_or(0, |later| later.partition_point(|run| run.keys[0] <= *key))
     }
@@ -77,14 +79,14 @@ impl<K: Ord + Clone, V: Clone> Bucket<K, V> {
         if keys.len() == limit!(RUN_MAX, miniature = 2) {
             let half = keys.len() / 2;
             let upper = Run { keys: keys.split_off(half), values: values.split_off(half) };
-            // Where keys rise, the lower half gets no more.
+            // With ascending keys the lower half never grows again.
             values.shrink_to_fit();
             self.0.insert(place + 1, Arc::new(upper));
         }
         None
     }
 
-    /// The entries behind a key, or all of them.
+    /// The entries with a greater key, or all for `None`.
     fn after(&self, key: Option<K>) -> impl Iterator<Item = (&K, &V)> {
         let first = key.as_ref().map_or(0, |key| self.run_of(key));
         self.0[first..].iter().flat_map(move |run| {
@@ -119,7 +121,7 @@ impl<K: Keyed, V: Clone> Buckets<K, V> {
         self.buckets.get_mut(key.bucket() % BUCKETS)?.get_mut(key)
     }
 
-    /// The value that was there before, if any.
+    /// Returns the previous value, if any.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         let place = key.bucket() % BUCKETS;
         if self.buckets.len() <= place {
@@ -130,7 +132,7 @@ impl<K: Keyed, V: Clone> Buckets<K, V> {
         before
     }
 
-    /// The key's bucket, its run, the keys there, and its value.
+    /// Prefetches, by depth, the key's bucket, its run, the run's keys and the value.
     pub(super) fn prefetch(&self, key: &K, depth: u8) {
         let Some(bucket) = self.buckets.get(key.bucket() % BUCKETS) else { return };
         let run = || bucket.0.get(bucket.run_of(key)).into_iter();
@@ -146,19 +148,19 @@ impl<K: Keyed, V: Clone> Buckets<K, V> {
         self.len
     }
 
-    /// In an order that is the same on every replica.
+    /// Iterates in an order that is unsorted but the same on every replica.
     pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
         self.buckets.iter().flat_map(|bucket| bucket.after(None))
     }
 
-    /// The entries behind a key, or all of them, by their keys. Each bucket is looked into once, and once more for
-    /// each entry that is taken from it.
+    /// The entries with a greater key, or all for `None`, in key order. This k-way merge visits each bucket once, and
+    /// once more per entry taken from it.
     pub fn after(&self, key: Option<K>) -> impl Iterator<Item = (&K, &V)> {
         let first = self.buckets.iter().filter_map(|bucket| {
             let mut rest = bucket.after(key);
             rest.next().map(|(key, value)| (key, (value, rest)))
         });
-        // Of each bucket the entry whose turn is next, with what follows it there.
+        // Each bucket's next entry, and an iterator over the rest.
         let mut next: BTreeMap<&K, _> = first.collect();
         std::iter::from_fn(move || {
             let (key, (value, mut rest)) = next.pop_first()?;
@@ -169,7 +171,7 @@ impl<K: Keyed, V: Clone> Buckets<K, V> {
 }
 
 impl<K: Serialize + DeserializeOwned + Keyed, V: Serialize + DeserializeOwned + Clone> Buckets<K, V> {
-    /// Some buckets in each chunk.
+    /// Encodes the map, several buckets per chunk.
     pub fn chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send
     where
         K: Send + Sync,
@@ -185,7 +187,7 @@ impl<K: Serialize + DeserializeOwned + Keyed, V: Serialize + DeserializeOwned + 
         })
     }
 
-    /// Takes what [`chunks`](Self::chunks) made off the front of `bytes`.
+    /// Decodes the output of [`chunks`](Self::chunks) and advances `bytes` past it.
     pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
         let mut read = Self::default();
         for _ in 0..BUCKETS {

@@ -1,17 +1,11 @@
-//! A cell: many wallets and many markets in one pure machine, replicated by one Raft group.
+//! The state machine that one Raft group replicates. [`Cell`] describes how to drive it.
 //!
-//! How to use it: feed commands and messages through [`Machine`] (or better, through
-//! [`Replica`](stakehold_raft::replica::Replica), which adds the streams to other cells), read with
-//! the views in [`views`]. A command is answered by its verdict; what it causes in other cells
-//! travels as messages, and everyone who listens hears effects.
-//!
-//! What lives in the modules: [`turn`] the one way money moves; `accounts`, `fund`, `heartbeat` a
-//! wallet's commands; `orders`, `cancel`, `life`, `settle`, `past` a market's; `markets` where one is found;
-//! `answers` what was said before, and `refusals` for how long;
-//! `audit` the cut; `snapshot` the bytes; `prefetch` what the next bets will need.
-//!
-//! What must never be here: a clock, I/O, a panic that input can reach. The assertions at the end of
-//! every apply guard money (invariant I1): one that fails halts this replica of the cell.
+//! - Wallet commands: `accounts`, `fund`, `heartbeat`.
+//! - Market commands: `orders`, `cancel`, `lifecycle`, `settle`, `archive`.
+//! - All money movement: `apply_context`.
+//! - Stored verdicts and their eviction: `dedup`, `refusals`.
+//! - Reads: [`views`], `audit`, `snapshot`.
+//! - Memory access: `markets`, `prefetch`.
 
 mod accounts;
 mod answers;
@@ -62,42 +56,69 @@ use super::{
     wallet::Wallets,
 };
 
+/// A shard of the exchange: a deterministic state machine that holds many wallets and markets, and their ledger.
+///
+/// # Driving a cell
+///
+/// Create it with [`Cell::new`] and wrap it in a [`Replica`](stakehold_raft::replica::Replica), which adds exactly-once
+/// streams to other cells. The replica supplies the time and three kinds of input:
+///
+/// - [`Machine::fire`] runs the deadlines that are due, before any other input.
+/// - [`Machine::apply`] runs a [`Command`] and returns its [`Verdict`].
+/// - [`Machine::receive`] applies a [`Message`] from another cell, and cannot fail.
+///
+/// Each may send messages and emit [`Effect`]s. Queries such as [`Cell::book`] and [`Cell::account_view`] change
+/// nothing. [`Machine::freeze`] makes a copy-on-write clone for a snapshot.
+///
+/// # Placing an order
+///
+/// 1. Get an [admission](Cell::admission) from the market's cell, and wait for any bet delay.
+/// 2. Ask that cell what the order [needs](Cell::needed).
+/// 3. If it needs no money, propose [`Command::Execute`] there. Otherwise propose [`Command::Fund`] to the wallet's
+///    cell, which forwards the order with the money.
+/// 4. Wait for [`Effect::OrderDecided`] from the market's cell. On [`Effect::OrderPending`] or [`Verdict::NeedsFunds`],
+///    fund the shortfall.
+///
+/// Proposals can be repeated: the order's reference gets one verdict, and surplus funding is returned.
+///
+/// # Invariants
+///
+/// Bad input produces a refusal, never a panic. After every input the cell asserts that its postings match its balances
+/// and sum to zero (I1); a failure halts this replica. Any change of behaviour or encoding needs a new
+/// [format](mod@super::format).
 #[derive(Clone, Debug)]
 pub struct Cell {
     /// See [`format`](mod@super::format).
     format: u16,
-    /// The newest format that whoever keeps this replica knows: not state, and the same on all replicas only
-    /// when no upgrade is under way.
+    /// The newest format that this node supports. Not replicated: it differs between replicas during an upgrade.
     knows: u16,
-    /// Nobody listens but clients: see [`Cell::for_clients`]. Not state either.
+    /// Omit the effects that clients do not need; see [`Cell::for_clients`]. Not replicated.
     quiet: bool,
     head: Head,
     wallets: Wallets,
-    /// How often everything of an account was cancelled everywhere, from [`CANCELS_EVERYWHERE`] on; 0 where absent.
-    ///
-    /// [`CANCELS_EVERYWHERE`]: format::CANCELS_EVERYWHERE
+    /// Number of cluster-wide cancel-alls per account, from [`format::CANCELS_EVERYWHERE`] on; 0 if absent.
     cancels: Buckets<AccountId, u64>,
     interruptions: Arc<Interruptions>,
-    /// What will never change again: the older lines of statements, and the orders of markets that are final.
+    /// The immutable archive of older statement lines and of final markets' orders.
     history: History,
-    /// Where an account's lines in the history are, the oldest first.
+    /// Locations of each account's archived statement lines, oldest first.
     filed: Buckets<AccountId, Vec<Tree>>,
     filing: Filing,
     answers: Answers,
     markets: Markets,
-    /// Room that one operation of a market after the other uses, and one turn after the other; empty in between.
+    /// Scratch buffers, empty between uses.
     changes: Changes,
     postings: Vec<Posting>,
 }
 
-/// Everything but the large maps.
+/// The replicated state other than the large collections.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Head {
     id: CellId,
     cells: Cells,
-    /// How much of a settlement is done at once.
+    /// Accounts that one settlement step pays.
     accounts_per_step: u32,
-    /// How many markets and orders there ever were.
+    /// Number of markets and of orders ever created, from which new ids are derived.
     markets: u64,
     orders: u64,
     /// The markets of each event, in the order of their creation.
@@ -107,19 +128,18 @@ struct Head {
     books: Books,
 }
 
-/// A market, its side of the money protocol, what was answered to its instructions, and what became of it; each is
-/// copied only when it changes after a freeze.
+/// A market and the state that the cell keeps for it. Each part is copied on its first write after a freeze.
 #[derive(Clone, Debug)]
 struct Slot {
     market: Arc<Market>,
     funding: Arc<Funding>,
     answers: Arc<References>,
-    /// By order, the orders that self-trade prevention cancelled for it. Forgotten with the answers.
+    /// By order, the orders that self-trade prevention cancelled for it. Dropped with the verdicts.
     self_cancelled: Arc<BTreeMap<OrderId, Vec<OrderId>>>,
     past: Past,
 }
 
-/// The same totals twice: as they were posted, and as they are found in the state.
+/// The ledger totals, tracked twice so that they can be compared: from postings, and from the actual balances.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Books {
     posted: Totals,
@@ -129,13 +149,12 @@ struct Books {
 }
 
 impl Cell {
-    /// An empty cell of a cluster with so many cells.
+    /// Creates the empty cell `id` of a cluster with `cells` cells.
     pub fn new(id: CellId, cells: Cells) -> Self {
         Self::with_settlement_step(id, cells, ACCOUNTS_PER_STEP)
     }
 
-    /// The same, with settlements in steps of so many accounts. Every replica of a cell must be made
-    /// with the same number.
+    /// Like [`Cell::new`], with a custom settlement step. All replicas of a cell must use the same value.
     pub fn with_settlement_step(id: CellId, cells: Cells, accounts_per_step: u32) -> Self {
         Self {
             format: format::FIRST,
@@ -165,21 +184,20 @@ impl Cell {
         }
     }
 
-    /// The same, kept by a program that knows formats up to this one only.
+    /// Limits the formats that this replica accepts, as if it ran an older release.
     #[must_use]
     pub fn knowing(self, knows: u16) -> Self {
         Self { knows, ..self }
     }
 
-    /// The same, telling only what clients wait for or follow. What each order, wallet and posting has come to, after
-    /// every step, is for those who watch a cell as a whole, and to tell it is work for each bet.
+    /// Emits only the effects that responses and feeds need. The order, credit and posting effects serve observers of a
+    /// whole cell, and cost time on every bet.
     #[must_use]
     pub fn for_clients(self) -> Self {
         Self { quiet: true, ..self }
     }
 
-    /// The same, with other bounds for what is kept of statements. Every replica of a cell must be made with the
-    /// same.
+    /// Sets the archiving limits. All replicas of a cell must use the same values.
     #[must_use]
     pub fn filing(self, filing: Filing) -> Self {
         Self { filing, ..self }
@@ -203,7 +221,7 @@ impl Cell {
         self.wallet_cell(account) == self.head.id
     }
 
-    /// The cell of a market; `None` when no market can have this number.
+    /// The cell of a market, or `None` if the id is impossible in this cluster.
     fn market_cell(&self, market: MarketId) -> Option<CellId> {
         market.cell().filter(|cell| *cell < self.head.cells.count()).map(CellId)
     }
@@ -212,17 +230,17 @@ impl Cell {
         OrderId::new(self.head.id.0, self.head.orders + 1)
     }
 
-    /// The cell's books as they are found in its state.
+    /// The ledger totals, as measured from the balances.
     pub fn totals(&self) -> Totals {
         Totals { wallet: self.wallets.available(), owed: -self.wallets.owed(), ..self.head.books.measured }
     }
 
-    /// All that was ever posted here, as a number and a hash.
+    /// The count and hash of all postings so far.
     pub fn checkpoint(&self) -> Checkpoint {
         self.head.books.journal.checkpoint()
     }
 
-    /// How many postings there ever were.
+    /// Number of postings so far.
     pub fn postings(&self) -> u64 {
         self.head.books.journal.postings()
     }
@@ -273,8 +291,10 @@ impl Cell {
         }
     }
 
+    /// Migrates the cell to `format`, if that is newer.
+    ///
     /// # Panics
-    /// When whoever keeps this replica does not know the format: it may not guess what comes after.
+    /// If this node does not support the format. The replica must halt, since it cannot apply the entries that follow.
     fn raise(&mut self, format: u16, stamp: Stamp) {
         reached!("format.raised", format > self.format);
         if self.format < format::ANSWERS_BY_MARKET && format >= format::ANSWERS_BY_MARKET {
@@ -287,15 +307,14 @@ impl Cell {
         assert!(self.format <= self.knows, "{}", snapshot::too_new(self.format, self.knows));
     }
 
-    /// To be told whenever an epoch rises.
+    /// Must be called whenever a market epoch or cancel epoch advances.
     fn note_interruption(&mut self, turn: &Turn<'_>, interruption: Interruption) {
         if self.format >= format::DATES_INTERRUPTIONS {
             Arc::make_mut(&mut self.interruptions).note(interruption, turn.stamp);
         }
     }
 
-    /// One turn of the machine: whatever `act` does, its money has gone out and the books agree
-    /// when this returns.
+    /// Runs one command, message or deadline, then sends its transfers, records its postings and checks the ledger.
     fn turn<R>(&mut self, stamp: Stamp, out: &mut Out<Self>, act: impl FnOnce(&mut Self, &mut Turn<'_>) -> R) -> R {
         let mut turn = Turn::new(stamp, out, self.quiet, std::mem::take(&mut self.postings));
         let result = act(self, &mut turn);
@@ -305,7 +324,7 @@ impl Cell {
         result
     }
 
-    /// A wallet keeps the last lines of its statement; what is beyond goes into the history.
+    /// Archives the statement lines beyond each wallet's limit. Older formats discard them.
     fn file_statements(&mut self) {
         let filed = self.format >= format::STATEMENTS_ARE_FILED;
         let most = if filed { self.filing.lines } else { STATEMENT_LINES };
@@ -325,14 +344,14 @@ impl Cell {
         }
     }
 
-    /// I1, for this cell: what was posted adds up to zero, and is what the state holds.
+    /// Asserts I1 for this cell: the posted totals equal the measured ones and sum to zero.
     fn assert_books(&self) {
         let books = &self.head.books;
         let found = self.totals();
         #[cfg(any(test, feature = "mispost"))]
         let found =
             if books.posted == found { found } else { Totals { wallet: found.wallet - self.misposted(), ..found } };
-        // Of these it is to be shown that they are seen from outside, too.
+        // Exempt, to show that an external oracle catches these mutants too.
         if books.posted != found && (mistake!("fund.refused_and_kept") || mistake!("pending.held_is_lost")) {
             return;
         }

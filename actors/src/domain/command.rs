@@ -1,10 +1,8 @@
-//! The words between a cell and the world: what can be proposed to it, what it answers, what it
-//! sends to other cells, and what it tells whoever listens. Plain data, no behaviour beyond
-//! reading a field; the meaning of each command is implemented in [`super::cell`].
+//! A cell's inputs and outputs: [`Command`], [`Verdict`], [`Message`] and [`Effect`]. These are plain data;
+//! [`super::cell`] implements them.
 //!
-//! Commands and messages are in the log and on the wire: variants are only ever added at the end, and fields
-//! never, for what was written before could not be read with them. What is new is not said before all
-//! nodes know it: see [`super::format`].
+//! Commands and messages are stored in the log and sent between nodes. Only append variants, and never add a field, or
+//! existing data becomes unreadable. A new variant must not be used until all nodes support it; see [`super::format`].
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, machine::Stamp};
@@ -20,14 +18,15 @@ use super::{
 };
 use crate::api::{MarketDelta, WalletReceipt, WhichOrder};
 
-/// What a client's order saw when it was taken in: the market's cell refuses it if that has changed.
+/// The epochs and deadline under which an order was admitted. The market's cell refuses the order if they no longer
+/// hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Admission {
-    /// [`MarketView::epoch`](crate::api::MarketView): another one is `MARKET_CHANGED`.
+    /// The market's [epoch](super::market::Market::epoch). A mismatch gives `MARKET_CHANGED`.
     pub epoch: u64,
-    /// How often everything of the account was cancelled in this market: fewer times than by now is `CANCELLED`.
+    /// The account's cancel-all count for this market. A stale value gives `CANCELLED`.
     pub cancel_epoch: u64,
-    /// A later stamp is `EXPIRED`. Retries of a reference keep it.
+    /// The deadline, which retries of the reference keep. Applying the order later gives `EXPIRED`.
     pub good_until: Stamp,
 }
 
@@ -38,19 +37,19 @@ pub enum Instruction {
     Replace(Replacement),
 }
 
-/// An unmatched rest moves to another price, atomically, under a new order id.
+/// Atomically moves an order's unmatched part to another price, under a new order id.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replacement {
     pub account: AccountId,
     pub market: MarketId,
     pub order: OrderId,
-    /// Hundredths.
+    /// Decimal odds in hundredths.
     pub price: u32,
     pub reference: Reference,
 }
 
-/// Names one order instruction: the reference is per account and market, and a call with several
-/// orders gives each its index.
+/// Identifies an order instruction. References are scoped to an account and market, and `index` is the position within
+/// a batch.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct OrderKey {
     pub account: AccountId,
@@ -74,7 +73,7 @@ impl Instruction {
         }
     }
 
-    /// The caller's name for it, and its position in the call.
+    /// The idempotency key and the position within the batch.
     pub fn reference(&self) -> (&Reference, u16) {
         match self {
             Instruction::Place(order) => (&order.reference, order.index),
@@ -87,18 +86,17 @@ impl Instruction {
         OrderKey { account: self.account(), market: self.market(), reference: reference.clone(), index }
     }
 
-    /// A hash of everything the client said: the same reference with another content is an error.
-    /// Never 0.
+    /// A non-zero hash of the instruction, used to detect a reference that is reused for other content.
     pub fn content(&self) -> u64 {
         content(self)
     }
 }
 
-/// What can be proposed to a cell. Those above the line concern a wallet and go to the account's
-/// cell; those below concern a market and go to its cell. In any other cell they are refused.
+/// A proposal to a cell. Wallet commands go to the account's cell and market commands to the market's; any other cell
+/// refuses them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// The same account with the same name again is the same answer; with another, `ACCOUNT_EXISTS`.
+    /// Idempotent for the same name. A different name gives `ACCOUNT_EXISTS`.
     CreateAccount {
         account: AccountId,
         name: String,
@@ -108,40 +106,38 @@ pub enum Command {
         amount: Minor,
         reference: Reference,
     },
-    /// Takes from what is available, never from margins.
+    /// Debits the available balance, never a margin.
     Withdraw {
         account: AccountId,
         amount: Minor,
         reference: Reference,
     },
-    /// The most that may be in markets at once; `None` lifts it.
+    /// Limits the account's total money in markets; `None` removes the limit.
     SetCap {
         account: AccountId,
         cap: Option<Minor>,
         reference: Reference,
     },
-    /// How much less commission the account pays, in basis points of it. It holds in a market from the
-    /// account's next funded order there.
+    /// Sets the commission discount in basis points. In each market it applies from the account's next funded order.
     SetDiscount {
         account: AccountId,
         discount_bp: u32,
         reference: Reference,
     },
-    /// Moves `amount` from the wallet to the market's cell, together with the instruction. The
-    /// verdict says only that it is on its way: what became of the instruction is an
-    /// [`Effect::OrderDecided`] or [`Effect::OrderPending`] of the market's cell.
+    /// Sends `amount` and the instruction from the wallet to the market's cell. The verdict only confirms the sending;
+    /// the market's cell reports the outcome as [`Effect::OrderDecided`] or [`Effect::OrderPending`].
     Fund(Fund),
-    /// Cancels everything of the account unless called again within `timeout_ms`; 0 disarms.
+    /// Cancels all of the account's unmatched orders unless renewed within `timeout_ms`; 0 disarms.
     Heartbeat {
         account: AccountId,
         timeout_ms: u64,
     },
-    /// Cancels in every market the account has entered, wherever it is.
+    /// Cancels the account's unmatched orders in all markets of all cells.
     CancelEverywhere {
         account: AccountId,
     },
 
-    // -- a market's --
+    // Market commands.
     CreateMarket {
         definition: Box<MarketDefinition>,
         reference: Reference,
@@ -156,15 +152,14 @@ pub enum Command {
         market: MarketId,
         bet_delay_s: u16,
     },
-    /// Carries out an instruction with the money that is already in the market. When that does not
-    /// suffice the verdict is [`Verdict::NeedsFunds`], which is not remembered.
+    /// Executes an instruction with the margin already in the market. If that is too little, the verdict is
+    /// [`Verdict::NeedsFunds`], which is not stored.
     Execute {
         instruction: Instruction,
         admission: Admission,
     },
-    /// Takes `reduction` off what is unmatched, or all of it. `in_funding`: the reference
-    /// is under way from the wallet, or may be; then one that has not arrived yet is dead before it
-    /// does.
+    /// Takes `reduction` off the unmatched size, or cancels all of it. Set `in_funding` if the order may be in transit
+    /// from the wallet: an unknown reference then leaves a tombstone, which refuses the order on arrival.
     Cancel {
         account: AccountId,
         market: MarketId,
@@ -172,7 +167,7 @@ pub enum Command {
         reduction: Option<Minor>,
         in_funding: bool,
     },
-    /// Everything unmatched of the account here, also what is still being funded.
+    /// Cancels the account's unmatched orders in one market, including those still being funded.
     CancelAll {
         account: AccountId,
         market: MarketId,
@@ -189,7 +184,7 @@ pub enum Command {
         factor: u32,
         reference: Reference,
     },
-    /// Begins a settlement; it is finished with [`Effect::Settled`].
+    /// Starts a settlement. [`Effect::Settled`] reports its completion.
     Settle {
         market: MarketId,
         result: MarketResult,
@@ -204,12 +199,12 @@ pub enum Command {
         market: MarketId,
     },
 
-    // -- any cell's --
-    /// Starts (or joins) the audit of this number here: see [`Effect::Audited`].
+    // Commands for any cell, and later additions.
+    /// Starts or joins the audit with this number; see [`Effect::Audited`].
     Marker {
         audit: u64,
     },
-    /// From here on the cell has this format, if its own is older: see [`super::format`].
+    /// Upgrades the cell to this format, if it is newer; see [`super::format`].
     Raise {
         format: u16,
     },
@@ -228,7 +223,7 @@ pub enum Command {
 pub struct Fund {
     pub instruction: Instruction,
     pub admission: Admission,
-    /// 1 at first; [`Effect::OrderPending`] names the one that was short.
+    /// Starts at 1. [`Effect::OrderPending`] reports an attempt that fell short.
     pub attempt: u8,
     /// What the wallet is to pay. It may be zero [from format 8 on](super::format::FUNDING_OF_NOTHING).
     pub amount: Minor,
@@ -239,55 +234,55 @@ pub struct Fund {
 pub enum Verdict {
     Done,
     Refused(Refusal),
-    /// Too much is in flight to that market's cell. Nothing happened and nothing is remembered.
+    /// The stream to the market's cell is congested. Nothing changed and no verdict is stored.
     Busy,
-    /// Of a deposit, a withdrawal or a cap: the first call's receipt, however often it is called.
+    /// The receipt of a deposit, withdrawal, cap or discount. Retries get the original receipt.
     Wallet(WalletReceipt),
     MarketCreated(MarketId),
-    /// Of a fund: the money is on its way (or already there, in this cell).
+    /// For `Fund`: the instruction was sent, or already applied if the market is in this cell.
     Funding,
-    /// Of an execute: the order as it was right after its own matching.
+    /// For `Execute`: the order right after its initial matching.
     Accepted(OrderView),
-    /// Of an execute: this much more must come from the wallet first. Not remembered.
+    /// For `Execute`: the wallet must first supply this amount. Not stored.
     NeedsFunds(Minor),
-    /// Of an execute: the same instruction waits for this much more since its `attempt`-th funding.
+    /// For `Execute`: the instruction is already pending, and lacks `short` after funding number `attempt`.
     Pending {
         short: Minor,
         attempt: u8,
     },
-    /// Of a cancel: what was taken off, and how much money goes back to the wallet for it (an
-    /// [`Effect::Credited`] of the wallet's cell says when it is there).
+    /// For `Cancel`: the cancelled size and the money released. The wallet's cell emits [`Effect::Credited`] when that
+    /// money arrives.
     Cancelled {
         order: Option<OrderId>,
         cancelled: Minor,
         released: Minor,
     },
-    /// Of a cancel-all.
+    /// For `CancelAll`.
     CancelledAll {
         orders: Vec<(OrderId, Minor)>,
         released: Minor,
     },
-    /// Of a change of persistence.
+    /// For `SetPersistence`.
     Order(OrderView),
 }
 
-/// What travels from cell to cell. Each is consumable, whatever the business says.
+/// A message between cells. The receiver can always apply it, so no business rule blocks a stream.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
     /// Wallet to market: money and the instruction it is for.
     Funded(Funded),
-    /// Market to wallets: money that comes back.
+    /// Market to wallets: releases, refunds and payouts.
     Credits { market: MarketId, lines: Vec<CreditLine> },
-    /// Market to wallets: money that must come; in flight it counts −amount.
+    /// Market to wallets: forced debits. In transit they count as negative amounts.
     Collect { market: MarketId, lines: Vec<CollectLine> },
-    /// Wallet to market: a heartbeat has expired, or the account wants everything cancelled.
+    /// Wallet to market: a heartbeat expired, or the account requested a cluster-wide cancel-all.
     CancelAll { account: AccountId, market: MarketId },
-    /// Market to wallets: these accounts have nothing here any more and never will.
+    /// Market to wallets: these accounts have permanently left the market.
     Left { market: MarketId, accounts: Vec<AccountId> },
     /// The cut of an audit in this stream.
     Marker { audit: u64 },
-    /// Wallet to every other cell: nothing of the account that was taken in there before now is accepted any more,
-    /// in whichever market. Markets that it has entered hear [`Message::CancelAll`] besides.
+    /// Wallet to every other cell: refuse all of the account's orders that are admitted but undecided. Markets that the
+    /// account has entered also get [`Message::CancelAll`].
     CancelTakenIn { account: AccountId },
     /// Wallet to market, [from format 9 on](super::format::WALLET_TELLS_ITS_MEANS): an instruction that it could not
     /// pay for, and the account's [means](super::wallet::Wallet::means) at that moment.
@@ -301,7 +296,7 @@ pub struct Funded {
     pub attempt: u8,
     /// Zero when the wallet could not pay.
     pub amount: Minor,
-    /// Why it could not; the market's cell decides whether that matters.
+    /// Why the wallet could not pay. The market's cell may still accept the order.
     pub refusal: Option<Refusal>,
     /// The account's discount on commission, in basis points, as the wallet knows it now.
     pub discount_bp: u32,
@@ -312,8 +307,8 @@ pub struct CreditLine {
     pub account: AccountId,
     pub amount: Minor,
     pub kind: CreditKind,
-    /// How much less of the account's money is now in the market: the amount of a release, the
-    /// whole margin at a settlement, whatever was paid out.
+    /// The decrease of the account's money in the market: the amount of a release, or the whole margin at settlement,
+    /// regardless of the payout.
     pub left_market: Minor,
 }
 
@@ -321,7 +316,7 @@ pub struct CreditLine {
 pub enum CreditKind {
     /// Margin that is no longer needed.
     Release,
-    /// Money that came for an instruction and was not needed or not accepted.
+    /// Funding that was not needed, or whose instruction was refused.
     Return,
     Settlement,
     /// A resettlement's difference.
@@ -343,21 +338,21 @@ pub enum CollectKind {
     Correction,
 }
 
-/// What a cell tells whoever listens: the same on every replica, in the order of the log. One
-/// [for clients](super::cell::Cell::for_clients), as a node's are, leaves out [`Order`](Effect::Order),
-/// [`Credited`](Effect::Credited) and [`Posted`](Effect::Posted).
+/// An event emitted by applying an entry. Every replica emits the same effects, in log order. Nodes build their cells
+/// [for clients](super::cell::Cell::for_clients), which omits [`Order`](Effect::Order), [`Credited`](Effect::Credited)
+/// and [`Posted`](Effect::Posted).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Effect {
-    /// An instruction has its verdict: after a fund, an execute, a cancel of what was in funding,
-    /// an end of its time. Repeated when the reference comes again. `content` is the
-    /// [`Instruction::content`] it is the answer to: a reference that was used twice with another
-    /// content has two callers. 0 when only the reference is known (a cancel in funding).
+    /// An instruction was decided by a funding, an execute, a cancel or expiry. Emitted again for each retry.
+    ///
+    /// `content` is the [`Instruction::content`] being answered, which tells apart two callers that used the same
+    /// reference. It is 0 for a tombstone, where only the reference is known.
     OrderDecided {
         key: OrderKey,
         content: u64,
         outcome: Result<OrderView, Refusal>,
     },
-    /// An instruction is held, and needs `short` more by a fund with `attempt` + 1.
+    /// An instruction is pending until funding number `attempt + 1` brings `short`.
     OrderPending {
         key: OrderKey,
         content: u64,
@@ -384,7 +379,7 @@ pub enum Effect {
     HeartbeatExpired {
         account: AccountId,
     },
-    /// What one apply did to the books.
+    /// The postings of one command, message or deadline.
     Posted(Vec<Posting>),
     /// This cell's part of an audit is complete.
     Audited(AuditPart),
@@ -395,11 +390,11 @@ pub enum Effect {
 pub struct AuditPart {
     pub audit: u64,
     pub cell: CellId,
-    /// The cell's books when its state was recorded, without what is in flight to or from others.
+    /// The cell's totals at the cut, excluding money in transit.
     pub totals: Totals,
-    /// All that was posted here until then.
+    /// The cell's ledger checkpoint at the cut.
     pub checkpoint: Checkpoint,
-    /// Money that was on its way into this cell at the cut, signed: collections count −.
+    /// Money in transit to this cell at the cut. Collections count as negative.
     pub in_flight: i128,
 }
 

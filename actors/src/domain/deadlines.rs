@@ -1,5 +1,5 @@
-//! Deadlines that must survive a change of leader: an ordered table. Whoever leads proposes a tick
-//! when the earliest is due; the apply fires what has come, in the order of the table.
+//! Replicated timers that survive failover. The leader proposes a tick when the earliest is due, and applying an entry
+//! fires the due ones in order.
 
 use std::collections::BTreeSet;
 
@@ -11,18 +11,18 @@ use super::{
     types::{AccountId, MarketId},
 };
 
-/// What comes due. At one stamp, in this order.
+/// A timer's action. Deadlines with the same stamp fire in variant order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Deadline {
     /// The scheduled start: the market suspends itself.
     Start(MarketId),
-    /// Was not renewed: everything of the account is cancelled.
+    /// The heartbeat expires, which cancels the account's unmatched orders.
     Heartbeat(AccountId),
-    /// What is held for an instruction goes back.
+    /// A pending instruction expires and its held money is refunded.
     Pending(MarketId, Key),
-    /// The next step of a settlement: other commands get in between.
+    /// The next step of a settlement.
     Settlement(MarketId),
-    /// The next orders of a market that is final are filed.
+    /// The next step of archiving a final market's orders.
     Filing(MarketId),
     /// The account's oldest refusals in a market, or those of its wallet, are evicted.
     Refusals(Option<MarketId>, AccountId),
@@ -46,8 +46,8 @@ impl Deadlines {
         self.table.first().map(|(due, _)| *due)
     }
 
-    /// Takes out everything that is due at `stamp`. What is set while these fire waits for the
-    /// next call, even if it is due at once.
+    /// Removes and returns the deadlines due at `stamp`. One that is set while these fire waits for the next call, even
+    /// if it is already due.
     pub fn due(&mut self, stamp: Stamp) -> BTreeSet<(Stamp, Deadline)> {
         let Some(after) = stamp.checked_add(1) else { return std::mem::take(&mut self.table) };
         let later = self.table.split_off(&(after, Deadline::Start(MarketId(0))));

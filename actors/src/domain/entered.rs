@@ -1,10 +1,8 @@
-//! The accounts that have entered a market: a set that every funded bet adds to, and that is read when the market is
-//! final. In snapshots it looks like any ordered set.
+//! The set of accounts that have entered a market. Every funded bet inserts into it, and it is read when the market
+//! becomes final. It is encoded as an ordered set.
 //!
-//! To put one account into a tree is to wait for the memory at each level. So they are noted one behind the other, and
-//! put there many at a time.
-//!
-//! What must never be seen from outside: which of them are in the tree already. Replicas differ in that.
+//! A tree insert misses the cache at each level, so inserts are buffered and flushed in batches. Replicas may flush at
+//! different points, so the split between buffer and tree must never be observable.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{prefetch, types::AccountId};
 
-/// So many are put into the tree together.
+/// Number of buffered inserts that triggers a flush.
 const TOGETHER: usize = 64;
 
 #[derive(Clone, Debug, Default)]

@@ -1,7 +1,7 @@
-//! The orders of a market that is final, in the cell's [`History`](stakehold_raft::history::History): sorted by whose
-//! they are, in [sheets](Sheet), with sheets above them that say where the others are. As in any B+ tree each order is
-//! a few sheets away; and because none ever changes or is added, every sheet is written once, full, behind those that
-//! it names.
+//! A final market's orders in the cell's [`History`](stakehold_raft::history::History): an immutable B+ tree, keyed by
+//! account and order id, whose nodes are [`Sheet`]s.
+//!
+//! The tree is bulk-loaded bottom-up, so each node is filled and written once, after its children.
 
 use std::ops::RangeInclusive;
 
@@ -14,27 +14,27 @@ use stakehold_raft::{
 use super::types::{AccountId, OrderId, OrderView};
 use crate::api::OrdersPage;
 
-/// By this they are sorted, the highest first.
+/// The sort key. Nodes are in descending order.
 type Key = (AccountId, OrderId);
 
-/// What is filed together.
+/// A node of the tree.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Sheet {
     Orders(Vec<(AccountId, OrderView)>),
-    /// Where other sheets are, and the highest key in each.
+    /// An inner node: the highest key and the location of each child.
     Others(Vec<(Key, Place)>),
 }
 
-/// Files orders one after the other, the highest key first.
+/// Builds the tree from orders in descending key order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Filer {
-    /// What has no sheet yet: orders, and what is to be said of the sheets below, level by level.
+    /// The unfinished leaf. `levels` holds the unfinished inner node of each level.
     orders: Vec<(AccountId, OrderView)>,
     levels: Vec<Vec<(Key, Place)>>,
 }
 
 impl Filer {
-    /// `width`: how much a sheet holds, two at least.
+    /// Adds an order. `width` is the capacity of a node, at least 2.
     pub fn file(&mut self, account: AccountId, order: OrderView, width: usize, put: &mut impl FnMut(&Sheet) -> Place) {
         self.orders.push((account, order));
         if self.orders.len() >= width {
@@ -50,7 +50,7 @@ impl Filer {
         self.name(0, (highest, place), width, put);
     }
 
-    /// A sheet of the level below is written.
+    /// Adds a written node to its parent at `level`.
     fn name(&mut self, level: usize, sheet: (Key, Place), width: usize, put: &mut impl FnMut(&Sheet) -> Place) {
         if self.levels.len() == level {
             self.levels.push(Vec::new());
@@ -68,7 +68,7 @@ impl Filer {
         self.name(level + 1, (highest, place), width, put);
     }
 
-    /// Where the topmost sheet is; none if there were no orders.
+    /// Writes the unfinished nodes and returns the root, or `None` if there were no orders.
     pub fn finish(mut self, width: usize, put: &mut impl FnMut(&Sheet) -> Place) -> Option<Place> {
         if !mistake!("orders.last_sheet_not_filed") {
             self.close_orders(width, put);
@@ -84,25 +84,25 @@ impl Filer {
     }
 }
 
-/// Some of an account's orders while they are looked up.
+/// An incremental search for a page of an account's orders.
 #[derive(Debug)]
 pub struct Search {
     account: AccountId,
     page: OrdersPage,
     found: Vec<OrderView>,
-    /// Where the others may be, the lowest keys last.
+    /// Stack of nodes to visit, with the lowest keys on top.
     sheets: Vec<Place>,
 }
 
 impl Search {
-    /// `top`: what [`Filer::finish`] has said.
+    /// `top` is the root that [`Filer::finish`] returned.
     pub fn new(top: Option<Place>, account: AccountId, page: OrdersPage) -> Self {
-        // Nothing rests in a market that is closed.
+        // A closed market has no open orders.
         let sheets = top.filter(|_| !page.open || mistake!("orders.filed_ones_are_open")).into_iter().collect();
         Self { account, page, found: Vec::new(), sheets }
     }
 
-    /// Whatever is looked for is among these.
+    /// The key range to search.
     fn keys(&self) -> RangeInclusive<Key> {
         let lowest = OrderId(self.page.after.map_or(0, |after| after.0.saturating_add(1)));
         (self.account, lowest)..=(self.account, OrderId(u64::MAX))
@@ -131,7 +131,7 @@ impl Gather for Search {
                 self.found.extend(orders.into_iter().rev().filter(own).take(room).map(|(_, order)| order));
             }
             Sheet::Others(sheets) => {
-                // Each holds nothing below the highest key of the next one.
+                // A child's keys all lie above the highest key of the next child.
                 let next = sheets.iter().skip(1).map(|(highest, _)| Some(highest)).chain([None]);
                 let near = sheets.iter().zip(next).filter(|((highest, _), next)| {
                     let missed = highest == keys.start() && mistake!("orders.page_misses_the_next_sheet");
@@ -176,7 +176,7 @@ mod tests {
     #[test]
     fn the_orders_of_every_account_are_found_page_by_page() {
         for (accounts, each) in [(0, 0), (1, 1), (1, 3), (1, 4), (4, 4), (16, 1), (17, 1), (5, 13), (40, 30)] {
-            // Account by account, as many orders as its number says, up to `each`, taken in turn.
+            // Interleaves the accounts. Each gets up to `each` orders, depending on its number.
             let mut all: BTreeMap<Key, OrderView> = BTreeMap::new();
             for nth in 0..each {
                 for account in (1..=accounts).filter(|account| each == 1 || account % each >= nth) {

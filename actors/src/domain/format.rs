@@ -1,63 +1,60 @@
-//! What a cell's format is: how its entries, messages and snapshots are written, and by which rules they are
-//! applied. All replicas of a cell must agree on it, entry by entry, also while a cluster is upgraded
-//! node by node: so a cell's format is part of its state, and rises by an entry of its log
-//! ([`Command::Raise`](super::command::Command::Raise)), which is proposed only when every node of the
-//! cluster has said that its program knows the newer one. Until then newer programs write what the older ones
-//! read and do what the older ones do.
+//! Cell formats: versions of the encoding of entries, messages and snapshots, and of the rules for applying them.
 //!
-//! A change of what is written or of what a command does gets a number here, and is asked for by name where
-//! it matters. What must never be: the same entry applied in two ways in one format.
+//! Replicas must agree on the format at every entry, even during a rolling upgrade. It is therefore replicated state,
+//! and changes through [`Command::Raise`](super::command::Command::Raise), which is proposed only after every node
+//! reports support for the new format. Until then a newer release encodes and behaves as the older one does.
+//!
+//! Every change of encoding or behaviour gets a named constant here, which the affected code checks. Within one format,
+//! an entry must always have the same result.
 
-/// Every cell begins with this one.
+/// The format of a new cell.
 pub use stakehold_raft::host::formats::FIRST;
 
-/// Names are bounded in characters, no longer in bytes; a snapshot says of which format it is.
+/// Names are limited in characters instead of bytes, and snapshots record their format.
 pub const NAMES_IN_CHARACTERS: u16 = 2;
 
-/// What was answered to a market's instructions is the market's own, and is forgotten with its orders when it
-/// is final.
+/// Verdicts of instructions are stored per market, and dropped when the market becomes final.
 pub const ANSWERS_BY_MARKET: u16 = 3;
 
-/// Who has everything cancelled has it cancelled in every market, also where his first order is still in its bet
-/// delay and none of his money has come yet.
+/// Cancel-all reaches every market, including those where the account's only order is still in its bet delay.
 pub const CANCELS_EVERYWHERE: u16 = 4;
 
-/// An order whose wallet could not pay what was asked for at first may still be paid for with what its market
-/// then finds missing: of several orders under way, each asks for itself.
+/// If the wallet cannot pay an order's first funding, the order is retried with its actual shortfall. Concurrent orders
+/// each request their own margin, so the first amount can be too high.
 pub const ASKS_FOR_LESS: u16 = 4;
 
-/// What is beyond the last lines of a statement is filed, and no longer forgotten.
+/// Older statement lines are archived instead of discarded.
 pub const STATEMENTS_ARE_FILED: u16 = 4;
 
-/// The orders of a market that is final are filed, and no longer forgotten; and it is known since when a market is
-/// settled.
+/// A final market's orders are archived instead of discarded, and settlement times are recorded.
 pub const ORDERS_ARE_FILED: u16 = 4;
 
-/// An order that was placed post-only stays so when it is moved to another price.
+/// A post-only order stays post-only when it is replaced.
 pub const STAYS_POST_ONLY: u16 = 5;
 
-/// A lay is judged at what it takes, too, and not only at its limit; so is one that moves to another price.
+/// A new or replaced lay is checked for gains from rounding at its best matching price, as well as at its limit.
 pub const NO_GAIN_BY_ROUNDING: u16 = 6;
 
-/// What a reduction leaves of a lay is judged so, too; and the layer's own backs, which are cancelled and not taken, do
-/// not hide the price that he takes.
+/// The rounding check also covers the remainder of a reduced lay. It skips the layer's own backs, which would be
+/// cancelled rather than matched and could hide the real price.
 pub const NO_WAY_AROUND_ROUNDING: u16 = 7;
 
-/// The next step of a settlement, or of filing, waits for a later entry. Before, one came in front of each item.
+/// Each step of settlement or archiving waits for a later entry. Older formats run a step before every item of an
+/// entry.
 pub const ONE_STEP_AN_ENTRY: u16 = 7;
 
-/// An order is no longer refused because its third funding was short, too: the account's other orders change what it
-/// needs while its money is on the way, however much the wallet has.
+/// An order is no longer refused after three short fundings. The account's other orders can change the required margin
+/// while money is in transit, whatever the wallet's balance.
 pub const FUNDED_UNTIL_IT_FITS: u16 = 8;
 
-/// A funding may be of nothing: the order only goes the way of those in front of it in its call.
+/// A funding may be zero, so that an order follows the same path as those before it in its batch.
 pub const FUNDING_OF_NOTHING: u16 = 8;
 
-/// A wallet that cannot pay says how much the account has for that market, all told. If that is enough, and only on its
-/// way or held for other orders there, it is asked again, [within bounds](super::funding::Funding::has_patience).
+/// A wallet that cannot pay reports the account's total funds for that market. If they suffice, but are in transit or
+/// held for other orders, the funding is retried [within limits](super::funding::Funding::has_patience).
 pub const WALLET_TELLS_ITS_MEANS: u16 = 9;
 
-/// A cell remembers when its markets last changed and accounts had all cancelled, for orders that outlast a leader.
+/// A cell records the time of recent market changes and cancel-alls, for orders that are retried after a failover.
 pub const DATES_INTERRUPTIONS: u16 = 10;
 
 /// A market can be created with [options](super::options).
@@ -72,5 +69,5 @@ pub const BOUNDED_REFUSALS: u16 = 11;
 /// A cell remembers which orders self-trade prevention cancelled for each order.
 pub const SELF_CANCELS: u16 = 11;
 
-/// The newest that this program knows.
+/// The newest format that this release supports.
 pub const NEWEST: u16 = 11;

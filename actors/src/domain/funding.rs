@@ -1,9 +1,8 @@
-//! A market's side of the money protocol: which accounts have entered, what is held for
-//! instructions that are still short, and the epochs that kill what was taken in before a
-//! cancel-all.
+//! A market's side of the funding protocol: its participants, the money held for underfunded instructions, and the
+//! cancel epochs.
 //!
-//! What is held is neither margin for other orders nor excess. Every pending instruction ends: by
-//! the next funding, a cancel, a change of the market, or its time (a deadline in the cell).
+//! Held money is not margin: other orders cannot use it, and it is not released as excess. Every pending instruction
+//! ends through its next funding, a cancel, a market change or its deadline.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,14 +20,14 @@ use super::{
 /// The longest that money is held for an instruction, whatever its deadline.
 pub const MAX_PENDING_MS: u64 = 10_000;
 
-/// From this funding on a wallet's refusal stands, whatever the account's means.
+/// From this attempt on, a wallet's refusal is final whatever the account's means.
 pub const LAST_UNPAID: u8 = 5;
-/// So it does from the second on while this many others wait for money in the market. Many orders that take
-/// turns with one small wallet would fill the stream for everybody, and miss their deadlines.
+/// With this many other instructions pending in the market, a wallet's refusal is final from the second attempt. Many
+/// orders competing for one small wallet would congest the shared stream and miss their deadlines.
 pub const CROWD: usize = 32;
 
-/// After this many fundings that were still short the verdict is `INSUFFICIENT_FUNDS`, in a cell of this format. Each
-/// that is paid adds to what is held, and no order needs more than its own worst case.
+/// Number of short fundings after which the verdict is `INSUFFICIENT_FUNDS`. Retries converge: each paid funding adds
+/// to the held money, and no order needs more than its own worst case.
 pub fn max_attempts(format: u16) -> u8 {
     if format >= FUNDED_UNTIL_IT_FITS && !mistake!("fund.third_is_the_last") { u8::MAX } else { 3 }
 }
@@ -38,10 +37,10 @@ pub fn max_attempts(format: u16) -> u8 {
 pub struct Pending {
     pub instruction: Instruction,
     pub admission: Admission,
-    /// The last funding that came.
+    /// Number of the latest funding.
     pub attempt: u8,
     pub held: Minor,
-    /// What was missing when it came.
+    /// The shortfall after that funding.
     pub short: Minor,
     pub expires: Stamp,
 }
@@ -49,9 +48,9 @@ pub struct Pending {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Funding {
     pending: BTreeMap<Key, Pending>,
-    /// Rise with cancel-all and heartbeat expiry; 0 where absent.
+    /// Advanced by cancel-all and heartbeat expiry; 0 if absent.
     cancel_epochs: BTreeMap<AccountId, u64>,
-    /// Accounts that money or a refusal has come from: told when the market is final.
+    /// Accounts that have sent money. Their wallets are notified when the market becomes final.
     entered: Entered,
     held: i128,
 }
@@ -61,7 +60,7 @@ impl Funding {
         self.pending.get(&key)
     }
 
-    /// Whether an instruction whose wallet could not pay this `attempt` may have another for the sake of its means.
+    /// Whether the retry limits allow another funding after the wallet could not pay `attempt`.
     pub fn has_patience(&self, attempt: u8) -> bool {
         attempt < LAST_UNPAID && self.pending.len() < CROWD
     }
@@ -72,7 +71,7 @@ impl Funding {
         assert!(before.is_none(), "I4: an instruction is held twice");
     }
 
-    /// Ends the wait; whoever calls decides what becomes of what was held.
+    /// Removes a pending instruction. The caller must use or refund its held money.
     pub fn release(&mut self, key: Key) -> Option<Pending> {
         let pending = self.pending.remove(&key)?;
         self.held -= i128::from(pending.held.0);
@@ -84,7 +83,7 @@ impl Funding {
         self.pending.iter().filter(|(_, pending)| which(pending)).map(|(key, _)| *key).collect()
     }
 
-    /// All that is held.
+    /// Total held money.
     pub fn held(&self) -> i128 {
         self.held
     }
@@ -97,7 +96,7 @@ impl Funding {
         self.cancel_epochs.get(&account).copied().unwrap_or(0)
     }
 
-    /// Nothing of the account that was taken in before now is accepted any more.
+    /// Invalidates the account's orders that are admitted but undecided.
     pub fn raise_cancel_epoch(&mut self, account: AccountId) {
         *self.cancel_epochs.entry(account).or_default() += 1;
     }
@@ -106,7 +105,7 @@ impl Funding {
         self.entered.insert(account);
     }
 
-    /// What it takes to [`enter`](Self::enter).
+    /// Prefetches what [`enter`](Self::enter) writes.
     pub(super) fn prefetch(&self) {
         self.entered.prefetch();
     }
@@ -115,7 +114,7 @@ impl Funding {
         self.entered.remove(account);
     }
 
-    /// Everyone who ever entered; they are forgotten.
+    /// Removes and returns all participants.
     pub fn leave(&mut self) -> BTreeSet<AccountId> {
         std::mem::take(&mut self.entered).into_set()
     }

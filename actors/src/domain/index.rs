@@ -1,10 +1,9 @@
-//! From a key to its number in a list that only grows, by the key's hash, in pages of slots. A clone costs
-//! one pointer a page, and the first change of a page after that copies only that page; as keys come, one
-//! page after the other is split in two (linear hashing), so that no key waits for all of them to be moved.
+//! A copy-on-write hash index from keys to positions in an append-only list.
 //!
-//! It is made anew from the list whenever a snapshot is read, and is never written.
+//! A clone copies one pointer per page, and the next write to a page copies only that page. The index grows by linear
+//! hashing, one page split at a time, so no insert pays for a full rehash. Pages use linear probing.
 //!
-//! What must never be: an order in it that anybody can see.
+//! The index is never serialised, but rebuilt from the list on restore. Its internal order must not be observable.
 
 use std::{collections::BTreeMap, iter, sync::Arc};
 
@@ -12,18 +11,18 @@ use stakehold_raft::{mistake, reached};
 
 use super::prefetch;
 
-/// A page is split when there are more keys than this for each page there is.
+/// Average number of keys per page above which a page is split.
 const KEYS_A_PAGE: usize = 32;
-/// A page takes no more: a search may go through all of it. Only keys that were chosen for it come to that.
+/// Maximum keys per page, which bounds the probe length. Only adversarial keys reach it.
 const KEYS_A_PAGE_MAX: usize = 4 * KEYS_A_PAGE;
-/// Slots that a page has at least.
+/// Minimum number of slots per page.
 const LEAST_SLOTS: usize = 8;
-/// Bits of a hash from here on say where in its page a search begins; those below say in which.
+/// Hash bits from this one up select the first slot to probe. Lower bits select the page.
 const WITHIN: u32 = 20;
 
 /// A key of an index.
 pub(super) trait Hashed: Ord + Copy {
-    /// Other for most other keys. Anybody can work it out, and choose many keys that are alike.
+    /// An unkeyed hash: a client can compute it and choose colliding keys.
     fn hash(&self) -> u64;
 }
 
@@ -31,7 +30,7 @@ pub(super) trait Hashed: Ord + Copy {
 pub(super) struct Index<K> {
     pages: Vec<Page>,
     count: usize,
-    /// What its page did not take. A tree is slower, but no choice of keys makes it worse.
+    /// Keys whose page was full. A tree is slower, but immune to collisions.
     alike: Option<Arc<BTreeMap<K, u32>>>,
 }
 
@@ -43,7 +42,7 @@ impl<K> Default for Index<K> {
 
 #[derive(Clone, Debug)]
 struct Page {
-    /// 0, or the hash and, below it, the number plus one. Of slots there is always one that is 0.
+    /// 0 if empty, otherwise `hash << 32 | (position + 1)`. At least one slot is always empty.
     slots: Arc<[u64]>,
     filled: usize,
 }
@@ -53,7 +52,7 @@ impl Page {
         Self { slots: iter::repeat_n(0, slots).collect(), filled: 0 }
     }
 
-    /// With room for about so many keys, and some more: a page that grows puts all of them in their places again.
+    /// A page for `keys` keys with spare capacity, since growing rehashes the page.
     fn with_room(keys: usize) -> Self {
         Self::of((keys * 2).next_power_of_two().max(LEAST_SLOTS))
     }
@@ -74,7 +73,7 @@ impl Page {
         self.filled += 1;
     }
 
-    /// Where a search begins.
+    /// The first slot to probe.
     fn first(&self, hash: u32) -> usize {
         hash as usize >> WITHIN & (self.slots.len() - 1)
     }
@@ -96,19 +95,19 @@ fn hash_of(slot: u64) -> u32 {
     (slot >> 32) as u32
 }
 
-/// All bits of it depend on the lower bits of what the key gives, where numbers differ that were counted.
+/// Fibonacci hashing: spreads the low bits, in which sequential ids differ, over the whole result.
 fn mixed(key: &impl Hashed) -> u32 {
     (key.hash().wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) as u32
 }
 
 impl<K: Hashed> Index<K> {
-    /// The key's number. Keys are not kept here: `is` says whether the list has this one under a number.
+    /// Returns the key's position. Pages store no keys, so `is` must check whether a candidate position holds this key.
     pub fn find(&self, key: &K, is: impl Fn(u32) -> bool) -> Option<u32> {
         let hash = mixed(key);
         self.page_of(hash)?.find(hash, is).or_else(|| self.alike.as_ref()?.get(key).copied())
     }
 
-    /// The number of a key that has none yet.
+    /// Adds a key that is not in the index yet.
     pub fn insert(&mut self, key: K, number: u32) {
         let hash = mixed(&key);
         if self.page_of(hash).is_some_and(|page| page.filled >= KEYS_A_PAGE_MAX) {
@@ -136,7 +135,7 @@ impl<K: Hashed> Index<K> {
         }
     }
 
-    /// How many keys found no room in their pages.
+    /// Number of keys that did not fit in their page.
     #[cfg(test)]
     pub fn alike(&self) -> usize {
         self.alike.as_ref().map_or(0, |alike| alike.len())
@@ -146,7 +145,7 @@ impl<K: Hashed> Index<K> {
         self.pages.get(page(hash, self.pages.len())?)
     }
 
-    /// One page more: half of what is in an older one belongs there.
+    /// Adds a page and moves about half of an older page's keys to it.
     fn split(&mut self) {
         let new = self.pages.len();
         if new == 0 {
@@ -165,13 +164,13 @@ impl<K: Hashed> Index<K> {
     }
 }
 
-/// The page of a hash, when there are so many.
+/// The page for `hash` in a table of `pages` pages.
 fn page(hash: u32, pages: usize) -> Option<usize> {
     let all = pages.next_power_of_two();
     match hash as usize & (all - 1) {
         _ if pages == 0 => None,
         page if page < pages => Some(page),
-        // It is not split yet.
+        // That page has not been split off yet.
         page => Some(page - all / 2),
     }
 }

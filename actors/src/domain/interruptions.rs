@@ -1,7 +1,9 @@
-//! When a cell's epochs last rose. An order in its bet delay is in no log, and the epochs that it saw go with its
-//! leader. Its gateway asks the next one, and says when it came: this tells what has ended it since.
+//! The times at which a cell's epochs last advanced.
 //!
-//! What must never be: a verdict that is taken from here. Those go by the epochs in the command.
+//! An order in its bet delay is not in the log, so a failover loses the epochs under which it was admitted. The gateway
+//! retries with the original arrival time, and the new leader checks here whether the order was invalidated since.
+//!
+//! Only admission may read this. Verdicts must depend on the epochs in the command.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +12,10 @@ use stakehold_raft::machine::Stamp;
 
 use super::types::{AccountId, MarketId};
 
-/// Each is remembered for at least so long: several times as long as a gateway asks again.
+/// Minimum retention, several times a gateway's retry window.
 const KEPT_MS: u64 = 60_000;
 
-/// What ends the orders that are on their way.
+/// An event that invalidates in-flight orders.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) enum Interruption {
     MarketChanged(MarketId),
@@ -24,7 +26,7 @@ pub(super) enum Interruption {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Interruptions {
     last: BTreeMap<Interruption, Stamp>,
-    /// When old ones were last forgotten.
+    /// When expired entries were last removed.
     swept: Stamp,
 }
 
@@ -38,7 +40,7 @@ impl Interruptions {
         self.last.insert(interruption, stamp);
     }
 
-    /// Not in the same millisecond: who has all cancelled and bets anew may be as quick as that.
+    /// Strictly after `stamp`: a client can cancel all and place a new order within one millisecond.
     pub(super) fn came_after(&self, interruption: Interruption, stamp: Stamp) -> bool {
         self.last.get(&interruption).is_some_and(|last| *last > stamp)
     }

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// (from, to, step) in hundredths, as exchange rules section 1 has them.
+/// (from, to, step) in hundredths; see `docs/exchange-rules.md`, section 1.
 const BANDS: [(u32, u32, u32); 10] = [
     (101, 200, 1),
     (200, 300, 2),
@@ -17,7 +17,7 @@ const BANDS: [(u32, u32, u32); 10] = [
     (10_000, 100_000, 1000),
 ];
 
-/// How many prices there are.
+/// Number of prices on the ladder.
 pub const TICKS: usize = 350;
 
 /// Every price in hundredths, lowest first.

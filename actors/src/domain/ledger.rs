@@ -1,12 +1,10 @@
-//! The books: double entry over named accounts, one running total per class of account, so that an
-//! audit costs the same whatever the cell holds, and one hash over all that was ever posted.
+//! The double-entry ledger. It keeps one running total per class of account, so an audit's cost does not depend on the
+//! size of the cell, and a hash chain over all postings.
 //!
-//! What must hold here (invariant I1): every posting takes from one account what it gives to
-//! another, so each cell's books add up to zero at every instant, money in flight included
-//! (`transit`). The totals that are *posted* are compared after every apply with those *measured*
-//! from the state itself: a balance that changed without a posting is found at once. And nothing that
-//! was posted is ever edited: what a checkpoint of the journal says of the first so many postings, every
-//! later one says too (I9).
+//! Every posting debits and credits the same amount, so a cell's totals always sum to zero, including money in transit
+//! (invariant I1). After every apply the cell compares the *posted* totals with those *measured* from its balances,
+//! which detects a change without a posting at once. Postings are never edited, so each checkpoint extends the previous
+//! one (I9).
 
 use std::fmt;
 
@@ -15,26 +13,26 @@ use stakehold_raft::{CellId, mistake, plain};
 
 use super::types::{AccountId, MarketId, Minor};
 
-/// A named account of the books. Balances are what the exchange owes: a customer's money is
-/// positive, a debt and the outside world are negative.
+/// A ledger account. Balances are the exchange's liabilities: customers' money is positive, while debt and the external
+/// account are negative.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Account {
-    /// The world outside: −(deposits − withdrawals).
+    /// Withdrawals minus deposits.
     External,
-    /// What is available.
+    /// The available balance.
     Wallet(AccountId),
-    /// What could not be collected; never positive.
+    /// Debt that could not be collected; never positive.
     Owed(AccountId),
     Margin(MarketId, AccountId),
-    /// Came for an instruction that is still short: neither margin nor excess.
+    /// Funding for an undecided instruction, which is not margin yet.
     Held(MarketId, AccountId),
     /// Nets of a settlement pass through here; zero when it has finished.
     Clearing(MarketId),
-    /// `house:commission` of this cell; may go negative in a resettlement.
+    /// This cell's commission income. A resettlement can debit it.
     Commission,
-    /// `house:rounding` of this cell.
+    /// This cell's income from rounding.
     Rounding,
-    /// Left `from` and not yet in `to`. Kept in two halves: what `from` sent, less what `to` took in.
+    /// Money sent by `from` and not yet received by `to`. The sender's ledger credits it and the receiver's debits it.
     Transit {
         from: CellId,
         to: CellId,
@@ -75,7 +73,7 @@ pub struct Totals {
 }
 
 impl Totals {
-    /// Zero, or money was made or lost.
+    /// Zero, unless money was created or lost.
     pub fn sum(&self) -> i128 {
         self.external
             + self.wallet
@@ -109,15 +107,15 @@ impl Totals {
     }
 }
 
-/// Postings that are hashed together.
+/// Number of postings per block of the hash chain.
 pub const BLOCK: u64 = 64;
 
-/// How many postings a cell's ledger has, and a hash over all of them in their order (I9).
+/// The number of postings in a cell's ledger and a hash chain over them (I9).
 ///
-/// The hash of no postings is 32 zero bytes. Postings are taken in blocks of [`BLOCK`], as postcard, one
-/// behind the other: the hash after a block, and after whatever there is of the last one, is BLAKE3 over
-/// the hash before it and the block's bytes. Whoever has the postings can compute it for any number of
-/// them; whoever keeps a checkpoint can tell whether a later ledger begins with the same.
+/// The empty ledger's hash is 32 zero bytes. Postings are postcard-encoded and concatenated in blocks of [`BLOCK`]. The
+/// hash after a block, including a partial last one, is BLAKE3 of the previous hash followed by the block's bytes.
+/// Given the postings, an auditor can compute the hash of any prefix, and so verify that a later ledger extends a
+/// checkpoint.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checkpoint {
     pub postings: u64,
@@ -137,13 +135,13 @@ impl fmt::Display for Checkpoint {
     }
 }
 
-/// What a cell keeps of its postings: enough to go on, and nothing of the postings themselves.
+/// The state needed to extend the hash chain. Postings of completed blocks are not retained.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Journal {
     postings: u64,
     /// The hash after the last full block.
     sealed: [u8; 32],
-    /// The postings since then.
+    /// The encoded postings of the current block.
     open: Vec<u8>,
 }
 

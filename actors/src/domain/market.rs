@@ -1,22 +1,4 @@
-//! One market: the books of its runners, what each account has in it, its life and settlement.
-//!
-//! A [`Market`] is a pure machine. Its methods are of three kinds:
-//! - views (`status`, `book`, `order`, `exposure`, …) change nothing;
-//! - checks (`exposure_with`, `exposure_with_replacement`) say what an operation would need;
-//! - operations (`place`, `cancel`, `open`, `remove_runner`, `settlement_step`, …) change it and
-//!   report in [`Changes`] what the cell must do about money, orders and feeds. A refused operation
-//!   has changed nothing.
-//!
-//! What holds after every operation until the market closes: each account's margin is exactly its
-//! exposure; everything above was released, everything that lacked was collected. (From then on a
-//! settlement pays each margin out whole when the account's turn comes.) A fill never raises an
-//! exposure, so the only way to need money is to place an order or to have a runner removed; the
-//! assertions that say so stay on in release, because they guard money.
-//!
-//! In a [covered](NonRunners::Covered) market "exposure" means the reserve throughout, for caps too.
-//!
-//! What never lives here: wallets, debts, references and their verdicts, deadlines, bet delays:
-//! all of those are the cell's.
+//! One market: its order books, positions, lifecycle and settlement. [`Market`] describes how to drive it.
 
 mod accounts;
 mod cancel;
@@ -65,6 +47,37 @@ use super::{
     types::{AccountId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, Refusal, RunnerId},
 };
 
+/// A betting market: one order book per runner, and each account's orders, positions and margin.
+///
+/// A market is a pure state machine. Wallets, debt, deduplication, deadlines and waiting out the bet delay are its
+/// callers' concern.
+///
+/// # Methods
+///
+/// - Queries, such as [`book`](Self::book), [`order`](Self::order) and [`exposure`](Self::exposure), change nothing.
+/// - Checks, such as [`exposure_with`](Self::exposure_with), say what an operation would need. The rounding checks
+///   depend on the cell's format, so the caller runs [`check_rounding`](Self::check_rounding) or its variants first.
+/// - Operations change the market and write transfers and feed updates to a [`Changes`], which the caller must apply
+///   and clear before the next operation. A refused operation changes nothing.
+///
+/// # Call order
+///
+/// 1. [`new`](Self::new), then [`open`](Self::open).
+/// 2. Trade with [`place`](Self::place), [`replace`](Self::replace) and [`cancel`](Self::cancel). The operator may
+///    [`suspend`](Self::suspend), [`turn_in_play`](Self::turn_in_play) or [`remove_runner`](Self::remove_runner).
+/// 3. [`begin_settlement`](Self::begin_settlement), then [`settlement_step`](Self::settlement_step) until it returns
+///    `true`.
+/// 4. To correct the result, [`resettle`](Self::resettle) and step again.
+/// 5. [`finalise`](Self::finalise).
+///
+/// # Invariants
+///
+/// Until the market closes, every operation leaves each account's margin equal to its exposure (I2): any excess is
+/// released and any shortfall collected. Settlement then pays each margin out in full. A fill never raises an exposure,
+/// so only a new or replaced order or a removed runner can need more margin. These assertions guard money and stay on
+/// in release builds.
+///
+/// In a [covered](NonRunners::Covered) market, "exposure" means the reserve throughout, including for caps.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Market {
     id: MarketId,
@@ -73,13 +86,13 @@ pub struct Market {
     in_play: bool,
     epoch: u64,
     sequence: u64,
-    /// In the order of the definition; the rest of the market knows a runner by its place here.
+    /// In definition order. Other records refer to a runner by its index here.
     runners: Vec<Runner>,
     by_runner_id: Vec<(RunnerId, u16)>,
-    /// How many were not removed.
+    /// Number of runners that have not been removed.
     live: u16,
     accounts: Accounts,
-    /// In the order of their ids, which rise.
+    /// By ascending id.
     orders: Chunks<Order>,
     /// Σ of the accounts' margins.
     margins: i128,
@@ -89,12 +102,12 @@ pub struct Market {
     settlement: Settlement,
     #[serde(skip)]
     lookups: Lookups,
-    /// The cell's snapshot stores it behind the market, whose encoding is fixed.
+    /// The cell's snapshot stores this separately, because the market's encoding is fixed.
     #[serde(skip)]
     non_runners: NonRunners,
 }
 
-/// The same fields in the same order, to be read before the lookups are made.
+/// Mirrors the fields of [`Market`], so that deserialising can rebuild the lookups afterwards.
 #[derive(Deserialize)]
 #[serde(remote = "Market")]
 struct Written {
@@ -128,14 +141,13 @@ impl<'de> Deserialize<'de> for Market {
 }
 
 impl Market {
-    /// A market that has not opened yet.
+    /// Creates an inactive market.
     ///
     /// # Errors
-    /// [`Refusal::InvalidDefinition`] unless it has distinct runners, at least one winner, and
-    /// limits that can be kept.
+    /// [`Refusal::InvalidDefinition`] unless it has distinct runners, at least one winner and valid limits.
     pub fn new(id: MarketId, definition: MarketDefinition) -> Result<Self, Refusal> {
         let d = &definition;
-        // Before they are counted: there may be more than there are numbers.
+        // Checked first, because numbering the runners could overflow `u16`.
         if d.runners.len() > RUNNERS_MAX {
             return Err(Refusal::InvalidDefinition);
         }
@@ -178,7 +190,7 @@ impl Market {
         Some(self.by_runner_id[at].1)
     }
 
-    /// An account's discount on commission here, in basis points; `None` if it has nothing here.
+    /// The account's commission discount in basis points, or `None` if it has not entered this market.
     pub fn discount(&self, account: AccountId) -> Option<u32> {
         Some(self.accounts[self.account_number(account)? as usize].discount_bp)
     }
@@ -219,7 +231,7 @@ impl Market {
         self.orders_back_from(account.latest)
     }
 
-    /// An order, and those that its account had before it.
+    /// Follows an account's order chain backwards, starting at `order`.
     fn orders_back_from(&self, order: Option<OrderNo>) -> impl Iterator<Item = OrderNo> {
         std::iter::successors(order, |&number| self.order_ref(number).earlier)
     }

@@ -1,19 +1,16 @@
-//! The pure exchange. Start with [`types`]; then a market, then the cell that holds many of them
-//! and the wallets.
+//! The exchange's rules as a pure state machine. Start with [`types`], then read [`market`] and [`cell`].
 //!
-//! - [`command`]: what a cell is told, answers, sends and tells.
-//! - [`cell`]: carries it out. [`wallet`] and [`market`] are the entities, [`statement`] what a wallet has seen,
-//!   [`filed_orders`] what stays of a market, [`funding`] a market's side of the money protocol, [`references`] what
-//!   was answered, [`content`] whether a call is the same as before, [`deadlines`] what comes due, `interruptions`
-//!   what has lately ended orders on their way, [`ledger`] the books.
-//! - [`options`]: how a market treats non-runners; `reserve`: the margin that covers them.
-//! - [`format`](mod@format): how what is written and done may change while a cluster is upgraded.
-//! - [`buckets`]: the copy-on-write map under wallets; `index`: how answers and a market's accounts are found;
-//!   [`packed`]: what is seldom read, as bytes; `entered`: a set that is often added to, and read once; `prefetch`:
-//!   how a cell waits less for its memory.
+//! - Interface: [`types`], [`command`], [`views`], [`options`], and [`format`](mod@format) for versioning.
+//! - Entities: a [`cell`] holds each [`wallet`] and [`market`], and a [`ledger`].
+//! - Trading: [`ladder`], [`book`], [`position`], `reserve`, [`settlement`].
+//! - Orders in flight: [`funding`], [`deadlines`], `interruptions`.
+//! - Deduplication: [`references`], [`content`].
+//! - Archive: [`statement`], [`filed_orders`]. To *file* is to archive, and a *sheet* is one archived node.
+//! - Data structures: [`buckets`], [`packed`], `index`, `participants`, `prefetch`.
 //!
-//! Everything here is deterministic: no clock (time comes with the command), no I/O, no
-//! randomness, no floating point, no iteration over a randomly seeded map.
+//! Everything here is deterministic: no clock (time comes with the command), I/O, randomness, floating point or
+//! iteration over a randomly seeded map. The domain imports nothing from the rest of this crate. Invariants I1 to I9
+//! are listed in `docs/architecture.md`, section 3.
 
 pub mod book;
 pub mod buckets;

@@ -26,7 +26,7 @@ pub enum NonRunners {
 impl NonRunners {
     pub const ALL: [Self; 3] = [Self::Uncovered, Self::Covered, Self::None];
 
-    /// The word in JSON, settings and flags.
+    /// The spelling used in JSON, settings and flags.
     pub fn name(self) -> &'static str {
         match self {
             Self::Uncovered => "UNCOVERED",

@@ -1,8 +1,7 @@
-//! Plain data kept as the bytes it is written as: what is seldom read and must not take much room. In
-//! snapshots it looks as if it had never been packed.
+//! A list that keeps rarely read values in encoded form. It serialises exactly like an ordinary sequence.
 //!
-//! Of each bet a wallet keeps lines. With a reference a line is about a hundred bytes or more;
-//! packed it is a few dozen behind the others, and a snapshot copies it out as it is.
+//! Every bet adds statement lines to a wallet. A line takes about a hundred bytes as a struct but a few dozen when
+//! packed, and a snapshot copies those bytes unchanged.
 
 use std::{fmt, marker::PhantomData};
 
@@ -10,7 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::DeserializeOwn
 
 use super::prefetch;
 
-/// The last values of a list, each as its bytes behind how many there are.
+/// A queue of length-prefixed postcard values.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PackedList<T> {
     bytes: Vec<u8>,
@@ -24,11 +23,11 @@ impl<T> Default for PackedList<T> {
     }
 }
 
-/// What one byte can say.
+/// The largest length that the one-byte prefix can hold.
 const LONGEST: usize = 255;
 
 impl<T: Serialize + DeserializeOwned> PackedList<T> {
-    /// Room is made in steps of this many bytes: twice as much as is needed would be most of it.
+    /// The buffer grows linearly, because doubling would waste much of the memory saved.
     const ROOM: usize = 256;
 
     pub fn count(&self) -> usize {
@@ -54,7 +53,7 @@ impl<T: Serialize + DeserializeOwned> PackedList<T> {
         prefetch::room(&self.bytes, USUAL);
     }
 
-    /// Lets go of the oldest, if there is one.
+    /// Removes the oldest value, if any.
     pub fn drop_front(&mut self) {
         if let Some(len) = self.bytes.first() {
             self.bytes.drain(..=usize::from(*len));
@@ -62,12 +61,12 @@ impl<T: Serialize + DeserializeOwned> PackedList<T> {
         }
     }
 
-    /// The oldest first.
+    /// Iterates from oldest to newest.
     pub fn iter(&self) -> impl Iterator<Item = T> {
         self.all_but(0)
     }
 
-    /// The oldest first, without so many of them: those are not even unpacked.
+    /// Like [`iter`](Self::iter), but skips `oldest` values without decoding them.
     pub fn all_but(&self, oldest: usize) -> impl Iterator<Item = T> {
         self.raw().skip(oldest).map(|raw| unpack(raw.0))
     }
@@ -108,7 +107,7 @@ impl<'de, T: Serialize + DeserializeOwned> Deserialize<'de> for PackedList<T> {
     }
 }
 
-/// Bytes that are written without how many they are: postcard writes a value's parts one after the other.
+/// Serialises bytes as a tuple, which postcard writes without a length prefix.
 struct Raw<'a>(&'a [u8]);
 
 impl Serialize for Raw<'_> {

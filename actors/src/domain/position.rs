@@ -1,7 +1,7 @@
-//! What an account stands to win and lose in one market, and the worst case of it.
+//! An account's positions in one market, and its exposure.
 //!
-//! Everything here is a sum over fills and unmatched orders, so it costs the number of runners
-//! the account has touched, never the number of its bets.
+//! Positions aggregate fills and unmatched orders, so calculations scale with the runners that the account has bet on,
+//! not with its number of bets.
 
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
@@ -9,20 +9,18 @@ use stakehold_raft::mistake;
 
 use super::types::{Minor, Side};
 
-/// What a layer puts up for a backer's stake: `floor(size × (price − 1))`. The price is in
-/// hundredths.
+/// A layer's liability for a backer's stake: `floor(size × (price − 1))`, with `price` in hundredths.
 ///
-/// Every part of an order is rounded down on its own: each fill, and what is left unmatched after
-/// it. Such parts never add up to more than the floor of the whole, which is what was reserved, so
-/// a fill can only lower an exposure; what the floors drop, at most one unit a part, favours the
-/// layer and is not carried over.
+/// Each fill and the unmatched remainder are rounded down separately. Their sum never exceeds the liability reserved
+/// for the whole order, so a fill cannot raise an exposure. The rounding, at most one unit per part, favours the layer
+/// and is not carried over.
 pub fn liability(size: Minor, price: u32) -> Minor {
     assert!(price > 100 && !size.is_negative(), "a liability needs odds above 1 and a size");
     let product = size.0.checked_mul(i64::from(price - 100)).expect("sizes and prices are bounded");
     Minor(product / 100)
 }
 
-/// The most an unmatched order can cost.
+/// The largest possible loss of an unmatched order.
 pub fn cost(side: Side, size: Minor, price: u32) -> Minor {
     match side {
         Side::Back => size,
@@ -30,7 +28,7 @@ pub fn cost(side: Side, size: Minor, price: u32) -> Minor {
     }
 }
 
-/// One account on one runner.
+/// One account's position on one runner.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
     /// Profit from all fills if the runner wins, and if it loses.
@@ -42,7 +40,7 @@ pub struct Position {
 }
 
 impl Position {
-    /// A fill of `stake` against a liability of `liability`.
+    /// Adds one side of a fill.
     pub fn fill(&mut self, side: Side, stake: Minor, liability: Minor) {
         match side {
             Side::Back => {
@@ -64,7 +62,7 @@ impl Position {
         }
     }
 
-    /// An unmatched order of the side costs `after` where it could cost `before`.
+    /// Changes the [`cost`] of an unmatched order from `before` to `after`.
     pub fn reopen(&mut self, side: Side, before: Minor, after: Minor) {
         if side == Side::Lay && mistake!("exposure.unmatched_lay_forgotten") {
             return;
@@ -77,18 +75,18 @@ impl Position {
         assert!(!open.is_negative(), "unmatched orders cannot cost less than nothing");
     }
 
-    /// Profit if the runner loses, with unmatched orders where they hurt.
+    /// Profit if the runner loses, assuming that all unmatched backs fill.
     fn worst_lose(self) -> Minor {
         self.lose - self.open_backs
     }
 
-    /// How much better it is for the account if the runner wins.
+    /// Worst-case profit if the runner wins, minus that if it loses.
     fn swing(self) -> Minor {
         (self.win - self.open_lays) - self.worst_lose()
     }
 }
 
-/// An account's positions, by the runner's number in the market; only those it has touched.
+/// An account's positions, sparse and sorted by runner index.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Positions(SmallVec<[(u16, Position); 1]>);
 
@@ -117,7 +115,7 @@ impl Positions {
         self.0.iter().copied()
     }
 
-    /// The positions as they would be if that on `runner` were `position`.
+    /// The positions, with the one on `runner` replaced by `position`.
     pub fn with(&self, runner: u16, position: Position) -> impl Iterator<Item = Position> {
         let others = self.iter().filter(move |&(r, _)| r != runner).map(|(_, p)| p);
         others.chain([position])
@@ -128,7 +126,7 @@ impl Positions {
     }
 }
 
-/// What of a market decides which outcomes there are.
+/// The properties of a market that determine its possible outcomes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Outcomes {
     /// Runners that were not removed.
@@ -139,7 +137,7 @@ pub struct Outcomes {
 }
 
 impl Outcomes {
-    /// What an account with these positions, each on another live runner, must have put up.
+    /// The largest possible loss of these positions, which must be on distinct live runners.
     pub fn exposure(self, positions: impl Iterator<Item = Position>) -> Minor {
         let winners = self.winners.min(self.live);
         let worst = match winners {
@@ -162,8 +160,8 @@ impl Outcomes {
                         position.swing()
                     })
                     .collect();
-                // A runner without a position is one that may win at no cost; in a market that is
-                // not complete, so is one that is not listed, as often as there are winners.
+                // A runner without a position has a swing of zero. In an incomplete market so do unlisted runners,
+                // which can take every winning place.
                 let free = if self.complete { self.live - swings.len() } else { winners };
                 swings.resize(swings.len() + free, Minor::ZERO);
                 if winners < swings.len() {
@@ -182,7 +180,7 @@ mod tests {
 
     use super::*;
 
-    /// The worst of all outcomes, one by one: every set of runners that may win.
+    /// Finds the worst outcome by enumerating every possible set of winners.
     fn naive_exposure(outcomes: Outcomes, positions: &[Position]) -> Minor {
         let places = outcomes.winners.min(outcomes.live) as u32;
         let possible = |set: &u32| set.count_ones() == places || (!outcomes.complete && set.count_ones() < places);
@@ -218,7 +216,7 @@ mod tests {
             let outcomes = Outcomes { live: positions.len(), winners, complete };
             let expected = naive_exposure(outcomes, &positions);
             prop_assert_eq!(outcomes.exposure(positions.iter().copied()), expected);
-            // Positions that were never touched need not be there.
+            // Empty positions can be omitted.
             let touched = positions.iter().copied().filter(|p| *p != Position::default());
             prop_assert_eq!(outcomes.exposure(touched), expected);
         }

@@ -1,42 +1,41 @@
-//! Hints to the processor: what it should have in its caches soon.
+//! CPU cache prefetch hints.
 //!
-//! A bet touches some fifty places in a cell's memory, each known only when the one before has come, and to wait for
-//! one takes as long as a thousand instructions. So the bets of an entry are looked at together before the first is
-//! applied, a pointer deeper each time, and the waits of all of them are one: see `cell/prefetch.rs`.
+//! A bet chases pointers through about fifty memory locations, and each cache miss costs as much as a thousand
+//! instructions. The cell therefore uses group prefetching (`cell/prefetch.rs`): before applying an entry's bets it
+//! walks them together, one pointer deeper per pass, so that their misses overlap.
 //!
-//! A method `prefetch(…, depth)` asks for what lies so many pointers behind its value, and reads only what lies nearer.
-//!
-//! What must never be: a `prefetch` that changes anything, or that can panic. Without all of them a cell does the same.
+//! By convention, `prefetch(…, depth)` prefetches the data `depth` pointers away and reads only shallower data. It must
+//! never change state or panic: a cell behaves the same without any prefetching.
 
-/// Bytes that a processor fetches at once.
+/// Cache line size in bytes.
 const LINE: usize = 64;
-/// Of what is larger only so many lines are fetched, evenly spread: where a binary search looks first.
+/// Lines fetched of a large value. They are evenly spaced, like the first probes of a binary search.
 const LINES_MAX: usize = 16;
 
-/// All of a value, but not what it points to.
+/// Prefetches a value, but not what it points to.
 pub(super) fn value<T: ?Sized>(value: &T) {
     bytes(std::ptr::from_ref(value).cast(), size_of_val(value));
 }
 
-/// The same for one that is about to be changed, which looks at the counts before it.
+/// Prefetches a shared value and its reference counts, which `Arc::make_mut` reads.
 pub(super) fn shared<T>(value: &std::sync::Arc<T>) {
     counts(value);
     self::value::<T>(value);
 }
 
-/// What tells whether a snapshot shares it.
+/// Prefetches the reference counts, which precede the value in memory.
 pub(super) fn counts<T: ?Sized>(value: &std::sync::Arc<T>) {
     line(std::sync::Arc::as_ptr(value).cast::<u8>().wrapping_sub(1));
 }
 
-/// Where the next item of a list goes.
+/// Prefetches the space for a list's next item.
 pub(super) fn end<T>(list: &[T]) {
     room(list, size_of::<T>());
 }
 
-/// So many bytes behind a list.
+/// Prefetches `size` bytes past the end of a list.
 pub(super) fn room<T>(list: &[T], size: usize) {
-    // An empty one may have no memory, and the processor would look for a page that is not there.
+    // An empty list's pointer may dangle, which would waste a page walk.
     if !list.is_empty() {
         bytes(list.as_ptr_range().end.cast(), size);
     }

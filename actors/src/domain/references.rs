@@ -1,11 +1,10 @@
-//! What was answered under each reference, so that the same call has one effect and one answer,
-//! however often it is sent (invariant I4).
+//! The idempotency store: verdicts by reference, so that a repeated call has one effect and one answer (invariant I4).
 //!
-//! An account's [`Refusals`] are bounded from format 11 on; all other verdicts stay. What is not a verdict (busy, no leader, needs funds)
-//! never comes here. Records are compact: what the retry itself says is not stored again.
+//! An account's [`Refusals`] are bounded from format 11 on; other verdicts are never evicted. Transient outcomes (busy,
+//! no leader, needs funds) are not stored. Records omit whatever the retry itself supplies.
 //!
-//! They are more than anything else a cell holds, come in no order and never change: they are kept as a list
-//! that only grows ([`List`]), and found by an index ([`Index`]).
+//! Verdicts are a cell's most numerous records, have random keys and never change. They are kept in an append-only
+//! [`List`] with a hash [`Index`].
 
 mod list;
 mod refusals;
@@ -27,8 +26,8 @@ use super::{
     types::{AccountId, MarketId, Minor, OrderId, OrderRequest, OrderView, Reference, Refusal},
 };
 
-/// What a reference belongs to. The account stands in the clear beside the hash, so that nobody
-/// can choose references that collide with another account's.
+/// A reference and its scope. The account is not hashed, so a client cannot craft collisions with another account's
+/// references.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Key {
     account: AccountId,
@@ -36,7 +35,7 @@ pub struct Key {
 }
 
 impl Key {
-    /// Operators share one space of references.
+    /// All operator calls share one namespace.
     const OPERATOR: AccountId = AccountId(u64::MAX);
 
     pub fn order(instruction: &Instruction) -> Self {
@@ -58,7 +57,7 @@ impl Key {
         Self { account, hash: xxh3_128(&bytes[..10 + text.len()]) }
     }
 
-    /// No market has number 0: a wallet's references never meet its orders'.
+    /// Uses market id 0, which no market has, to keep wallet references apart from order references.
     pub fn wallet(account: AccountId, reference: &Reference) -> Self {
         Self::of_order(account, MarketId(0), reference, 0)
     }
@@ -76,7 +75,7 @@ impl Key {
         self.account
     }
 
-    /// Of a [call's key](Self::call): the key that records that a later order of the call was accepted.
+    /// For a [call's key](Self::call), the key that records that a later order of the call was accepted.
     fn acceptance_marker(self) -> Self {
         Self { hash: !self.hash, ..self }
     }
@@ -94,18 +93,18 @@ impl Keyed for Key {
     }
 }
 
-/// A verdict, without what the call itself says.
+/// A stored verdict, without the fields that a retry supplies.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stored {
-    /// An order that met nothing.
+    /// An order that rested without matching.
     Rested {
         order: OrderId,
         placed: u64,
     },
-    /// An order that met something, or an instruction whose view the call cannot give back.
+    /// An accepted instruction whose view cannot be rebuilt from the request.
     Accepted(OrderView),
     Refused(Refusal),
-    /// A wallet call, with what was available right after it.
+    /// A wallet call, and the available balance right after it.
     Wallet {
         amount: Minor,
         available: Minor,
@@ -125,7 +124,7 @@ impl Stored {
         }
     }
 
-    /// The first call's answer to an instruction.
+    /// Rebuilds the instruction's original outcome.
     pub fn outcome(&self, instruction: &Instruction) -> Result<OrderView, Refusal> {
         match (self, instruction) {
             (Stored::Rested { order, placed }, Instruction::Place(request)) => Ok(rested(request, *order, *placed)),
@@ -135,7 +134,7 @@ impl Stored {
         }
     }
 
-    /// The order that came of it, if one did.
+    /// The id of the accepted order, if any.
     pub fn order_id(&self) -> Option<OrderId> {
         match self {
             Stored::Rested { order, .. } => Some(*order),
@@ -145,7 +144,7 @@ impl Stored {
     }
 }
 
-/// How an order looks right after it came to rest untouched.
+/// The view of an order that has just rested without matching.
 fn rested(order: &OrderRequest, id: OrderId, placed: u64) -> OrderView {
     OrderView {
         order: id,
@@ -173,13 +172,13 @@ struct Record {
     verdict: Stored,
 }
 
-/// What is known of a reference.
+/// The result of looking up a reference.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Known {
     New,
-    /// The same call: this was its answer.
+    /// A retry, with the original verdict.
     Same(Stored),
-    /// Another call used it.
+    /// The reference was used for different content.
     Reused,
 }
 
@@ -196,7 +195,7 @@ impl References {
         judged(self.record(key), content)
     }
 
-    /// A verdict that was given in advance is the first call's that comes, and no other's.
+    /// Binds a tombstone to the content of the first call that reaches it. Does nothing for other verdicts.
     pub fn bind(&mut self, key: Key, content: u64) {
         if self.is_in_advance(key) {
             reached!("cancel.tombstone_met");
@@ -207,19 +206,21 @@ impl References {
         }
     }
 
-    /// Whether there is a verdict whose call has not come yet.
+    /// Whether the key has a tombstone whose instruction has not arrived.
     pub fn is_in_advance(&self, key: Key) -> bool {
         self.record(key).is_some_and(|record| record.content == ANY_CONTENT)
             && !mistake!("cancel.tombstone_takes_any_content")
     }
 
-    /// Whatever was answered under the key, for calls that know only the reference.
+    /// The verdict under `key`, whatever its content.
     pub fn verdict(&self, key: Key) -> Option<Stored> {
         self.record(key).map(|record| record.verdict)
     }
 
+    /// Stores a verdict.
+    ///
     /// # Panics
-    /// When there already is a verdict: it would be the second effect of one reference.
+    /// If the key already has one, which means that a reference took effect twice.
     pub fn remember(&mut self, key: Key, content: u64, verdict: &Stored) {
         assert!(self.record(key).is_none(), "I4: a second verdict under one reference");
         let number = self.list.push(&key, content, verdict);
@@ -263,7 +264,7 @@ impl References {
         self.index.find(key, |number| self.list.key(number) == *key)
     }
 
-    /// What it takes to find the key new, and to remember a verdict under it.
+    /// Prefetches what looking up and inserting a new key will touch.
     pub(super) fn prefetch(&self, key: &Key, depth: u8) {
         self.index.prefetch(key, depth);
         if depth == 0 {
@@ -275,7 +276,7 @@ impl References {
         self.list.len() as u64 + self.refusals.count()
     }
 
-    /// The same answers as if they had come in the order of their keys.
+    /// A copy of the permanent verdicts, sorted by key.
     #[must_use]
     pub fn in_order(&self) -> Self {
         let mut same = Self::default();
@@ -285,16 +286,16 @@ impl References {
         same
     }
 
-    /// As bytes: how many, and then each, in their order.
+    /// Encodes the count, then the verdicts in insertion order.
     pub fn chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
         let count = postcard::to_stdvec(&(self.list.len() as u64)).expect("plain data");
         iter::once(count).chain(self.list.pages())
     }
 
-    /// Takes what [`chunks`](Self::chunks) made off the front of `bytes`.
+    /// Decodes the output of [`chunks`](Self::chunks) and advances `bytes` past it.
     ///
     /// # Errors
-    /// When the bytes are something else.
+    /// If the input is malformed.
     pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
         let (count, rest) = postcard::take_from_bytes::<u64>(bytes)?;
         *bytes = rest;
@@ -309,7 +310,7 @@ impl References {
         Ok(read)
     }
 
-    /// As bytes of the formats before [`ANSWERS_BY_MARKET`](super::format::ANSWERS_BY_MARKET).
+    /// Encodes the verdicts for formats before [`ANSWERS_BY_MARKET`](super::format::ANSWERS_BY_MARKET).
     pub fn old_chunks(&self) -> Vec<Vec<u8>> {
         let mut buckets = Buckets::default();
         for (key, record) in self.list.iter() {
@@ -318,10 +319,10 @@ impl References {
         buckets.chunks().collect()
     }
 
-    /// Takes what [`old_chunks`](Self::old_chunks) made off the front of `bytes`.
+    /// Decodes the output of [`old_chunks`](Self::old_chunks) and advances `bytes` past it.
     ///
     /// # Errors
-    /// When the bytes are something else.
+    /// If the input is malformed.
     pub fn read_old(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
         let mut read = Self::default();
         for (key, record) in Buckets::<Key, Record>::read(bytes)?.iter() {
@@ -348,7 +349,7 @@ mod tests {
         Key::of_order(AccountId(account), MarketId(7), &Reference::new(reference).unwrap(), index)
     }
 
-    /// As a call does.
+    /// Looks up and binds, as the cell does for an arriving instruction.
     fn claim(references: &mut References, key: Key, content: u64) -> Known {
         let known = references.known(key, content);
         references.bind(key, content);
@@ -390,7 +391,7 @@ mod tests {
         references.chunks().flatten().collect()
     }
 
-    /// Many answers, some of them given in advance, against a plain map; a copy that was read in between goes on like the one it was made of.
+    /// Compares verdicts and tombstones with a plain map, and with a copy that is periodically restored.
     #[test]
     fn many_answers_are_all_remembered_and_a_copy_goes_on_like_the_original() {
         let (mut references, mut plain) = (References::default(), BTreeMap::new());
@@ -403,7 +404,7 @@ mod tests {
                 references.remember(new, content, &Stored::Rested { order: OrderId(number), placed: number });
             }
             plain.insert(new, (content, number));
-            // What was given in advance is bound long after.
+            // Binds tombstones long after they were stored.
             let earlier = number / 2;
             let old = key(1 + earlier % 7, &format!("r{earlier}"), 0);
             for references in [&mut references, &mut copy] {

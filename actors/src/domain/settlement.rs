@@ -1,8 +1,7 @@
-//! The arithmetic of a result: win fractions, nets, commission, reductions. Exact, in integers.
+//! Exact integer arithmetic for results: win fractions, nets, commission and reductions.
 //!
-//! One rule for every outcome: a runner's win fraction `f` makes a position worth
-//! `f·win + (1−f)·lose`, and an account's net is the floor of the sum of those. One floor, not one
-//! a runner or a fill: so that no account ever loses more than its exposure.
+//! With win fraction `f`, a position is worth `f·win + (1−f)·lose`. An account's net is the floor of the sum over
+//! runners. Rounding once, instead of per runner or fill, ensures that no account loses more than its exposure.
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::mistake;
@@ -21,27 +20,26 @@ pub const BASIS_POINTS: i128 = 10_000;
 /// Reduction factors are in thousandths of a percent.
 pub const WHOLE_FACTOR: u32 = 100_000;
 
-/// Below this a reduction leaves the prices of a market with one winner alone.
+/// In a market with one winner, a factor below this leaves prices unchanged.
 pub const SMALL_FACTOR: u32 = 2_500;
 
 /// The lowest price a reduction can lead to, in hundredths.
 const LOWEST_PRICE: u32 = 101;
 
-/// A result that was found to fit its market: each runner's share, over one denominator.
+/// A validated result: each runner's win fraction over a common denominator.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shares {
-    /// By the runner's number in the market; 0 for a removed one, on which nobody has a position.
+    /// By runner index. 0 for a removed runner, which has no positions.
     numerators: Vec<i64>,
     denominator: i64,
 }
 
 impl Shares {
-    /// Checks a result against the market's runners (in order; with whether each is still live).
+    /// Validates a result. `runners` lists the market's runners in order, with whether each is live.
     ///
     /// # Errors
-    /// [`Refusal::InvalidResult`] unless every live runner is named once and no other, every
-    /// fraction is between 0 and 1, and they add up to the number of winners there can be (to at
-    /// most that, if a runner that is not listed may have won).
+    /// [`Refusal::InvalidResult`] unless the result names exactly the live runners, once each, with fractions from 0 to
+    /// 1 that sum to the number of winning places. In an incomplete market the sum may be lower.
     pub fn check(
         result: &[(RunnerId, WinFraction)],
         runners: &[(RunnerId, bool)],
@@ -84,7 +82,7 @@ impl Shares {
         Ok(Self { numerators: numerators.into_iter().map(|n| n as i64).collect(), denominator: denominator as i64 })
     }
 
-    /// What the positions bring or cost: the floor of their exact value.
+    /// The profit or loss of the positions, rounded down.
     pub fn net(&self, positions: &Positions) -> Minor {
         let denominator = i128::from(self.denominator);
         let floors = mistake!("dead_heat.floor_for_each_runner");
@@ -192,7 +190,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig { cases: 10_000, failure_persistence: None, ..ProptestConfig::default() })]
 
-        /// Dead heats included: what one floor an account is for.
+        /// Includes dead heats, which are the reason for rounding once per account.
         #[test]
         fn nobody_loses_more_than_the_exposure(
             amounts in prop::collection::vec((-1000i64..1000, -1000i64..1000), 1..7),
@@ -219,7 +217,7 @@ mod tests {
             let net = shares.net(&positions);
             let exposure = Outcomes { live, winners, complete: true }.exposure(positions.iter().map(|p| p.1));
             prop_assert!(net >= -exposure, "{net} with {exposure} at stake");
-            // Two that hold exactly opposite positions leave nothing or one unit to the house.
+            // Opposite positions leave the house zero or one unit.
             let left = -(net + shares.net(&opposite));
             prop_assert!((0..=1).contains(&left.0));
         }

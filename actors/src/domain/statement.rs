@@ -1,10 +1,9 @@
-//! An account's statement: numbered lines that only grow.
+//! An account's statement: an append-only list of numbered lines.
 //!
-//! The newest lines are with the wallet. The older ones are filed in the cell's [`History`], a [`Sheet`] at a time,
-//! and stay there for good. Sheets hang below each other as in a skew binary list (Okasaki, "Purely Functional Data
-//! Structures", 9.3): a new sheet takes the two newest [trees](Tree) below it when they are of one size, and begins
-//! a tree of its own when not. So whoever files a sheet writes that one and changes none, a wallet of a million
-//! lines keeps a few dozen bytes for all of them, and any line is a few sheets away: their logarithm.
+//! The wallet holds the newest lines. Older ones are archived permanently in the cell's [`History`], one [`Sheet`] at a
+//! time. Sheets form a skew binary random-access list: a new sheet becomes the parent of the two newest [trees](Tree)
+//! if they are the same size, and otherwise starts a new tree. Archiving thus writes one sheet and modifies none, a
+//! million lines need only a few dozen bytes of roots, and finding a line reads O(log n) sheets.
 
 use std::sync::Arc;
 
@@ -22,7 +21,7 @@ use super::{
 };
 use crate::api::StatementLine;
 
-/// Lines that stay with a wallet; what is beyond is history.
+/// Maximum number of lines held in a wallet.
 pub const STATEMENT_LINES: usize = 50;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,11 +69,11 @@ impl Line {
     }
 }
 
-/// The last lines; shared with snapshots until it changes.
+/// The newest lines, shared copy-on-write with snapshots.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Statement {
     lines: Arc<PackedList<Line>>,
-    /// How many there ever were.
+    /// Total number of lines, including archived ones.
     count: u64,
 }
 
@@ -91,25 +90,25 @@ impl<'de> Deserialize<'de> for Statement {
     }
 }
 
-/// Sheets below a newest one.
+/// A complete binary tree of sheets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tree {
-    /// Where the newest is.
+    /// Location of the newest sheet.
     root: Place,
     sheets: u32,
-    /// Number of the oldest line of all.
+    /// Number of the tree's oldest line.
     first: u64,
 }
 
-/// Lines that were filed together.
+/// A tree node: consecutive lines that were archived together.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sheet {
-    /// Whose they are: for whoever has nothing but the history.
+    /// The owner, so that the archive can be read without the cell's state.
     account: AccountId,
     /// Number of the first line.
     first: u64,
     lines: Vec<Line>,
-    /// What was filed before, the older first.
+    /// The older and the newer subtree.
     below: Option<(Tree, Tree)>,
 }
 
@@ -119,7 +118,7 @@ impl Statement {
         self.count += 1;
     }
 
-    /// What it takes to [`note`](Self::note) a line.
+    /// Prefetches what [`note`](Self::note) writes.
     pub fn prefetch(&self, depth: u8) {
         match depth {
             0 => prefetch::shared(&self.lines),
@@ -127,17 +126,17 @@ impl Statement {
         }
     }
 
-    /// How many lines are here.
+    /// Number of statement lines that are not archived.
     pub fn here(&self) -> usize {
         self.lines.count()
     }
 
-    /// How many there ever were.
+    /// Total number of lines, including archived ones.
     pub fn count(&self) -> u64 {
         self.count
     }
 
-    /// Forgets the oldest lines here, so that `most` are left.
+    /// Discards all but the newest `most` lines.
     pub fn forget_beyond(&mut self, most: usize) {
         let lines = Arc::make_mut(&mut self.lines);
         while lines.count() > most {
@@ -145,8 +144,7 @@ impl Statement {
         }
     }
 
-    /// Files the oldest `lines` lines here as one sheet, above or beside `trees`, which are all that was filed before,
-    /// the oldest first.
+    /// Archives the oldest `lines` lines as one sheet and updates `trees`, the account's roots, oldest first.
     pub fn file(&mut self, account: AccountId, lines: usize, trees: &mut Vec<Tree>, put: impl FnOnce(&Sheet) -> Place) {
         let first = self.first();
         let below = match trees[..] {
@@ -163,12 +161,12 @@ impl Statement {
         self.forget_beyond(self.here() - sheet.lines.len());
     }
 
-    /// Number of the oldest line here.
+    /// Number of the oldest line that is not archived.
     fn first(&self) -> u64 {
         self.count + 1 - self.here() as u64
     }
 
-    /// Begins a page: the newest lines first, those numbered below `before` (all, if none), at most `limit`.
+    /// Starts a page of up to `limit` lines numbered below `before`, newest first.
     pub fn page(&self, before: Option<u64>, limit: usize, trees: Vec<Tree>) -> Page {
         let (first, here) = (self.first(), self.here());
         let wanted = before.map_or(here, |before| here.min(before.saturating_sub(first) as usize));
@@ -179,14 +177,13 @@ impl Statement {
     }
 }
 
-/// A page of a statement while it is put together: what the wallet has is in it, and sheets are asked for as long as
-/// older lines belong to it.
+/// A statement page under construction. It starts with the wallet's lines and requests sheets until it is complete.
 #[derive(Debug)]
 pub struct Page {
     before: Option<u64>,
     limit: usize,
     lines: Vec<StatementLine>,
-    /// Where all older lines are, the oldest first.
+    /// The trees still to visit, oldest first.
     trees: Vec<Tree>,
 }
 
@@ -227,12 +224,12 @@ impl Page {
     }
 }
 
-/// When lines are filed, and how large a volume of the history gets. Every replica of a cell must be made with the
-/// same, and other numbers are another [format](mod@super::format).
+/// Archiving limits. All replicas of a cell must use the same values, so changing them needs a new
+/// [format](mod@super::format).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Filing {
-    /// The most lines that stay with a wallet; half of them are filed at once. And how many
-    /// [orders](super::filed_orders) are filed together.
+    /// Maximum lines per wallet, half of which are archived at a time. Also the node capacity for [archived
+    /// orders](super::filed_orders).
     pub lines: usize,
     pub volume_bytes: usize,
 }
@@ -244,7 +241,7 @@ impl Default for Filing {
 }
 
 impl Filing {
-    /// Files what is beyond these bounds.
+    /// Archives the lines beyond the limit.
     pub(super) fn file(
         &self,
         account: AccountId,
@@ -265,7 +262,7 @@ mod tests {
     const ACCOUNT: AccountId = AccountId(7);
     const FILING: Filing = Filing { lines: 6, volume_bytes: 300 };
 
-    /// A statement of so many lines, the nth at time n.
+    /// A statement with `lines` lines, where line n has time n.
     fn with(lines: u64) -> (Statement, Vec<Tree>, History) {
         let (mut statement, mut trees, mut history) = (Statement::default(), Vec::new(), History::default());
         for at in 1..=lines {

@@ -1,5 +1,4 @@
-//! The words of the exchange: newtypes for everything that could be confused, and the requests,
-//! refusals and results that markets and wallets speak in. No behaviour beyond arithmetic.
+//! The exchange's basic types: money, ids, references, order requests, refusals and results.
 
 use std::{fmt, iter::Sum, ops};
 
@@ -104,7 +103,7 @@ ids! {
     AccountId
     /// A market. `100_000_000 + n * 1024 + cell`: nine digits, and any node can tell its cell.
     MarketId
-    /// What markets are about: a race, a match. The placement key of its markets.
+    /// A race or match. The placement key of its markets.
     EventId
     /// A selection in a market, numbered by the operator. Below 2^31.
     RunnerId
@@ -115,7 +114,7 @@ ids! {
 impl AccountId {
     pub const MAX: Self = Self((1 << 53) - 1);
 
-    /// Whether an account can have this number.
+    /// Whether the id is in the valid range.
     pub fn is_allowed(self) -> bool {
         (1..=Self::MAX.0).contains(&self.0)
     }
@@ -130,12 +129,12 @@ impl MarketId {
         Self(Self::BASE + n * Self::STRIDE + u64::from(cell))
     }
 
-    /// Which of its cell's markets it is, counted from 1; `None` if no market can have this number.
+    /// The market's sequence number in its cell, from 1. `None` if the id is below the valid range.
     pub fn number(self) -> Option<u64> {
         self.0.checked_sub(Self::BASE).map(|rest| rest / Self::STRIDE)
     }
 
-    /// The number of the cell that holds it; `None` if no market can have this number.
+    /// The cell that holds the market. `None` if the id is below the valid range.
     pub fn cell(self) -> Option<u16> {
         self.0.checked_sub(Self::BASE).map(|rest| (rest % Self::STRIDE) as u16)
     }
@@ -148,10 +147,10 @@ impl OrderId {
     }
 }
 
-/// The caller's name for a call, remembered for good with its verdict: the same reference gives
-/// the first call's answer again. 1 to 64 visible ASCII characters.
+/// A client-chosen idempotency key of 1 to 64 visible ASCII characters. Repeating it returns the stored verdict.
 ///
-/// It goes wherever the order goes, so a clone allocates nothing: up to 23 characters are inline, more are shared.
+/// It is copied wherever an order goes, so cloning never allocates: up to 23 characters are inline, and longer ones are
+/// shared.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Reference(SmolStr);
 
@@ -159,7 +158,7 @@ impl Reference {
     pub const MAX_LEN: usize = 64;
 
     /// # Errors
-    /// A sentence when the text is empty, too long, or has a character that is not visible ASCII.
+    /// If the text is empty, too long or not visible ASCII.
     pub fn new(text: &str) -> Result<Self, String> {
         if text.is_empty() || text.len() > Self::MAX_LEN {
             return Err(format!("a reference has 1 to {} characters, this one has {}", Self::MAX_LEN, text.len()));
@@ -216,7 +215,7 @@ pub enum Side {
     Lay,
 }
 
-/// What happens to the unmatched rest when the market turns in-play.
+/// What happens to an order's unmatched part when the market turns in-play.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum Persistence {
@@ -225,7 +224,7 @@ pub enum Persistence {
     Persist,
 }
 
-/// An order as a client asks for it, nothing checked yet (exchange rules, section 2).
+/// A client's order before validation (`docs/exchange-rules.md`, section 2).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderRequest {
     pub account: AccountId,
@@ -246,7 +245,7 @@ pub struct OrderRequest {
     pub index: u16,
 }
 
-/// Why the rules refused something. A refusal is a value, remembered under its reference.
+/// Why the exchange's rules refused a request. A refusal is a verdict, and is stored under the reference.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum Refusal {
@@ -256,7 +255,7 @@ pub enum Refusal {
     MarketNotOpen,
     MarketSuspended,
     MarketClosed,
-    /// The market was suspended, turned in-play or changed between the order's arrival and its turn.
+    /// The market's epoch advanced between the order's admission and its execution.
     MarketChanged,
     InvalidRunner,
     RunnerRemoved,
@@ -281,21 +280,21 @@ pub enum Refusal {
     InvalidAmount,
     InvalidDefinition,
     AccountExists,
-    /// The same reference was used with another content.
+    /// The reference was already used for different content.
     ReferenceReused,
     /// The call does not fit the market's state (settling an open one, resettling a final one).
     WrongState,
     /// The order is no longer there to change (matched, cancelled or lapsed).
     OrderDone,
     InvalidFactor,
-    /// The market's result is final: it takes nothing, and no longer knows what it answered.
+    /// The market is final: it accepts no instructions and has dropped its verdicts.
     MarketFinal,
     /// The market was created with `non_runners` set to `NONE`.
     RemovalNotAllowed,
 }
 
 impl Refusal {
-    /// One clear sentence with the next step.
+    /// A message for the client that explains the refusal and what to do next.
     pub fn sentence(self) -> &'static str {
         match self {
             Refusal::UnknownAccount => "There is no such account; create it first.",
@@ -323,7 +322,7 @@ impl Refusal {
             Refusal::AccountCap => "The order would exceed the account's exposure cap over all markets.",
             Refusal::MarketCap => "The order would exceed the exposure cap in this market.",
             Refusal::EventCap => "The order would exceed the exposure cap in this event.",
-            // Of an order and of a withdrawal.
+            // Used for both orders and withdrawals.
             Refusal::InsufficientFunds => {
                 "The wallet has less available than this takes (an order takes its worst case); deposit, or ask for less."
             }
@@ -355,7 +354,7 @@ impl Refusal {
     }
 }
 
-/// A market as the operator defines it (exchange rules, sections 2 to 6).
+/// A market as the operator defines it (`docs/exchange-rules.md`, sections 2 to 6).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MarketDefinition {
     pub event: EventId,
@@ -363,7 +362,7 @@ pub struct MarketDefinition {
     pub name: String,
     /// Free text such as `WIN`, `PLACE`, `MATCH_ODDS`.
     pub market_type: String,
-    /// In the order of display; the numbers are distinct.
+    /// In display order, with distinct ids.
     pub runners: Vec<RunnerDefinition>,
     pub winners: u16,
     /// Whether one of the listed runners must win.
@@ -374,7 +373,7 @@ pub struct MarketDefinition {
     pub max_stake: Minor,
     /// Basis points of a positive net.
     pub commission_bp: u32,
-    /// When set, the market suspends itself then.
+    /// The scheduled start in Unix milliseconds, at which the market suspends itself.
     pub start: Option<u64>,
     /// Largest exposure of one account in this market, and over all markets of its event.
     pub market_cap: Option<Minor>,
@@ -382,8 +381,7 @@ pub struct MarketDefinition {
 }
 
 impl MarketDefinition {
-    /// A market of who wins, as plain as they come: one of the runners must, nothing is capped, there
-    /// is no delay, a stake is at least 1.00, 5 % of what is won goes to the house.
+    /// A complete market with one winner, no caps, no bet delay, a minimum stake of 1.00 and 5 % commission.
     pub fn win(event: EventId, event_name: &str, runners: impl IntoIterator<Item = (u64, String)>) -> Self {
         let runner = |(id, name)| RunnerDefinition { id: RunnerId(id), name };
         Self {
@@ -427,21 +425,21 @@ pub struct WinFraction {
     pub denominator: u32,
 }
 
-/// What the operator says of a finished event: every live runner once; removed ones are not named.
+/// A market's result. `Fractions` names every live runner once, and no removed runner.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MarketResult {
     Fractions(Vec<(RunnerId, WinFraction)>),
     Void,
 }
 
-/// Where an order stands.
+/// The current state of an order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrderView {
     pub order: OrderId,
     pub market: MarketId,
     pub runner: RunnerId,
     pub side: Side,
-    /// Hundredths.
+    /// Decimal odds in hundredths.
     pub price: u32,
     pub size: Minor,
     pub persistence: Persistence,

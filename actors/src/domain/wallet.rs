@@ -1,8 +1,4 @@
-//! Wallets: what is available, what is owed, and how much of an account's money is in which market.
-//!
-//! What must hold here (I2): available is never negative, and never is money available while some
-//! is owed: every credit pays the debt first. A collection always applies: what is available pays,
-//! the debt takes the rest.
+//! An account's [`Wallet`], and a cell's [`Wallets`] with their running totals.
 
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
@@ -16,7 +12,7 @@ use super::{
 };
 use crate::api::{AccountSummary, AccountView};
 
-/// The most a deposit may leave in a wallet. Winnings may exceed it; 64 bits hold nine thousand times this.
+/// The largest balance that a deposit may produce. Winnings may exceed it; 64 bits hold nine thousand times as much.
 pub const MAX_BALANCE: Minor = Minor(1_000_000_000_000_000);
 /// Longest name of an account, in characters; in bytes in the first [format](mod@crate::domain::format).
 pub const MAX_NAME: usize = 128;
@@ -27,17 +23,34 @@ impl Keyed for AccountId {
     }
 }
 
+/// An account's available balance, debt, settings and statement, and a record of its money in each market.
+///
+/// # Changing a wallet
+///
+/// Go through [`Wallets::change`], which checks the invariants and maintains the cell's totals. Within it:
+///
+/// 1. Move the money: [`credit`](Self::credit) adds it, [`take`](Self::take) debits or refuses, and
+///    [`collect`](Self::collect) always succeeds, creating debt if necessary.
+/// 2. If the account's money in a market changed, call [`moved`](Self::moved).
+/// 3. Add a statement line with [`note`](Self::note), which records the resulting balances.
+///
+/// The cell must post the same amounts to its ledger. It also deduplicates calls and enforces the cap.
+///
+/// # Invariants
+///
+/// The available balance and the debt are never negative, and never both positive, because every credit repays debt
+/// first (I2).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Wallet {
     pub name: Box<str>,
     available: Minor,
     owed: Minor,
     pub cap: Option<Minor>,
-    /// Off the commission it pays, in basis points of that.
+    /// Commission discount in basis points.
     pub discount_bp: u32,
     pub heartbeat: Option<Heartbeat>,
-    /// Markets the account has entered and not yet left for good, and how much of its money is
-    /// there or on its way there or back. By their numbers.
+    /// The account's money in each market that it has entered, including money in transit either way. Sorted by market
+    /// id.
     markets: SmallVec<[(MarketId, Minor); 4]>,
     statement: Statement,
 }
@@ -48,7 +61,7 @@ pub struct Heartbeat {
     pub due: Stamp,
 }
 
-/// How an amount was split between what is available and what is owed.
+/// How an amount was split between the available balance and the debt.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Split {
     pub available: Minor,
@@ -87,8 +100,8 @@ impl Wallet {
         self.markets.iter().map(|(_, money)| *money).sum()
     }
 
-    /// The greatest margin in this market at which the account would not meet with this refusal. What it has there
-    /// already counts, and so does what is on the way there or back. `None` for a refusal that is not about money.
+    /// The account's *means*: the largest margin that it could hold in `market` without getting `refusal`. Includes its
+    /// money in that market and in transit to or from it. `None` for a refusal that is not about money.
     pub fn means(&self, market: MarketId, refusal: Refusal) -> Option<Minor> {
         let left = match refusal {
             Refusal::InsufficientFunds => self.available - self.owed,
@@ -98,7 +111,7 @@ impl Wallet {
         Some(left + self.place_of(market).map_or(Minor::ZERO, |at| self.markets[at].1))
     }
 
-    /// Money comes in: the debt is paid first.
+    /// Adds money, repaying debt first.
     pub fn credit(&mut self, amount: Minor) -> Split {
         let mut owed = self.owed.min(amount);
         if owed.is_positive() && mistake!("wallet.debt_not_paid_first") {
@@ -110,7 +123,7 @@ impl Wallet {
         split
     }
 
-    /// Money must go out: what is not available becomes debt.
+    /// Debits unconditionally. Any shortfall becomes debt.
     pub fn collect(&mut self, amount: Minor) -> Split {
         let available = self.available.min(amount);
         let split = Split { available, owed: amount - available };
@@ -119,8 +132,10 @@ impl Wallet {
         split
     }
 
+    /// Debits the available balance.
+    ///
     /// # Errors
-    /// `INSUFFICIENT_FUNDS` when less is available; nothing has changed then.
+    /// `INSUFFICIENT_FUNDS` if it is too low. The wallet is then unchanged.
     pub fn take(&mut self, amount: Minor) -> Result<(), Refusal> {
         if self.available < amount && !(mistake!("wallet.pays_what_is_in_markets") && self.in_markets() >= amount) {
             return Err(Refusal::InsufficientFunds);
@@ -129,7 +144,7 @@ impl Wallet {
         Ok(())
     }
 
-    /// The account has (`change` more or less) money in the market.
+    /// Records a signed change of the account's money in `market`.
     pub fn moved(&mut self, market: MarketId, change: Minor) {
         match self.place_of(market) {
             Ok(at) => self.markets[at].1 += change,
@@ -137,13 +152,12 @@ impl Wallet {
         }
     }
 
-    /// Where the market is among the account's, or where it would be.
     fn place_of(&self, market: MarketId) -> Result<usize, usize> {
         self.markets.binary_search_by_key(&market, |(market, _)| *market)
     }
 
-    /// The market has nothing of the account any more. If money is just on its way there, the
-    /// market stays in mind: it will say so again when it has sent that back.
+    /// Forgets a market that the account has left, unless money is still in transit to it. In that case the market
+    /// repeats the notice when it returns the money.
     pub fn left(&mut self, market: MarketId) {
         if let Ok(at) = self.place_of(market)
             && self.markets[at].1 == Minor::ZERO
@@ -152,6 +166,7 @@ impl Wallet {
         }
     }
 
+    /// Appends a statement line with the current balances.
     pub fn note(
         &mut self,
         at: Stamp,
@@ -165,12 +180,12 @@ impl Wallet {
         self.statement.note(&Line { at, kind, amount, available, owed, market, reference });
     }
 
-    /// Begins a page of the statement: see [`Statement::page`]. `filed` is where its older lines are.
+    /// See [`Statement::page`]. `filed` locates the archived lines.
     pub(super) fn page(&self, before: Option<u64>, limit: usize, filed: Vec<Tree>) -> Page {
         self.statement.page(before, limit, filed)
     }
 
-    /// How many lines of the statement are here.
+    /// Number of statement lines that are not archived.
     pub(super) fn lines(&self) -> usize {
         self.statement.here()
     }
@@ -200,19 +215,21 @@ impl Wallet {
     }
 }
 
-/// All wallets of a cell, and what they hold together.
+/// All wallets of a cell, with running totals.
 #[derive(Clone, Debug, Default)]
 pub struct Wallets {
     wallets: Buckets<AccountId, Wallet>,
     available: i128,
     owed: i128,
-    /// Who has new lines in his statement. Nobody has, between two turns of the cell.
+    /// Accounts with new statement lines. Drained after each command, message or deadline.
     noted: Vec<AccountId>,
 }
 
 impl Wallets {
+    /// Creates a wallet. Repeating it with the same name does nothing.
+    ///
     /// # Errors
-    /// `ACCOUNT_EXISTS` when there is one with another name; with the same name nothing happens.
+    /// `ACCOUNT_EXISTS` if the account exists under another name.
     pub fn create(&mut self, account: AccountId, name: &str) -> Result<(), Refusal> {
         match self.wallets.get(&account) {
             Some(wallet) if *wallet.name == *name => Ok(()),
@@ -228,10 +245,10 @@ impl Wallets {
         self.wallets.get(&account)
     }
 
-    /// Changes one wallet; the totals follow whatever the change was.
+    /// Changes one wallet and updates the totals. Returns `None` for an unknown account.
     ///
     /// # Panics
-    /// When the change breaks I2.
+    /// If the change violates I2.
     pub fn change<R>(&mut self, account: AccountId, change: impl FnOnce(&mut Wallet) -> R) -> Option<R> {
         let wallet = self.wallets.get_mut(&account)?;
         let before = (wallet.available, wallet.owed);
@@ -255,7 +272,7 @@ impl Wallets {
         Some(result)
     }
 
-    /// What it takes to move the account's money.
+    /// Prefetches what a debit or credit will touch.
     pub(super) fn prefetch(&self, account: AccountId, depth: u8) {
         match depth {
             0..=3 => self.wallets.prefetch(&account, depth),
@@ -267,7 +284,7 @@ impl Wallets {
         }
     }
 
-    /// One who has new lines in his statement, once for each change that brought some.
+    /// Pops an account that has new statement lines. An account appears once per change that added lines.
     pub(super) fn take_noted(&mut self) -> Option<AccountId> {
         self.noted.pop()
     }
@@ -276,12 +293,12 @@ impl Wallets {
         self.wallets.get_mut(&account).map(|wallet| &mut wallet.statement)
     }
 
-    /// The sum of what is available.
+    /// Total available balance.
     pub fn available(&self) -> i128 {
         self.available
     }
 
-    /// The sum of what is owed.
+    /// Total debt.
     pub fn owed(&self) -> i128 {
         self.owed
     }
@@ -294,7 +311,7 @@ impl Wallets {
         self.wallets.iter().map(|(account, wallet)| (*account, wallet))
     }
 
-    /// Those with a greater number, or all, by their numbers.
+    /// The wallets with a greater id, or all for `None`, by ascending id.
     pub fn after(&self, account: Option<AccountId>) -> impl Iterator<Item = (AccountId, &Wallet)> {
         self.wallets.after(account).map(|(account, wallet)| (*account, wallet))
     }
@@ -303,10 +320,10 @@ impl Wallets {
         self.wallets.chunks()
     }
 
-    /// Takes what [`chunks`](Self::chunks) made off the front of `bytes`.
+    /// Decodes the output of [`chunks`](Self::chunks) and advances `bytes` past it.
     ///
     /// # Errors
-    /// When the bytes are something else.
+    /// If the input is malformed.
     pub fn read(bytes: &mut &[u8]) -> Result<Self, postcard::Error> {
         let wallets = Buckets::<AccountId, Wallet>::read(bytes)?;
         let available = wallets.iter().map(|(_, wallet)| i128::from(wallet.available.0)).sum();

@@ -1,5 +1,5 @@
-//! The worked examples of the exchange rules in which money moves between cells, end to end: pure cells
-//! with an ideal log each. Whatever may come in between is in the simulator's core level.
+//! Worked examples in which money moves between cells, run on pure cells with fault-free logs. The simulator's core
+//! level covers faults and interleavings.
 
 mod means;
 mod places;
@@ -83,7 +83,7 @@ impl Two {
         })
     }
 
-    /// Says what the wallet must add, funds it, and carries everything: how the order came out.
+    /// Funds the instruction with what it needs, delivers all messages and returns the outcome.
     fn fund(&mut self, instruction: Instruction) -> Result<OrderView, Refusal> {
         let account = instruction.account();
         let Needed::Funds(amount) = self.world.cell(MARKETS).needed(&instruction) else { panic!("it is new") };
@@ -95,7 +95,7 @@ impl Two {
         decided(&self.world.drain(self.now), &key)
     }
 
-    /// Carries out what needs no wallet.
+    /// Executes an instruction that needs no funding.
     fn execute(&mut self, instruction: Instruction) -> Result<OrderView, Refusal> {
         assert_eq!(self.world.cell(MARKETS).needed(&instruction), Needed::Funds(Minor::ZERO));
         let admission = self.world.cell(MARKETS).admission(instruction.account(), self.market, self.now).unwrap();
@@ -155,7 +155,7 @@ fn money_goes_to_the_market_with_the_order_and_comes_back_with_a_cancel() {
     assert_eq!(two.world.cell(MARKETS).needed(&lay), Needed::Verdict(Ok(view)), "a retry gives the first answer");
 }
 
-/// Exchange rules, section 4.
+/// `docs/exchange-rules.md`, section 4.
 #[test]
 fn a_hedge_needs_no_wallet_and_frees_the_margin_when_it_fills() {
     let mut two = Two::new();
@@ -177,7 +177,7 @@ fn a_hedge_needs_no_wallet_and_frees_the_margin_when_it_fills() {
     assert_eq!((two.wallet(two.back), two.margin(two.back)), ((2000, 0, 0), 0), "1000 goes back");
 }
 
-/// Exchange rules, section 3: won 1900, withdrew 2900 in all, the corrected result makes it a loss of 1000.
+/// `docs/exchange-rules.md`, section 3: the account wins 1900 and withdraws 2900, then a correction makes it lose 1000.
 #[test]
 fn what_cannot_be_given_back_is_owed_and_the_next_credit_pays_it() {
     let mut two = Two::new();
@@ -212,7 +212,7 @@ fn what_cannot_be_given_back_is_owed_and_the_next_credit_pays_it() {
     assert_eq!(total(&two.world), 0);
 }
 
-/// Exchange rules, section 3: commission is net × rate × (1 − discount), with one floor.
+/// `docs/exchange-rules.md`, section 3: commission is `floor(net × rate × (1 − discount))`.
 #[test]
 fn a_discount_holds_from_the_next_funded_order_and_through_corrections() {
     let mut two = Two::new();
@@ -226,7 +226,7 @@ fn a_discount_holds_from_the_next_funded_order_and_through_corrections() {
     let (bet, against) = (two.order(account, Side::Back, 1000, 300), two.order(two.lay, Side::Lay, 1000, 300));
     two.fund(against).unwrap();
     two.fund(bet).unwrap();
-    // Given after the last funded order: it changes nothing here.
+    // Set after the last funded order, so it does not apply in this market.
     two.world.command(WALLETS, two.now, discount(10_000, "all"));
     two.operate(Command::Settle { market, result: winner(A), reference: reference("s1") });
     // 2000 won, 5 % of it is 100, three quarters of that are paid; the other account has no discount.
@@ -247,7 +247,7 @@ fn an_order_that_a_release_left_short_is_held_and_funded_again() {
     two.fund(bet).unwrap();
     let hedge = two.order(two.back, Side::Lay, 1000, 250);
     let hedge_view = two.execute(hedge).unwrap();
-    // As long as the hedge is only there, a lay of 1500 @ 2.00 on top needs less than alone.
+    // While the hedge is unmatched, the existing margin covers a further lay at 2.00.
     let more = two.order(two.back, Side::Lay, 1000, 200);
     let key = more.key();
     let Needed::Funds(needed) = two.world.cell(MARKETS).needed(&more) else { panic!("it is new") };
@@ -255,7 +255,7 @@ fn an_order_that_a_release_left_short_is_held_and_funded_again() {
     let amount = Minor(needed.0.max(1));
     let fund = Fund { instruction: more.clone(), admission, attempt: 1, amount };
     two.world.command(WALLETS, two.now, Command::Fund(fund.clone()));
-    // The hedge fills while the money is under way: 1000 goes back, and then too little is there.
+    // The hedge fills while the funding is in transit. That releases 1000 and leaves the new order short.
     let fill = two.order(two.lay, Side::Back, 1000, 250);
     let admission_fill = two.world.cell(MARKETS).admission(two.lay, two.market, two.now + 1000).unwrap();
     let execute = Command::Execute { instruction: fill, admission: admission_fill };
@@ -268,7 +268,7 @@ fn an_order_that_a_release_left_short_is_held_and_funded_again() {
     let short = short.expect("the order is held");
     assert_eq!(two.world.cell(MARKETS).held(two.back, two.market), amount);
     assert_eq!(two.world.cell(MARKETS).needed(&more), Needed::More { short, attempt: 1 });
-    // A second funding of the first attempt changes nothing and comes straight back.
+    // A duplicate of the first funding is returned unused.
     let before = two.wallet(two.back);
     two.world.command(WALLETS, two.now, Command::Fund(fund));
     two.world.drain(two.now);
@@ -356,7 +356,7 @@ fn a_wallet_keeps_a_final_market_in_mind_until_the_money_on_its_way_there_is_bac
         Command::Suspend { market },
         Command::Finalise { market },
     ] {
-        // What is due fires before each: the settlement is finished when it is made final.
+        // Deadlines fire before each command, so the settlement finishes before `Finalise`.
         two.world.command(MARKETS, two.now, command);
     }
     assert!(two.world.cell(MARKETS).market(market).unwrap().finalised());
@@ -454,7 +454,7 @@ fn a_market_suspends_itself_at_its_start() {
     two.market = market;
     let order = two.order(two.back, Side::Back, 1000, 300);
     let admission = two.world.cell(MARKETS).admission(two.back, market, 9000).unwrap();
-    // Stamped after the start: late, although no tick was in between.
+    // The start deadline fires before the order, even without a tick.
     let (verdict, _) = two.world.command(MARKETS, 5000, Command::Execute { instruction: order, admission });
     assert_eq!(verdict, Verdict::Refused(Refusal::MarketChanged));
 }

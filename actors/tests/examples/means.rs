@@ -1,4 +1,4 @@
-//! Orders of one account that are under way together, and need all of the 2,000 that it has.
+//! Concurrent orders that together need an account's whole balance of 2,000.
 
 use super::*;
 
@@ -12,8 +12,8 @@ fn raised(format: u16) -> Two {
     two
 }
 
-/// Lays each runner at evens with (size, what the wallet is asked for at first), and then asks for what each is short
-/// of, all at once and round after round. How they came out, and the margin.
+/// Lays each runner at evens with the given (size, first funding), then funds all shortfalls in rounds. Returns each
+/// order's refusal, if any, and the final margin.
 fn lay_the_field(format: u16, cap: Option<i64>, lays: &[(i64, i64)]) -> (Vec<Option<Refusal>>, i64) {
     let mut two = raised(format);
     let account = two.back;
@@ -73,7 +73,8 @@ fn two_that_hold_half_each_do_not_wait_for_each_other() {
     assert_eq!(lay_the_field(TELLS, None, &[(1600, 1000), (1600, 1000)]), (vec![None; 2], 1600));
 }
 
-/// The funding at which an order is refused that needs all, while so many others hold a penny each.
+/// The attempt at which an order that needs the whole balance is refused, while `others` pending orders hold a penny
+/// each.
 fn gives_up_at(others: usize) -> Option<u8> {
     let mut two = raised(TELLS);
     let admission = two.world.cell(MARKETS).admission(two.back, two.market, two.now + 500).unwrap();

@@ -1,5 +1,4 @@
-//! The worst case where several may win: with as many runners as a large field has, for what is right of a few may be
-//! so by chance.
+//! Exposure with several winners in a large field, since a small field can give the right result by chance.
 
 use stakehold_actors::domain::{
     position::{Outcomes, Position},
@@ -10,7 +9,7 @@ const RUNNERS: i64 = 40;
 
 #[test]
 fn in_a_large_field_the_worst_winners_count_wherever_they_stand() {
-    // Every number from -20 to 19 once, in no order.
+    // A permutation of -20..=19.
     let worth: Vec<i64> = (0..RUNNERS).map(|runner| runner * 37 % RUNNERS - 20).collect();
     let mut sorted = worth.clone();
     sorted.sort_unstable();

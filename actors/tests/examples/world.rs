@@ -1,4 +1,4 @@
-//! Cells with an ideal log each, and nothing between them but what the test carries.
+//! Cells with fault-free logs, whose messages are delivered only when a test asks.
 
 use stakehold_actors::domain::{
     cell::Cell,
@@ -14,7 +14,7 @@ pub struct World {
     replicas: Vec<Replica<Cell>>,
 }
 
-/// All the money there is, in cells and between them, with the outside world: zero (I1).
+/// The sum of all ledgers, including transit and external accounts. Must be zero (I1).
 pub fn total(world: &World) -> i128 {
     let books = world.replicas.iter().map(|replica| replica.machine().totals());
     books.map(|totals| totals.sum()).sum()
@@ -23,7 +23,7 @@ pub fn total(world: &World) -> i128 {
 impl World {
     pub fn new(cells: u16) -> Self {
         let cells = Cells::new(cells).unwrap();
-        // Settlements take three accounts a step, so that much gets in between.
+        // Small settlement steps let other commands interleave.
         let empty = |id| Replica::new(id, Cell::with_settlement_step(id, cells, 3));
         Self { cells, replicas: cells.all().map(empty).collect() }
     }
@@ -36,7 +36,7 @@ impl World {
         &self.replicas[usize::from(id.0)]
     }
 
-    /// The first number from `from` on that is placed in the cell.
+    /// The first key at or above `from` that maps to `cell`.
     pub fn placed_in(&self, kind: u8, cell: CellId, from: u64) -> u64 {
         (from..).find(|key| self.cells.cell_of(kind, *key) == cell).unwrap()
     }
@@ -46,7 +46,7 @@ impl World {
         self.replicas[usize::from(id.0)].apply(Batch { stamp, origin: Origin::default(), acks, items })
     }
 
-    /// Commits one command; its verdict and the effects of the entry.
+    /// Commits one command and returns its verdict and the entry's effects.
     pub fn command(&mut self, id: CellId, stamp: u64, command: Command) -> (Verdict, Vec<Effect>) {
         let mut applied = self.commit(id, stamp, vec![], vec![Item::Command(command)]);
         match applied.outcomes.pop() {
@@ -63,7 +63,7 @@ impl World {
         }
     }
 
-    /// Carries everything until nothing is under way and nothing is due at `stamp`. The effects, by cell.
+    /// Delivers messages and fires deadlines due at `stamp` until none remain. Returns each effect with its cell.
     pub fn drain(&mut self, stamp: u64) -> Vec<(CellId, Effect)> {
         let mut effects = Vec::new();
         let all: Vec<CellId> = self.cells.all().collect();

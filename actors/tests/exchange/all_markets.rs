@@ -18,7 +18,7 @@ async fn orders_are_listed_from_more_markets_than_are_asked_at_once() {
     for event in 1..=260 {
         markets.push(market(&cluster, event).await);
     }
-    // The oldest orders are in the markets that are asked last.
+    // Puts the oldest orders in the markets that are queried last.
     for market in markets.into_iter().rev() {
         placed.push(place(&cluster, 1, ada, market, "b", order(1, Side::Back, 300, 100)).await.outcome.expect("rests"));
     }
@@ -42,7 +42,7 @@ async fn a_cancel_of_everything_is_answered_when_slow_cells_have_done_it_too() {
         cluster.disk(node).set_faults(Faults { sync_delay: (slow, slow), ..Faults::default() });
     }
     cluster.call(1, Request::CancelAll { account: ada, market: None }).await.expect("cancelled");
-    // By a feed: a read would wait for the disks itself.
+    // Uses a feed, because a linearizable read would itself wait for the slow disks.
     let leader = cluster.leader(cells.cell_of(kind::EVENT, elsewhere.unwrap())).expect("it is led");
     let book = cluster.exchange(leader).feed(market).unwrap().image().await.unwrap();
     assert_eq!(book.runners[0].to_lay, []);

@@ -1,4 +1,4 @@
-//! How nodes look after the volumes of a history that nobody asks for. Time is virtual here.
+//! Background scrubbing and repair of archive volumes, in virtual time.
 
 use std::time::Duration;
 
@@ -10,12 +10,12 @@ use crate::{account, reference, statements::volumes, support::Cluster};
 
 const CELL: CellId = CellId(0);
 const FIRST: &str = "archive/0-0.volume";
-/// Far more than the seconds of [`A_WHILE`].
+/// Far more than could be fetched within [`REPAIR_TIMEOUT`] at one per second.
 const VOLUMES: usize = 12;
-/// Two looks, and one peer that is waited for in vain.
+/// Allows for two scrub rounds and one peer timeout.
 const A_WHILE: Duration = Duration::from_secs(5);
 
-/// Three nodes with one cell, of which each has many volumes.
+/// Three nodes that replicate one cell with many volumes.
 async fn with_a_history() -> Cluster {
     let cluster = Cluster::start(1).await;
     cluster.raise().await;
@@ -32,7 +32,7 @@ async fn restart(cluster: &mut Cluster, node: u16) {
     cluster.boot(node).await;
 }
 
-/// Waits for what nodes do to their files, which no cell tells of, and fails if that takes more than [`A_WHILE`].
+/// Polls `condition` for up to [`REPAIR_TIMEOUT`], since file repairs emit no event.
 async fn soon(what: &str, condition: impl Fn() -> bool) {
     let mut looks = interval(A_WHILE / 100);
     let wait = async {
@@ -43,7 +43,7 @@ async fn soon(what: &str, condition: impl Fn() -> bool) {
     timeout(A_WHILE, wait).await.unwrap_or_else(|_| panic!("not in time: {what}"));
 }
 
-/// Node 3 starts without its archive, and soon lacks only these files.
+/// Restarts node 3 without its archive and waits until it lacks only these files.
 async fn fetches_all_but(cluster: &mut Cluster, lacking: &[&str]) {
     let had = cluster.disk(3).take(|name| name.starts_with("archive/"));
     restart(cluster, 3).await;
@@ -75,7 +75,7 @@ async fn a_volume_that_nobody_has_holds_up_no_other_and_comes_back_from_a_backup
     .await;
 }
 
-/// An operator who sees no note may empty the node that has the last copy.
+/// Without the notice, an operator might wipe the node that has the last copy.
 #[tokio::test(start_paused = true)]
 async fn a_volume_that_cannot_be_read_is_in_the_status_while_no_peer_gives_it() {
     let cluster = with_a_history().await;
@@ -108,7 +108,7 @@ async fn new_volumes_are_read_back_within_a_while_and_then_left_alone() {
     assert!(cluster.disk(3).flip(&newest, 20, 1));
     soon("the round has come to the newest", || damage_found() == 1).await;
     cluster.disk(3).take(|name| name.starts_with("archive/") && name != newest);
-    // A span in which nothing is to happen.
+    // No scrub should run during this time.
     sleep(A_WHILE).await;
     assert_eq!(damage_found(), 1, "nobody has looked again");
 }

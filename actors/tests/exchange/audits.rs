@@ -1,4 +1,4 @@
-//! Audits that are asked for side by side.
+//! Concurrent audits.
 
 use futures::future::join_all;
 use stakehold_actors::api::{Request, Response};

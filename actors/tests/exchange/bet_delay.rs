@@ -1,4 +1,4 @@
-//! Orders that wait out a bet delay: what they take from others, and what ends them.
+//! Orders in a bet delay: the capacity that they use, and what invalidates them.
 
 use std::{
     sync::atomic::{AtomicBool, Ordering},
@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::{account, assert_audit_is_zero, market, order, place, reference, support::Cluster};
 
-/// A cell has room for 2,048 new orders; a bet delay of five seconds must not make that 400 a second.
+/// A cell admits 2,048 new orders at a time. A five-second bet delay must not limit it to 400 per second.
 #[tokio::test(start_paused = true)]
 async fn orders_in_a_bet_delay_take_no_room_from_others() {
     let cluster = Cluster::start(1).await;
@@ -47,7 +47,7 @@ async fn orders_in_a_bet_delay_take_no_room_from_others() {
     assert_audit_is_zero(&cluster).await;
 }
 
-/// The delay prolongs the deadline, and whoever asks the leader for a client waits as long.
+/// The delay extends the deadline at both the leader and the gateway.
 #[tokio::test(start_paused = true)]
 async fn a_bet_delay_longer_than_the_deadline_has_its_verdict_through_every_node() {
     let cluster = Cluster::start(4).await;
@@ -66,7 +66,7 @@ async fn a_bet_delay_longer_than_the_deadline_has_its_verdict_through_every_node
     assert!(again.elapsed() < Duration::from_secs(1), "who asks again does not serve the delay again");
 }
 
-/// As through a gateway whose clock is behind; the client asks again through another.
+/// The first attempt comes through a gateway with a slow clock, and the client retries through another.
 #[tokio::test(start_paused = true)]
 async fn a_bet_that_comes_after_its_deadline_does_not_take_the_next_try_along() {
     let cluster = Cluster::start(2).await;
@@ -74,7 +74,7 @@ async fn a_bet_that_comes_after_its_deadline_does_not_take_the_next_try_along() 
     let market = market(&cluster, 1).await;
     cluster.call(1, Request::TurnInPlay { market, bet_delay_s: 5 }).await.expect("in play");
     let (gateway, bet) = (cluster.exchange(1), order(1, Side::Back, 300, 200));
-    // Long after, too late for the verdict that it has expired, and in time for that.
+    // Very late, too late for an `EXPIRED` verdict, and just in time for one.
     for late_ms in [2_000, 550, 1] {
         let name = format!("late-by-{late_ms}");
         let good_until = gateway.usual_deadline() - Limits::default().deadline_ms - late_ms;
@@ -86,7 +86,7 @@ async fn a_bet_that_comes_after_its_deadline_does_not_take_the_next_try_along() 
     }
 }
 
-/// No money of the account has come to the market yet, and no wallet knows of the order.
+/// The account has no money in the market yet, so its wallet does not know of the order.
 #[tokio::test(start_paused = true)]
 async fn what_waits_out_its_bet_delay_is_cancelled_with_all_else() {
     let cluster = Cluster::start(4).await;
@@ -113,7 +113,7 @@ async fn what_waits_out_its_bet_delay_is_cancelled_with_all_else() {
     assert_audit_is_zero(&cluster).await;
 }
 
-/// No simulation shows this: there, older programs differ only in their formats.
+/// The simulator cannot cover this: its older releases differ only in their formats.
 #[tokio::test(start_paused = true)]
 async fn a_leader_whose_program_cannot_be_told_when_a_bet_came_is_asked_again_without() {
     let mut cluster = Cluster::start(1).await;
@@ -124,7 +124,7 @@ async fn a_leader_whose_program_cannot_be_told_when_a_bet_came_is_asked_again_wi
     let (_, older) = cluster.boot_host(leader).await;
     let was_asked = AtomicBool::new(false);
     older.serve(move |_, question, replier| {
-        // Byte for byte: a call is question 0, and the answer is that it has failed (5), with an error (0).
+        // Raw encoding: request variant 0 is a call, and the response is a failure (5) with an API error (0).
         let error = match question[0] {
             0 if was_asked.swap(true, Ordering::Relaxed) => ApiError::Refused(Refusal::MarketClosed),
             0 => ApiError::Unknown,
@@ -139,7 +139,7 @@ async fn a_leader_whose_program_cannot_be_told_when_a_bet_came_is_asked_again_wi
     assert_eq!(cluster.call(leader % 3 + 1, bet).await, Err(ApiError::Refused(Refusal::MarketClosed)));
 }
 
-/// The word that everything is cancelled and the next bet go to a market's cell on different ways.
+/// The cancel-all and the next order reach the market's cell by different paths.
 #[tokio::test(start_paused = true)]
 async fn what_is_placed_after_all_was_cancelled_stays() {
     let cluster = Cluster::start(4).await;

@@ -1,4 +1,4 @@
-//! Markets whose results stand for ever: they become final by themselves, and show their orders as before.
+//! Settled markets become final automatically, and their orders remain readable.
 
 use std::time::Duration;
 
@@ -62,7 +62,7 @@ async fn a_market_is_final_after_a_month_and_its_orders_are_found_on_the_disk() 
     tokio::time::advance(Duration::from_hours(24)).await;
     until(&cluster, 60, "the market is not final", async || is_final(&cluster, market).await.then_some(())).await;
 
-    // So much happens that each node writes a snapshot, and forgets what is on its disk.
+    // Enough entries for every node to snapshot and evict the archived data from memory.
     for n in 0..200 {
         let deposit = Request::Deposit { account: one, amount: Minor(1), reference: reference(&format!("d{n}")) };
         cluster.call(1, deposit).await.expect("deposited");

@@ -1,5 +1,5 @@
-//! What clients are told while cells change their leaders: what the one before had taken in is on its way, and not
-//! everybody hears of the next one.
+//! What clients see during leader changes, when the old leader still has orders in flight and some nodes do not know
+//! the new one.
 
 use super::*;
 
@@ -12,7 +12,7 @@ async fn what_is_cancelled_after_a_hand_over_is_never_placed() {
     let cell = stakehold_raft::CellId(market.cell().unwrap());
     let leader = until(&cluster, 10, "the cell has a leader", async || cluster.leader(cell)).await;
 
-    // Its client waits no longer, and the order serves its bet delay all the same.
+    // The client gives up, but the order stays in its bet delay.
     let bet = place(&cluster, leader, who, market, "late", order(1, Side::Back, 400, 1_000));
     assert!(tokio::time::timeout(Duration::from_secs(1), bet).await.is_err());
     cluster.hand_over(leader).await;
@@ -36,7 +36,7 @@ async fn a_leader_that_its_peers_have_lost_is_not_asked_for_ever() {
     for number in 101..109 {
         account(&cluster, number, 5_000).await;
     }
-    // A node without a replica of a cell knows only by hearsay who leads it.
+    // A node without a replica of the cell relies on leader hints.
     let outside = |cell| (1..=4).find(|node| !cluster.holds(*node, cell)).expect("three of four have a replica");
     let cell = cells.cell_of(kind::ACCOUNT, 101);
     let (outside, leader) = (outside(cell), cluster.leader(cell).expect("it has answered"));
@@ -90,7 +90,7 @@ async fn who_follows_on_a_node_that_is_cut_off_is_sent_elsewhere() {
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_waits_for_a_snapshot_passes_off_no_old_book() {
-    // With one of them, it is the first whom the node without a replica asks.
+    // In one of the two runs, the node without a replica asks the lagging follower first.
     for follower in 0..2 {
         passes_off_no_old_book(follower).await;
     }
@@ -108,7 +108,7 @@ async fn passes_off_no_old_book(follower: usize) {
                 .await
                 .outcome
                 .unwrap();
-            // The pace of the load, in virtual time.
+            // Paces the load, in virtual time.
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
@@ -119,7 +119,7 @@ async fn passes_off_no_old_book(follower: usize) {
     (1..=4).filter(|node| *node != away).for_each(|node| cluster.disk(node).delay_reads((hangs, hangs)));
     cluster.boot(away).await;
 
-    // It has heard of no leader yet, and does not say that it can serve.
+    // The node knows no leader yet and does not report itself ready.
     let mut early = cluster.exchange(away).feed(market).expect("a feed");
     assert!(matches!(early.next().await, Some(FeedEvent::Image(_))));
     let ended = async { while early.next().await.is_some() {} };

@@ -1,5 +1,5 @@
-//! The exchange on Raft, several nodes in one process: bets are funded across cells, matched, settled
-//! and paid, through any node, while nodes die.
+//! Integration tests of the exchange on Raft, with several nodes in one process. Bets are funded across cells, matched
+//! and settled through any node, while nodes crash.
 
 mod all_markets;
 mod archive;
@@ -93,7 +93,7 @@ async fn book(cluster: &Cluster, node: u16, market: MarketId) -> BookView {
     }
 }
 
-/// Looks again whenever some cell has done something, or is led by another node.
+/// Retries `look` after every effect or leader change until it returns a value. Panics after `seconds`.
 async fn until<T>(cluster: &Cluster, seconds: u64, what: &str, look: impl AsyncFn() -> Option<T>) -> T {
     let looking = async {
         loop {
@@ -228,7 +228,7 @@ async fn the_orders_of_a_call_are_carried_out_in_its_order() {
     assert_audit_is_zero(&cluster).await;
 }
 
-/// Each is reckoned while those before it are still on their way, and asks for what they need, too.
+/// Each order's funding is estimated while the earlier ones are still in flight.
 #[tokio::test(start_paused = true)]
 async fn the_orders_of_a_call_need_no_more_money_than_one_after_the_other() {
     let cluster = Cluster::start(4).await;
@@ -345,7 +345,7 @@ async fn a_feed_from_any_replica_rebuilds_the_book() {
     assert_audit_is_zero(&cluster).await;
 }
 
-/// Follows a market until it is as far as `last`; `seen` is how far the follower is.
+/// Reads the feed up to sequence `last`, tracking the position in `seen`.
 async fn follow((feed, seen): &mut (MarketFeed, Option<u64>), last: u64) {
     while seen.is_none_or(|seen| seen < last) {
         match feed.next().await.expect("the feed goes on") {
@@ -386,14 +386,14 @@ async fn a_node_without_a_replica_tells_a_markets_changes_too() {
     let unknown = MarketId::new(cell.0, 99);
     let mut nothing = cluster.exchange(outside[0]).feed(unknown).expect("it is found out when it is looked at");
     assert_eq!(nothing.image().await.err(), Some(ApiError::Refused(Refusal::UnknownMarket)));
-    // The first cell there is not.
+    // Cell 4 is the first that does not exist.
     let nowhere = Request::Book { market: MarketId::new(4, 1) };
     let asked = Instant::now();
     assert_eq!(cluster.call(1, nowhere).await, Err(ApiError::Refused(Refusal::UnknownMarket)));
     assert_eq!(asked.elapsed(), Duration::ZERO, "nobody needs to be asked");
 
     let feed = |node: u16| (cluster.exchange(node).feed(market).expect("a feed"), None);
-    // Two on one node share what it asks for.
+    // Two subscribers on one node share a relay.
     let mut feeds = [feed(outside[0]), feed(outside[0]), feed(outside[1])];
     let mut placed = 0;
     let mut bet = async |cluster: &Cluster, count: u32| {
@@ -410,7 +410,7 @@ async fn a_node_without_a_replica_tells_a_markets_changes_too() {
     for feed in &mut feeds {
         follow(feed, last).await;
     }
-    // Whoever is asked may die: another one is.
+    // The relay fails over, whichever replica crashes.
     let replicas: Vec<u16> = (1..=5).filter(|node| cluster.holds(*node, cell)).collect();
     for node in replicas {
         cluster.crash(node).await;
@@ -447,7 +447,7 @@ async fn nothing_is_lost_or_doubled_when_leaders_die_in_the_middle() {
             answers.push((who, name, order, report));
         }
         cluster.crash(leader).await;
-        // Asked through a survivor, every answer is the one that was given.
+        // Retries through a survivor return the original verdicts.
         for (who, name, order, report) in answers.iter().rev().take(10) {
             assert_eq!(&place(&cluster, through, *who, market, name, order.clone()).await, report);
         }
@@ -465,7 +465,7 @@ async fn nothing_is_lost_or_doubled_when_leaders_die_in_the_middle() {
     assert_eq!(listed, placed);
 }
 
-/// What a call gets for an answer, and after how many seconds.
+/// Returns a call's result and its duration in seconds.
 async fn timed(cluster: &Cluster, node: u16, request: Request) -> (Result<Response, ApiError>, u64) {
     let asked = Instant::now();
     (cluster.call(node, request).await, asked.elapsed().as_secs())
@@ -480,7 +480,7 @@ async fn without_a_quorum_calls_wait_for_an_election_and_then_no_longer() {
     }
     let cell = |account: &AccountId| Cells::new(4).unwrap().cell_of(kind::ACCOUNT, account.0);
     let led_here = accounts.iter().position(|account| cluster.leader(cell(account)) == Some(1)).expect("one of them");
-    // The first to ask asks a leader.
+    // The first account's cell is led by the surviving node.
     accounts.swap(0, led_here);
     cluster.crash(2).await;
     cluster.crash(3).await;
@@ -489,8 +489,8 @@ async fn without_a_quorum_calls_wait_for_an_election_and_then_no_longer() {
         amount: Minor(10),
         reference: reference(name),
     };
-    // A leader that does not know yet that it is alone takes calls in, and can promise nothing then. Where it is gone
-    // another node may still be elected.
+    // A leader that has not noticed the loss of its quorum accepts the call, whose outcome is then unknown. A call to a
+    // leaderless cell waits for an election.
     let led_elsewhere = accounts.iter().find(|account| cell(account) != cell(&accounts[0])).expect("one of them");
     let (taken_in, waited) = tokio::join!(
         cluster.call(1, deposit(&accounts[0], "first")),
@@ -527,7 +527,7 @@ async fn a_full_disk_refuses_new_orders_and_lets_everything_else_through() {
         let used: usize = disk.names().iter().map(|name| disk.contents(name).unwrap().len()).sum();
         disk.set_faults(Faults { capacity: Some(used as u64), ..Faults::default() });
     }
-    // Whatever else is written fills the segments that are there.
+    // Other writes fill the existing log segments.
     let new = |n: u32| Request::Place {
         account: ada,
         market,
@@ -563,7 +563,7 @@ async fn a_full_disk_refuses_new_orders_and_lets_everything_else_through() {
         let orders = vec![order(2, Side::Back, 300, 100)];
         cluster.call(1, Request::Place { account: ada, market: other, reference: reference("room-again"), orders })
     };
-    // There is room again: whoever comes back when it was told to is served.
+    // Space is free again, so a retry after the advised delay succeeds.
     if let Err(ApiError::DiskFull { retry_after_ms }) = place_again().await {
         tokio::time::sleep(Duration::from_millis(retry_after_ms)).await;
         place_again().await.expect("the order is taken");

@@ -1,4 +1,4 @@
-//! Accounts that have just enough.
+//! Batches whose funding must be estimated exactly.
 
 use super::*;
 
@@ -9,7 +9,7 @@ async fn who_lays_several_fields_at_once_is_asked_for_their_worst_cases_and_no_m
     let account = account(&cluster, 1, 6 * 1_000).await;
     let mut calls = Vec::new();
     for event in 1..=6 {
-        // The second is off the ladder: those behind it cannot count on its money.
+        // The second price is off the ladder, so later orders cannot rely on that order's funding.
         let lays = [(1, 200, 600), (2, 201, 900), (2, 200, 800), (3, 200, 700), (1, 200, 400)];
         let orders = lays.map(|(runner, price, size)| order(runner, Side::Lay, price, size)).to_vec();
         let market = market(&cluster, event).await;
@@ -34,7 +34,7 @@ async fn nobody_counts_on_money_that_a_better_price_sends_back() {
     let (backer, market) = (account(&cluster, 1, 100).await, market(&cluster, 1).await);
     place(&cluster, 1, backer, market, "offer", order(1, Side::Back, 200, 100)).await.outcome.expect("it rests");
     let account = account(&cluster, 2, 100_000).await;
-    // If the second came short, the third would pass it.
+    // If the second order were underfunded, the third would overtake it.
     let orders = vec![order(1, Side::Lay, 1_000, 100), order(2, Side::Lay, 1_000, 100), order(3, Side::Back, 200, 100)];
     let answer = cluster.call(1, Request::Place { account, market, reference: reference("field"), orders }).await;
     let Ok(Response::Placed { reports, .. }) = answer else { panic!("{answer:?}") };

@@ -1,4 +1,4 @@
-//! Two of five nodes are gone, and with them the quorum of one cell. That is to harm nobody but those who need it.
+//! Two of five nodes are down and one cell has lost its quorum. Only requests that need that cell may be affected.
 
 use futures::future::join_all;
 use stakehold_actors::shell::Limits;
@@ -31,15 +31,15 @@ impl Tenants {
 
 struct Outage {
     cluster: Cluster,
-    /// Its leader is left, without followers.
+    /// The cell whose leader survives without followers.
     down: Tenants,
-    /// Its leader has no replica of the other.
+    /// A healthy cell, whose leader has no replica of `down`.
     well: Tenants,
     gone: Vec<u16>,
     left: Vec<u16>,
 }
 
-/// Each node that is left has waited for the cell in vain.
+/// Sets up the outage and lets every surviving node time out on the failed cell.
 async fn outage() -> Outage {
     let mut cluster = Cluster::of(5, CELLS).await;
     cluster.found().await;
@@ -77,7 +77,7 @@ async fn bets_whose_wallet_is_down_leave_room_for_others() {
     let Outage { cluster, down, well, .. } = &outage().await;
     let node = cluster.leader(well.cell).unwrap();
     let bet = async |n: u64| {
-        // The pace of the load, in virtual time: were each to wait for an election, there would be no room for all.
+        // Paces the load in virtual time. If each bet waited for an election, capacity would run out.
         tokio::time::sleep(Duration::from_millis(n)).await;
         let who = if n.is_multiple_of(100) { well } else { down };
         let answer = cluster.call(node, who.bet_on(well, &format!("b{n}"))).await;
@@ -120,7 +120,7 @@ async fn nobody_is_refused_once_the_cell_is_back() {
     let Outage { mut cluster, down, well, gone, left } = outage().await;
     cluster.boot(gone[0]).await;
     let group = cluster.host(cluster.leader(down.cell).unwrap()).cell(down.cell).unwrap();
-    // Nothing is applied and nobody elected: only the next heartbeat shows it.
+    // No entry is applied and no election held, so only the next heartbeat reveals the recovery.
     let mut beats = tokio::time::interval(Duration::from_millis(100));
     let back = async {
         while !group.is_led() {

@@ -1,4 +1,4 @@
-//! More orders at once than a cell has room for: 2,048 new ones, and 3,072 together with their fundings.
+//! Load beyond a cell's capacity of 2,048 new orders, or 3,072 including their fundings.
 
 use std::time::Duration;
 
@@ -13,7 +13,8 @@ use crate::{account, assert_audit_is_zero, market, order, reference, support::Cl
 
 const ORDERS: usize = 200;
 
-/// Eleven calls of 200 orders: each is placed whole and in its order, or not at all. How many are told to be busy.
+/// Sends eleven batches of 200 orders and checks that each is placed completely and in order, or not at all. Returns
+/// the number rejected as busy.
 async fn turned_away(wallet_beside_market: bool) -> usize {
     let cells = if wallet_beside_market { 1 } else { 2 };
     let cluster = Cluster::start(cells).await;
@@ -37,7 +38,7 @@ async fn turned_away(wallet_beside_market: bool) -> usize {
     answers.iter().filter(|answer| matches!(answer, Err(ApiError::Busy { .. }))).count()
 }
 
-/// Whoever is told that there is none may go elsewhere with the bet.
+/// A client that gets `Busy` may place the bet elsewhere.
 #[tokio::test(start_paused = true)]
 async fn of_a_call_that_finds_no_room_nothing_is_placed() {
     assert_eq!(turned_away(false).await, 1, "room for ten calls and a part of one");
@@ -48,14 +49,14 @@ async fn what_was_taken_in_is_not_turned_away_for_its_funding() {
     assert_eq!(turned_away(true).await, 1, "half of the fundings have to queue");
 }
 
-/// A call of [`ORDERS`] orders, of which each needs money.
+/// A batch of [`ORDERS`] orders that all need funding.
 fn ladder(account: AccountId, market: MarketId, call: u32) -> Request {
     let orders = vec![order(1, Side::Back, 300, 200); ORDERS];
     Request::Place { account, market, reference: reference(&format!("c{call}")), orders }
 }
 
-/// Calls come a millisecond apart, in virtual time, and far quicker than the disks serve them. 32,768 orders may be
-/// in a bet delay.
+/// Calls arrive a millisecond apart in virtual time, far faster than the disks can commit them. At most 32,768 orders
+/// may be in a bet delay.
 #[tokio::test(start_paused = true)]
 async fn a_rush_in_play_is_served_in_turn_or_refused_at_once_and_leaves_its_room_to_others_in_the_delay() {
     const DELAY: Duration = Duration::from_secs(12);

@@ -1,4 +1,4 @@
-//! Statements are whole, however long: most of their lines are in the cells' histories, on the disk.
+//! Long statements are complete, although most of their lines are archived on disk.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::{reference, support::Cluster, until};
 
 const LINES: u64 = 400;
 
-/// The lines of a page of the account's statement, each by its number and amount.
+/// The number and amount of each line of a statement page.
 async fn page(cluster: &Cluster, node: u16, account: AccountId, before: Option<u64>, limit: u32) -> Vec<(u64, Minor)> {
     match cluster.call(node, Request::Statement { account, before, limit }).await {
         Ok(Response::Statement { lines }) => lines.iter().map(|line| (line.number, line.amount)).collect(),
@@ -20,7 +20,7 @@ async fn page(cluster: &Cluster, node: u16, account: AccountId, before: Option<u
     }
 }
 
-/// The volumes of histories on a node's disk.
+/// The archive volumes on a node's disk.
 pub fn volumes(cluster: &Cluster, node: u16) -> BTreeMap<String, Vec<u8>> {
     let disk = cluster.disk(node);
     let names = disk.names().into_iter().filter(|name| name.starts_with("archive/"));
@@ -48,7 +48,7 @@ async fn every_line_ever_is_there_through_every_node_and_whatever_rots() {
         assert_eq!(page(&cluster, node, account, Some(1), 30).await, []);
     }
 
-    // All that the cell's leader has on its disk rots. When it leads again, it reads what others have.
+    // Corrupts all of the leader's volumes. After a restart it must fetch them from its peers.
     let leader = cluster.leader(Cells::new(2).unwrap().cell_of(kind::ACCOUNT, account.0)).expect("it was asked");
     cluster.crash(leader).await;
     let before = volumes(&cluster, leader);

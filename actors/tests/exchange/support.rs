@@ -1,4 +1,4 @@
-//! Nodes of an exchange in one process, on virtual time: wires, clocks and disks in memory.
+//! An in-process cluster on virtual time, with an in-memory network and disks.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -23,7 +23,7 @@ use stakehold_raft::{
 };
 use tokio::{sync::mpsc, time::Instant};
 
-/// Volumes of a history are small, so that there are some.
+/// Small volumes, so that tests fill several.
 const FILING: Filing = Filing { lines: 50, volume_bytes: 2_000 };
 
 struct TokioClock(Instant);
@@ -64,11 +64,11 @@ struct Wires {
     away: BTreeSet<NodeId>,
     parted: BTreeSet<(NodeId, NodeId)>,
     links: BTreeMap<(NodeId, NodeId), mpsc::UnboundedSender<Frame>>,
-    /// Rises with each cut: what was under way then does not arrive.
+    /// Incremented by each crash or partition, which drops the frames in flight.
     cuts: u64,
-    /// No larger frame passes, if there is a limit.
+    /// Maximum frame size in bytes.
     largest: Option<usize>,
-    /// Every node believes that it is connected to all.
+    /// Report all peers as connected, even across a partition.
     oblivious: bool,
 }
 
@@ -142,13 +142,13 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Three nodes.
+    /// Starts three nodes.
     pub async fn start(cells: u16) -> Self {
         Self::of(3, cells).await
     }
 
-    /// A snapshot every 50 entries, so that commit, release, trim and snapshot are all in play from the
-    /// start.
+    /// Starts `nodes` nodes. They snapshot every 50 entries, so that even short tests exercise snapshots and log
+    /// compaction.
     pub async fn of(nodes: u16, cells: u16) -> Self {
         let mut config = HostConfig::new(Cells::new(cells).unwrap(), (1..=nodes).map(NodeId));
         config.extra = vec![CellId::META];
@@ -178,7 +178,7 @@ impl Cluster {
         self.nodes.insert(NodeId(node), Node { host, exchange });
     }
 
-    /// A node's replicas, without an exchange to answer for them.
+    /// Starts a node's replicas without an exchange on top.
     pub async fn boot_host(&mut self, node: u16) -> (World, Arc<Host<WithMeta<Cell>>>) {
         let node = NodeId(node);
         self.lives += 1;
@@ -214,7 +214,7 @@ impl Cluster {
         self.exchange(1).change_meta(MetaCommand::Found(founding)).await.expect("recorded");
     }
 
-    /// Gives every cell the newest format now: a cluster that has just begun has the first, and takes its time.
+    /// Raises every cell to the newest format, without waiting for the automatic upgrade.
     pub async fn raise(&self) {
         for cell in self.config.cells.all() {
             let raise = async || {
@@ -225,7 +225,7 @@ impl Cluster {
         }
     }
 
-    /// The node is gone without a word; what was not synced is lost.
+    /// Kills the node and discards its unsynced writes.
     pub async fn crash(&mut self, node: u16) {
         let node = NodeId(node);
         let others: Vec<Arc<dyn Inbound>> = {
@@ -243,7 +243,7 @@ impl Cluster {
         self.disks[&node].crash(self.lives);
     }
 
-    /// Two nodes cannot reach each other any more.
+    /// Cuts the link between two nodes.
     pub fn part(&self, a: u16, b: u16) {
         let (a, b) = (NodeId(a.min(b)), NodeId(a.max(b)));
         let ends = {
@@ -257,22 +257,22 @@ impl Cluster {
         }
     }
 
-    /// From now on connections seem to stay, though nothing passes on them.
+    /// Makes partitioned peers appear connected.
     pub fn hide_partings(&self) {
         self.board.wires().oblivious = true;
     }
 
-    /// From now on no larger frame passes between nodes.
+    /// Limits the size of frames between nodes.
     pub fn narrow(&self, largest: usize) {
         self.board.wires().largest = Some(largest);
     }
 
-    /// The node hands over what it leads, and stays.
+    /// Transfers the node's leaderships and keeps it running.
     pub async fn hand_over(&self, node: u16) {
         self.nodes[&NodeId(node)].host.drain(std::time::Duration::from_secs(1)).await;
     }
 
-    /// A node's disk, to do something to it.
+    /// A node's disk, for fault injection.
     pub fn disk(&self, node: u16) -> &MemDisk {
         &self.disks[&NodeId(node)]
     }
@@ -294,27 +294,26 @@ impl Cluster {
         self.leaders(cell).next()
     }
 
-    /// One that was cut off believes for a while that it still leads.
+    /// All nodes that consider themselves leader, which can include a partitioned one.
     pub fn leaders(&self, cell: CellId) -> impl Iterator<Item = u16> {
         let leads = move |node: &Node| node.host.cell(cell).is_some_and(|group| group.is_leader());
         self.nodes.iter().filter(move |(_, node)| leads(node)).map(|(id, _)| id.0)
     }
 
-    /// Resolves when, from now on, some cell applies something that has an effect, or is led by another
-    /// node.
+    /// Resolves on the next effect or leader change in any cell.
     pub fn stir(&self) -> impl Future<Output = ()> + use<> {
         let mut stirs: Vec<BoxFuture<'static, ()>> = Vec::new();
         for group in self.nodes.values().flat_map(|node| node.host.cells()) {
             let (mut effects, mut leadership) = (group.subscribe(), group.on_leadership());
             leadership.mark_unchanged();
-            // One that has stopped stirs too: its node is looked at no longer.
+            // A group that stops also wakes the caller, whose next wait omits that node.
             stirs.push(Box::pin(async move { drop(effects.next().await) }));
             stirs.push(Box::pin(async move { drop(leadership.changed().await) }));
         }
         async move { drop(futures::future::select_all(stirs).await) }
     }
 
-    /// A call of the operator through a node.
+    /// Calls as the operator through `node`.
     pub async fn call(&self, node: u16, request: Request) -> Result<Response, ApiError> {
         self.call_as(Principal::Operator, node, request).await
     }

@@ -1,5 +1,4 @@
-//! What a token is good for once it is revoked. Time is virtual here: a sleep is the lease that is tested,
-//! or the step between two looks at what must hold all the time.
+//! Token revocation and leases. Time is virtual: each sleep is either the lease under test or a polling interval.
 
 use std::time::Duration;
 
@@ -14,7 +13,7 @@ const OWN: [u8; 32] = [0xAA; 32];
 const STOLEN: [u8; 32] = [0xBB; 32];
 const LEASE: Duration = Duration::from_secs(5);
 
-/// A cluster, and who leads its meta cell.
+/// Returns a cluster and the leader of its meta cell.
 async fn with_two_tokens(nodes: u16) -> (Cluster, u16) {
     let cluster = Cluster::of(nodes, 1).await;
     let leader = cluster.host(1).placement()[&CellId::META][0].0;
@@ -29,7 +28,8 @@ async fn with_two_tokens(nodes: u16) -> (Cluster, u16) {
     (cluster, leader)
 }
 
-/// Of five nodes the leader is cut off with a follower, the others revoke a token, and a lease goes by. That follower.
+/// Isolates the leader and one follower of five nodes, revokes a token in the majority, and waits for one lease.
+/// Returns that follower.
 async fn revoke_without(cluster: &Cluster, leader: u16) -> u16 {
     let others: Vec<u16> = (1..=5).filter(|node| *node != leader).collect();
     let (&follower, majority) = others.split_first().unwrap();
@@ -46,7 +46,7 @@ async fn revoke_without(cluster: &Cluster, leader: u16) -> u16 {
 #[tokio::test(start_paused = true)]
 async fn who_hears_a_leader_in_a_minority_has_no_lease() {
     let (cluster, leader) = with_two_tokens(5).await;
-    // So he beats again now and then.
+    // Makes the isolated leader keep sending occasional heartbeats.
     cluster.hide_partings();
     let follower = revoke_without(&cluster, leader).await;
     let mut heard = false;
@@ -72,7 +72,7 @@ async fn who_is_cut_off_with_his_leader_is_not_led_and_has_no_lease() {
 
 #[tokio::test(start_paused = true)]
 async fn after_a_power_loss_nobody_takes_a_good_token_for_unknown() {
-    // So many that a log no longer notes of each that it is committed.
+    // Enough tokens that the log no longer persists the commit index after each one.
     const LAST: u8 = 80;
     let (mut cluster, _) = with_two_tokens(3).await;
     cluster.found().await;
@@ -111,7 +111,7 @@ async fn a_leader_with_a_program_from_before_leases_gives_one_to_whoever_hears_h
     cluster.found().await;
     cluster.crash(leader).await;
     let (_, older) = cluster.boot_host(leader).await;
-    // Byte for byte what such a program says: that it has failed (5), with an error (0).
+    // The exact response of such a release: a failure (5) with an API error (0).
     let not_known = (5u8, 0u8, ApiError::Invalid("this node does not know that question".into()));
     older.serve(move |_, _, replier| replier.reply(&postcard::to_stdvec(&not_known).unwrap()));
     let meta = older.cell(CellId::META).unwrap();

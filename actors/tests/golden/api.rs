@@ -1,5 +1,4 @@
-//! What clients ask and are answered: the native protocol carries it, and so does the hop from the node
-//! that was asked to the one that leads.
+//! Requests and responses, as encoded by the native protocol and between a gateway and a leader.
 
 use stakehold_actors::{
     api::{

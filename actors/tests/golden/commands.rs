@@ -24,7 +24,7 @@ use crate::{
     place, reference, replace,
 };
 
-/// What the log of a node that runs the exchange holds.
+/// The command type in a node's log.
 type Logged = <WithMeta<Cell> as Machine>::Command;
 
 pub(crate) fn definition() -> MarketDefinition {

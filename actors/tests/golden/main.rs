@@ -1,8 +1,7 @@
-//! What the exchange writes into logs and snapshots and sends from cell to cell, pinned to the byte: a
-//! cluster is upgraded node by node, and every node comes back on what older versions have written.
-//! See `lines` for what a failure asks for.
+//! Golden tests that pin the bytes of logs, snapshots and messages. Rolling upgrades require every node to read what
+//! older releases wrote. See `lines` for how to handle a failure.
 //!
-//! What must never live here: a value that is made with `..`, for a further field must show.
+//! Spell out every field of a pinned value, without `..`, so that a new field breaks the build.
 
 #[path = "../../../raft/tests/golden/lines.rs"]
 mod lines;

@@ -1,5 +1,5 @@
-//! What travels from cell to cell: it waits in outboxes, in snapshots too, and may be older than the
-//! program that takes it in.
+//! Messages between cells. They persist in outboxes and snapshots, so the receiver may run a newer release than the
+//! sender did.
 
 use stakehold_actors::domain::{
     command::{CollectKind, CollectLine, CreditKind, CreditLine, Funded, Message},

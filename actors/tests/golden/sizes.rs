@@ -1,5 +1,5 @@
-//! How much a cell does in one entry, and puts into one message. Replicas must agree on it, also while a cluster
-//! is upgraded node by node: another number is another format.
+//! Batch sizes per entry and per message. Replicas must agree on them during a rolling upgrade, so changing one needs a
+//! new format.
 
 use stakehold_actors::domain::{
     cell::Cell,
@@ -18,7 +18,7 @@ use stakehold_raft::{
 
 use crate::reference;
 
-/// More than go into a message, and into two steps of a settlement.
+/// More accounts than fit in one message or in two settlement steps.
 const MANY: usize = 1_100;
 const MARKETS: CellId = CellId(0);
 const WALLETS: CellId = CellId(1);
@@ -48,7 +48,7 @@ fn market(markets: &mut Replica<Cell>, name: &str) -> MarketId {
     market
 }
 
-/// Everybody bets 1.00 at evens; `side` says on which, by his place.
+/// Each account bets 1.00 at evens, on the side that `side` returns for its index.
 fn bet(cells: &mut [Replica<Cell>; 2], accounts: &[AccountId], market: MarketId, side: fn(usize) -> Side) {
     let [markets, wallets] = cells;
     for (nth, account) in accounts.iter().enumerate() {
@@ -75,7 +75,7 @@ fn bet(cells: &mut [Replica<Cell>; 2], accounts: &[AccountId], market: MarketId,
     commit(markets, Item::Deliver(all));
 }
 
-/// How many accounts each message is about that an entry sends to the wallets.
+/// Commits `item` and returns the number of lines in each credit message that it sends.
 fn sent(markets: &mut Replica<Cell>, item: Item<Command>) -> Vec<usize> {
     let before = markets.streams().get(&WALLETS).map_or(0, |(_, last, _)| *last);
     commit(markets, item);

@@ -1,9 +1,7 @@
-//! The snapshot of a small cell with something of everything in it, and that of a meta cell: what the
-//! program of today makes of the same log, byte by byte, and that it comes back from what older
-//! versions have written. The bytes have the streams to other cells in front, then the machine.
+//! Snapshots of a small cell with every kind of state, and of a meta cell. The same log must produce the same bytes,
+//! and older snapshots must restore. A snapshot holds the streams first, then the machine.
 //!
-//! A cell of a later format gets a line of its own; that of an earlier one stays, for its nodes still
-//! write it until all of them know the later one.
+//! Add a line for each new format and keep the old ones: nodes write the old format until all support the new one.
 
 use stakehold_actors::{
     api::WhichOrder,
@@ -45,7 +43,7 @@ fn snapshot(replica: &Replica<Node>) -> Vec<u8> {
     replica.freeze().snapshot().flatten().collect()
 }
 
-/// What comes back from these bytes, and whether that is what `from` is.
+/// Checks that `bytes` restore to the state of `from` and encode to the same bytes again.
 fn same(from: &Replica<Node>, bytes: &[u8]) -> Result<(), String> {
     let restored = from.restore(bytes).map_err(|e| format!("does not come back: {e}"))?;
     if restored.digest() != from.digest() {
@@ -97,7 +95,7 @@ impl Pair {
         market
     }
 
-    /// Money goes out with an order, which is decided or waits in the same entry if it is all in one cell.
+    /// Funds an order. If wallet and market share a cell, the same entry decides or holds it.
     fn bet(&mut self, cell: CellId, order: OrderRequest, amount: i64) -> Vec<Effect> {
         let market = self.replicas[0].machine().cell();
         let admission = market.admission(order.account, order.market, self.now + 1_000).unwrap();
@@ -107,7 +105,7 @@ impl Pair {
         effects
     }
 
-    /// Carries what waits from one cell to the other; nobody acknowledges it.
+    /// Delivers the pending messages without acknowledging them.
     fn carry(&mut self, from: CellId, to: CellId) {
         let replicas = &self.replicas;
         let after = replicas[usize::from(to.0)].acknowledgement(from).through;
@@ -154,14 +152,14 @@ fn accepted(effects: &[Effect]) -> bool {
     effects.iter().any(|effect| matches!(effect, Effect::OrderDecided { outcome: Ok(_), .. }))
 }
 
-/// Wallets with lines of most kinds; a market with orders that rest, were matched
-/// and were cut, and with money that is held; one that was settled after a non-runner, and one whose
-/// settlement is due; references of every kind; an audit on its way, and streams both ways.
+/// A cell with statement lines of most kinds; a market with resting, matched, reduced and pending orders; one settled
+/// after a non-runner; one with a settlement step due; every kind of verdict; a running audit; and streams in both
+/// directions.
 fn lived_in() -> Replica<Node> {
     lived_in_since(format::FIRST)
 }
 
-/// The same in cells that had this format before anything was in them.
+/// Like [`populated`], but raised to `format` while still empty.
 fn lived_in_since(format: u16) -> Replica<Node> {
     use Side::{Back, Lay};
     let mut pair = Pair { replicas: [empty(HERE), empty(THERE)], now: START };
@@ -283,7 +281,7 @@ fn a_snapshot_is_what_it_ever_was_and_comes_back() {
             replica.apply(Batch { stamp: START, origin: Origin::default(), acks: vec![], items: vec![raise] });
             replica
         };
-        // A market becomes final in one entry, and its orders are filed in the next.
+        // One entry finalises the market, and the next archives its orders.
         let finalised = |entries| {
             let mut replica = lived_in_since(format::ORDERS_ARE_FILED);
             let cell = replica.machine().cell();
@@ -313,7 +311,7 @@ fn a_snapshot_is_what_it_ever_was_and_comes_back() {
         ];
         for (name, replica) in cells {
             lines.read(name, &snapshot(&replica), |line| same(&replica, line));
-            // Replicas of different versions must not take each other for diverged (I7).
+            // Replicas on different releases must compute the same state hash (I7).
             lines.read(&format!("hash of the {name}"), &replica.digest(), |_| Ok(()));
         }
     });

@@ -1,4 +1,4 @@
-//! The smaller enums that commands, messages and snapshots are made of, every variant of each.
+//! Every variant of the small enums within commands, messages and snapshots.
 
 use stakehold_actors::{
     api::{Principal, WhichOrder},
@@ -21,7 +21,7 @@ use crate::{
     place, reference, replace,
 };
 
-/// Compares every variant of an enum whose variants hold nothing.
+/// Pins every variant of a fieldless enum.
 macro_rules! words {
     ($lines:expr, $type:ident { $($variant:ident)+ }) => {{
         let _: fn(&$type) = |value| match value { $($type::$variant => ()),+ };
@@ -111,7 +111,7 @@ fn what_a_cell_keeps_is_written_as_it_ever_was() {
             "filing": Deadline::Filing(_) => Deadline::Filing(MARKET),
             "refusals": Deadline::Refusals(..) => Deadline::Refusals(Some(MARKET), ACCOUNT),
         });
-        // The hash of a ledger is taken over postings, and kept for ever.
+        // Ledger checkpoints hash this encoding, so it can never change.
         variants!(lines, Account {
             "external": Account::External => Account::External,
             "available": Account::Wallet(_) => Account::Wallet(ACCOUNT),

@@ -1,5 +1,5 @@
-//! Commands of a wallet that concern nothing but itself: create, deposit, withdraw, cap, discount. Each that
-//! moves money has one effect and one answer per reference.
+//! Commands that involve only a wallet: create, deposit, withdraw, set the cap and set the discount. All but create are
+//! deduplicated by reference.
 
 use stakehold_raft::{machine::Stamp, mistake};
 
@@ -23,7 +23,7 @@ use crate::{
 #[cfg(any(test, feature = "mispost"))]
 const MISPOST: &str = "mispost";
 
-/// Keeps one reference's calls of different kinds apart.
+/// Input to the content hash. The variant distinguishes different commands that use the same reference.
 #[derive(serde::Serialize)]
 enum Call {
     Deposit(Minor),
@@ -140,7 +140,7 @@ impl Cell {
         })
     }
 
-    /// Runs `act` if the reference is new, and remembers what came of it; else gives the first answer.
+    /// Runs `act` and stores its verdict if the reference is new. Otherwise returns the stored verdict.
     fn wallet_call(
         &mut self,
         now: Stamp,
@@ -185,7 +185,7 @@ impl Cell {
     }
 }
 
-/// An amount that someone asks for.
+/// Validates the amount of a deposit or withdrawal.
 fn check_amount(amount: Minor) -> Result<(), Refusal> {
     if amount.is_positive() && amount <= Minor::MAX_AMOUNT { Ok(()) } else { Err(Refusal::InvalidAmount) }
 }

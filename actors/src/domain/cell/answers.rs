@@ -1,9 +1,8 @@
-//! Where it is kept what was answered under which reference: with its market what was answered to an
-//! instruction, until that is final; with the cell what was answered to a wallet's calls and the operator's.
+//! Deduplication: where a cell stores and looks up verdicts by reference.
 //!
-//! A market that is final takes no instruction any more, so nothing can happen twice there, and what it
-//! answered is forgotten with its orders: what a cell remembers grows with the markets that live, not with
-//! all that was ever bet.
+//! An instruction's verdict is stored with its market; those of wallet and operator calls are stored with the cell. A
+//! final market accepts no instructions, so it can drop its verdicts without risking a second effect. Memory for order
+//! verdicts thus grows with the live markets, not with all bets ever placed.
 
 use std::sync::Arc;
 
@@ -16,20 +15,21 @@ use crate::domain::{
     types::{MarketId, Refusal},
 };
 
+/// The stored verdicts that belong to no market.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Answers {
-    /// To wallets' calls and the operator's.
+    /// Verdicts of wallet and operator calls.
     pub calls: References,
-    /// To instructions for markets that are not there; and everything from before
-    /// [`ANSWERS_BY_MARKET`](format::ANSWERS_BY_MARKET), for a key does not say whose it is.
+    /// Verdicts of instructions for unknown markets, and all verdicts from before [`format::ANSWERS_BY_MARKET`],
+    /// because a key does not reveal its market.
     pub unfiled: References,
 }
 
-/// What is known of an instruction.
+/// The result of looking up an instruction's reference.
 pub(super) enum Told {
     New,
     Before(Stored),
-    /// Or that it must not be carried out.
+    /// The reference was used for other content, or the market is final. This refusal is not stored.
     Not(Refusal),
 }
 
@@ -38,15 +38,14 @@ impl Cell {
         self.format >= format::ANSWERS_BY_MARKET
     }
 
-    /// How many answers the cell remembers.
+    /// Number of stored verdicts.
     pub(super) fn answers_count(&self) -> u64 {
         let markets: u64 = self.markets.iter().map(|slot| slot.answers.count()).sum();
         self.answers.calls.count() + self.answers.unfiled.count() + markets
     }
 
-    // -- a wallet's calls, and the operator's --
+    // Wallet and operator calls.
 
-    /// What is known of a call.
     pub(super) fn called(&self, key: Key, content: u64) -> Known {
         match self.answers.calls.known(key, content) {
             Known::New => self.answers.unfiled.known(key, content),
@@ -65,15 +64,15 @@ impl Cell {
         answers.remember(key, content, verdict);
     }
 
-    // -- instructions --
+    // Order instructions.
 
-    /// Whether the market has forgotten what it answered.
+    /// Whether the market has dropped its verdicts.
     fn forgotten(&self, market: MarketId) -> bool {
         let finalised = self.markets.get(&market).is_some_and(|slot| slot.market.finalised());
         self.by_market() && finalised && !mistake!("final.decides_anew")
     }
 
-    /// What is known of an instruction, as things stand.
+    /// Looks up an instruction without changing anything.
     pub(super) fn told(&self, market: MarketId, key: Key, content: u64) -> Told {
         let of_market = self.markets.get(&market).map(|slot| slot.answers.known(key, content));
         let known = match of_market {
@@ -88,7 +87,7 @@ impl Cell {
         }
     }
 
-    /// As [`told`](Self::told), when the instruction comes: a verdict given in advance is its own from now on.
+    /// Looks up an instruction that is being applied, and binds any tombstone to its content.
     pub(super) fn claim(&mut self, market: MarketId, key: Key, content: u64) -> Told {
         let told = self.told(market, key, content);
         reached!("final.asked_again", matches!(told, Told::Not(Refusal::MarketFinal)));
@@ -101,10 +100,10 @@ impl Cell {
         told
     }
 
-    /// Whatever was answered to the instruction, for calls that know only its reference.
+    /// The verdict under `key`, whatever its content. A cancel by reference knows only the key.
     ///
     /// # Errors
-    /// When the market has forgotten it.
+    /// `MARKET_FINAL` if the market has dropped its verdicts.
     pub(super) fn answered(&self, market: MarketId, key: Key) -> Result<Option<Stored>, Refusal> {
         let of_market = self.markets.get(&market).and_then(|slot| slot.answers.verdict(key));
         match of_market.or_else(|| self.answers.unfiled.verdict(key)) {
@@ -114,7 +113,7 @@ impl Cell {
     }
 
     /// # Panics
-    /// When there already is a verdict: see [`References::remember`].
+    /// If the key already has a verdict; see [`References::remember`].
     pub(super) fn remember(&mut self, market: MarketId, key: Key, content: u64, verdict: &Stored) {
         let by_market = self.by_market();
         match self.markets.get_mut(&market).filter(|_| by_market) {
@@ -123,7 +122,7 @@ impl Cell {
         }
     }
 
-    /// The market is final.
+    /// Drops the verdicts of a market that has become final.
     pub(super) fn forget(&mut self, market: MarketId) {
         if self.by_market()
             && let Some(slot) = self.markets.get_mut(&market)
@@ -134,8 +133,8 @@ impl Cell {
         }
     }
 
-    /// The cell is just getting the format from which on answers are kept by market, and in the order in which
-    /// they come. In which order those from before came, a replica that was read from a snapshot does not know.
+    /// Migrates to [`format::ANSWERS_BY_MARKET`], whose snapshots list verdicts in insertion order. A replica restored
+    /// from an older snapshot does not know that order, so every replica sorts the existing verdicts by key.
     pub(super) fn put_answers_in_order(&mut self) {
         if self.format > format::FIRST && mistake!("raise.in_two_steps") {
             return;

@@ -1,7 +1,8 @@
-//! An audit under full load: a consistent cut by markers (Chandy and Lamport). A cell records its
-//! books and its ledger's checkpoint when it hears of an audit, and sends a marker down every stream;
-//! until the marker of a source arrives, money in that source's messages was on its way at the cut.
-//! Streams are dense and first-in first-out, so the cut is exact: the parts of all cells add up to zero.
+//! Ledger audits under load, using a Chandy-Lamport snapshot.
+//!
+//! On an audit's first marker, a cell records its totals and checkpoint and sends a marker on every stream. Money that
+//! then arrives on a stream before that stream's marker was in flight at the cut. Streams are FIFO and have no gaps, so
+//! the parts of all cells sum to exactly zero.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,13 +15,13 @@ use crate::domain::{
     ledger::{Checkpoint, Totals},
 };
 
-/// Audits that are remembered; older ones are forgotten, finished or not.
+/// Number of audits retained. Older ones are evicted, finished or not.
 const AUDITS_KEPT: usize = 4;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Audits {
     running: BTreeMap<u64, Audit>,
-    /// The highest number that was forgotten: a late marker must not start it again.
+    /// The highest evicted audit number, so that a late marker cannot restart that audit.
     forgotten: u64,
 }
 
@@ -34,7 +35,7 @@ struct Audit {
 }
 
 impl Audits {
-    /// Money has come from a cell: it crossed the cut of every audit whose marker it preceded.
+    /// Counts incoming money as in flight for every audit that still awaits the sender's marker.
     pub fn crossed(&mut self, from: CellId, money: i128) {
         if money == 0 || mistake!("audit.in_flight_forgotten") {
             return;
@@ -57,7 +58,7 @@ impl Audits {
 }
 
 impl Cell {
-    /// Records this cell's books, unless that has been done; numbers rise from audit to audit.
+    /// Records this cell's totals and sends its markers, once per audit. Audit numbers increase.
     pub(super) fn start_audit(&mut self, turn: &mut Turn<'_>, number: u64) {
         if self.head.audits.running.contains_key(&number) || number <= self.head.audits.forgotten {
             return;
@@ -66,7 +67,7 @@ impl Cell {
         for to in &others {
             self.send(turn, *to, Message::Marker { audit: number });
         }
-        // What is in transit is counted by those it comes to.
+        // The receiving cell counts money in transit.
         let totals = Totals { transit: 0, ..self.totals() };
         let checkpoint = self.checkpoint();
         let audits = &mut self.head.audits;
@@ -98,7 +99,7 @@ impl Cell {
         self.head.audits.running.last_key_value().map_or(0, |(number, _)| *number)
     }
 
-    /// Whether later audits have pushed this one out: its part will never be told.
+    /// Whether later audits have evicted this one, so that its part will never be reported.
     pub fn has_forgotten_audit(&self, number: u64) -> bool {
         number <= self.head.audits.forgotten
     }

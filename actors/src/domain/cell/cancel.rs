@@ -1,5 +1,5 @@
-//! Cancels: of an order, of an instruction that is still in funding, of everything. A cancel needs
-//! no reference, because to cancel again changes nothing.
+//! Cancelling one order, an instruction that is still being funded, or all of an account's orders in a market. Cancels
+//! have no reference of their own: repeating a full cancel changes nothing.
 
 use stakehold_raft::{mistake, reached};
 
@@ -19,7 +19,7 @@ use crate::{
     },
 };
 
-/// A cancel that comes before its order stays at least this long: beyond a call's deadline and the longest bet delay.
+/// Minimum lifetime of a tombstone. It exceeds a call's deadline plus the longest bet delay.
 const TOMBSTONE_MS: u64 = 60_000;
 
 impl Cell {
@@ -44,7 +44,7 @@ impl Cell {
                     return self.cancel_order(turn, account, market, order, reduction);
                 }
                 if reduction.is_some() {
-                    // What is not an order yet cannot be a smaller one.
+                    // An order cannot be reduced before it is accepted.
                     return Err(Refusal::InvalidReduction);
                 }
                 if let Some(pending) = self.end_pending(turn, market, key, Refusal::Cancelled) {
@@ -65,7 +65,7 @@ impl Cell {
         }
     }
 
-    /// The verdict stands before the instruction comes; its money will go straight back.
+    /// Stores a tombstone: a refusal for an instruction that has not arrived. Its funding will be returned unused.
     fn cancel_in_advance(&mut self, turn: &mut Turn<'_>, key: Key, order: OrderKey) {
         reached!("cancel.tombstone");
         if !mistake!("cancel.no_tombstone") {
@@ -106,7 +106,7 @@ impl Cell {
         self.cancel_all_of(turn, account, market).ok_or(Refusal::UnknownMarket)
     }
 
-    /// The same by order of the account's wallet, which waits for no answer.
+    /// Applies a cancel-all sent by the account's wallet, which expects no verdict.
     pub(super) fn cancel_all_here(&mut self, turn: &mut Turn<'_>, account: AccountId, market: MarketId) {
         // A market this cell does not have holds nothing to cancel.
         let _ = self.cancel_all_of(turn, account, market);

@@ -1,4 +1,5 @@
-//! The wallet's side of the money protocol: money goes out with an instruction, and comes back.
+//! The wallet's side of the funding protocol: sending money with an instruction, and applying credits and collections
+//! from markets.
 
 use stakehold_raft::{mistake, reached};
 
@@ -13,13 +14,13 @@ use crate::domain::{
 };
 
 impl Cell {
-    /// The least amount of a [`Fund`] that this cell takes. It never rises.
+    /// The smallest [`Fund`] amount that this cell accepts. A format upgrade never raises it.
     pub fn least_funding(&self) -> Minor {
         if self.format >= format::FUNDING_OF_NOTHING { Minor::ZERO } else { Minor(1) }
     }
 
-    /// Takes the money and sends it with the instruction. A wallet that cannot pay sends the
-    /// instruction without: the market's cell alone decides, and its margin may suffice by then.
+    /// Debits the wallet and sends the money with the instruction. If the wallet cannot pay, the instruction is sent
+    /// without money: only the market's cell decides, and the margin there may suffice by then.
     pub(super) fn fund(&mut self, turn: &mut Turn<'_>, fund: Fund) -> Result<Verdict, Refusal> {
         let Fund { instruction, admission, attempt, amount } = fund;
         let (account, market) = (instruction.account(), instruction.market());
@@ -89,7 +90,7 @@ impl Cell {
             .ok_or(Refusal::UnknownAccount)?
     }
 
-    /// Money of a market has come back from another cell.
+    /// Applies [`Message::Credits`].
     pub(super) fn credits(
         &mut self,
         turn: &mut Turn<'_>,
@@ -102,7 +103,7 @@ impl Cell {
         }
     }
 
-    /// A market in another cell must have money.
+    /// Applies [`Message::Collect`].
     pub(super) fn collect(
         &mut self,
         turn: &mut Turn<'_>,
@@ -115,8 +116,8 @@ impl Cell {
         }
     }
 
-    /// The accounts have nothing in the market any more. One whose money is just on its way there
-    /// keeps it in mind: the market will say so again when it sends that back.
+    /// Applies [`Message::Left`]. A wallet with money still in transit keeps the market, which repeats the message when
+    /// it returns that money.
     pub(super) fn left(&mut self, market: MarketId, accounts: &[AccountId]) {
         for account in accounts {
             self.wallets.change(*account, |wallet| wallet.left(market));

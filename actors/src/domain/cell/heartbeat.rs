@@ -1,6 +1,8 @@
-//! Dead man's switch: a client that stops renewing has its unmatched orders cancelled, in every
-//! market. Which ones it has entered the wallet's cell knows, and each market's cell does it. What was taken
-//! in and has not come that far, in its bet delay perhaps, no wallet knows of: every cell is told.
+//! Cluster-wide cancel-all, and the heartbeat (a dead man's switch) that triggers it when a client stops renewing.
+//!
+//! The wallet's cell sends a cancel to each market that the account has entered. A wallet knows nothing of orders that
+//! are admitted but not yet funded, such as those in a bet delay, so every cell also advances the account's cancel
+//! epoch.
 
 use stakehold_raft::{machine::Stamp, mistake, reached};
 
@@ -14,13 +16,13 @@ use crate::domain::{
     wallet::Heartbeat,
 };
 
-/// Below this, network and commits would trip it.
+/// Network and commit latency alone could trip a shorter timeout.
 pub const MIN_HEARTBEAT_MS: u64 = 500;
-/// Above this it protects nobody.
+/// A longer timeout would offer no useful protection.
 pub const MAX_HEARTBEAT_MS: u64 = 24 * 3_600_000;
 
 impl Cell {
-    /// Arms it, renews it, or with 0 disarms it.
+    /// Arms or renews the heartbeat. A timeout of 0 disarms it.
     pub(super) fn heartbeat(
         &mut self,
         turn: &mut Turn<'_>,
@@ -53,7 +55,7 @@ impl Cell {
         if mistake!("heartbeat.fires_again")
             && let Some(heartbeat) = disarmed.flatten()
         {
-            // An account that has just had a heartbeat can have one.
+            // Cannot fail: this heartbeat was valid when it was armed.
             let _ = self.heartbeat(turn, account, heartbeat.timeout_ms);
         }
         reached!("heartbeat.expired");
@@ -69,9 +71,9 @@ impl Cell {
         Ok(Verdict::Done)
     }
 
-    /// Nothing of the account is accepted here any more that was taken in before now.
+    /// Advances the account's cancel epoch in all markets of this cell, so that orders admitted earlier are refused.
     pub(super) fn cancel_taken_in(&mut self, turn: &Turn<'_>, account: AccountId) {
-        // A cell of an older format has no place for it.
+        // Older snapshot formats cannot store the counter.
         if self.format < format::CANCELS_EVERYWHERE {
             return;
         }

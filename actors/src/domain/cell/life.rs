@@ -1,5 +1,5 @@
-//! A market's life until its settlement: created, opened, suspended, turned in-play, a runner
-//! removed. Whatever raises its epoch ends what was waiting for money under the old one.
+//! Market commands before settlement: create, open, suspend, turn in-play and remove a runner. A command that advances
+//! the market's epoch also refuses the instructions that were waiting for funds.
 
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ use crate::domain::{
     types::{MarketDefinition, MarketId, MarketResult, MarketStatus, Reference, Refusal, RunnerId},
 };
 
-/// Keeps one reference's calls of different kinds apart.
+/// Input to the content hash. The variant distinguishes different commands that use the same reference.
 #[derive(serde::Serialize)]
 pub(super) enum Call<'a> {
     Create(&'a MarketDefinition),
@@ -41,7 +41,7 @@ impl Cell {
         default_non_runners: NonRunners,
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
-        // Without options it is the same call in every format, so that a retry across an upgrade finds its answer.
+        // Without options the content hash is the same in every format, so a retry across an upgrade finds its verdict.
         let is_plain = *options == MarketOptions::default();
         let content =
             content(&if is_plain { Call::Create(&definition) } else { Call::CreateWith(&definition, options) });
@@ -87,8 +87,7 @@ impl Cell {
         self.live(turn, market, |market, changes| market.turn_in_play(bet_delay_s, changes))
     }
 
-    /// The scheduled start has come: the market suspends itself, unless somebody has already turned
-    /// it in-play or closed it.
+    /// Suspends a market at its scheduled start, if it is open and not yet in play.
     pub(super) fn start(&mut self, turn: &mut Turn<'_>, id: MarketId) {
         let open = self
             .markets
@@ -116,7 +115,7 @@ impl Cell {
         })
     }
 
-    /// Something in the market's life that may raise its epoch.
+    /// Runs a market operation that may advance the epoch, and refuses the pending instructions that it invalidates.
     pub(super) fn live(
         &mut self,
         turn: &mut Turn<'_>,
@@ -132,8 +131,7 @@ impl Cell {
         Ok(Verdict::Done)
     }
 
-    /// Runs `act` if the operator's reference is new, and remembers what came of it; else gives the
-    /// first answer.
+    /// Runs `act` and stores its verdict if the reference is new. Otherwise returns the stored verdict.
     pub(super) fn operator_call(
         &mut self,
         reference: &Reference,

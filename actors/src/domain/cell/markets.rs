@@ -1,5 +1,5 @@
-//! A cell's markets. They are numbered one after the other and none is ever taken out, so a market's place is in its
-//! number: one bet asks for its market many times.
+//! A cell's markets, in a vector. Ids are sequential and markets are never removed, so an id gives the index. Each bet
+//! looks its market up many times.
 
 use super::Slot;
 use crate::domain::types::MarketId;
@@ -8,12 +8,12 @@ use crate::domain::types::MarketId;
 pub(super) struct Markets(Vec<Slot>);
 
 impl Markets {
-    /// Where a market with this number is, if it is of this cell.
+    /// The index that the id has in its own cell.
     fn place(id: MarketId) -> Option<usize> {
         id.number()?.checked_sub(1).and_then(|place| usize::try_from(place).ok())
     }
 
-    /// The market that would be this one if it were of this cell.
+    /// The slot at the id's index, without checking that the id belongs to this cell.
     pub fn in_the_place_of(&self, id: MarketId) -> Option<&Slot> {
         self.0.get(Self::place(id)?)
     }
@@ -26,7 +26,7 @@ impl Markets {
         self.0.get_mut(Self::place(*id)?).filter(|slot| slot.market.id() == *id)
     }
 
-    /// Whether it has the next number: else it is not taken.
+    /// Appends the market if it has the next id, and returns whether it did.
     #[must_use]
     pub fn push(&mut self, slot: Slot) -> bool {
         let next = Self::place(slot.market.id()) == Some(self.0.len());
@@ -40,7 +40,7 @@ impl Markets {
         self.0.len()
     }
 
-    /// In the order of their numbers.
+    /// Iterates by ascending id.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = &Slot> {
         self.0.iter()
     }

@@ -1,5 +1,5 @@
-//! Where an instruction gets its verdict. The market's cell alone decides; every way out is one
-//! verdict under the reference, with the money going back that was not needed.
+//! Deciding order instructions in the market's cell. Each instruction ends with one verdict stored under its reference,
+//! and any unused funding returns to the wallet.
 
 use std::sync::Arc;
 
@@ -31,7 +31,7 @@ impl From<&Replacement> for ReplaceRequest {
 }
 
 impl Cell {
-    /// Carries out an instruction without new money.
+    /// Executes an instruction with the margin that is already in the market.
     pub(super) fn execute(
         &mut self,
         turn: &mut Turn<'_>,
@@ -72,7 +72,7 @@ impl Cell {
         outcome.map(Verdict::Accepted)
     }
 
-    /// Money with an instruction has come from another cell.
+    /// Applies [`Message::Funded`].
     pub(super) fn funded(&mut self, turn: &mut Turn<'_>, from: CellId, funded: Funded) {
         let held = Account::Held(funded.instruction.market(), funded.instruction.account());
         reached!("fund.arrived");
@@ -80,7 +80,8 @@ impl Cell {
         self.arrive(turn, funded, None);
     }
 
-    /// An instruction with money (already posted to `held`), or with the wallet's refusal and perhaps its `means`.
+    /// Decides a funded instruction, or holds it for more funds. Its money is already posted to [`Account::Held`]. If
+    /// the wallet could not pay, it carries the wallet's refusal and possibly the account's `means`.
     pub(super) fn arrive(&mut self, turn: &mut Turn<'_>, funded: Funded, means: Option<Minor>) {
         let Funded { instruction, admission, attempt, amount, refusal, discount_bp } = funded;
         let (account, market) = (instruction.account(), instruction.market());
@@ -107,7 +108,7 @@ impl Cell {
                 return self.tell_decided(turn, &instruction, content, Err(Refusal::ReferenceReused));
             }
             if attempt <= pending.attempt {
-                // The same funding once more, by someone who did not know of the first.
+                // A duplicate funding, from a sender that had not seen the first.
                 reached!("fund.same_again");
                 let (short, attempt) = (pending.short, pending.attempt);
                 self.give_back(turn, market, account, amount);
@@ -123,7 +124,7 @@ impl Cell {
         {
             reached!("fund.within_its_means", refusal.is_some());
             refusal = None;
-            // It begins anew, or two that hold a part each would wait for the other's.
+            // Return what is held and start over. Two orders that each held a part would deadlock.
             if !mistake!("fund.holds_while_it_waits") {
                 self.give_back(turn, market, account, available);
                 *short += std::mem::take(&mut available);
@@ -155,15 +156,15 @@ impl Cell {
         self.decide(turn, key, content, &instruction, admission, outcome);
     }
 
-    /// Whether a wallet's refusal leaves it open if there is money for the instruction. How much was asked for at
-    /// first was reckoned while other orders were under way, and may have been more than is missing.
+    /// Whether to retry despite the wallet's refusal. The first amount was estimated while other orders were in flight,
+    /// and may exceed the actual shortfall.
     fn may_ask_for_less(&self, attempt: u8, refusal: Refusal) -> bool {
         let for_money = matches!(refusal, Refusal::InsufficientFunds | Refusal::AccountCap);
         for_money && attempt == 1 && self.format >= format::ASKS_FOR_LESS && !mistake!("fund.first_refusal_stands")
     }
 
-    /// Whether to ask again, because an account with these means can put up so much `more` than its margin. What its
-    /// wallet lacked was on the way for its other orders here then, or held for them, or on the way back.
+    /// Whether to retry because the account's `means` cover its margin plus `more`. The money that the wallet lacked
+    /// was then in transit or held for the account's other orders in this market.
     fn may_yet_pay(&self, instruction: &Instruction, attempt: u8, more: Minor, means: Minor) -> bool {
         let Some(slot) = self.markets.get(&instruction.market()) else { return false };
         slot.market.margin(instruction.account()) + more <= means
@@ -180,8 +181,8 @@ impl Cell {
         }
     }
 
-    /// Tries the instruction with what is in the market and `money` from `held`. On an error
-    /// nothing has changed and the money is still in `held`.
+    /// Tries the instruction with the account's margin plus `money` from [`Account::Held`]. On error nothing changes
+    /// and the money stays held.
     fn attempt(
         &mut self,
         turn: &mut Turn<'_>,
@@ -259,7 +260,7 @@ impl Cell {
         self.event_exposure(slot.market.definition().event, account) - slot.market.exposure(account)
     }
 
-    /// The one place where an instruction's verdict is remembered and told.
+    /// Stores an instruction's verdict and emits it.
     fn decide(
         &mut self,
         turn: &mut Turn<'_>,
@@ -297,14 +298,14 @@ impl Cell {
         self.markets.get(&market)?.funding.pending(key)
     }
 
-    /// Takes a pending instruction out; what was held is still in `held`.
+    /// Removes a pending instruction and its deadline. Its money stays in [`Account::Held`].
     fn end_wait(&mut self, market: MarketId, key: Key) -> Option<Pending> {
         let pending = self.on_funding(market, |funding| funding.release(key)).flatten()?;
         self.head.deadlines.clear(pending.expires, Deadline::Pending(market, key));
         Some(pending)
     }
 
-    /// A pending instruction is refused and what was held goes back. How much that was.
+    /// Refuses a pending instruction and refunds its held money. Returns the removed entry.
     pub(super) fn end_pending(
         &mut self,
         turn: &mut Turn<'_>,
@@ -321,7 +322,7 @@ impl Cell {
         Some(pending)
     }
 
-    /// The market has changed: what was taken in before can never be accepted, so it need not wait.
+    /// Refuses the pending instructions from an earlier epoch, which can no longer be accepted.
     pub(super) fn end_outdated(&mut self, turn: &mut Turn<'_>, id: MarketId) {
         let Some(slot) = self.markets.get(&id) else { return };
         let epoch = slot.market.epoch();
@@ -335,8 +336,7 @@ impl Cell {
         }
     }
 
-    /// Money that came for an instruction returns from `held`. A market that is final, or never
-    /// was, lets the account go.
+    /// Returns held money to the wallet. If the market is final or unknown, also tells the wallet to forget the market.
     fn give_back(&mut self, turn: &mut Turn<'_>, market: MarketId, account: AccountId, amount: Minor) {
         if !amount.is_positive() {
             return;

@@ -1,5 +1,7 @@
-//! What becomes of a market once it is settled: for a while its result may be corrected, then that stands for ever.
-//! From then on nobody's money depends on its orders, and they go into the cell's history, some at a time.
+//! Finalising settled markets and archiving their orders.
+//!
+//! A result can be corrected until the market is final. After that no balance depends on its orders, so they move to
+//! the cell's history in bounded steps.
 
 use std::sync::Arc;
 
@@ -19,16 +21,17 @@ use crate::{
     },
 };
 
+/// A market's progress from settlement to the archive.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) enum Past {
-    /// Not settled yet; or final since a time when its orders were forgotten.
+    /// Not settled yet, or finalised in a format that discarded the orders.
     #[default]
     None,
-    /// Every account has had its money since then.
+    /// The settlement finished paying out at this time.
     Settled(Stamp),
-    /// Final: the market as it was, the last order that is filed, and what is not written of them.
+    /// Final and being archived: the market just before it became final, the last archived order, and the partial tree.
     Filing(#[serde(serialize_with = "inside", deserialize_with = "shared")] Arc<Market>, Option<OrderId>, Filer),
-    /// Final, and where its orders are, if it ever had any.
+    /// Final and archived. Holds the root of the order tree, if there were orders.
     Filed(Option<Place>),
 }
 
@@ -49,7 +52,7 @@ pub enum Orders {
 }
 
 impl Cell {
-    /// The market has been settled.
+    /// Records when a settlement finished.
     pub(super) fn note_settled(&mut self, id: MarketId, stamp: Stamp) {
         if self.format >= format::ORDERS_ARE_FILED
             && let Some(slot) = self.markets.get_mut(&id)
@@ -58,8 +61,7 @@ impl Cell {
         }
     }
 
-    /// The cell is just getting the format from which on it is known since when a market is settled: since now, of
-    /// those from before.
+    /// Migrates to [`format::ORDERS_ARE_FILED`]. Older formats kept no settlement time, so settled markets get `stamp`.
     pub(super) fn note_all_settled(&mut self, stamp: Stamp) {
         for slot in self.markets.iter_mut() {
             let market = &slot.market;
@@ -70,15 +72,14 @@ impl Cell {
         }
     }
 
-    /// Markets that have been settled since `stamp` or longer, and can still be corrected.
+    /// Markets that were settled at or before `stamp` and are not final.
     pub fn settled_since(&self, stamp: Stamp) -> impl Iterator<Item = MarketId> {
         let settled = move |past: &Past| matches!(past, Past::Settled(since) if *since <= stamp);
         let markets = self.markets.iter().filter(move |slot| settled(&slot.past) && !slot.market.settling());
         markets.map(|slot| slot.market.id())
     }
 
-    /// The result stands for ever. Whoever was in the market is let go, what was said there is forgotten, and the
-    /// orders are filed.
+    /// Makes the result permanent, schedules the archiving of the orders, drops the verdicts and notifies the wallets.
     pub(super) fn finalise(&mut self, turn: &mut Turn<'_>, id: MarketId) -> Result<Verdict, Refusal> {
         let filed = self.format >= format::ORDERS_ARE_FILED;
         let slot = self.markets.get(&id).filter(|slot| filed && !slot.market.finalised());
@@ -97,7 +98,7 @@ impl Cell {
         Ok(Verdict::Done)
     }
 
-    /// Files as many orders as a settlement pays out accounts at once.
+    /// Archives the next `accounts_per_step` orders.
     pub(super) fn file_orders(&mut self, turn: &Turn<'_>, id: MarketId) {
         let Some(slot) = self.markets.get_mut(&id) else { return };
         let Past::Filing(market, last, filer) = &mut slot.past else { return };
@@ -117,12 +118,12 @@ impl Cell {
         slot.past = Past::Filed(std::mem::take(filer).finish(width, &mut put));
     }
 
-    /// Whether orders of final markets are still to be filed.
+    /// Whether any final market still has orders to archive.
     pub fn files_orders(&self) -> bool {
         self.markets.iter().any(|slot| matches!(slot.past, Past::Filing(..)))
     }
 
-    /// Some of an account's orders in a market, by their numbers.
+    /// A page of an account's orders in a market, by ascending id.
     pub fn orders_in(&self, account: AccountId, market: MarketId, page: OrdersPage) -> Orders {
         let Some(slot) = self.markets.get(&market) else { return Orders::Here(Vec::new()) };
         match &slot.past {
@@ -134,7 +135,8 @@ impl Cell {
         }
     }
 
-    /// The same, as far as they are in memory: all are, until a snapshot is written.
+    /// Like [`Cell::orders_in`], but searches only the history in memory, which is complete until a snapshot is
+    /// written.
     pub fn orders_on(&self, account: AccountId, market: MarketId, page: OrdersPage) -> Vec<OrderView> {
         match self.orders_in(account, market, page) {
             Orders::Here(orders) => orders,

@@ -1,4 +1,4 @@
-//! What a cell will need for the bets that come next: see [`prefetch`](crate::domain::prefetch).
+//! Prefetches the state that upcoming bets will touch; see [`prefetch`](crate::domain::prefetch).
 
 use smallvec::SmallVec;
 use stakehold_raft::machine::{Coming, LOOK_AHEAD};
@@ -11,7 +11,7 @@ use crate::domain::{
     types::{AccountId, OrderRequest},
 };
 
-/// A cell with fewer wallets and orders than this is in the caches anyway.
+/// A cell with fewer wallets and orders than this fits in the CPU caches.
 const SMALL: u64 = 2_048;
 
 /// An order for a market of this cell.
@@ -39,9 +39,9 @@ impl Bet<'_> {
 }
 
 impl Cell {
-    /// What it takes to tell what one instruction [needs](Cell::needed): its waits, at least, can be one.
+    /// Prefetches what [`Cell::needed`] reads, so that its cache misses overlap.
     pub(super) fn prefetch_needed(&self, instruction: &Instruction) {
-        // As deep as the indexes of answers and accounts: no book is looked into.
+        // Reaches the verdict and account indexes, but not the books.
         const DEPTH: u8 = 2;
         if let Some(bet) = self.bet(instruction).filter(|_| !self.is_small()) {
             (0..=DEPTH).for_each(|depth| bet.prefetch(self, depth));
@@ -71,7 +71,7 @@ impl Cell {
         }
     }
 
-    /// Never in tests: whatever they send to a cell is looked ahead to, too.
+    /// Always false with debug assertions, so that tests exercise prefetching.
     fn is_small(&self) -> bool {
         self.wallets.count() + self.head.orders < SMALL && !cfg!(debug_assertions)
     }

@@ -13,7 +13,7 @@ use crate::domain::{
     types::{AccountId, MarketId},
 };
 
-/// Every refusal stays at least this long: a gateway repeats a call until its deadline, 10 s after it came.
+/// Minimum lifetime of a refusal. A gateway retries a call until its deadline, 10 s after arrival.
 const RETRY_WINDOW_MS: u64 = 10_000;
 /// Evictions are due on multiples of this, so that a flood of refusals adds few ticks to the log.
 const EVICTION_INTERVAL_MS: u64 = 250;
@@ -52,7 +52,7 @@ impl Cell {
         }
     }
 
-    /// The answers of a market or of the wallets, if the cell's format bounds their refusals.
+    /// The verdicts of a market or of the wallets, if the cell's format bounds their refusals.
     pub(super) fn bounded_answers(&mut self, market: Option<MarketId>) -> Option<&mut References> {
         match market {
             _ if self.format < format::BOUNDED_REFUSALS => None,

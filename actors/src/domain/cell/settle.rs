@@ -1,5 +1,4 @@
-//! Settlement, in bounded steps: each is a deadline that is due with the next entry, so that whatever else has
-//! come for the cell is answered in between.
+//! Settlement in bounded steps. Each step is a deadline, so the cell serves other commands in between.
 
 use stakehold_raft::{machine::Stamp, mistake, reached};
 
@@ -17,7 +16,7 @@ use crate::domain::{
     types::{MarketId, MarketResult, Reference, Refusal},
 };
 
-/// Accounts a step pays out: a millisecond or so of work.
+/// Accounts paid per step, about a millisecond of work.
 pub(super) const ACCOUNTS_PER_STEP: u32 = 500;
 
 impl Cell {
@@ -49,8 +48,8 @@ impl Cell {
         })
     }
 
-    /// When long work goes on. What is due at once comes before the entry's next item, and a busy cell's entries have
-    /// hundreds: it would all be done in one apply, while the node says nothing to anybody.
+    /// When the next step of a long job is due. A deadline at the current stamp would fire before each of an entry's
+    /// hundreds of items, so the whole job would run in one apply and stall the node.
     pub(super) fn next_step(&self, turn: &Turn<'_>) -> Stamp {
         let later = self.format >= format::ONE_STEP_AN_ENTRY && !mistake!("settlement.all_steps_in_one_entry");
         turn.stamp.saturating_add(Stamp::from(later))

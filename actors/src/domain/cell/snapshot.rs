@@ -1,11 +1,25 @@
-//! A cell as bytes: what a snapshot carries, and what the state hash is taken over.
+//! A cell's snapshot encoding, which is also the input to its state hash.
 //!
 //! ```text
-//! version u8 | format u16, from version 4 on | head | buckets of wallets | buckets of cancels, buckets of where statements are filed and the history, all from format 4 on | answers | number of markets | (id, market, funding, from format 3 on the market's answers, from format 4 on its past, from format 11 on its non-runner policy, refusals and self-cancels)… | interruptions, from format 10 on | wallets' refusals, from format 11 on
+//! part                                                 since
+//! version u8
+//! format u16                                           version 4
+//! head
+//! buckets of wallets
+//! buckets of cancels, of statement roots; history      format 4
+//! verdicts
+//! number of markets, then for each:
+//!   id, market, funding
+//!   verdicts                                           format 3
+//!   archive state                                      format 4
+//!   non-runner policy, refusals, self-cancels          format 11
+//! interruptions                                        format 10
+//! wallets' refusals                                    format 11
 //! ```
-//! Each part is one postcard value; the next begins where it ends. Only answers, which are in buckets before
-//! format 3, are then written as they are kept: those to calls, the unfiled ones, and each market's. Chunks are
-//! cut anywhere and only bounded.
+//!
+//! The parts are concatenated postcard values, except for verdicts. Before format 3 those are buckets. Since then they
+//! are written in their in-memory layout, the cell's as two lists: calls, then unassigned. Chunk boundaries only bound
+//! the size and have no meaning.
 
 use std::{iter, sync::Arc};
 
@@ -25,11 +39,11 @@ use crate::domain::{
     wallet::Wallets,
 };
 
-/// What a cell of the first format is written as: programs that know no other read it.
+/// Version byte of a cell in the first format, which the oldest release can read.
 const FIRST: u8 = 3;
-/// The format follows.
+/// Version byte that is followed by the format.
 const WITH_FORMAT: u8 = 4;
-/// Largest chunk.
+/// Maximum chunk size in bytes.
 const MAX_CHUNK: usize = 256 * 1024;
 
 fn bytes<T: Serialize>(value: &T) -> Vec<u8> {
@@ -183,7 +197,7 @@ impl Cell {
     }
 }
 
-/// What whoever keeps a replica is told who does not know its cell's format.
+/// The error message for a format that this node does not support.
 pub(super) fn too_new(format: u16, knows: u16) -> String {
     format!(
         "this cell has format {format}, and this node knows formats up to {knows}: run the newer program here, or take `format` out of its configuration"

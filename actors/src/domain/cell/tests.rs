@@ -1,4 +1,4 @@
-//! What can be seen of one cell alone; what happens between cells is in `tests/examples`, and in the simulator.
+//! Unit tests of a cell. `tests/examples` and the simulator cover the protocol between cells.
 
 mod options;
 mod refusals;
@@ -13,7 +13,7 @@ use crate::domain::{
 
 const NOW: Stamp = 1_000;
 
-/// Applies a command as a replica does: what is due fires first.
+/// Applies a command as a replica does, firing due deadlines first.
 fn told(cell: &mut Cell, stamp: Stamp, command: Command) -> (Verdict, Vec<(CellId, Message)>, Vec<Effect>) {
     let mut out = Out::new(BTreeSet::new());
     if cell.next_deadline().is_some_and(|due| due <= stamp) {
@@ -115,7 +115,7 @@ fn a_cell_for_clients_does_the_same_and_tells_only_what_they_wait_for_or_follow(
         fund(&watched, order(v, m, Side::Lay, 150, "b"), 150),
         Command::CancelAll { account: u, market: m },
         Command::Settle { market: m, result: MarketResult::Void, reference: reference("void") },
-        // Before it the settlement goes on.
+        // The settlement step fires before this command.
         Command::Marker { audit: 1 },
     ];
     let mut kept = Vec::new();
@@ -211,7 +211,7 @@ fn what_nobody_can_mean_is_refused_and_changes_nothing() {
         assert_eq!(run(&mut cell, command), Verdict::Refused(refusal), "{text}");
         assert_eq!(cell.digest(), before, "{text}");
     }
-    // These are verdicts under a reference: remembered, and no money has moved.
+    // These refusals are stored under their references, but move no money.
     let amounts = [0, -1, i64::MIN, i64::MAX, Minor::MAX_AMOUNT.0 + 1];
     for (n, amount) in amounts.into_iter().enumerate() {
         for withdraw in [false, true] {
@@ -254,7 +254,7 @@ fn other_commands_get_in_between_the_steps_of_a_settlement() {
         let command = fund(&cell, order(*u, m, Side::Back, 60, u), 60);
         run(&mut cell, command);
     }
-    // The unmatched orders lapse when it begins; nothing is left for the steps but to close.
+    // Unmatched orders lapse when the settlement begins, so the steps only return the margins.
     let settle = Command::Settle { market: m, result: MarketResult::Void, reference: reference("s") };
     assert_eq!(run(&mut cell, settle), Verdict::Done);
     let mut settled = 0;
@@ -310,7 +310,7 @@ fn who_loses_everything_reads_of_the_settlement_too() {
     let result = MarketResult::Fractions((1..=3).map(|id| (RunnerId(id), fraction(id))).collect());
     let settle = Command::Settle { market: m, result, reference: reference("s") };
     assert_eq!(run(&mut cell, settle), Verdict::Done);
-    // Whatever comes next has the settlement pay first.
+    // Any further command fires the settlement step.
     account(&mut cell, 4, 1);
     let settled = |account| {
         let lines = cell.statement(account, None, 50).unwrap();
@@ -355,7 +355,7 @@ fn an_events_exposure_is_the_sum_over_its_markets_and_its_cap_counts_them_all() 
     assert_eq!(cell.event_exposure(EventId(1), u), Minor(300));
 }
 
-/// Runs an audit over both cells by hand; the sum of its parts.
+/// Runs an audit over both cells and returns the sum of its parts.
 fn audit(cells: &mut [Cell; 2], number: u64) -> i128 {
     let mut parts: Vec<AuditPart> = Vec::new();
     let (_, messages, _) = told(&mut cells[0], NOW, Command::Marker { audit: number });
@@ -398,7 +398,7 @@ fn what_travels_together_never_overtakes_the_marker_of_an_audit() {
         let admission = Admission { epoch: 1, cancel_epoch: 0, good_until: NOW };
         Message::Funded(Funded { instruction, admission, attempt: 1, amount: Minor(5), refusal: None, discount_bp: 0 })
     };
-    // One delivery: its messages share what goes out.
+    // The messages of one delivery share an output buffer.
     let mut out = Out::new(BTreeSet::new());
     for message in [funded("a"), funded("b"), Message::Marker { audit: 1 }, funded("c"), funded("d")] {
         cell.receive(NOW, CellId(1), message, &mut out);
@@ -495,7 +495,7 @@ fn a_final_market_forgets_what_it_answered_and_does_nothing_twice() {
         assert!(first.is_ok());
         let settle = Command::Settle { market: m, result: MarketResult::Void, reference: reference("s") };
         for command in [settle.clone(), Command::Finalise { market: m }] {
-            // Until it is final, the first answer stands, and money that came again goes back.
+            // Until the market is final, a retry gets the original verdict and its funding is returned.
             assert_eq!(outcome(&told(&mut cell, NOW, bet.clone()).2), first);
             assert_eq!(run(&mut cell, command), Verdict::Done);
         }
@@ -571,7 +571,7 @@ fn neither_a_reduction_nor_an_own_order_lets_a_lay_live_on_rounding() {
             let views::Needed::Verdict(outcome) = cell.needed(&instruction) else { panic!("no verdict") };
             outcome
         };
-        // At 2.00 it would put up what it owes. But that back is its own, and at 2.98 it is 1 for 1.98.
+        // The liability is exact at 2.00, but that back is the account's own. At 2.98 it rounds from 1.98 to 1.
         place(v, Side::Back, 298, 100).unwrap();
         place(u, Side::Back, 200, 100).unwrap();
         assert_eq!(place(u, Side::Lay, 100_000, 1).err(), refuses.then_some(Refusal::InvalidProfitRatio));

@@ -1,5 +1,8 @@
-//! The one way money moves in a cell: what a turn pays and collects is posted, put into one message
-//! a wallet cell and market, and counted as in flight; what a market did is taken over here.
+//! All money movement in a cell.
+//!
+//! While a command, message or deadline is applied, an [`ApplyContext`] collects its postings and transfers. At the end
+//! the transfers are batched by destination cell and market, sent, and counted as in transit. [`Cell::on_market`] turns
+//! a market's [`Changes`] into postings, transfers and effects.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -18,15 +21,15 @@ use crate::{
     },
 };
 
-/// Lines in one message, so that none grows without bound.
+/// Maximum number of lines per message.
 fn max_lines() -> usize {
     limit!(1_024, miniature = 2)
 }
 
-/// How many messages back a credit looks for one to join.
+/// Number of recent messages searched for one that a credit can be merged into.
 const MERGE_WITHIN: usize = 32;
 
-/// What one turn has gathered.
+/// The time and the accumulated output of one command, message or deadline.
 pub(super) struct Turn<'a> {
     pub stamp: Stamp,
     out: &'a mut Out<Cell>,
@@ -37,8 +40,8 @@ pub(super) struct Turn<'a> {
     left: Gathered<AccountId>,
 }
 
-/// What goes to each cell's wallets from each market, in their order. A bet has none of it or one line, for which
-/// a map would be a detour.
+/// Lines grouped by destination cell and market. A sorted vector beats a map here, since a bet typically adds at most
+/// one line.
 struct Gathered<L>(Vec<((CellId, MarketId), Vec<L>)>);
 
 impl<L> Gathered<L> {
@@ -77,7 +80,7 @@ impl<'a> Turn<'a> {
         self.out.tell(effect);
     }
 
-    /// What no client waits for or follows: see [`Cell::for_clients`].
+    /// Emits an effect that clients do not need; see [`Cell::for_clients`].
     fn tell_watchers(&mut self, effect: impl FnOnce() -> Effect) {
         if !self.quiet {
             self.out.tell(effect());
@@ -89,14 +92,14 @@ impl<'a> Turn<'a> {
     }
 }
 
-/// What a market's releases and collections are called in the wallet.
+/// How a wallet classifies the releases and collections of a market operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Names {
     pub credit: CreditKind,
     pub collect: CollectKind,
 }
 
-/// While the market lives.
+/// For all operations other than settlement steps.
 pub(super) const TRADING: Names = Names { credit: CreditKind::Release, collect: CollectKind::NonRunner };
 
 impl Message {
@@ -119,8 +122,8 @@ impl Cell {
     /// Sends to another cell; the money in it is in transit from now on.
     pub(super) fn send(&mut self, turn: &mut Turn<'_>, to: CellId, message: Message) {
         self.head.books.measured.transit += message.money();
-        // One apply may take in many messages: what goes back to one wallet cell travels together.
-        // Credits may change places with each other, but with nothing else (a marker is a cut).
+        // One entry may deliver many messages, so merge the credits that go to the same cell. Credits may overtake each
+        // other but no other message: a marker defines an audit's cut.
         if let Message::Credits { market, lines } = &message {
             let sent = turn.out.messages.iter_mut().rev().filter(|(cell, _)| *cell == to).map(|(_, sent)| sent);
             let gathered = sent
@@ -138,7 +141,7 @@ impl Cell {
         turn.out.send(to, message);
     }
 
-    /// A message has come: its money is here now, and belongs to any audit whose cut it crossed.
+    /// Takes a received message's money out of transit, and counts it in any audit whose cut it crossed.
     pub(super) fn take_in(&mut self, from: CellId, message: &Message) {
         let money = message.money();
         self.head.books.measured.transit -= money;
@@ -153,7 +156,7 @@ impl Cell {
         Account::Transit { from, to: self.head.id }
     }
 
-    /// Money of a market goes to the wallet, out of the account `source` of this cell's books.
+    /// Pays a wallet, local or remote, from the ledger account `source`.
     pub(super) fn pay(&mut self, turn: &mut Turn<'_>, source: Account, market: MarketId, line: CreditLine) {
         let to = self.wallet_cell(line.account);
         if to == self.head.id {
@@ -164,7 +167,7 @@ impl Cell {
         }
     }
 
-    /// The wallet must give money to a market, into the account `target` of this cell's books.
+    /// Collects from a wallet, local or remote, into the ledger account `target`.
     fn charge(&mut self, turn: &mut Turn<'_>, target: Account, market: MarketId, line: CollectLine) {
         let to = self.wallet_cell(line.account);
         if to == self.head.id {
@@ -175,7 +178,7 @@ impl Cell {
         }
     }
 
-    /// The accounts have nothing in the market any more: their wallets may forget it.
+    /// Tells the accounts' wallets that they have nothing left in the market.
     pub(super) fn tell_left(
         &self,
         turn: &mut Turn<'_>,
@@ -198,7 +201,7 @@ impl Cell {
         let split = self.wallets.change(account, |wallet| {
             let split = wallet.credit(line.amount);
             wallet.moved(market, -line.left_market);
-            // Who lost all he had in the market reads of it too: a settlement of nothing.
+            // An account that lost its whole margin still gets a settlement line.
             if line.amount.is_positive() || line.kind == CreditKind::Settlement {
                 wallet.note(stamp, kind, line.amount, Some(market), None);
             }
@@ -234,8 +237,8 @@ impl Cell {
         turn.tell_watchers(|| Effect::Credited { account, market });
     }
 
-    /// Lets a market do something and takes over what that means for money, feeds and books.
-    /// `None` when there is no such market.
+    /// Runs a market operation and applies its changes to wallets, feeds and the ledger. Returns `None` for an unknown
+    /// market.
     pub(super) fn on_market<R>(
         &mut self,
         turn: &mut Turn<'_>,
@@ -277,7 +280,7 @@ impl Cell {
     }
 
     fn absorb(&mut self, turn: &mut Turn<'_>, market: MarketId, names: Names, changes: &Changes) {
-        // What a settlement moved out of each margin, beside what it pays out below.
+        // Net change of each margin from settlement postings, before the payouts below.
         let mut moved: BTreeMap<AccountId, Minor> = BTreeMap::new();
         for posting in &changes.postings {
             let account = |side| match side {
@@ -304,7 +307,7 @@ impl Cell {
             let line = CreditLine { account: *account, amount: *amount, kind: names.credit, left_market };
             self.pay(turn, Account::Margin(market, *account), market, line);
         }
-        // Who lost all there was gets nothing, but the wallet must know that it is gone.
+        // An account that lost its whole margin gets no payout, but its wallet must stop counting that money.
         for (account, change) in moved {
             if change != Minor::ZERO {
                 let line = CreditLine { account, amount: Minor::ZERO, kind: names.credit, left_market: -change };
@@ -313,7 +316,7 @@ impl Cell {
         }
     }
 
-    /// Changes a market's side of the money protocol.
+    /// Changes a market's funding state and updates the held total.
     pub(super) fn on_funding<R>(&mut self, id: MarketId, act: impl FnOnce(&mut Funding) -> R) -> Option<R> {
         let funding = Arc::make_mut(&mut self.markets.get_mut(&id)?.funding);
         let before = funding.held();
@@ -322,7 +325,7 @@ impl Cell {
         Some(result)
     }
 
-    /// Sends what the turn has gathered and posts it.
+    /// Sends the accumulated transfers and records the postings.
     pub(super) fn finish(&mut self, mut turn: Turn<'_>) {
         for ((to, market), lines) in turn.credits.take() {
             reached!("money.sent_back");

@@ -1,4 +1,4 @@
-//! What can be read of a cell: copies, in the words of the API.
+//! Read-only queries on a cell.
 
 use serde::de::DeserializeOwned;
 use stakehold_raft::{history::Place, machine::Stamp, mistake, reached};
@@ -20,12 +20,12 @@ use crate::{
 /// What an instruction needs next.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Needed {
-    /// Nothing: it has its verdict.
+    /// Nothing: it is already decided.
     Verdict(Result<OrderView, Refusal>),
-    /// It is held since its `attempt`-th funding: fund `short` with the next attempt.
+    /// It is pending after funding number `attempt`. The next attempt must bring `short`.
     More { short: Minor, attempt: u8 },
-    /// So much from the wallet, with attempt 1; at zero, execute it (also when the rules refuse it:
-    /// then that records the refusal).
+    /// This amount from the wallet, as attempt 1. If it is zero, execute the instruction directly. It is also zero if
+    /// the rules refuse the instruction, so that executing it stores the refusal.
     Funds(Minor),
 }
 
@@ -34,30 +34,28 @@ impl Cell {
         self.wallets.get(account).map(|wallet| wallet.view(account))
     }
 
-    /// At most `limit` of the cell's accounts with a number greater than `after`, or of all, by their numbers.
+    /// Up to `limit` of this cell's accounts with an id above `after`, by ascending id.
     pub fn account_summaries(&self, after: Option<AccountId>, limit: usize) -> Vec<AccountSummary> {
         self.wallets.after(after).take(limit).map(|(account, wallet)| wallet.summary(account)).collect()
     }
 
-    /// The wallet as it stands, not copied.
     pub fn wallet(&self, account: AccountId) -> Option<&Wallet> {
         self.wallets.get(account)
     }
 
-    /// Begins a page of the account's statement: the newest lines first, those numbered below `before` (all, if
-    /// none), at most `limit`. What it then wants is [here](Self::filed), or in a volume of the history that is no
-    /// longer in memory.
+    /// Starts a statement page of up to `limit` lines numbered below `before`, newest first. The caller supplies the
+    /// sheets that the page asks for, from [`Cell::filed`] or from a volume on disk.
     pub fn page(&self, account: AccountId, before: Option<u64>, limit: usize) -> Option<Page> {
         let wallet = self.wallets.get(account)?;
         Some(wallet.page(before, limit, self.filed.get(&account).cloned().unwrap_or_default()))
     }
 
-    /// What was filed there, if that is in memory.
+    /// The archived entry at `place`, if it is still in memory.
     pub fn filed<T: DeserializeOwned>(&self, place: Place) -> Option<T> {
         self.history.get(place)
     }
 
-    /// A page of the account's statement, as far as it is in memory: all of it is, until a snapshot is written.
+    /// A statement page from the history in memory, which is complete until a snapshot is written.
     pub fn statement(&self, account: AccountId, before: Option<u64>, limit: usize) -> Option<Vec<StatementLine>> {
         let mut page = self.page(account, before, limit)?;
         self.history.give(&mut page);
@@ -68,12 +66,12 @@ impl Cell {
         self.wallets.iter().map(|(account, _)| account)
     }
 
-    /// How many accounts a settlement pays out at once.
+    /// Accounts that one settlement step pays.
     pub fn accounts_per_step(&self) -> u32 {
         self.head.accounts_per_step
     }
 
-    /// How many wallets, markets and remembered references the cell holds.
+    /// Number of wallets, markets and stored verdicts.
     pub fn sizes(&self) -> (u64, u64, u64) {
         (self.wallets.count(), self.markets.len() as u64, self.answers_count())
     }
@@ -107,7 +105,7 @@ impl Cell {
         }
     }
 
-    /// An order and whose it is.
+    /// An order and its owner.
     pub fn order(&self, market: MarketId, order: OrderId) -> Option<(AccountId, OrderView)> {
         let market = self.market(market)?;
         Some((market.owner(order)?, market.order(order)?))
@@ -118,7 +116,7 @@ impl Cell {
         self.markets.get(&market).and_then(|slot| slot.self_cancelled.get(&order)).map_or(&[], Vec::as_slice)
     }
 
-    /// What an order that comes now has seen. `None` when there is no such market.
+    /// The current epochs, for an order that is admitted now. `None` for an unknown market.
     pub fn admission(&self, account: AccountId, market: MarketId, good_until: u64) -> Option<Admission> {
         let slot = self.markets.get(&market)?;
         let (mut epoch, cancel_epoch) = (slot.market.epoch(), self.cancel_epoch(slot, account));
@@ -128,8 +126,9 @@ impl Cell {
         Some(Admission { epoch, cancel_epoch, good_until })
     }
 
-    /// The same for an order that came at `came` already, within the last minute: an epoch that has risen since is not
-    /// its own, so it will be refused. Cells know that from [`DATES_INTERRUPTIONS`] on.
+    /// Like [`Cell::admission`], for a retried order that first arrived at `came`, within the last minute. If an epoch
+    /// has advanced since then, the result has a stale one, so the order will be refused. Cells track this from
+    /// [`DATES_INTERRUPTIONS`] on.
     ///
     /// [`DATES_INTERRUPTIONS`]: crate::domain::format::DATES_INTERRUPTIONS
     pub fn admission_as_of(
@@ -149,13 +148,12 @@ impl Cell {
         Some(Admission { epoch, cancel_epoch: now.cancel_epoch.saturating_sub(cancelled.into()), good_until })
     }
 
-    /// How often everything of the account was cancelled in the market: by word to the market, and to the cell.
+    /// Number of cancel-alls that have applied to the account in this market, both per-market and cluster-wide.
     pub(super) fn cancel_epoch(&self, slot: &Slot, account: AccountId) -> u64 {
         slot.funding.cancel_epoch(account) + self.cancels.get(&account).copied().unwrap_or_default()
     }
 
-    /// What the instruction needs next, as things stand. `REFERENCE_REUSED` is a verdict here that
-    /// is not remembered.
+    /// What the instruction needs next. `REFERENCE_REUSED` is reported as a verdict, although it is never stored.
     pub fn needed(&self, instruction: &Instruction) -> Needed {
         self.prefetch_needed(instruction);
         let key = Key::order(instruction);
@@ -184,7 +182,7 @@ impl Cell {
         Needed::Funds(exposure.map_or(Minor::ZERO, |exposure| (exposure.max(least) - margin).or_zero()))
     }
 
-    /// What is held for the account's instructions in a market, beside its margin there.
+    /// Money held for the account's pending instructions in a market, in addition to its margin.
     pub fn held(&self, account: AccountId, market: MarketId) -> Minor {
         self.markets.get(&market).map_or(Minor::ZERO, |slot| slot.funding.held_by(account))
     }

@@ -1,5 +1,5 @@
-//! The accounts of a market, in the order in which they entered: the rest of the market knows one by its place here.
-//! In snapshots they are a list, and behind it an ordered map from ids to places.
+//! A market's accounts in order of entry. Other records refer to an account by its index here. The encoding is the
+//! list, followed by an ordered map from ids to indexes.
 
 use std::{
     ops,
@@ -14,14 +14,14 @@ use crate::domain::{
     types::AccountId,
 };
 
-/// Ids and places, by the ids.
+/// Ids and indexes, sorted by id.
 type InOrder = Arc<Vec<(AccountId, u32)>>;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Accounts {
     list: Chunks<Account>,
     index: Index<AccountId>,
-    /// Made when it is asked for, which no bet does.
+    /// Built lazily. Placing a bet never needs it.
     in_order: OnceLock<InOrder>,
 }
 
@@ -36,12 +36,12 @@ impl Accounts {
         self.list.len()
     }
 
-    /// The account's place, if it has entered.
+    /// The account's index, if it has entered.
     pub fn number(&self, id: AccountId) -> Option<u32> {
         self.index.find(&id, |number| self.list[number as usize].id == id)
     }
 
-    /// The place of an account that was not here before.
+    /// Appends a new account and returns its index.
     pub fn enter(&mut self, id: AccountId) -> u32 {
         let number = self.list.len() as u32;
         self.list.push(Account::new(id));
@@ -50,7 +50,8 @@ impl Accounts {
         number
     }
 
-    /// Panics when there is no such place, as indexing does.
+    /// # Panics
+    /// If the index is out of bounds.
     pub fn at_mut(&mut self, number: usize) -> &mut Account {
         self.list.at_mut(number)
     }
@@ -63,7 +64,7 @@ impl Accounts {
         self.list.iter_mut()
     }
 
-    /// Those with a lower id, or all: the highest first.
+    /// The accounts with a lower id, or all for `None`, by descending id.
     pub fn below(&self, id: Option<AccountId>) -> impl Iterator<Item = &Account> {
         let all = self.in_order();
         let lower = id.map_or(all.len(), |id| all.partition_point(|(other, _)| *other < id));
@@ -78,12 +79,11 @@ impl Accounts {
         })
     }
 
-    /// The account in this place.
     pub fn prefetch(&self, number: u32) {
         self.list.prefetch(number as usize);
     }
 
-    /// The account with this id, or the room for it.
+    /// Prefetches the account, or the end of the list if it is new.
     pub fn prefetch_by_id(&self, id: AccountId, depth: u8) {
         match depth {
             0 | 1 => self.index.prefetch(&id, depth),
@@ -104,7 +104,7 @@ impl ops::Index<usize> for Accounts {
     }
 }
 
-/// All else follows from the list.
+/// The other fields are derived from the list.
 impl PartialEq for Accounts {
     fn eq(&self, other: &Self) -> bool {
         self.list == other.list

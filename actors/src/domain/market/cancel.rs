@@ -1,4 +1,4 @@
-//! Taking unmatched orders back, in part or whole, and swapping LAPSE and PERSIST in place.
+//! Cancelling and reducing unmatched orders, and changing their persistence.
 
 use stakehold_raft::mistake;
 
@@ -6,13 +6,13 @@ use super::{Changes, Market, matching::Left, orders::Order};
 use crate::domain::types::{AccountId, MarketStatus, Minor, OrderId, OrderView, Persistence, Refusal, Side};
 
 impl Market {
-    /// Cancels what is unmatched of an order, or takes `reduction` off it; the rest keeps its
-    /// place. A reduction by more than there is cancels all: somebody may have matched a part of it
-    /// meanwhile. Returns how much was cancelled.
+    /// Cancels an order's unmatched part, or reduces it by `reduction` while keeping its queue position. A reduction
+    /// above the unmatched size cancels all of it, since the order may have been partly matched meanwhile. Returns the
+    /// cancelled size.
     ///
     /// # Errors
-    /// The market is closed, the order is not the account's or is done, or the reduction would
-    /// leave a size that a new order could not have.
+    /// If the market is closed, the order is not a resting order of the account, or the remainder would be invalid for
+    /// a new order.
     pub fn cancel(
         &mut self,
         account: AccountId,
@@ -29,7 +29,7 @@ impl Market {
         if mistake!("cancel.subtracts_before_it_checks") {
             let _ = remaining - amount;
         }
-        // First of all: what is left after a reduction that makes no sense may not be a number.
+        // Checked first, because subtracting a negative reduction could overflow.
         if !amount.is_positive() {
             return Err(Refusal::InvalidReduction);
         }
@@ -56,7 +56,7 @@ impl Market {
         Ok(amount)
     }
 
-    /// Cancels every unmatched order of the account; says which and how much.
+    /// Cancels all of the account's unmatched orders and returns their ids and cancelled sizes.
     pub fn cancel_all(&mut self, account: AccountId, out: &mut Changes) -> Vec<(OrderId, Minor)> {
         self.begin(out);
         let resting = self.account(account).map(|account| account.resting.clone()).unwrap_or_default();
@@ -73,10 +73,10 @@ impl Market {
         cancelled
     }
 
-    /// Says what shall become of the order's rest at the in-play turn; it keeps its place.
+    /// Sets whether the order lapses when the market turns in-play. It keeps its queue position.
     ///
     /// # Errors
-    /// The market is closed, or the order is not the account's or is done.
+    /// If the market is closed, or the order is not a resting order of the account.
     pub fn set_persistence(
         &mut self,
         account: AccountId,
@@ -95,7 +95,7 @@ impl Market {
         Ok(self.order_view(number))
     }
 
-    /// Orders may be taken back until the market closes, also while it is suspended.
+    /// Orders can be changed until the market closes, even while it is suspended.
     pub(super) fn allows_changes(&self) -> Result<(), Refusal> {
         if self.status == MarketStatus::Closed { Err(Refusal::MarketClosed) } else { Ok(()) }
     }

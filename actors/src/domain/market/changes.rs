@@ -1,5 +1,4 @@
-//! What an operation of a market tells its cell: money to send or to charge, and what feeds and
-//! the ledger must know. Plain data; decides nothing.
+//! The output of a market operation: transfers for the cell to make, and updates for feeds and the ledger.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,38 +11,35 @@ use crate::{
     },
 };
 
-/// Filled by one operation, taken and cleared by the cell before the next. An operation insists
-/// on finding it empty: money in it that nobody took would be lost.
+/// The output of one operation. The cell must apply and clear it before the next, which panics otherwise: unapplied
+/// transfers would lose money.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Changes {
-    /// Margin that is no longer needed, already taken off it: the cell sends it to the wallet.
-    /// Positive, one line an account.
+    /// Money already deducted from margins, which the cell must send to the wallets. At most one positive line per
+    /// account.
     pub releases: Vec<(AccountId, Minor)>,
-    /// Money the market must have back (a removal, a corrected result). The margin is already
-    /// raised by it, or the settlement has already used it; the cell charges the wallet. Positive,
-    /// one line an account; an account is never in both lists.
+    /// Money that the cell must collect from wallets after a removal or correction. The market has already added it to
+    /// the margin or used it in settlement. At most one positive line per account, and none for an account in
+    /// `releases`.
     pub collects: Vec<(AccountId, Minor)>,
-    /// Orders whose state changed, in the order of their numbers, each once:
-    /// [`Market::changed`](super::Market::changed) tells whose they are and what they are now.
+    /// The changed orders, sorted and without duplicates. [`Market::changed`](super::Market::changed) resolves them.
     pub orders: Vec<OrderNo>,
-    /// Levels of the book with their new totals, each once, by runner, side and price.
+    /// The new total of each changed level, sorted by runner, side and price.
     pub levels: Vec<LevelChange>,
-    /// In the order in which they were made.
+    /// In execution order.
     pub trades: Vec<Trade>,
-    /// What a settlement moved inside the market. Releases and collects are the cell's to post.
+    /// Settlement postings within the market. The cell posts `releases` and `collects` itself.
     pub postings: Vec<Posting>,
-    /// What the cell's house accounts gained: the sum of the postings to them. Negative when a
-    /// corrected result takes it back.
+    /// Net postings to the house's commission and rounding accounts. A correction can make them negative.
     pub commission: Minor,
     pub rounding: Minor,
     /// Resting orders that self-trade prevention cancelled, in the order in which they were reached.
     pub(crate) self_cancelled: Vec<OrderId>,
-    /// What the operation has touched so far, by the market's own numbers; empty between
-    /// operations, kept here so that its memory is used again.
+    /// Scratch space for the running operation, kept here to reuse its allocations.
     pub(super) touched: Touched,
 }
 
-/// Whose exposure, which orders and which levels an operation has to look at when it ends.
+/// The accounts, orders and levels to re-evaluate when an operation ends.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Touched {
     pub accounts: Vec<u32>,
@@ -63,7 +59,7 @@ impl Changes {
             && self.rounding == Minor::ZERO
     }
 
-    /// Empties it and keeps its memory.
+    /// Clears the changes but keeps the allocations.
     pub fn clear(&mut self) {
         self.releases.clear();
         self.collects.clear();
@@ -88,26 +84,25 @@ pub struct Posting {
     pub amount: Minor,
 }
 
-/// The accounts of the double entry that a settlement moves money between.
+/// The ledger accounts that a settlement posts to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum MarketAccount {
-    /// `margin:M:U`
+    /// An account's margin in this market.
     Margin(AccountId),
-    /// `clearing:M`
+    /// This market's clearing account.
     Clearing,
-    /// `house:commission`
+    /// The house's commission income.
     Commission,
-    /// `house:rounding`
+    /// The house's rounding income.
     Rounding,
 }
 
-/// Why an order was not taken. Nothing in the market has changed, and money that came with the
-/// order was not taken either.
+/// Why an order was not accepted. The market is unchanged and has not taken the order's funding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum PlaceError {
     #[error("{}", .0.sentence())]
     Refused(Refusal),
-    /// The rules allow it; the margin and what came with it fall short by this much.
+    /// The order is valid, but margin plus funding falls short by this amount.
     #[error("{0} more is needed for the worst case of this order.")]
     Short(Minor),
 }

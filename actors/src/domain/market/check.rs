@@ -1,6 +1,5 @@
-//! The rules an order must pass, in the order in which they are checked: market state, runner,
-//! odds, size, minimum fill, profit ratio, post-only, fill-or-kill, caps, funds. The first failure
-//! is the verdict. Reads only.
+//! Read-only order validation. The checks run in this order: market state, runner, odds, size, minimum fill, profit
+//! ratio, post-only, fill-or-kill, caps, funds. The first failure is the verdict.
 
 use stakehold_raft::mistake;
 
@@ -17,7 +16,7 @@ use crate::domain::{
     types::{AccountId, MarketStatus, Minor, OrderId, OrderRequest, Refusal, Side},
 };
 
-/// What the checks found out about an order on the way.
+/// The runner index and tick of a validated order.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Checked {
     pub runner: u16,
@@ -32,21 +31,20 @@ impl Checked {
 }
 
 impl Market {
-    /// The account's exposure once this order rests, or fills at its limit; everything is checked
-    /// but caps and funds. What this is above the margin is what must be funded.
+    /// The account's exposure if this order rested or filled at its limit. The excess over the current margin must be
+    /// funded.
     ///
     /// # Errors
-    /// The first rule the order breaks.
+    /// The first rule that the order breaks. Caps and funds are not checked.
     pub fn exposure_with(&self, order: &OrderRequest) -> Result<Minor, Refusal> {
         let checked = self.check(order)?;
         Ok(self.exposure_if_open(self.account_number(order.account), checked, order.side, order.size))
     }
 
-    /// The account's exposure once the rest of the order has moved to its new price; everything is
-    /// checked but caps and funds.
+    /// The account's exposure if the order's unmatched part moved to the new price.
     ///
     /// # Errors
-    /// The first rule the move breaks.
+    /// The first rule that the replacement breaks. Caps and funds are not checked.
     pub fn exposure_with_replacement(&self, request: &ReplaceRequest) -> Result<Minor, Refusal> {
         let (old, checked) = self.check_replacement(request)?;
         Ok(self.exposure_if_moved(self.order_ref(old), checked))
@@ -81,7 +79,7 @@ impl Market {
         Ok(Checked { runner, tick })
     }
 
-    /// A new price for what is left of an order: the rules of a new order but for its size.
+    /// Applies the rules for a new order, except the stake limits.
     pub(super) fn check_replacement(&self, request: &ReplaceRequest) -> Result<(OrderNo, Checked), Refusal> {
         self.accepts_orders()?;
         let number = self.own_resting(request.account, request.order)?;
@@ -98,7 +96,7 @@ impl Market {
         Ok((number, Checked { runner: old.runner, tick }))
     }
 
-    /// An order that does not raise the exposure, which is what the margin was, passes every cap.
+    /// Checks the market and event caps. An order that does not raise the exposure always passes.
     pub(super) fn check_caps(&self, before: Minor, after: Minor, elsewhere: Minor) -> Result<(), Refusal> {
         let above = |cap: Option<Minor>, exposure: i128| cap.is_some_and(|cap| exposure > i128::from(cap.0));
         let in_event = i128::from(after.0) + i128::from(elsewhere.0);
@@ -113,14 +111,13 @@ impl Market {
         }
     }
 
-    /// The bound on everything that is ever added up here; nobody who means a bet reaches it.
+    /// Enforces [`VOLUME_MAX`], an overflow guard that real trading does not reach.
     pub(super) fn check_volume(&self, size: Minor) -> Result<(), Refusal> {
         if self.matched + self.resting + size > VOLUME_MAX { Err(Refusal::MarketCap) } else { Ok(()) }
     }
 
-    /// The least that an account needs of its wallet to place an order: a penny where it has nothing in the
-    /// market yet, or an order without risk would let in an account that does not exist. What is not
-    /// needed goes back.
+    /// The minimum funding for the account's next order: one minor unit for its first in this market, otherwise zero.
+    /// Without it, a risk-free order could be placed for an account that does not exist. Any excess is released.
     pub fn entrance(&self, account: AccountId) -> Minor {
         let enters = self.account_number(account).is_none() && !mistake!("order.enters_without_a_wallet");
         if enters { ENTRANCE } else { Minor::ZERO }
@@ -131,7 +128,7 @@ impl Market {
         if short.is_positive() { Err(PlaceError::Short(short)) } else { Ok(()) }
     }
 
-    /// The order, if it is the account's and rests.
+    /// Resolves `id` to a resting order of `account`.
     pub(super) fn own_resting(&self, account: AccountId, id: OrderId) -> Result<OrderNo, Refusal> {
         let number = self.order_number(id).ok_or(Refusal::UnknownOrder)?;
         let order = self.order_ref(number);
@@ -141,8 +138,7 @@ impl Market {
         if order.slot.is_none() { Err(Refusal::OrderDone) } else { Ok(number) }
     }
 
-    /// Whether a new order could have this size: nothing above the maximum, and nothing below the
-    /// minimum unless it stands to pay enough.
+    /// Checks the stake limits. A stake below the minimum passes if its potential return is large enough.
     pub(super) fn is_size_of_new_order(&self, size: Minor, tick: Tick) -> bool {
         let d = &self.definition;
         size.is_positive()
@@ -177,8 +173,7 @@ impl Market {
         }
     }
 
-    /// Whether others offer at least this much at the limit or better. The account's own orders
-    /// are no liquidity.
+    /// Whether other accounts offer at least `least` at the limit or better.
     fn can_fill(&self, order: &OrderRequest, runner: u16, limit: Tick, least: Minor) -> bool {
         let own = self.account_number(order.account).filter(|_| !mistake!("fill_or_kill.counts_own_orders"));
         let mut on_offer = Minor::ZERO;

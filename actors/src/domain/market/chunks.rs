@@ -1,6 +1,8 @@
-//! A growing list in shared chunks: cloning it costs one pointer a chunk and a copy of the last, and
-//! the first change of a chunk after that copies only that chunk. A market's orders, fills and accounts are
-//! kept so, because a cell clones its markets for every snapshot while bets go on.
+//! An append-only vector of copy-on-write chunks, used for a market's orders, fills and accounts so that snapshots are
+//! cheap.
+//!
+//! A clone copies the last chunk and one pointer for each other chunk. The next write to a shared chunk copies only
+//! that chunk.
 
 use std::{ops::Index, sync::Arc};
 
@@ -8,16 +10,15 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::domain::prefetch;
 
-/// Small enough that copying one is nothing, large enough that a million entries clone in no time.
+/// Entries per chunk. Balances the cost of copying a chunk against that of cloning a million entries.
 const CHUNK: usize = 64;
-/// So many full chunks count as recent.
+/// Number of trailing chunk pointers to prefetch.
 const RECENT: usize = 8;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Chunks<T> {
     full: Vec<Arc<[T]>>,
-    /// The last chunk, empty only if the list is. It is not shared: most that happens, happens here, and each pointer
-    /// on the way is a wait for the memory.
+    /// The last chunk, empty only if the list is. Most accesses go here, so it is not shared, which saves a cache miss.
     newest: Vec<T>,
 }
 
@@ -28,7 +29,7 @@ impl<T> Default for Chunks<T> {
 }
 
 impl<T> Chunks<T> {
-    /// The place of the newest chunk's first entry.
+    /// Index of the newest chunk's first entry.
     fn older(&self) -> usize {
         self.full.len() * CHUNK
     }
@@ -45,25 +46,25 @@ impl<T> Chunks<T> {
         self.full.iter().flat_map(|chunk| chunk.iter()).chain(&self.newest)
     }
 
-    /// How many are `before`, in a list that has all of those first.
+    /// As [`slice::partition_point`].
     pub fn partition_point(&self, before: impl Fn(&T) -> bool) -> usize {
         let chunks = self.full.partition_point(|chunk| before(&chunk[CHUNK - 1]));
         chunks * CHUNK + self.full.get(chunks).map_or(&*self.newest, Arc::as_ref).partition_point(before)
     }
 
-    /// Where `key` is in a list that is sorted by it.
+    /// Binary search in a list sorted by `by`.
     pub fn find_sorted<K: Ord>(&self, key: &K, by: impl Fn(&T) -> K) -> Option<usize> {
         let at = self.partition_point(|entry| by(entry) < *key);
         (at < self.len() && by(&self[at]) == *key).then_some(at)
     }
 
-    /// An entry that is about to be changed.
+    /// Prefetches an entry for writing.
     pub fn prefetch(&self, at: usize) {
         let chunk = self.full.get(at / CHUNK).inspect(|chunk| prefetch::counts(chunk));
         chunk.map_or(&*self.newest, Arc::as_ref).get(at % CHUNK).into_iter().for_each(prefetch::value);
     }
 
-    /// The last entry, the room for the next, and the way to the recent ones.
+    /// Prefetches the last entry, the space for the next, and the pointers to recent chunks.
     pub fn prefetch_end(&self) {
         self.last().into_iter().for_each(prefetch::value);
         prefetch::end(&self.newest);
@@ -79,7 +80,8 @@ impl<T: Clone> Chunks<T> {
         self.newest.push(value);
     }
 
-    /// Panics when there is no such entry, as indexing does.
+    /// # Panics
+    /// If the index is out of bounds.
     pub fn at_mut(&mut self, at: usize) -> &mut T {
         match at.checked_sub(self.older()) {
             Some(within) => &mut self.newest[within],
@@ -110,7 +112,7 @@ impl<T: Clone> FromIterator<T> for Chunks<T> {
     }
 }
 
-/// As a plain sequence: how it is cut is nobody else's business.
+/// Encodes a plain sequence, without chunk boundaries.
 impl<T: Serialize> Serialize for Chunks<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         use serde::ser::SerializeSeq;

@@ -1,7 +1,8 @@
-//! What the orders of one call will need, one after the other, while none of them has arrived yet. Who lays every
-//! runner loses on one only: asked for each order alone, his wallet could be empty for a moment, for other markets too.
+//! Estimates the funding for each order of a batch before any of them is applied.
 //!
-//! What never lives here: anything that decides. Where a forecast is wrong, money comes back or is asked for again.
+//! An account that lays every runner can lose on only one. Funding each order in isolation could briefly empty its
+//! wallet and starve its orders in other markets. A forecast decides nothing: if it is wrong, the excess is returned or
+//! the shortfall is requested.
 
 use super::{Market, check::Checked, margin::MarginRule};
 use crate::domain::{
@@ -10,26 +11,28 @@ use crate::domain::{
     types::{AccountId, Minor, OrderRequest},
 };
 
-/// An account's part in a market as it was, and as if the orders that were added since rested there.
+/// A copy of an account's positions, updated as if each added order rested in the book.
 #[derive(Debug)]
 pub struct Forecast {
     rule: MarginRule,
     positions: Positions,
     stakes: Stakes,
-    /// Unknown behind an order that will not just rest.
+    /// `None` after an order that would not simply rest.
     exposure: Option<Minor>,
 }
 
 impl Forecast {
-    /// From what the account has in the market now.
+    /// Starts from the account's current positions.
     pub fn begin(market: &Market, account: AccountId) -> Self {
         let held = market.account(account).map(|account| (account.positions.clone(), account.stakes.clone()));
         let (positions, stakes) = held.unwrap_or_default();
         Self { rule: market.margin_rule(), positions, stakes, exposure: Some(market.margin(account)) }
     }
 
-    /// By how much one more order raises the exposure. One that breaks a rule as its market is now does not count.
-    /// `None` behind one that would match, or pass the market's cap: money may go back then that the others counted on.
+    /// Adds an order and returns the increase in exposure, which is zero if the order is currently invalid.
+    ///
+    /// Returns `None` once an earlier order would match or exceed the market cap, since that may return money on which
+    /// later orders rely.
     pub fn add(&mut self, market: &Market, order: &OrderRequest, format: u16) -> Option<Minor> {
         let before = self.exposure?;
         let checked = market.check(order).and_then(|checked| market.check_rounding(order, format).map(|()| checked));

@@ -1,8 +1,7 @@
-//! INACTIVE → OPEN ⇄ SUSPENDED → CLOSED, and the turn in-play. (Closing is in `settle.rs`.)
+//! Market state transitions: INACTIVE → OPEN ⇄ SUSPENDED, and turning in-play. Closing is in `settle.rs`.
 //!
-//! These calls carry no reference, so each is idempotent: one that finds its work done says so and
-//! changes nothing. The epoch rises with every change, which is how the cell knows an order that
-//! was on its way across one.
+//! These commands have no reference, so repeating one succeeds without a change. Every transition advances the epoch,
+//! which lets the cell refuse orders admitted before it.
 
 use stakehold_raft::{mistake, reached};
 
@@ -10,10 +9,10 @@ use super::{Changes, Market, limits::BET_DELAY_MAX_S, matching::Left};
 use crate::domain::types::{MarketStatus, Persistence, Refusal};
 
 impl Market {
-    /// Takes orders from now on.
+    /// Starts or resumes accepting orders.
     ///
     /// # Errors
-    /// The market is closed.
+    /// If the market is closed.
     pub fn open(&mut self, out: &mut Changes) -> Result<(), Refusal> {
         self.begin(out);
         match self.status {
@@ -26,10 +25,10 @@ impl Market {
         }
     }
 
-    /// Takes no orders until it is opened again; unmatched orders stay.
+    /// Stops accepting orders. Unmatched orders stay in the book.
     ///
     /// # Errors
-    /// The market has not opened yet, or is closed.
+    /// If the market is inactive or closed.
     pub fn suspend(&mut self, out: &mut Changes) -> Result<(), Refusal> {
         self.begin(out);
         match self.status {
@@ -43,11 +42,11 @@ impl Market {
         }
     }
 
-    /// From now on new orders wait for the bet delay; every LAPSE order lapses. Never back. Called
-    /// again it can only change the delay.
+    /// Turns the market in-play, irreversibly: `LAPSE` orders lapse, and new orders wait for the bet delay. A repeat
+    /// only changes the delay.
     ///
     /// # Errors
-    /// The market has not opened yet, or is closed, or the delay is too long.
+    /// If the market is inactive or closed, or the delay is too long.
     pub fn turn_in_play(&mut self, bet_delay_s: u16, out: &mut Changes) -> Result<(), Refusal> {
         self.begin(out);
         match self.status {

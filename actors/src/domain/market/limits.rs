@@ -2,32 +2,30 @@
 
 use crate::domain::types::Minor;
 
-/// Runners of one market. The largest real ones have a few hundred.
+/// Maximum runners per market. The largest real markets have a few hundred.
 pub const RUNNERS_MAX: usize = 1_000;
 
-/// The largest number of a runner: fits every client's integers.
+/// The largest runner id, which fits a signed 32-bit integer in any client.
 pub const RUNNER_ID_MAX: u64 = (1 << 31) - 1;
 
-/// The longest bet delay in seconds, several times what any sport needs: in a longer one, a slip of the
-/// pen, every bet of the market would wait for it.
+/// The longest bet delay in seconds. It is several times what any sport needs, and keeps a typo from stalling every bet
+/// in a market.
 pub const BET_DELAY_MAX_S: u16 = 30;
 
-/// Stake that may ever be matched in a market, with what rests in it. At odds of 1000 the profits
-/// on it, and every sum of them over runners, still fit in 64 bits; so no sequence of orders can
-/// overflow a position, a level or an exposure.
+/// Maximum matched plus resting stake per market. The profit on it at odds of 1000, summed over all runners, fits in 64
+/// bits, so no sequence of orders can overflow a position, level or exposure.
 pub const VOLUME_MAX: Minor = Minor(9_000_000_000_000_000);
 
-/// A stake below the market's minimum is taken when `size × price in hundredths` reaches this: it
-/// then stands to pay back 10.00 or more.
+/// A stake below the market's minimum is accepted if `size × price in hundredths` reaches this, a return of 10.00.
 pub const SMALL_STAKE_PAYS: i64 = 100_000;
 
-/// Rounding spares a layer less than this part of what he owes: a fifth.
+/// Rounding must remove less than a lay's liability divided by this.
 pub const ROUNDING_TAKES: i128 = 5;
 
-/// The whole of something in basis points.
+/// 100 % in basis points.
 pub const BASIS_POINTS: u32 = 10_000;
 
-/// What an account needs of its wallet to come into a market, at least.
+/// Minimum funding of an account's first order in a market.
 pub(super) const ENTRANCE: Minor = Minor(1);
 
 /// An order's answer names at most this many of the orders that self-trade prevention cancelled for it.

@@ -1,7 +1,7 @@
-//! What spares a walk through all orders of an account or of a book. Anybody can make those as many as he likes, and
-//! then ask again and again for what changes nothing: a page of his orders, a fill-or-kill that is killed.
+//! Indexes that avoid scanning all orders of an account or a book. A client can create any number of orders and then
+//! repeat requests that cost it nothing, such as listing a page or sending a fill-or-kill that fails.
 //!
-//! All of it follows from the orders: it is never written, and made anew when a market is read.
+//! The indexes are derived from the orders. They are not serialised, but rebuilt on restore.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,9 +12,9 @@ use crate::domain::{
     types::{Minor, OrderId, Side},
 };
 
-/// So many resting orders of an account are simply looked through.
+/// An account with up to this many resting orders is scanned instead of indexed.
 const FEW: usize = 8;
-/// Of so many orders of an account one is a milestone.
+/// Number of an account's orders between two milestones.
 const MILE: u32 = 64;
 
 /// Runner, side and price.
@@ -22,14 +22,14 @@ type Level = (u16, Side, Tick);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Lookups {
-    /// How much an account offers at each level, if it has more than [`FEW`] resting orders.
+    /// Resting size per level, for accounts with more than [`SCAN_MAX`] resting orders.
     offers: BTreeMap<u32, BTreeMap<Level, Minor>>,
-    /// Accounts and orders of theirs from which to walk back: an order knows only the one before it.
+    /// Sparse entry points into each account's order chain, which links only backwards.
     milestones: BTreeSet<(u32, OrderNo)>,
 }
 
 impl Market {
-    /// For a market that was just read.
+    /// Rebuilds the indexes after deserialising.
     pub(super) fn make_lookups(&mut self) {
         for order in 0..self.orders.len() as u32 {
             self.note_taken(OrderNo(order));
@@ -38,7 +38,7 @@ impl Market {
         self.lookups.offers = many.map(|account| (account, self.sum_offers(account))).collect();
     }
 
-    /// The order is its account's latest.
+    /// Indexes an account's newest order.
     pub(super) fn note_taken(&mut self, order: OrderNo) {
         let account = self.order_ref(order).account;
         let owner = self.account_mut(account);
@@ -48,7 +48,7 @@ impl Market {
         }
     }
 
-    /// So much more of the order is in the book now, or less.
+    /// Records a signed change of an order's resting size.
     pub(super) fn note_offered(&mut self, order: OrderNo, more: Minor) {
         let (account, level) = (self.order_ref(order).account, self.level_of(order));
         if !self.offers_many(account) {
@@ -64,7 +64,7 @@ impl Market {
         }
     }
 
-    /// What others offer to an order of this account, side and limit: price by price, the best first.
+    /// The size that other accounts offer to this taker at each price, best first.
     pub(super) fn offered_to(
         &self,
         account: Option<u32>,
@@ -79,12 +79,12 @@ impl Market {
         })
     }
 
-    /// The first of the market's orders with a greater id, or the one that comes next.
+    /// Index of the first order with an id above `id`, or the list's length if there is none.
     pub(super) fn first_after(&self, id: Option<OrderId>) -> OrderNo {
         OrderNo(self.orders.partition_point(|order| Some(order.id) <= id) as u32)
     }
 
-    /// The account's orders down to `first`, the latest first: not all of them, but the oldest `count` and few more.
+    /// The account's oldest `count` orders from `first` on, plus a bounded number of later ones, newest first.
     pub(super) fn orders_down_to(&self, account: u32, first: OrderNo, count: u32) -> impl Iterator<Item = OrderNo> {
         let mut ahead = self.lookups.milestones.range((account, first)..(account + 1, OrderNo(0)));
         let beyond = ahead.nth(count.div_ceil(MILE) as usize).map(|(_, order)| *order);

@@ -1,5 +1,5 @@
-//! How orders meet, rest and leave: the only code that changes a book, an order or a position, and
-//! the end of every operation, where margins are brought back to exposures.
+//! Matching, resting and withdrawing orders, and the common end of an operation, which releases excess margin and
+//! reports the changes.
 
 use stakehold_raft::{mistake, node_random, reached};
 
@@ -16,7 +16,7 @@ use crate::{
     },
 };
 
-/// What becomes of size that leaves an order unmatched.
+/// Why unmatched size is removed from an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Left {
     Cancelled,
@@ -29,9 +29,8 @@ impl Market {
         assert!(out.is_empty(), "the changes of the previous operation were not taken");
     }
 
-    /// Matches an order that does not rest yet against the book, best price first, oldest first,
-    /// each fill at the price of the order that rested. An order of the same account that the walk
-    /// reaches is cancelled instead.
+    /// Matches an incoming order in price-time priority. Each fill takes the resting order's price. Self-trade
+    /// prevention cancels any resting order of the same account that matching reaches.
     pub(super) fn cross(&mut self, taker: OrderNo, out: &mut Changes) {
         let &Order { side, tick: limit, account, runner, .. } = self.order_ref(taker);
         loop {
@@ -85,7 +84,7 @@ impl Market {
         out.trades.push(Trade { runner: runner.id, price, size: stake });
     }
 
-    /// Queues what is left of an order behind those at its price.
+    /// Queues the order's unmatched part at its price.
     pub(super) fn rest(&mut self, number: OrderNo, out: &mut Changes) {
         let order = self.orders.at_mut(number.0 as usize);
         let left = order.remaining();
@@ -99,7 +98,7 @@ impl Market {
         self.note_offered(number, left);
     }
 
-    /// Takes `amount` of what is unmatched out of an order, wherever it is.
+    /// Removes `amount` of an order's unmatched size, whether or not it is in the book.
     pub(super) fn withdraw(&mut self, number: OrderNo, amount: Minor, how: Left, out: &mut Changes) {
         self.leave_book(number, amount, out);
         self.change(number, out, |order| match how {
@@ -108,7 +107,7 @@ impl Market {
         });
     }
 
-    /// Takes all that is unmatched out of an order, if anything is.
+    /// Removes all of an order's unmatched size, if any.
     pub(super) fn withdraw_rest(&mut self, number: OrderNo, how: Left, out: &mut Changes) {
         let left = self.order_ref(number).remaining();
         if left.is_positive() {
@@ -116,7 +115,7 @@ impl Market {
         }
     }
 
-    /// Withdraws all resting orders that `which` gives a way to leave, account by account, latest first.
+    /// Withdraws each resting order for which `which` returns a reason, account by account and newest first.
     pub(super) fn withdraw_all(&mut self, out: &mut Changes, which: impl Fn(&Order) -> Option<Left>) {
         for account in 0..self.accounts.len() {
             for number in self.accounts[account].resting.clone().iter().rev() {
@@ -140,7 +139,7 @@ impl Market {
         self.note_offered(number, -amount);
     }
 
-    /// Changes an order's amounts, and with them what its unmatched rest can cost.
+    /// Changes an order's amounts and updates the account's position for the new unmatched size.
     fn change(&mut self, number: OrderNo, out: &mut Changes, change: impl FnOnce(&mut Order)) {
         let rule = self.margin_rule();
         let order = self.orders.at_mut(number.0 as usize);
@@ -154,8 +153,8 @@ impl Market {
         out.touched.orders.push(number);
     }
 
-    /// Every operation ends here: what its accounts need no more is released, and what it touched
-    /// is reported. `state_changed` tells that feeds see a change beyond levels and trades.
+    /// Ends an operation: releases the touched accounts' excess margin and reports the changes. `state_changed` forces
+    /// a feed delta even without changed levels or trades.
     pub(super) fn finish(&mut self, out: &mut Changes, state_changed: bool) {
         out.touched.accounts.sort_unstable();
         out.touched.accounts.dedup();
@@ -180,7 +179,7 @@ impl Market {
         self.report(out, state_changed);
     }
 
-    /// [`Market::finish`] without the money: a settlement pays margins out by itself.
+    /// Reports the changes without releasing margin. Settlement pays margins out itself.
     pub(super) fn report(&mut self, out: &mut Changes, state_changed: bool) {
         let touched = &mut out.touched;
         touched.accounts.clear();

@@ -1,5 +1,5 @@
-//! The market's records: orders, fills, accounts and runners, numbered so that they can point at
-//! each other in four bytes. Kept compact, because all of them stay until the market is final.
+//! A market's records of orders, fills, accounts and runners. They refer to each other by indexes of at most four
+//! bytes, and are compact because all stay in memory until the market is final.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,8 +12,7 @@ use crate::domain::{
     types::{AccountId, Minor, OrderId, Persistence, Reference, RunnerId, Side},
 };
 
-/// An order that was taken. What is unmatched is not stored: it is what is left of the size, so the
-/// parts add up to it by construction.
+/// An accepted order. The unmatched size is derived, so the parts sum to `size` by construction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Order {
     pub id: OrderId,
@@ -23,11 +22,11 @@ pub(super) struct Order {
     pub matched: Minor,
     pub cancelled: Minor,
     pub lapsed: Minor,
-    /// Σ fill size × price: at most the largest size times the longest odds, so 64 bits do.
+    /// Σ fill size × price. The largest size times the longest odds fits in 64 bits.
     pub matched_value: i64,
     pub account: u32,
     pub slot: Option<Slot>,
-    /// The order of the same account before this one.
+    /// The account's previous order.
     pub earlier: Option<OrderNo>,
     pub runner: u16,
     pub tick: Tick,
@@ -37,14 +36,14 @@ pub(super) struct Order {
     pub flags: Flags,
 }
 
-/// What else is true of an order, a bit each. Until format 5 there was only the first.
+/// An order's bit flags. Before format 5 only `VOIDED` is used.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Flags(u8);
 
 impl Flags {
-    /// The runner was removed: what was matched counts no more.
+    /// The runner was removed, so the order's fills are void.
     pub const VOIDED: Flags = Flags(1);
-    /// It never matches when it comes to a price, only when others come to it.
+    /// The order may only match as the resting side, even after a replace.
     pub const POST_ONLY: Flags = Flags(2);
 
     pub fn has(self, flag: Flags) -> bool {
@@ -69,19 +68,19 @@ impl Order {
     }
 }
 
-/// A match. Only a non-runner looks at fills again, to reduce their prices.
+/// A match, retained only so that a non-runner can void or reprice it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Fill {
     pub stake: Minor,
     pub back: OrderNo,
     pub lay: OrderNo,
-    /// Hundredths; off the ladder once it was reduced.
+    /// Odds in hundredths. A reduced price may be off the ladder.
     pub price: u32,
 }
 
 const _: () = assert!(size_of::<Fill>() <= 32 && size_of::<Order>() <= 112);
 
-/// What an account has in the market.
+/// An account's state in one market.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Account {
     pub id: AccountId,
@@ -90,15 +89,15 @@ pub(super) struct Account {
     /// Empty unless the market is covered.
     #[serde(skip)]
     pub stakes: Stakes,
-    /// Its latest order; each knows the one before it.
+    /// Head of the account's order chain; see [`Order::earlier`].
     pub latest: Option<OrderNo>,
-    /// How many there are, for the [lookups](super::lookups).
+    /// Number of orders, for the [lookups](super::lookups).
     #[serde(skip)]
     pub orders: u32,
     pub resting: Unmatched,
-    /// What the latest settlement gave it.
+    /// The account's result in the latest settlement.
     pub settled: Settled,
-    /// Off the commission it pays, in basis points of that.
+    /// Commission discount in basis points.
     pub discount_bp: u32,
 }
 
@@ -131,7 +130,7 @@ pub(super) struct Runner {
     pub removed: Option<u32>,
     pub book: Book,
     pub fills: Chunks<Fill>,
-    /// Stake that was traded at each price, lowest first; history, so never reduced.
+    /// Traded stake per price, lowest first. Non-runners do not change these prices.
     pub traded: Vec<(Tick, Minor)>,
     pub matched: Minor,
     pub last: Option<Tick>,

@@ -1,4 +1,4 @@
-//! Taking an order, and moving what is left of one to another price.
+//! Placing and replacing orders.
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::mistake;
@@ -14,19 +14,18 @@ use crate::domain::{
     types::{AccountId, Minor, OrderId, OrderRequest, OrderView, Persistence, Reference, Side},
 };
 
-/// A new price for the unmatched rest of an order. The rest leaves the old order as cancelled and
-/// becomes a new order under this reference.
+/// A new price for an order's unmatched part, which is cancelled and becomes a new order under `reference`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplaceRequest {
     pub account: AccountId,
     pub order: OrderId,
-    /// Hundredths.
+    /// Decimal odds in hundredths.
     pub price: u32,
     pub reference: Reference,
     pub index: u16,
 }
 
-/// What a new order's record needs beyond what the market knows.
+/// The caller-supplied fields of a new order record.
 struct NewOrder<'a> {
     id: OrderId,
     placed: u64,
@@ -40,16 +39,13 @@ struct NewOrder<'a> {
 }
 
 impl Market {
-    /// Takes an order, matches it, and rests what is left of it.
+    /// Validates and matches an order, and rests any remainder.
     ///
-    /// `id` must be greater than that of any order this market took before. `funded` came with
-    /// the order: it is added to the margin, and what turns out not to be needed is released at
-    /// once. `event_exposure_others` is what the account has at stake in the other markets of the
-    /// event.
+    /// `id` must exceed all earlier order ids in this market. `funded` is added to the margin, and any excess is
+    /// released at once. `event_exposure_others` is the account's exposure in the event's other markets.
     ///
     /// # Errors
-    /// The first rule the order breaks, or how much money is missing. Then nothing has changed, and
-    /// `funded` was not taken.
+    /// The first rule that the order breaks, or the shortfall. The market is then unchanged and has not taken `funded`.
     pub fn place(
         &mut self,
         stamp: u64,
@@ -90,11 +86,11 @@ impl Market {
         Ok(self.order_view(number))
     }
 
-    /// Moves the rest of an order to another price, where it queues anew under a new id; all or
-    /// nothing. Returns the new order. The arguments are those of [`Market::place`].
+    /// Atomically moves an order's unmatched part to the back of another price's queue, under a new id. Returns the new
+    /// order. See [`Market::place`] for the arguments.
     ///
     /// # Errors
-    /// As for [`Market::place`]; then the old order stands where it stood.
+    /// As for [`Market::place`]. The old order is then untouched.
     pub fn replace(
         &mut self,
         stamp: u64,
@@ -121,7 +117,7 @@ impl Market {
             side,
             size,
             persistence,
-            // What rests is not void: it can only be post-only.
+            // A resting order is never void, so this carries over only `POST_ONLY`.
             flags,
             reference: &request.reference,
             index: request.index,
@@ -133,15 +129,15 @@ impl Market {
         Ok(self.order_view(number))
     }
 
-    /// An order that was placed post-only is so wherever it is moved to. Its cell says so: older
-    /// [formats](crate::domain::format::STAYS_POST_ONLY) do not remember it.
+    /// Keeps an order post-only across replacements. The cell calls this separately, because older
+    /// [formats](crate::domain::format::STAYS_POST_ONLY) do not store the flag.
     pub fn stay_post_only(&mut self, order: OrderId) {
         if let Some(number) = self.order_number(order) {
             self.order_mut(number).flags.set(Flags::POST_ONLY);
         }
     }
 
-    /// Writes the order down, with all of it unmatched and the money that came with it.
+    /// Records a fully unmatched order and adds its funding to the margin.
     fn take(&mut self, new: NewOrder<'_>, checked: Checked, funded: Minor, out: &mut Changes) -> OrderNo {
         assert!(!funded.is_negative(), "an order brings money or none");
         assert!(self.orders.last().is_none_or(|last| last.id < new.id), "order ids rise, {} does not", new.id);

@@ -1,13 +1,13 @@
-//! What a market will need for an order: see [`prefetch`](crate::domain::prefetch).
+//! Prefetches the market state that an order will touch; see [`prefetch`](crate::domain::prefetch).
 
 use super::{Market, orders::Runner};
 use crate::domain::{book::OrderNo, ladder::Tick, prefetch, types::OrderRequest};
 
-/// So many pointers lie between a market and the account of the order that a new one meets first.
+/// Length of the pointer chain from a market to the account of the first matching order.
 pub const PREFETCH_DEPTH: u8 = 6;
 
 impl Market {
-    /// The order's account and runner, the book there, the order that it meets first, and that one's account.
+    /// Prefetches, by depth, the order's account and runner, the book, the first matching order and its account.
     pub fn prefetch(&self, order: &OrderRequest, depth: u8) {
         let runner = || self.runner_number(order.runner).and_then(|number| self.runners.get(usize::from(number)));
         let limit = || Tick::of_price(order.price);

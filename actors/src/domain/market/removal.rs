@@ -1,5 +1,5 @@
-//! A non-runner: its bets are void, the other runners' earlier fills get shorter prices, and
-//! whoever then stands to lose more covers it.
+//! Removing a non-runner: voids its bets, reduces the prices of existing fills on other runners, and covers any
+//! increase in exposure.
 
 use stakehold_raft::{mistake, reached};
 
@@ -110,7 +110,7 @@ impl Market {
         }
     }
 
-    /// Brings every margin up to its exposure. What is then in excess, `finish` releases.
+    /// Raises every short margin to its exposure. `finish` then releases any excess.
     fn cover(&mut self, out: &mut Changes) {
         for number in 0..self.accounts.len() {
             if self.shortfall(number).is_positive() && !mistake!("removal.short_account_keeps_its_orders") {

@@ -1,6 +1,7 @@
-//! A lay must not live on rounding: each fill's liability is rounded down, and whoever repeats a small one wins stakes
-//! and risks next to nothing for them. Cells ask this before they place, move or reduce an order, and say of which
-//! [format](mod@format) they are. Reads only.
+//! Read-only checks that stop layers from profiting by rounding.
+//!
+//! Each fill's liability is rounded down, so repeating a tiny lay could win stakes at almost no risk. The cell runs
+//! these checks before it places, replaces or reduces an order, and passes its [format](mod@format).
 
 use stakehold_raft::mistake;
 
@@ -12,10 +13,10 @@ use crate::domain::{
 };
 
 impl Market {
-    /// A new lay is judged at its limit, and at the lowest price that it takes.
+    /// Checks a new lay at its limit and at the lowest price that it would match.
     ///
     /// # Errors
-    /// `INVALID_PROFIT_RATIO`, unless the order breaks a rule that comes before.
+    /// `INVALID_PROFIT_RATIO`, unless the order also breaks an earlier rule.
     pub fn check_rounding(&self, order: &OrderRequest, format: u16) -> Result<(), Refusal> {
         match (order.side, self.runner_number(order.runner), Tick::of_price(order.price)) {
             (Side::Lay, Some(runner), Some(tick))
@@ -29,7 +30,7 @@ impl Market {
         }
     }
 
-    /// The same for one that is to move.
+    /// Checks a lay at its replacement price.
     ///
     /// # Errors
     /// As for [`check_rounding`](Self::check_rounding).
@@ -47,10 +48,10 @@ impl Market {
         }
     }
 
-    /// What a reduction leaves of a lay is judged like a new one (exchange rules, section 2).
+    /// Checks the remainder of a reduced lay like a new one (`docs/exchange-rules.md`, section 2).
     ///
     /// # Errors
-    /// `INVALID_REDUCTION`. Whatever else is wrong with it, [`cancel`](Self::cancel) says.
+    /// `INVALID_REDUCTION`. [`cancel`](Self::cancel) reports all other errors.
     pub fn check_rounding_of_rest(
         &self,
         account: AccountId,
@@ -72,7 +73,7 @@ impl Market {
     }
 
     fn rounds_away(&self, layer: AccountId, runner: u16, limit: Tick, size: Minor, format: u16) -> bool {
-        // So large a one owes so much even at 1.01 that a unit does not count: the book need not be looked at.
+        // A lay this large passes even at 1.01, so the book need not be read.
         let is_large = i128::from(size.0) >= 100 * ROUNDING_TAKES;
         if is_large || format < format::NO_GAIN_BY_ROUNDING || mistake!("order.judged_at_its_limit") {
             return false;
@@ -83,8 +84,8 @@ impl Market {
         self.is_spared(size, limit) || lowest.is_some_and(|(tick, _)| self.is_spared(size, tick))
     }
 
-    /// Whether rounding spares the layer too much of what he owes. Where a stake of one unit is taken, as replays do
-    /// it, that is all of it.
+    /// Whether rounding removes too much of the liability. With a minimum stake of one unit, as in replays, only
+    /// removing all of it is too much.
     fn is_spared(&self, size: Minor, tick: Tick) -> bool {
         let most = if self.definition.min_stake > Minor(1) { ROUNDING_TAKES } else { 1 };
         let exact = i128::from(size.0) * i128::from(tick.price() - 100);

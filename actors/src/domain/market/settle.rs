@@ -1,9 +1,8 @@
-//! Closing with a result, correcting it, and making it final.
+//! Settling a market, correcting the result and making it final.
 //!
-//! A settlement is work per account and proceeds in bounded steps. Nets are posted through
-//! `clearing:M`; what one floor an account leaves there goes to `house:rounding` at the end, so
-//! that clearing is zero again. A correction first reverses what the settlement before it posted,
-//! commission and rounding included, then posts its own; nothing is ever edited.
+//! Settlement works per account, in bounded steps. Nets are posted through the market's clearing account. Each net is
+//! rounded down, and the remainder goes to the house at the end, which returns clearing to zero. A correction reverses
+//! the previous postings, including commission and rounding, and then adds its own.
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::mistake;
@@ -24,13 +23,13 @@ use crate::domain::{
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Settlement {
-    /// 0 until the first; rises with each.
+    /// 0 until the market is settled, then incremented by each resettlement.
     pub version: u32,
     pub result: Option<MarketResult>,
-    /// What is still to be done for it.
+    /// `Some` while a settlement is in progress.
     work: Option<Work>,
     clearing: Minor,
-    /// What the latest settlement gave to `house:rounding`.
+    /// The house's rounding income from the latest settlement.
     rounding: Minor,
     pub finalised: bool,
 }
@@ -39,7 +38,7 @@ pub(super) struct Settlement {
 struct Work {
     /// `None` when the market is void.
     shares: Option<Shares>,
-    /// The number of the account whose turn is next.
+    /// Index of the next account to settle.
     next: u32,
     /// Whether matched bets become void, or count again.
     voidness_changes: bool,
@@ -50,19 +49,18 @@ impl Settlement {
         self.result == Some(MarketResult::Void)
     }
 
-    /// Whether the account with this number has its money of the latest settlement.
+    /// Whether the first settlement has paid out the margin of the account at this index.
     fn reached(&self, number: u32) -> bool {
         self.version > 1 || (self.version == 1 && self.work.as_ref().is_none_or(|work| number < work.next))
     }
 }
 
 impl Market {
-    /// Closes the market with this result: every unmatched order lapses, and
-    /// [`Market::settlement_step`] pays the margins out until it says that it has finished.
+    /// Closes the market with `result` and lapses all unmatched orders. Call [`Market::settlement_step`] until it
+    /// returns `true` to pay out.
     ///
     /// # Errors
-    /// The market is closed already, or has not opened and the result is not void; or the result
-    /// does not fit the runners.
+    /// If the market is already closed, is inactive and the result is not void, or the result does not fit the runners.
     pub fn begin_settlement(&mut self, result: MarketResult, out: &mut Changes) -> Result<(), Refusal> {
         self.begin(out);
         let opened = matches!(self.status, MarketStatus::Open | MarketStatus::Suspended);
@@ -79,12 +77,11 @@ impl Market {
         Ok(())
     }
 
-    /// Corrects the result of a settled market, also to void and from void; goes on like
-    /// [`Market::begin_settlement`]. Differences come out as releases and collects.
+    /// Corrects a settled market's result, including to or from void. Continue as after [`Market::begin_settlement`];
+    /// the differences appear as releases and collects.
     ///
     /// # Errors
-    /// The market is not settled, a settlement is under way, or it is final; or the result does not
-    /// fit the runners.
+    /// If the market is unsettled, still settling or final, or the result does not fit the runners.
     pub fn resettle(&mut self, result: MarketResult, out: &mut Changes) -> Result<(), Refusal> {
         self.begin(out);
         let fixed = self.settlement.finalised && !mistake!("resettlement.after_final");
@@ -144,18 +141,19 @@ impl Market {
         self.settlement.work.is_some()
     }
 
-    /// Forgets whom the settlement that is under way has paid: a known mistake of replicas that are restored.
+    /// Discards the progress of a running settlement, so that accounts are paid twice. Only a simulator mutant calls
+    /// this; it remains because it is released API.
     pub fn forget_whom_it_paid(&mut self) {
         let Some(work) = &mut self.settlement.work else { return };
         work.next = 0;
         self.accounts.iter_mut().for_each(|account| account.settled = Settled::default());
     }
 
-    /// Makes the latest settlement final. Fills, orders and accounts are forgotten here: none of them
-    /// can matter to money any more.
+    /// Makes the latest settlement final and drops the fills, orders and accounts, on which no balance depends any
+    /// more.
     ///
     /// # Errors
-    /// The market is not settled, or a settlement is under way.
+    /// If the market is unsettled or still settling.
     pub fn finalise(&mut self) -> Result<(), Refusal> {
         if self.settlement.version == 0 || self.settling() {
             return Err(Refusal::WrongState);
@@ -174,12 +172,12 @@ impl Market {
         Ok(())
     }
 
-    /// What `clearing:M` holds: zero unless a settlement is under way.
+    /// The clearing account's balance, which is zero unless a settlement is in progress.
     pub fn clearing(&self) -> Minor {
         self.settlement.clearing
     }
 
-    /// Whether the account with this number has been paid out, so that nothing of it is at stake.
+    /// Whether the account at this index has been paid out and so has no exposure.
     pub(super) fn is_paid_out(&self, number: u32) -> bool {
         self.settlement.reached(number)
     }
@@ -199,7 +197,7 @@ impl Market {
         self.settlement.work = Some(Work { shares, next: 0, voidness_changes });
     }
 
-    /// What the floors left goes to the house: less than one unit an account, and never a loss.
+    /// Posts the rounding remainder to the house. It is never negative, and below one unit per account.
     fn close_clearing(&mut self, out: &mut Changes) {
         let left = std::mem::take(&mut self.settlement.clearing);
         let accounts = self.accounts.len() as i64;
@@ -210,8 +208,8 @@ impl Market {
     }
 }
 
-/// Posts what an account gets, after reversing what it got before, and sends its money away: at
-/// first the whole margin, at a correction the difference.
+/// Reverses the account's previous result, posts the new one and pays out: the remaining margin in a first settlement,
+/// the difference in a correction.
 fn settle(account: &mut Account, now: Settled, correction: bool, out: &mut Changes) {
     let before = std::mem::replace(&mut account.settled, now);
     let margin = MarketAccount::Margin(account.id);
@@ -236,7 +234,7 @@ fn settle(account: &mut Account, now: Settled, correction: bool, out: &mut Chang
     }
 }
 
-/// A posting of a signed amount: a negative one goes the other way, none is none.
+/// Posts a signed amount. A negative one swaps the accounts, and zero is skipped.
 fn post(out: &mut Changes, debit: MarketAccount, credit: MarketAccount, amount: Minor) {
     if amount.is_positive() {
         out.postings.push(Posting { debit, credit, amount });

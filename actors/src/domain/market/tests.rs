@@ -1,5 +1,5 @@
-//! Tests of a market. [`Desk`] drives one and keeps the books around it: what each account paid in
-//! and got back, and a ledger from the postings that must agree with the market at every step.
+//! Unit tests of a market. [`Harness`] drives one and tracks each account's cash flow, and a ledger that must agree
+//! with the market after every operation.
 
 mod caps_and_checks;
 mod life;
@@ -67,13 +67,13 @@ pub(super) struct Desk {
     pub market: Market,
     pub out: Changes,
     next_order: u64,
-    /// What the account got back minus what it paid in.
+    /// Payouts minus funding, per account.
     pub cash: BTreeMap<AccountId, i64>,
-    /// Balances by the postings, and by what was funded, released and collected.
+    /// Balances derived from postings, fundings, releases and collections.
     ledger: BTreeMap<MarketAccount, i64>,
-    /// The last operation's changes, for a test to look at.
+    /// The last operation's changes.
     pub last: Changes,
-    /// What a feed's reader has: levels and orders as the changes told them.
+    /// The levels and orders that a feed subscriber would reconstruct.
     levels: BTreeMap<(RunnerId, Side, u32), Minor>,
     orders: BTreeMap<OrderId, OrderView>,
     sequence: u64,
@@ -116,7 +116,7 @@ impl Desk {
         self.market.exposure(account).0
     }
 
-    /// Places with exactly the money it needs.
+    /// Places an order with exactly the funding that it needs.
     pub fn submit(&mut self, order: &OrderRequest) -> Result<OrderView, Refusal> {
         let needed = self.market.exposure_with(order)? - self.market.margin(order.account);
         self.submit_with(order, needed.or_zero(), Minor::ZERO).map_err(|error| match error {
@@ -268,8 +268,7 @@ impl Desk {
         self.last.orders.iter().map(|&number| self.market.changed(number).1.order).collect()
     }
 
-    /// Applies the changes as the reader of a feed would, who must then have exactly the book and
-    /// exactly the orders.
+    /// Applies the changes as a feed subscriber would, and checks that they reproduce the book and the orders.
     fn read_feeds(&mut self) {
         let told = (self.out.levels.len(), self.out.trades.len());
         for change in &self.out.levels {
@@ -298,8 +297,7 @@ impl Desk {
         }
         assert_eq!(self.levels, levels);
         for view in self.market.accounts().flat_map(|account| self.market.orders_of(account)) {
-            // A void result shows in an order when its account's turn comes; until then a reader
-            // has what was.
+            // A voided order is reported only when the settlement reaches its account.
             if !self.market.settling() {
                 assert_eq!(self.orders.get(&view.order), Some(&view));
             }
@@ -307,7 +305,7 @@ impl Desk {
         self.market.accounts().for_each(|account| self.read_pages(account));
     }
 
-    /// A page is the part of the list that it says it is.
+    /// Checks pages against the full order list.
     fn read_pages(&self, account: AccountId) {
         let all = self.market.orders_of(account);
         let middle = all.get(all.len() / 2).map(|order| order.order);
@@ -320,8 +318,8 @@ impl Desk {
         }
     }
 
-    /// Does with the changes what a cell does, and checks that the double entry agrees with the
-    /// market: margins, clearing, and what the house gained.
+    /// Applies the changes as a cell would, and checks the ledger against the market's margins, clearing and house
+    /// income.
     fn settle_up(&mut self) {
         for posting in &self.out.postings {
             assert!(posting.amount.is_positive());

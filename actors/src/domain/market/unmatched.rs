@@ -1,7 +1,7 @@
-//! The orders of one account that rest in a market's books. In snapshots they look like any ordered set.
+//! One account's resting orders in a market, encoded as an ordered set.
 //!
-//! Most accounts have one or none, which takes no memory of its own here. Some have a million, of which any is taken at
-//! any time.
+//! Most accounts have at most one, which is stored inline. Some have a million, any of which can be removed, so the
+//! rest are in a tree.
 
 use std::collections::BTreeSet;
 
@@ -11,14 +11,14 @@ use crate::domain::book::OrderNo;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Unmatched {
-    /// `None` only if there is no other either.
+    /// `None` only if the set is empty.
     oldest: Option<OrderNo>,
     later: BTreeSet<OrderNo>,
 }
 
 impl Unmatched {
     /// # Panics
-    /// When it is there already.
+    /// If the order is already in the set.
     pub fn insert(&mut self, order: OrderNo) {
         if let Some(oldest) = self.oldest.replace(order) {
             self.oldest = Some(oldest.min(order));
@@ -31,7 +31,7 @@ impl Unmatched {
         usize::from(self.oldest.is_some()) + self.later.len()
     }
 
-    /// Whether it was there.
+    /// Returns whether the order was in the set.
     pub fn remove(&mut self, order: OrderNo) -> bool {
         if self.oldest != Some(order) {
             return self.later.remove(&order);
@@ -45,7 +45,7 @@ impl Unmatched {
         self.oldest.iter().chain(&self.later).copied()
     }
 
-    /// The same without those before `first`.
+    /// The orders from `first` on, oldest first.
     pub fn since(&self, first: OrderNo) -> impl Iterator<Item = OrderNo> {
         self.oldest.filter(|oldest| *oldest >= first).into_iter().chain(self.later.range(first..).copied())
     }

@@ -1,4 +1,4 @@
-//! What can be seen of a market. Changes nothing.
+//! Read-only queries on a market.
 
 use stakehold_raft::mistake;
 
@@ -32,18 +32,18 @@ impl Market {
         self.in_play
     }
 
-    /// Rises with suspend, reopen, in-play turn, close and non-runner: an order that was on its way
-    /// meanwhile is not accepted.
+    /// Advances when the market opens, suspends, turns in-play, closes or loses a runner. Orders admitted in an earlier
+    /// epoch are refused.
     pub fn epoch(&self) -> u64 {
         self.epoch
     }
 
-    /// Rises by one with every operation that changed the book or the market's state.
+    /// Incremented by every operation that changes a book or the market's state.
     pub fn sequence(&self) -> u64 {
         self.sequence
     }
 
-    /// How long a new order waits: nothing unless the market is in play.
+    /// The delay for new orders, which is zero unless the market is in play.
     pub fn bet_delay_ms(&self) -> u64 {
         let waits = self.in_play && !mistake!("bet_delay.forgotten");
         if waits { u64::from(self.definition.bet_delay_s) * 1000 } else { 0 }
@@ -121,12 +121,11 @@ impl Market {
         self.order_number(id).map(|number| self.order_view(number))
     }
 
-    /// Whose order it is that an operation has changed, and what it is now.
+    /// The owner and current state of an order listed in [`Changes::orders`](super::Changes::orders).
     pub fn changed(&self, order: OrderNo) -> (AccountId, OrderView) {
         (self.accounts[self.order_ref(order).account as usize].id, self.order_view(order))
     }
 
-    /// Whose order it is.
     pub fn owner(&self, id: OrderId) -> Option<AccountId> {
         self.order_number(id).map(|number| self.accounts[self.order_ref(number).account as usize].id)
     }
@@ -139,7 +138,7 @@ impl Market {
         orders
     }
 
-    /// Some of them, at the cost of those, however many others there are.
+    /// A page of the account's orders. The cost depends on the page size, not on the number of orders.
     pub fn orders_on(&self, account: AccountId, page: OrdersPage) -> Vec<OrderView> {
         let Some(account) = self.account_number(account) else { return Vec::new() };
         let first = self.first_after(page.after.filter(|_| !mistake!("orders.page_begins_anew")));
@@ -154,8 +153,7 @@ impl Market {
         numbers.into_iter().map(|number| self.order_view(number)).collect()
     }
 
-    /// All orders and whose they are, from one on or from the beginning: the highest account first, and of each its
-    /// latest order first.
+    /// All orders with their owners, by descending account and order id. Resumes after `last`, if given.
     pub fn orders_below(&self, last: Option<OrderId>) -> impl Iterator<Item = (AccountId, OrderView)> {
         let latest_below = |account| self.accounts.below(account).find_map(|account| account.latest);
         let next = move |order: &OrderNo| {
@@ -169,7 +167,7 @@ impl Market {
         std::iter::successors(first, next).map(|order| self.changed(order))
     }
 
-    /// What the market holds of the account's money.
+    /// The account's money in this market.
     pub fn margin(&self, account: AccountId) -> Minor {
         self.margin_of(self.account_number(account))
     }
@@ -178,7 +176,7 @@ impl Market {
         account.map_or(Minor::ZERO, |number| self.accounts[number as usize].margin)
     }
 
-    /// What the account may lose here in the worst case.
+    /// The account's largest possible loss in this market.
     pub fn exposure(&self, account: AccountId) -> Minor {
         match self.account_number(account) {
             Some(number) if !self.is_paid_out(number) => self.exposure_of(&self.accounts[number as usize]),
@@ -186,7 +184,7 @@ impl Market {
         }
     }
 
-    /// Every account that ever had an order here, in the order of its first.
+    /// Every account that has placed an order here, in order of entry.
     pub fn accounts(&self) -> impl Iterator<Item = AccountId> {
         self.accounts.iter().map(|account| account.id)
     }

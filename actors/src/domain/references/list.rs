@@ -1,12 +1,12 @@
-//! All answers in the order in which they were given, packed into pages of bytes that are just what a
-//! snapshot has of them. A clone costs one pointer for each full page, and a copy of the last.
+//! An append-only list of verdicts, packed into pages that already have the snapshot encoding. A clone copies the last
+//! page and one pointer per full page.
 //!
 //! ```text
-//! an answer: length u16 of what follows | account u64 | hash u128 | content u64 | verdict
+//! entry:  length u16 of what follows | account u64 | hash u128 | content u64 | verdict
 //! ```
-//! Numbers are little-endian, the verdict is postcard.
 //!
-//! What must never be: an answer that changes. Only what was given in advance is bound to a content, once.
+//! Integers are little-endian and the verdict is postcard. Entries are immutable, except that a tombstone's content is
+//! set once.
 
 use std::{mem, sync::Arc};
 
@@ -15,18 +15,18 @@ use stakehold_raft::plain;
 use super::{Key, Record, Stored};
 use crate::domain::{prefetch, types::AccountId};
 
-/// Answers in a page: little to copy when the last one changes.
+/// Entries per page, few enough that copying a page is cheap.
 const PAGE: usize = 32;
 const LENGTH: usize = 2;
 const KEY: usize = 24;
 const CONTENT: usize = 8;
-/// Bytes that few answers exceed.
+/// Bytes to prefetch for a new entry. Few entries are longer.
 const USUAL: usize = 96;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct List {
     full: Vec<Arc<Page>>,
-    /// Where the next answer goes. Not shared: each pointer on the way there is a wait for the memory.
+    /// The page being filled. It is not shared, which saves a cache miss per append.
     open: Page,
     len: usize,
 }
@@ -34,7 +34,7 @@ pub(super) struct List {
 #[derive(Clone, Debug, Default)]
 struct Page {
     bytes: Vec<u8>,
-    /// Where each answer begins, behind its length.
+    /// Offset of each entry, after its length prefix.
     starts: [u32; PAGE],
 }
 
@@ -75,7 +75,7 @@ impl List {
         Record { content: self.content(number), verdict }
     }
 
-    /// Its number.
+    /// Appends a verdict and returns its index.
     pub fn push(&mut self, key: &Key, content: u64, verdict: &Stored) -> u32 {
         self.append(|bytes| {
             bytes.extend_from_slice(&key.account.0.to_le_bytes());
@@ -95,7 +95,7 @@ impl List {
         starts[self.len % PAGE] = start as u32;
         self.len += 1;
         if self.len.is_multiple_of(PAGE) {
-            // The copy has no room to spare, and the next page need not grow again.
+            // The clone has no spare capacity, and the open page keeps its buffer.
             self.full.push(Arc::new(self.open.clone()));
             self.open.bytes.clear();
         }
@@ -106,7 +106,7 @@ impl List {
         prefetch::room(&self.open.bytes, USUAL);
     }
 
-    /// What was given in advance has its call.
+    /// Sets a tombstone's content.
     pub fn bind(&mut self, number: u32, content: u64) {
         let page = self.full.get_mut(number as usize / PAGE).map_or(&mut self.open, Arc::make_mut);
         let start = page.starts[number as usize % PAGE] as usize + KEY;
@@ -117,16 +117,16 @@ impl List {
         (0..self.len as u32).map(|number| (self.key(number), self.record(number)))
     }
 
-    /// As bytes.
+    /// The encoded pages.
     pub fn pages(&self) -> impl Iterator<Item = Vec<u8>> + Send {
         let pages = self.full.iter().map(Arc::as_ref).chain([&self.open]);
         pages.map(|page| page.bytes.clone()).filter(|bytes| !bytes.is_empty())
     }
 
-    /// Takes so many answers off the front of what [`pages`](Self::pages) gave.
+    /// Decodes `len` entries from the output of [`pages`](Self::pages) and advances `bytes` past them.
     ///
     /// # Errors
-    /// When it is something else.
+    /// If the input is malformed.
     pub fn read(bytes: &mut &[u8], len: u64) -> Result<Self, postcard::Error> {
         let mut read = Self::default();
         for _ in 0..len {

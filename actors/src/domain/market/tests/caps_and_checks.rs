@@ -1,4 +1,4 @@
-//! The order of the checks, caps, and what a definition must be.
+//! Validation order, caps and market definitions.
 
 use super::*;
 use crate::domain::format::NEWEST;
@@ -63,7 +63,7 @@ fn nobody_wins_by_repeating_what_rounds_in_his_favour() {
     let mut desk = Desk::new(definition(2));
     desk.back(V, A, 110, 10_000);
     let lay = |price, size| request(U, A, Side::Lay, price, size);
-    // Taken by their limits; at 1.10 they would put up 0 for 0.90, 1 for 1.90 and 2 for 2.50.
+    // Valid at their limits, but at 1.10 the liabilities round from 0.90 to 0, 1.90 to 1 and 2.50 to 2.
     for (price, size) in [(12_000, 9), (12_000, 19), (5_000, 25)] {
         assert!(desk.market.exposure_with(&lay(price, size)).is_ok());
         assert_eq!(
@@ -75,7 +75,7 @@ fn nobody_wins_by_repeating_what_rounds_in_his_favour() {
     for (price, size) in [(12_000, 10), (12_000, 24), (5_000, 59), (120, 100)] {
         assert_eq!(desk.market.check_rounding(&lay(price, size), NEWEST), Ok(()), "{size} @ {price}");
     }
-    // At its own limit, whether or not it takes anything: 1 for 1.99.
+    // The limit price is checked even without a match: 1.99 rounds to 1.
     assert_eq!(desk.market.check_rounding(&lay(101, 199), NEWEST), Err(Refusal::InvalidProfitRatio));
     assert_eq!(
         desk.market.check_rounding(&request(U, A, Side::Back, 101, 199), NEWEST),
@@ -148,7 +148,7 @@ fn caps_stop_what_raises_an_exposure_and_nothing_else() {
     let hedge = request(U, A, Side::Lay, 190, 1000);
     assert!(desk.submit_with(&hedge, Minor::ZERO, Minor(1_000_000)).is_ok());
 
-    // An account with under 1,000 is not let in for 600 million.
+    // Funding of 999.00 cannot buy a liability of 600 million.
     let wild = request(V, A, Side::Lay, 100_000, 60_000_000);
     assert_eq!(desk.submit_with(&wild, Minor(99_900), Minor::ZERO), cap(Refusal::MarketCap));
 }
@@ -212,13 +212,13 @@ fn a_definition_must_be_possible() {
 
 #[test]
 fn whoever_comes_into_a_market_brings_a_penny_of_his_wallet_even_without_a_risk() {
-    // Both win whatever happens: who backs one cannot lose.
+    // Both runners win in every outcome, so a back cannot lose.
     let mut desk = Desk::new(MarketDefinition { winners: 2, ..definition(2) });
     let back = |account| request(account, A, Side::Back, 300, 100);
     assert_eq!(desk.market.exposure_with(&back(U)), Ok(Minor(0)));
     assert_eq!(desk.submit_with(&back(U), Minor(0), Minor::ZERO), Err(PlaceError::Short(Minor(1))));
     desk.submit_with(&back(U), Minor(1), Minor::ZERO).unwrap();
     assert_eq!(desk.market.margin(U), Minor(0), "it goes back at once");
-    // Who is in needs no more.
+    // Later orders need no minimum funding.
     desk.submit_with(&back(U), Minor(0), Minor::ZERO).unwrap();
 }

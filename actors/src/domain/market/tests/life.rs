@@ -1,4 +1,4 @@
-//! A market's life: states, epochs, the in-play turn.
+//! Market states, epochs and turning in-play.
 
 use super::*;
 
@@ -54,7 +54,7 @@ fn turning_in_play_lapses_what_did_not_ask_to_persist() {
     assert_eq!((view(persist).remaining, view(swapped).remaining), (Minor(200), Minor(100)));
     assert_eq!(desk.cash(U), -400);
 
-    // What is placed in play stays until the close, whatever it asked for.
+    // An order placed in play stays until the close, whatever its persistence.
     let order = desk.lay(U, A, 300, 100).order;
     desk.turn_in_play();
     assert_eq!(desk.market.order(order).unwrap().remaining, Minor(100));

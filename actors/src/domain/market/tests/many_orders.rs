@@ -1,4 +1,4 @@
-//! Accounts with many orders: what is looked up is what a walk through all of them finds.
+//! For accounts with many orders, the indexes agree with a full scan.
 
 use proptest::prelude::*;
 
@@ -39,7 +39,7 @@ fn a_page_is_found_without_a_walk_through_all_later_orders() {
 }
 
 proptest! {
-    /// Each of two accounts has now a few orders in the books, now many.
+    /// Two accounts cross the indexing threshold in both directions.
     #[test]
     fn what_others_offer_is_what_their_orders_add_up_to(
         steps in prop::collection::vec((any::<[bool; 3]>(), 0..8_u32, 100..400_i64, 0..24_usize), 0..120),

@@ -1,5 +1,5 @@
-//! A market written to be obviously right: lists, linear scans, every outcome enumerated. Nothing
-//! of the real one is used but its vocabulary.
+//! A reference model of a market, using lists, linear scans and enumerated outcomes. It shares only basic types with
+//! the implementation.
 
 use std::collections::BTreeMap;
 
@@ -74,7 +74,7 @@ pub(super) struct NaiveMarket {
     pub definition: MarketDefinition,
     pub live: Vec<RunnerId>,
     pub status: MarketStatus,
-    /// In the order in which they came, which is their priority at a price.
+    /// In arrival order, which is their time priority.
     pub orders: Vec<NaiveOrder>,
     pub fills: Vec<NaiveFill>,
     pub margins: BTreeMap<AccountId, i64>,
@@ -98,7 +98,7 @@ impl NaiveMarket {
         }
     }
 
-    /// The verdict of the rules, and the margin the account must have.
+    /// Validates the order and returns the required margin.
     pub fn check(&self, order: &OrderRequest) -> Result<i64, Refusal> {
         if self.status != MarketStatus::Open {
             return Err(Refusal::MarketSuspended);
@@ -269,7 +269,7 @@ impl NaiveMarket {
             .collect()
     }
 
-    /// What the account gains in an outcome, its unmatched orders where they hurt.
+    /// The account's profit in an outcome, assuming that its losing unmatched orders fill.
     pub fn worth(&self, account: AccountId, winners: &[RunnerId]) -> i64 {
         let mut worth = 0;
         for fill in &self.fills {
@@ -287,8 +287,7 @@ impl NaiveMarket {
         worth
     }
 
-    /// What each account gets beyond what it put in, by exact fractions, fill by fill; with
-    /// commission and rounding.
+    /// Computes payouts, commission and rounding fill by fill, with exact fractions.
     pub fn settle(&mut self, result: &MarketResult) {
         self.orders.iter_mut().for_each(NaiveOrder::lapse);
         let accounts: Vec<AccountId> = self.margins.keys().copied().collect();
@@ -329,7 +328,7 @@ fn meets(resting: &NaiveOrder, runner: RunnerId, side: Side, limit: u32) -> bool
         }
 }
 
-/// An exact fraction, never cut short.
+/// An exact fraction.
 #[derive(Clone, Copy, Debug)]
 struct Ratio(i128, i128);
 

@@ -1,4 +1,4 @@
-//! How orders match, move, shrink and leave.
+//! Matching, replacing, reducing and cancelling orders.
 
 use super::*;
 
@@ -31,7 +31,7 @@ fn a_lay_takes_the_lowest_backs_up_to_its_price() {
 
 #[test]
 fn fill_or_kill_takes_its_minimum_or_changes_nothing() {
-    // (size, minimum, own lay, verdict, matched)
+    // (size, minimum fill, price of an own lay, matched size or refusal)
     for (size, least, own, matched) in [
         (300, None, None, Ok(300)),
         (301, None, None, Err(Refusal::NotFilled)),

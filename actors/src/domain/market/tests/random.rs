@@ -1,7 +1,6 @@
-//! The real market and the naive one, side by side through random operations; they must agree on
-//! every verdict, every order, every level and every unit of money, and the invariants must hold
-//! after each step: margin = exposure (I2), a book at rest is never crossed, what is backed is
-//! laid, and per outcome all profits and losses cancel out (I5).
+//! Differential tests of the market against the reference model. Both must agree on every verdict, order, level and
+//! balance. After each step, margin equals exposure (I2), no book is crossed, backed stake equals laid stake, and
+//! profits and losses cancel in every outcome (I5).
 
 use std::collections::BTreeMap;
 
@@ -13,10 +12,10 @@ use super::{
 };
 use crate::domain::ladder::Tick;
 
-/// On the ladder but for two; close enough together to match often, with both ends.
+/// Close enough to match often. Includes both ends of the ladder and two invalid prices.
 const PRICES: [u32; 16] = [101, 102, 110, 137, 150, 157, 200, 220, 250, 300, 310, 399, 860, 1100, 1125, 100_000];
 
-/// One random operation, before it is known what there is to operate on.
+/// Random input, interpreted as an operation on the current state.
 type Raw = (u8, u8, u8, u8, u16, u8);
 
 struct Pair {
@@ -72,7 +71,7 @@ impl Pair {
         );
         let least = i64::from(!self.naive.margins.contains_key(&order.account));
         let needed = expected.map_or(0, |after| (after.max(least) - self.margin(order.account)).max(0));
-        // One too few, just enough, or some to spare.
+        // Funds one unit too little, exactly enough, or too much.
         let short = how % 5 == 0 && needed > 0;
         let funded = if short { needed - 1 } else { needed + i64::from(how % 3) * 10 };
         let placed = self.desk.submit_with(&order, Minor(funded), Minor::ZERO);
@@ -190,7 +189,7 @@ impl Pair {
         assert_eq!(sorted(&self.desk.last.releases), released);
     }
 
-    /// Settles by a random result, and checks what everybody ends up with.
+    /// Settles with a random result and checks every payout.
     fn settle(&mut self, (void, first, tied, places, ..): Raw) {
         let result = if void % 8 == 0 { MarketResult::Void } else { self.result(first, tied, places) };
         self.naive.settle(&result);
@@ -231,7 +230,7 @@ impl Pair {
         self.naive.margins.get(&account).copied().unwrap_or(0)
     }
 
-    /// Some order, more often a late one.
+    /// Picks one of the last twelve orders.
     fn pick(&self, size: u16) -> Option<usize> {
         self.naive.orders.len().checked_sub(1 + usize::from(size) % self.naive.orders.len().clamp(1, 12))
     }
@@ -294,7 +293,7 @@ impl Pair {
     }
 }
 
-/// The market names accounts in the order in which they entered; here they are compared by number.
+/// Sorts by account id, since the market reports accounts in order of entry.
 fn sorted(lines: &[(AccountId, Minor)]) -> Vec<(AccountId, Minor)> {
     let mut lines = lines.to_vec();
     lines.sort_unstable();

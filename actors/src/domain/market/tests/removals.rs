@@ -1,4 +1,4 @@
-//! Non-runners: what is void, what is cancelled, who covers what.
+//! Non-runners: voided bets, cancelled orders and covering shortfalls.
 
 use super::*;
 
@@ -40,7 +40,7 @@ fn a_small_factor_counts_where_several_win() {
 
 #[test]
 fn a_shortfall_is_covered_by_excess_then_by_cancelling_then_by_collecting() {
-    // U laid all three at 3.00: nothing at stake, and 400 once C goes with 20 %.
+    // U lays all three at 3.00. Its exposure is 0, and 400 after C is removed at 20 %.
     let all_three = || {
         let mut desk = Desk::new(definition(3));
         for runner in [A, B, C] {
@@ -48,7 +48,7 @@ fn a_shortfall_is_covered_by_excess_then_by_cancelling_then_by_collecting() {
         }
         desk
     };
-    // An unmatched back of 300 on A hurts if A loses: it is cancelled, its money is used.
+    // An unmatched back of 300 on A adds exposure. It is cancelled and its margin is used.
     let mut desk = all_three();
     let back = desk.back(U, A, 500, 300).order;
     assert_eq!(desk.market.margin(U), Minor(300));
@@ -57,7 +57,7 @@ fn a_shortfall_is_covered_by_excess_then_by_cancelling_then_by_collecting() {
     assert_eq!(desk.market.margin(U), Minor(400));
     assert!(desk.last.collects.contains(&(U, Minor(100))));
 
-    // All are cancelled, also where one would do; what that frees beyond what is lacking goes back.
+    // All unmatched orders are cancelled, even if one would suffice, and the excess is released.
     let mut desk = all_three();
     let backs = [desk.back(U, A, 500, 500).order, desk.back(U, A, 510, 200).order];
     desk.remove(C, 20_000).unwrap();

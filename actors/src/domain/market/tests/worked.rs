@@ -1,8 +1,8 @@
-//! The worked examples of the exchange rules, sections 2 to 4, with their numbers.
+//! The worked examples of `docs/exchange-rules.md`, sections 2 to 4.
 
 use super::*;
 
-/// Five percent.
+/// A market with 5 % commission.
 fn with_commission(runners: u64) -> MarketDefinition {
     MarketDefinition { commission_bp: 500, ..definition(runners) }
 }
