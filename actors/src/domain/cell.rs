@@ -8,20 +8,20 @@
 //! - Memory access: `markets`, `prefetch`.
 
 mod accounts;
-mod answers;
+mod apply_context;
+mod archive;
 mod audit;
 mod cancel;
+mod dedup;
 mod fund;
 mod heartbeat;
-mod life;
+mod lifecycle;
 mod markets;
 mod orders;
-mod past;
 mod prefetch;
 mod refusals;
 mod settle;
 mod snapshot;
-mod turn;
 pub mod views;
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -35,10 +35,12 @@ use stakehold_raft::{
     mistake, reached,
 };
 
-use self::{answers::Answers, audit::Audits, markets::Markets, past::Past, settle::ACCOUNTS_PER_STEP, turn::Turn};
+use self::{
+    apply_context::Turn, archive::Past, audit::Audits, dedup::Answers, markets::Markets, settle::ACCOUNTS_PER_STEP,
+};
 pub use self::{
+    archive::Orders,
     heartbeat::{MAX_HEARTBEAT_MS, MIN_HEARTBEAT_MS},
-    past::Orders,
 };
 use super::{
     buckets::Buckets,

@@ -11,8 +11,8 @@ use stakehold_raft::{machine::Stamp, mistake};
 
 use super::{
     command::{Admission, Instruction},
-    entered::Entered,
     format::FUNDED_UNTIL_IT_FITS,
+    participants::Entered,
     references::Key,
     types::{AccountId, Minor},
 };

@@ -6,7 +6,7 @@ mod changes;
 mod check;
 mod chunks;
 mod forecast;
-mod life;
+mod lifecycle;
 mod limits;
 mod lookups;
 mod margin;

@@ -1,8 +1,8 @@
 //! Worked examples in which money moves between cells, run on pure cells with fault-free logs. The simulator's core
 //! level covers faults and interleavings.
 
-mod means;
-mod places;
+mod exact_funds;
+mod place_markets;
 mod world;
 
 use stakehold_actors::{

@@ -16,9 +16,9 @@ use stakehold_actors::{
 use crate::{
     ACCOUNT, MARKET, ORDER, RUNNER,
     commands::{dead_heat, definition},
+    enums::view,
     lines::{check, variants},
     reference,
-    words::view,
 };
 
 fn new_order() -> NewOrder {

@@ -8,10 +8,10 @@ mod lines;
 
 mod api;
 mod commands;
+mod enums;
 mod messages;
 mod sizes;
 mod snapshot;
-mod words;
 
 use stakehold_actors::domain::{
     command::{Admission, Instruction, Replacement},

@@ -3,7 +3,7 @@
 
 use stakehold_raft::{machine::Stamp, mistake};
 
-use super::{Cell, turn::Turn};
+use super::{Cell, apply_context::Turn};
 use crate::{
     api::WalletReceipt,
     domain::{

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, mistake, reached};
 
-use super::{Cell, turn::Turn};
+use super::{Cell, apply_context::Turn};
 use crate::domain::{
     command::{AuditPart, Effect, Message},
     ledger::{Checkpoint, Totals},

@@ -5,7 +5,7 @@ use stakehold_raft::{mistake, reached};
 
 use super::{
     Cell,
-    turn::{TRADING, Turn},
+    apply_context::{TRADING, Turn},
 };
 use crate::{
     api::WhichOrder,

@@ -3,7 +3,7 @@
 
 use stakehold_raft::{mistake, reached};
 
-use super::{Cell, turn::Turn};
+use super::{Cell, apply_context::Turn};
 use crate::domain::{
     command::{CollectLine, CreditLine, Fund, Funded, Message, Verdict},
     format,

@@ -6,7 +6,7 @@
 
 use stakehold_raft::{machine::Stamp, mistake, reached};
 
-use super::{Cell, turn::Turn};
+use super::{Cell, apply_context::Turn};
 use crate::domain::{
     command::{Effect, Message, Verdict},
     deadlines::Deadline,

@@ -7,8 +7,8 @@ use stakehold_raft::{CellId, mistake, reached, wall_clock};
 
 use super::{
     Cell,
-    answers::Told,
-    turn::{TRADING, Turn},
+    apply_context::{TRADING, Turn},
+    dedup::Told,
 };
 use crate::domain::{
     command::{Admission, CreditKind, CreditLine, Effect, Funded, Instruction, Replacement, Verdict},

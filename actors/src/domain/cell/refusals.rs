@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use stakehold_raft::machine::Stamp;
 
-use super::{Cell, turn::Turn};
+use super::{Cell, apply_context::Turn};
 use crate::domain::{
     deadlines::Deadline,
     format,

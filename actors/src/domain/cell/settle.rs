@@ -4,8 +4,8 @@ use stakehold_raft::{machine::Stamp, mistake, reached};
 
 use super::{
     Cell,
-    life::Call,
-    turn::{Names, Turn},
+    apply_context::{Names, Turn},
+    lifecycle::Call,
 };
 use crate::domain::{
     command::{CollectKind, CreditKind, Effect, Verdict},

@@ -26,7 +26,7 @@ use std::{iter, sync::Arc};
 use serde::{Serialize, de::DeserializeOwned};
 use stakehold_raft::{history::History, limit, machine::Chunks, mistake, plain};
 
-use super::{Cell, Head, Slot, answers::Answers, markets::Markets, past::Past};
+use super::{Cell, Head, Slot, archive::Past, dedup::Answers, markets::Markets};
 use crate::domain::{
     buckets::Buckets,
     deadlines::Deadlines,

@@ -3,7 +3,7 @@
 use serde::de::DeserializeOwned;
 use stakehold_raft::{history::Place, machine::Stamp, mistake, reached};
 
-use super::{Cell, Slot, answers::Told};
+use super::{Cell, Slot, dedup::Told};
 use crate::{
     api::{AccountSummary, AccountView, BookView, MarketSummary, MarketView, OrdersPage, StatementLine},
     domain::{

@@ -2,7 +2,7 @@
 //! with the market after every operation.
 
 mod caps_and_checks;
-mod life;
+mod lifecycle;
 mod many_orders;
 mod naive;
 mod orders;
@@ -10,7 +10,7 @@ mod random;
 mod removals;
 mod reserves;
 mod settlements;
-mod worked;
+mod worked_examples;
 
 use std::collections::BTreeMap;
 

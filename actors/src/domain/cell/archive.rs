@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use stakehold_raft::{history::Place, machine::Stamp, mistake, reached};
 
-use super::{Cell, turn::Turn};
+use super::{Cell, apply_context::Turn};
 use crate::{
     api::OrdersPage,
     domain::{

@@ -7,8 +7,8 @@ use stakehold_raft::{ids::kind, mistake, reached};
 
 use super::{
     Cell, Slot,
-    past::Past,
-    turn::{TRADING, Turn},
+    apply_context::{TRADING, Turn},
+    archive::Past,
 };
 use crate::domain::{
     command::Verdict,
