@@ -11,7 +11,6 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use smallvec::SmallVec;
 use stakehold_raft::CellId;
 
 pub use self::spec::{Access, Kind, Retry, RoutingKey, Spec};
@@ -20,8 +19,15 @@ use crate::domain::{
     ledger::Checkpoint,
     options::{MarketOptions, NonRunners},
     types::{
-        AccountId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, OrderView,
-        Persistence, Reference, Refusal, RunnerId, Side,
+        AccountId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderView, Persistence, Reference,
+        Refusal, RunnerId, Side,
+    },
+};
+pub use crate::domain::{
+    command::WhichOrder,
+    views::{
+        AccountSummary, AccountView, BookView, Few, LevelChange, MarketDelta, MarketSummary, MarketView, OrdersPage,
+        RunnerBook, RunnerView, StatementLine, Trade, WalletReceipt,
     },
 };
 
@@ -208,20 +214,6 @@ pub enum Request {
     },
 }
 
-/// Selects a page of an account's orders.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OrdersPage {
-    /// Include only orders that rest in a book.
-    pub open: bool,
-    /// Exclusive lower bound: the last id of the previous page.
-    pub after: Option<OrderId>,
-    pub limit: u32,
-}
-
-impl OrdersPage {
-    pub const ALL: Self = Self { open: false, after: None, limit: u32::MAX };
-}
-
 impl Request {
     /// Creates a market. Without options it is the variant that nodes of every release know.
     pub fn create_market(definition: MarketDefinition, options: MarketOptions, reference: Reference) -> Self {
@@ -274,13 +266,6 @@ pub struct CancelOrder {
     pub which: WhichOrder,
     /// The amount to take off the unmatched size; `None` cancels all of it.
     pub reduction: Option<Minor>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum WhichOrder {
-    Id(OrderId),
-    /// Also cancels an order that is still being funded.
-    Reference(Reference, u16),
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -340,114 +325,6 @@ pub enum ApiError {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AccountView {
-    pub account: AccountId,
-    pub name: String,
-    pub available: Minor,
-    /// Debt from corrected results and non-runners. Credits repay it first.
-    pub owed: Minor,
-    /// Money that left the wallet for markets and has not come back.
-    pub in_markets: Minor,
-    pub cap: Option<Minor>,
-    /// Commission discount in basis points.
-    pub discount_bp: u32,
-    /// Markets the account has entered.
-    pub markets: Vec<MarketId>,
-    pub heartbeat_ms: u64,
-}
-
-/// One row of the account list.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AccountSummary {
-    pub account: AccountId,
-    pub name: String,
-    pub available: Minor,
-    /// As in [`AccountView`].
-    pub in_markets: Minor,
-    pub owed: Minor,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WalletReceipt {
-    pub account: AccountId,
-    pub reference: Reference,
-    pub amount: Minor,
-    /// The available balance right after the call first took effect.
-    pub available: Minor,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct StatementLine {
-    pub number: u64,
-    pub at: u64,
-    /// One of `deposit`, `withdraw`, `fund`, `release`, `return`, `settle`, `correct` and `collect`. An account that
-    /// loses its whole margin gets a `settle` line with amount zero.
-    pub kind: String,
-    pub amount: Minor,
-    pub available: Minor,
-    pub owed: Minor,
-    pub market: Option<MarketId>,
-    pub reference: Option<Reference>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MarketSummary {
-    pub market: MarketId,
-    pub event: EventId,
-    pub event_name: String,
-    pub name: String,
-    pub market_type: String,
-    pub status: MarketStatus,
-    pub in_play: bool,
-    pub matched: Minor,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MarketView {
-    pub summary: MarketSummary,
-    pub definition: MarketDefinition,
-    pub runners: Vec<RunnerView>,
-    /// Advances when the market opens, suspends, turns in-play, closes or loses a runner.
-    pub epoch: u64,
-    /// 0 until the market is settled, then incremented by each resettlement.
-    pub settlement: u32,
-    pub result: Option<MarketResult>,
-    pub finalised: bool,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RunnerView {
-    pub runner: RunnerId,
-    pub name: String,
-    /// Reduction factor in thousandths of a percent, if the runner was removed.
-    pub removed: Option<u32>,
-    pub last_price: Option<u32>,
-    pub matched: Minor,
-}
-
-/// A market's offers at one point of its cell's log.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BookView {
-    pub market: MarketId,
-    pub status: MarketStatus,
-    pub in_play: bool,
-    /// The [`MarketDelta::sequence`] of the last change that this view includes.
-    pub sequence: u64,
-    pub runners: Vec<RunnerBook>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RunnerBook {
-    pub runner: RunnerId,
-    /// What backers can take: unmatched lays, best (highest) first, (price in hundredths, size).
-    pub to_back: Vec<(u32, Minor)>,
-    /// What layers can take: unmatched backs, best (lowest) first.
-    pub to_lay: Vec<(u32, Minor)>,
-    pub last_price: Option<u32>,
-    pub matched: Minor,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlaceReport {
     pub index: u16,
     pub outcome: Result<OrderView, Refusal>,
@@ -458,39 +335,6 @@ pub struct CancelReport {
     pub order: Option<OrderId>,
     /// The cancelled size.
     pub outcome: Result<Minor, Refusal>,
-}
-
-/// One change of a market in a feed. Applying deltas in order to a [`BookView`] reproduces the book exactly. `sequence`
-/// increases by one per delta.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MarketDelta {
-    pub market: MarketId,
-    pub sequence: u64,
-    pub at: u64,
-    pub status: MarketStatus,
-    pub in_play: bool,
-    /// New totals of the levels that changed; size 0 removes the level.
-    pub levels: Few<LevelChange>,
-    pub trades: Few<Trade>,
-}
-
-/// A vector that holds up to three items inline, which is enough for most bets.
-pub type Few<T> = SmallVec<[T; 3]>;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LevelChange {
-    pub runner: RunnerId,
-    /// The side of the resting orders: `Lay` is what backers can take.
-    pub side: Side,
-    pub price: u32,
-    pub size: Minor,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Trade {
-    pub runner: RunnerId,
-    pub price: u32,
-    pub size: Minor,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

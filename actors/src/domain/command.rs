@@ -15,8 +15,8 @@ use super::{
         AccountId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderRequest, OrderView, Persistence,
         Reference, Refusal, RunnerId,
     },
+    views::{MarketDelta, WalletReceipt},
 };
-use crate::api::{MarketDelta, WalletReceipt, WhichOrder};
 
 /// The epochs and deadline under which an order was admitted. The market's cell refuses the order if they no longer
 /// hold.
@@ -56,6 +56,14 @@ pub struct OrderKey {
     pub market: MarketId,
     pub reference: Reference,
     pub index: u16,
+}
+
+/// Identifies the order to cancel.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum WhichOrder {
+    Id(OrderId),
+    /// Also cancels an order that is still being funded.
+    Reference(Reference, u16),
 }
 
 impl Instruction {

@@ -11,8 +11,10 @@ use stakehold_raft::{
     mistake,
 };
 
-use super::types::{AccountId, OrderId, OrderView};
-use crate::api::OrdersPage;
+use super::{
+    types::{AccountId, OrderId, OrderView},
+    views::OrdersPage,
+};
 
 /// The sort key. Nodes are in descending order.
 type Key = (AccountId, OrderId);

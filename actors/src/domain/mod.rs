@@ -36,4 +36,5 @@ mod reserve;
 pub mod settlement;
 pub mod statement;
 pub mod types;
+pub mod views;
 pub mod wallet;

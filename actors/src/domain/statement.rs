@@ -18,8 +18,8 @@ use super::{
     packed::PackedList,
     prefetch,
     types::{AccountId, MarketId, Minor, Reference},
+    views::StatementLine,
 };
-use crate::api::StatementLine;
 
 /// Maximum number of lines held in a wallet.
 pub const STATEMENT_LINES: usize = 50;

@@ -9,8 +9,8 @@ use super::{
     prefetch,
     statement::{Line, LineKind, Page, Statement, Tree},
     types::{AccountId, MarketId, Minor, Reference, Refusal},
+    views::{AccountSummary, AccountView},
 };
-use crate::api::{AccountSummary, AccountView};
 
 /// The largest balance that a deposit may produce. Winnings may exceed it; 64 bits hold nine thousand times as much.
 pub const MAX_BALANCE: Minor = Minor(1_000_000_000_000_000);

@@ -4,19 +4,17 @@
 use stakehold_raft::{machine::Stamp, mistake};
 
 use super::{Cell, apply_context::Turn};
-use crate::{
-    api::WalletReceipt,
-    domain::{
-        command::Verdict,
-        content::content,
-        format,
-        ledger::Account,
-        references::{Key, Known, Refused, Stored},
-        settlement::BASIS_POINTS,
-        statement::LineKind,
-        types::{AccountId, Minor, Reference, Refusal},
-        wallet::{MAX_BALANCE, MAX_NAME},
-    },
+use crate::domain::{
+    command::Verdict,
+    content::content,
+    format,
+    ledger::Account,
+    references::{Key, Known, Refused, Stored},
+    settlement::BASIS_POINTS,
+    statement::LineKind,
+    types::{AccountId, Minor, Reference, Refusal},
+    views::WalletReceipt,
+    wallet::{MAX_BALANCE, MAX_NAME},
 };
 
 /// The reference of a deposit that credits a penny too much, so that a test can see the audit find it.

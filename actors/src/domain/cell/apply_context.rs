@@ -9,16 +9,14 @@ use std::{collections::BTreeMap, sync::Arc};
 use stakehold_raft::{CellId, Out, limit, machine::Stamp, mistake, reached};
 
 use super::Cell;
-use crate::{
-    api::{Few, MarketDelta},
-    domain::{
-        command::{CollectKind, CollectLine, CreditKind, CreditLine, Effect, Message},
-        funding::Funding,
-        ledger::{Account, Posting},
-        market::{Changes, Market, MarketAccount},
-        statement::LineKind,
-        types::{AccountId, MarketId, Minor},
-    },
+use crate::domain::{
+    command::{CollectKind, CollectLine, CreditKind, CreditLine, Effect, Message},
+    funding::Funding,
+    ledger::{Account, Posting},
+    market::{Changes, Market, MarketAccount},
+    statement::LineKind,
+    types::{AccountId, MarketId, Minor},
+    views::{Few, MarketDelta},
 };
 
 /// Maximum number of lines per message.

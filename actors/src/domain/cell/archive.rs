@@ -9,16 +9,14 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use stakehold_raft::{history::Place, machine::Stamp, mistake, reached};
 
 use super::{Cell, apply_context::Turn};
-use crate::{
-    api::OrdersPage,
-    domain::{
-        command::Verdict,
-        deadlines::Deadline,
-        filed_orders::{Filer, Search},
-        format,
-        market::Market,
-        types::{AccountId, MarketId, OrderId, OrderView, Refusal},
-    },
+use crate::domain::{
+    command::Verdict,
+    deadlines::Deadline,
+    filed_orders::{Filer, Search},
+    format,
+    market::Market,
+    types::{AccountId, MarketId, OrderId, OrderView, Refusal},
+    views::OrdersPage,
 };
 
 /// A market's progress from settlement to the archive.

@@ -7,16 +7,13 @@ use super::{
     Cell,
     apply_context::{TRADING, Turn},
 };
-use crate::{
-    api::WhichOrder,
-    domain::{
-        command::{Effect, Instruction, OrderKey, Verdict},
-        content::ANY_CONTENT,
-        interruptions::Interruption,
-        market::Changes,
-        references::{Key, Refused},
-        types::{AccountId, MarketId, Minor, OrderId, Refusal},
-    },
+use crate::domain::{
+    command::{Effect, Instruction, OrderKey, Verdict, WhichOrder},
+    content::ANY_CONTENT,
+    interruptions::Interruption,
+    market::Changes,
+    references::{Key, Refused},
+    types::{AccountId, MarketId, Minor, OrderId, Refusal},
 };
 
 /// Minimum lifetime of a tombstone. It exceeds a call's deadline plus the longest bet delay.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::*;
 use crate::domain::{
-    command::{Admission, AuditPart, Fund, Funded, Instruction},
+    command::{Admission, AuditPart, Fund, Funded, Instruction, WhichOrder},
     types::{MarketDefinition, MarketResult, Minor, OrderRequest, Persistence, Reference, RunnerId, Side, WinFraction},
 };
 
@@ -503,7 +503,7 @@ fn a_final_market_forgets_what_it_answered_and_does_nothing_twice() {
         let by_reference = Command::Cancel {
             account: u,
             market: m,
-            which: crate::api::WhichOrder::Reference(reference("a"), 0),
+            which: WhichOrder::Reference(reference("a"), 0),
             reduction: None,
             in_funding: true,
         };
@@ -578,7 +578,7 @@ fn neither_a_reduction_nor_an_own_order_lets_a_lay_live_on_rounding() {
 
         let lay = place(u, Side::Lay, 101, 300).unwrap().order;
         let mut is_refused = |by| {
-            let (which, reduction) = (crate::api::WhichOrder::Id(lay), Some(Minor(by)));
+            let (which, reduction) = (WhichOrder::Id(lay), Some(Minor(by)));
             let verdict = run(&mut cell, Command::Cancel { account: u, market, which, reduction, in_funding: false });
             !matches!(verdict, Verdict::Cancelled { .. })
         };

@@ -4,17 +4,15 @@ use serde::de::DeserializeOwned;
 use stakehold_raft::{history::Place, machine::Stamp, mistake, reached};
 
 use super::{Cell, Slot, dedup::Told};
-use crate::{
-    api::{AccountSummary, AccountView, BookView, MarketSummary, MarketView, OrdersPage, StatementLine},
-    domain::{
-        command::{Admission, Instruction},
-        interruptions::Interruption,
-        market::Market,
-        references::Key,
-        statement::Page,
-        types::{AccountId, EventId, MarketId, Minor, OrderId, OrderView, Refusal},
-        wallet::Wallet,
-    },
+use crate::domain::{
+    command::{Admission, Instruction},
+    interruptions::Interruption,
+    market::Market,
+    references::Key,
+    statement::Page,
+    types::{AccountId, EventId, MarketId, Minor, OrderId, OrderView, Refusal},
+    views::{AccountSummary, AccountView, BookView, MarketSummary, MarketView, OrdersPage, StatementLine},
+    wallet::Wallet,
 };
 
 /// What an instruction needs next.

@@ -2,13 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    api::{LevelChange, Trade},
-    domain::{
-        book::OrderNo,
-        ladder::Tick,
-        types::{AccountId, Minor, OrderId, Refusal, Side},
-    },
+use crate::domain::{
+    book::OrderNo,
+    ladder::Tick,
+    types::{AccountId, Minor, OrderId, Refusal, Side},
+    views::{LevelChange, Trade},
 };
 
 /// The output of one operation. The cell must apply and clear it before the next, which panics otherwise: unapplied

@@ -7,13 +7,11 @@ use super::{
     Changes, Market, SELF_CANCELS_MAX,
     orders::{Fill, Order},
 };
-use crate::{
-    api::{LevelChange, Trade},
-    domain::{
-        book::{OrderNo, Resting},
-        position::liability,
-        types::{Minor, Side},
-    },
+use crate::domain::{
+    book::{OrderNo, Resting},
+    position::liability,
+    types::{Minor, Side},
+    views::{LevelChange, Trade},
 };
 
 /// Why unmatched size is removed from an order.

@@ -15,11 +15,11 @@ mod worked_examples;
 use std::collections::BTreeMap;
 
 use super::*;
-use crate::{
-    api::OrdersPage,
-    domain::types::{
+use crate::domain::{
+    types::{
         EventId, MarketResult, OrderRequest, OrderView, Persistence, Reference, RunnerDefinition, Side, WinFraction,
     },
+    views::OrdersPage,
 };
 
 pub(super) const A: RunnerId = RunnerId(11);

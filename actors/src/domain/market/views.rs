@@ -6,13 +6,11 @@ use super::{
     Market,
     orders::{Flags, Order},
 };
-use crate::{
-    api::{BookView, MarketSummary, MarketView, OrdersPage, RunnerBook, RunnerView},
-    domain::{
-        book::OrderNo,
-        ladder::Tick,
-        types::{AccountId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, OrderView, RunnerId, Side},
-    },
+use crate::domain::{
+    book::OrderNo,
+    ladder::Tick,
+    types::{AccountId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, OrderView, RunnerId, Side},
+    views::{BookView, MarketSummary, MarketView, OrdersPage, RunnerBook, RunnerView},
 };
 
 impl Market {
