@@ -350,9 +350,6 @@ impl Cell {
     fn assert_books(&self) {
         let books = &self.head.books;
         let found = self.totals();
-        #[cfg(any(test, feature = "mispost"))]
-        let found =
-            if books.posted == found { found } else { Totals { wallet: found.wallet - self.misposted(), ..found } };
         // Exempt, to show that an external oracle catches these mutants too.
         if books.posted != found && (mistake!("fund.refused_and_kept") || mistake!("pending.held_is_lost")) {
             return;

@@ -17,10 +17,6 @@ use crate::domain::{
     wallet::{MAX_BALANCE, MAX_NAME},
 };
 
-/// The reference of a deposit that credits a penny too much, so that a test can see the audit find it.
-#[cfg(any(test, feature = "mispost"))]
-const MISPOST: &str = "mispost";
-
 /// Input to the content hash. The variant distinguishes different commands that use the same reference.
 #[derive(serde::Serialize)]
 enum Call {
@@ -68,21 +64,8 @@ impl Cell {
             cell.head.books.measured.external -= i128::from(amount.0);
             turn.post(Account::External, Account::Wallet(account), split.available);
             turn.post(Account::External, Account::Owed(account), split.owed);
-            #[cfg(any(test, feature = "mispost"))]
-            if reference.as_str() == MISPOST {
-                // Out of nowhere: in the wallet, in no posting.
-                cell.wallets.change(account, |wallet| wallet.credit(Minor(1)));
-            }
             Ok(())
         })
-    }
-
-    /// The pennies that tests put in from nowhere: one for each account with that reference.
-    #[cfg(any(test, feature = "mispost"))]
-    pub(super) fn misposted(&self) -> i128 {
-        let reference = Reference::new(MISPOST).expect("short visible ASCII");
-        let done = |account| matches!(self.call_verdict(Key::wallet(account, &reference)), Some(Stored::Wallet { .. }));
-        self.wallets.iter().map(|(account, _)| i128::from(done(account))).sum()
     }
 
     pub(super) fn withdraw(

@@ -53,12 +53,6 @@ impl Cell {
         }
     }
 
-    /// What was answered to a call of which only the reference is known.
-    #[cfg(any(test, feature = "mispost"))]
-    pub(super) fn call_verdict(&self, key: Key) -> Option<Stored> {
-        self.answers.calls.verdict(key).or_else(|| self.answers.unfiled.verdict(key))
-    }
-
     pub(super) fn remember_call(&mut self, key: Key, content: u64, verdict: &Stored) {
         let answers = if self.by_market() { &mut self.answers.calls } else { &mut self.answers.unfiled };
         answers.remember(key, content, verdict);

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::domain::{
     command::{Admission, AuditPart, Fund, Funded, Instruction, WhichOrder},
+    ledger::Account,
     types::{MarketDefinition, MarketResult, Minor, OrderRequest, Persistence, Reference, RunnerId, Side, WinFraction},
 };
 
@@ -381,11 +382,25 @@ fn a_penny_from_nowhere_turns_the_audit_non_zero() {
     let id = (1..).find(|key| two.cell_of(kind::ACCOUNT, *key) == CellId(1)).unwrap();
     let u = account(&mut cells[1], id, 500);
     assert_eq!(audit(&mut cells, 1), 0);
-    let deposit = |name: &str| Command::Deposit { account: u, amount: Minor(100), reference: reference(name) };
-    run(&mut cells[1], deposit("right"));
+    run(&mut cells[1], Command::Deposit { account: u, amount: Minor(100), reference: reference("right") });
     assert_eq!(audit(&mut cells, 2), 0);
-    run(&mut cells[1], deposit("mispost"));
+
+    // Credit a penny that no other cell sent. The cell's own ledger still balances, so only the audit can notice.
+    let cell = &mut cells[1];
+    cell.wallets.change(u, |wallet| wallet.credit(Minor(1))).unwrap();
+    let posting = Posting::new(cell.transit_from(CellId(0)), Account::Wallet(u), Minor(1));
+    cell.head.books.posted.post(&posting);
+    cell.head.books.measured.transit -= 1;
     assert_eq!(audit(&mut cells, 3), 1);
+}
+
+#[test]
+#[should_panic(expected = "I1")]
+fn a_balance_change_without_a_posting_halts_the_replica() {
+    let mut cell = alone();
+    let u = account(&mut cell, 1, 500);
+    cell.wallets.change(u, |wallet| wallet.credit(Minor(1))).unwrap();
+    run(&mut cell, Command::Marker { audit: 1 });
 }
 
 #[test]
