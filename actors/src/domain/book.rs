@@ -368,7 +368,7 @@ mod tests {
 
         /// Each step is (operation, tick, amount).
         #[test]
-        fn a_book_keeps_what_a_list_keeps(steps in prop::collection::vec((0..4u8, 0..12usize, 1..50i64), 1..24)) {
+        fn a_book_agrees_with_a_naive_list(steps in prop::collection::vec((0..4u8, 0..12usize, 1..50i64), 1..24)) {
             let ticks = [0, 1, 62, 63, 64, 65, 127, 128, 200, 319, 320, 349].map(|n| Tick::new(n).unwrap());
             let (mut book, mut naive, mut slots) = (Book::default(), Naive::new(), Vec::new());
             for (number, (what, which, amount)) in (0..).zip(steps) {
@@ -415,7 +415,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "cannot give")]
-    fn an_order_never_gives_more_than_it_has() {
+    fn reducing_an_order_below_zero_panics() {
         let mut book = Book::default();
         let slot = book.rest(OrderNo(1), Side::Back, Tick::LOWEST, Minor(10));
         book.reduce(slot, Minor(11));

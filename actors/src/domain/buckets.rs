@@ -17,7 +17,7 @@ const BUCKETS: usize = 1_024;
 /// A run is split at this length. That bounds the entries moved or copied per write, even for adversarial keys.
 const RUN_MAX: usize = 256;
 /// Buckets in one chunk of a snapshot.
-const TOGETHER: usize = 64;
+const BUCKETS_PER_CHUNK: usize = 64;
 /// The encoding of an empty bucket: its length.
 const EMPTY: u8 = 0;
 
@@ -177,12 +177,12 @@ impl<K: Serialize + DeserializeOwned + Keyed, V: Serialize + DeserializeOwned + 
         K: Send + Sync,
         V: Send + Sync,
     {
-        let mut kept = self.buckets.chunks(TOGETHER);
-        (0..BUCKETS / TOGETHER).map(move |_| {
+        let mut kept = self.buckets.chunks(BUCKETS_PER_CHUNK);
+        (0..BUCKETS / BUCKETS_PER_CHUNK).map(move |_| {
             let buckets = kept.next().unwrap_or_default();
             let mut bytes =
-                buckets.iter().fold(Vec::with_capacity(TOGETHER), |bytes, bucket| plain::write(bucket, bytes));
-            bytes.resize(bytes.len() + TOGETHER - buckets.len(), EMPTY);
+                buckets.iter().fold(Vec::with_capacity(BUCKETS_PER_CHUNK), |bytes, bucket| plain::write(bucket, bytes));
+            bytes.resize(bytes.len() + BUCKETS_PER_CHUNK - buckets.len(), EMPTY);
             bytes
         })
     }
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_after_a_key_comes_in_order() {
+    fn entries_after_a_key_are_sorted() {
         let keys: Vec<u64> = (1..=60).map(|n| n * n * 37).collect();
         let mut map = Buckets::default();
         for key in keys.iter().rev() {
@@ -254,7 +254,7 @@ mod tests {
                 plain[u64::bucket(key) % BUCKETS].insert(*key, 7_u8);
             }
             let written: Vec<Vec<u8>> = plain.iter().map(|bucket| postcard::to_stdvec(bucket).unwrap()).collect();
-            assert!(map.chunks().eq(written.chunks(TOGETHER).map(<[_]>::concat)), "{keys:?}");
+            assert!(map.chunks().eq(written.chunks(BUCKETS_PER_CHUNK).map(<[_]>::concat)), "{keys:?}");
         }
     }
 

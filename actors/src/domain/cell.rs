@@ -36,7 +36,8 @@ use stakehold_raft::{
 };
 
 use self::{
-    apply_context::Turn, archive::Past, audit::Audits, dedup::Answers, markets::Markets, settle::ACCOUNTS_PER_STEP,
+    apply_context::ApplyContext, archive::ArchiveState, audit::Audits, dedup::Verdicts, markets::Markets,
+    settle::ACCOUNTS_PER_STEP,
 };
 pub use self::{
     archive::Orders,
@@ -93,7 +94,7 @@ pub struct Cell {
     /// See [`format`](mod@super::format).
     format: u16,
     /// The newest format that this node supports. Not replicated: it differs between replicas during an upgrade.
-    knows: u16,
+    max_format: u16,
     /// Omit the effects that clients do not need; see [`Cell::for_clients`]. Not replicated.
     quiet: bool,
     head: Head,
@@ -106,7 +107,7 @@ pub struct Cell {
     /// Locations of each account's archived statement lines, oldest first.
     filed: Buckets<AccountId, Vec<Tree>>,
     filing: Filing,
-    answers: Answers,
+    verdicts: Verdicts,
     markets: Markets,
     /// Scratch buffers, empty between uses.
     changes: Changes,
@@ -132,13 +133,13 @@ struct Head {
 
 /// A market and the state that the cell keeps for it. Each part is copied on its first write after a freeze.
 #[derive(Clone, Debug)]
-struct Slot {
+struct MarketSlot {
     market: Arc<Market>,
     funding: Arc<Funding>,
-    answers: Arc<References>,
+    verdicts: Arc<References>,
     /// By order, the orders that self-trade prevention cancelled for it. Dropped with the verdicts.
     self_cancelled: Arc<BTreeMap<OrderId, Vec<OrderId>>>,
-    past: Past,
+    archive: ArchiveState,
 }
 
 /// The ledger totals, tracked twice so that they can be compared: from postings, and from the actual balances.
@@ -160,7 +161,7 @@ impl Cell {
     pub fn with_settlement_step(id: CellId, cells: Cells, accounts_per_step: u32) -> Self {
         Self {
             format: format::FIRST,
-            knows: format::NEWEST,
+            max_format: format::NEWEST,
             quiet: false,
             head: Head {
                 id,
@@ -179,7 +180,7 @@ impl Cell {
             history: History::default(),
             filed: Buckets::default(),
             filing: Filing::default(),
-            answers: Answers::default(),
+            verdicts: Verdicts::default(),
             markets: Markets::default(),
             changes: Changes::default(),
             postings: Vec::new(),
@@ -188,8 +189,8 @@ impl Cell {
 
     /// Limits the formats that this replica accepts, as if it ran an older release.
     #[must_use]
-    pub fn knowing(self, knows: u16) -> Self {
-        Self { knows, ..self }
+    pub fn knowing(self, max_format: u16) -> Self {
+        Self { max_format, ..self }
     }
 
     /// Emits only the effects that responses and feeds need. The order, credit and posting effects serve observers of a
@@ -247,47 +248,47 @@ impl Cell {
         self.head.books.journal.postings()
     }
 
-    fn dispatch(&mut self, command: Command, turn: &mut Turn<'_>) -> Result<Verdict, Refusal> {
+    fn dispatch(&mut self, command: Command, ctx: &mut ApplyContext<'_>) -> Result<Verdict, Refusal> {
         match command {
             Command::CreateAccount { account, name } => self.create_account(account, &name),
-            Command::Deposit { account, amount, reference } => self.deposit(turn, account, amount, &reference),
-            Command::Withdraw { account, amount, reference } => self.withdraw(turn, account, amount, &reference),
-            Command::SetCap { account, cap, reference } => self.set_cap(turn, account, cap, &reference),
+            Command::Deposit { account, amount, reference } => self.deposit(ctx, account, amount, &reference),
+            Command::Withdraw { account, amount, reference } => self.withdraw(ctx, account, amount, &reference),
+            Command::SetCap { account, cap, reference } => self.set_cap(ctx, account, cap, &reference),
             Command::SetDiscount { account, discount_bp, reference } => {
-                self.set_discount(turn, account, discount_bp, &reference)
+                self.set_discount(ctx, account, discount_bp, &reference)
             }
-            Command::Fund(fund) => self.fund(turn, fund),
-            Command::Heartbeat { account, timeout_ms } => self.heartbeat(turn, account, timeout_ms),
-            Command::CancelEverywhere { account } => self.cancel_everywhere(turn, account),
+            Command::Fund(fund) => self.fund(ctx, fund),
+            Command::Heartbeat { account, timeout_ms } => self.heartbeat(ctx, account, timeout_ms),
+            Command::CancelEverywhere { account } => self.cancel_everywhere(ctx, account),
             Command::CreateMarket { definition, reference } => {
-                self.create_market(turn, *definition, &MarketOptions::default(), NonRunners::Uncovered, &reference)
+                self.create_market(ctx, *definition, &MarketOptions::default(), NonRunners::Uncovered, &reference)
             }
             Command::CreateMarketWith { definition, options, default_non_runners, reference } => {
-                self.create_market(turn, *definition, &options, default_non_runners, &reference)
+                self.create_market(ctx, *definition, &options, default_non_runners, &reference)
             }
-            Command::Open { market } => self.open(turn, market),
-            Command::Suspend { market } => self.suspend(turn, market),
-            Command::TurnInPlay { market, bet_delay_s } => self.turn_in_play(turn, market, bet_delay_s),
-            Command::Execute { instruction, admission } => self.execute(turn, &instruction, admission),
+            Command::Open { market } => self.open(ctx, market),
+            Command::Suspend { market } => self.suspend(ctx, market),
+            Command::TurnInPlay { market, bet_delay_s } => self.turn_in_play(ctx, market, bet_delay_s),
+            Command::Execute { instruction, admission } => self.execute(ctx, &instruction, admission),
             Command::Cancel { account, market, which, reduction, in_funding } => {
-                self.cancel(turn, account, market, which, reduction, in_funding)
+                self.cancel(ctx, account, market, which, reduction, in_funding)
             }
-            Command::CancelAll { account, market } => self.cancel_all(turn, account, market),
+            Command::CancelAll { account, market } => self.cancel_all(ctx, account, market),
             Command::SetPersistence { account, market, order, persistence } => {
-                self.set_persistence(turn, account, market, order, persistence)
+                self.set_persistence(ctx, account, market, order, persistence)
             }
             Command::RemoveRunner { market, runner, factor, reference } => {
-                self.remove_runner(turn, market, runner, factor, &reference)
+                self.remove_runner(ctx, market, runner, factor, &reference)
             }
-            Command::Settle { market, result, reference } => self.settle(turn, market, result, &reference),
-            Command::Resettle { market, result, reference } => self.resettle(turn, market, result, &reference),
-            Command::Finalise { market } => self.finalise(turn, market),
+            Command::Settle { market, result, reference } => self.settle(ctx, market, result, &reference),
+            Command::Resettle { market, result, reference } => self.resettle(ctx, market, result, &reference),
+            Command::Finalise { market } => self.finalise(ctx, market),
             Command::Marker { audit } => {
-                self.start_audit(turn, audit);
+                self.start_audit(ctx, audit);
                 Ok(Verdict::Done)
             }
             Command::Raise { format } => {
-                self.raise(format, turn.stamp);
+                self.raise(format, ctx.stamp);
                 Ok(Verdict::Done)
             }
         }
@@ -300,43 +301,48 @@ impl Cell {
     fn raise(&mut self, format: u16, stamp: Stamp) {
         reached!("format.raised", format > self.format);
         if self.format < format::ANSWERS_BY_MARKET && format >= format::ANSWERS_BY_MARKET {
-            self.put_answers_in_order();
+            self.sort_verdicts();
         }
         if self.format < format::ORDERS_ARE_FILED && format >= format::ORDERS_ARE_FILED {
-            self.note_all_settled(stamp);
+            self.backfill_settled_times(stamp);
         }
         self.format = self.format.max(format);
-        assert!(self.format <= self.knows, "{}", snapshot::too_new(self.format, self.knows));
+        assert!(self.format <= self.max_format, "{}", snapshot::too_new(self.format, self.max_format));
     }
 
     /// Must be called whenever a market epoch or cancel epoch advances.
-    fn note_interruption(&mut self, turn: &Turn<'_>, interruption: Interruption) {
+    fn record_interruption(&mut self, ctx: &ApplyContext<'_>, interruption: Interruption) {
         if self.format >= format::DATES_INTERRUPTIONS {
-            Arc::make_mut(&mut self.interruptions).note(interruption, turn.stamp);
+            Arc::make_mut(&mut self.interruptions).note(interruption, ctx.stamp);
         }
     }
 
     /// Runs one command, message or deadline, then sends its transfers, records its postings and checks the ledger.
-    fn turn<R>(&mut self, stamp: Stamp, out: &mut Out<Self>, act: impl FnOnce(&mut Self, &mut Turn<'_>) -> R) -> R {
-        let mut turn = Turn::new(stamp, out, self.quiet, std::mem::take(&mut self.postings));
-        let result = act(self, &mut turn);
-        self.finish(turn);
-        self.file_statements();
+    fn with_context<R>(
+        &mut self,
+        stamp: Stamp,
+        out: &mut Out<Self>,
+        act: impl FnOnce(&mut Self, &mut ApplyContext<'_>) -> R,
+    ) -> R {
+        let mut ctx = ApplyContext::new(stamp, out, self.quiet, std::mem::take(&mut self.postings));
+        let result = act(self, &mut ctx);
+        self.finish(ctx);
+        self.archive_statements();
         self.assert_books();
         result
     }
 
     /// Archives the statement lines beyond each wallet's limit. Older formats discard them.
-    fn file_statements(&mut self) {
+    fn archive_statements(&mut self) {
         let filed = self.format >= format::STATEMENTS_ARE_FILED;
         let most = if filed { self.filing.lines } else { STATEMENT_LINES };
-        while let Some(account) = self.wallets.take_noted() {
+        while let Some(account) = self.wallets.pop_with_new_lines() {
             if self.wallets.get(account).is_none_or(|wallet| wallet.lines() <= most) {
                 continue;
             }
             let Some(statement) = self.wallets.statement_mut(account) else { continue };
             if !filed {
-                statement.forget_beyond(most);
+                statement.keep_newest(most);
                 continue;
             }
             reached!("statement.filed");
@@ -367,21 +373,21 @@ impl Machine for Cell {
     type Frozen = Cell;
 
     fn apply(&mut self, stamp: Stamp, command: Command, out: &mut Out<Self>) -> Verdict {
-        self.turn(stamp, out, |cell, turn| cell.dispatch(command, turn).unwrap_or_else(Verdict::Refused))
+        self.with_context(stamp, out, |cell, ctx| cell.dispatch(command, ctx).unwrap_or_else(Verdict::Refused))
     }
 
     fn receive(&mut self, stamp: Stamp, from: CellId, message: Message, out: &mut Out<Self>) {
-        self.turn(stamp, out, |cell, turn| {
-            cell.take_in(from, &message);
+        self.with_context(stamp, out, |cell, ctx| {
+            cell.record_arrival(from, &message);
             match message {
-                Message::Funded(funded) => cell.funded(turn, from, funded),
-                Message::Unpaid { funded, means } => cell.arrive(turn, funded, Some(means)),
-                Message::Credits { market, lines } => cell.credits(turn, from, market, &lines),
-                Message::Collect { market, lines } => cell.collect(turn, from, market, &lines),
-                Message::CancelAll { account, market } => cell.cancel_all_here(turn, account, market),
+                Message::Funded(funded) => cell.funded(ctx, from, funded),
+                Message::Unpaid { funded, means } => cell.apply_funding(ctx, funded, Some(means)),
+                Message::Credits { market, lines } => cell.credits(ctx, from, market, &lines),
+                Message::Collect { market, lines } => cell.collect(ctx, from, market, &lines),
+                Message::CancelAll { account, market } => cell.cancel_all_here(ctx, account, market),
                 Message::Left { market, accounts } => cell.left(market, &accounts),
-                Message::Marker { audit } => cell.marker(turn, from, audit),
-                Message::CancelTakenIn { account } => cell.cancel_taken_in(turn, account),
+                Message::Marker { audit } => cell.marker(ctx, from, audit),
+                Message::CancelTakenIn { account } => cell.cancel_admitted(ctx, account),
             }
         });
     }
@@ -396,16 +402,16 @@ impl Machine for Cell {
 
     fn fire(&mut self, stamp: Stamp, out: &mut Out<Self>) {
         for (due, deadline) in self.head.deadlines.due(stamp) {
-            self.turn(stamp, out, |cell, turn| match deadline {
-                Deadline::Start(market) => cell.start(turn, market),
-                Deadline::Heartbeat(account) => cell.heartbeat_expired(turn, account, due),
+            self.with_context(stamp, out, |cell, ctx| match deadline {
+                Deadline::Start(market) => cell.start(ctx, market),
+                Deadline::Heartbeat(account) => cell.heartbeat_expired(ctx, account, due),
                 Deadline::Pending(market, key) => {
                     reached!("pending.expired");
-                    cell.end_pending(turn, market, key, Refusal::InsufficientFunds);
+                    cell.refuse_pending(ctx, market, key, Refusal::InsufficientFunds);
                 }
-                Deadline::Settlement(market) => cell.settlement_step(turn, market),
-                Deadline::Filing(market) => cell.file_orders(turn, market),
-                Deadline::Refusals(market, account) => cell.evict_refusals(turn, market, account),
+                Deadline::Settlement(market) => cell.settlement_step(ctx, market),
+                Deadline::Filing(market) => cell.archive_orders(ctx, market),
+                Deadline::Refusals(market, account) => cell.evict_refusals(ctx, market, account),
             });
         }
     }

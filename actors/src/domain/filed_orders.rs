@@ -49,11 +49,11 @@ impl Filer {
         let Some((account, order)) = orders.first() else { return };
         let highest = (*account, order.order);
         let place = put(&Sheet::Orders(orders));
-        self.name(0, (highest, place), width, put);
+        self.add_child(0, (highest, place), width, put);
     }
 
     /// Adds a written node to its parent at `level`.
-    fn name(&mut self, level: usize, sheet: (Key, Place), width: usize, put: &mut impl FnMut(&Sheet) -> Place) {
+    fn add_child(&mut self, level: usize, sheet: (Key, Place), width: usize, put: &mut impl FnMut(&Sheet) -> Place) {
         if self.levels.len() == level {
             self.levels.push(Vec::new());
         }
@@ -67,7 +67,7 @@ impl Filer {
         let sheets = std::mem::take(&mut self.levels[level]);
         let Some((highest, _)) = sheets.first().copied() else { return };
         let place = put(&Sheet::Others(sheets));
-        self.name(level + 1, (highest, place), width, put);
+        self.add_child(level + 1, (highest, place), width, put);
     }
 
     /// Writes the unfinished nodes and returns the root, or `None` if there were no orders.
@@ -128,9 +128,9 @@ impl Gather for Search {
         let keys = self.keys();
         match sheet {
             Sheet::Orders(orders) => {
-                let room = self.page.limit as usize - self.found.len();
+                let remaining = self.page.limit as usize - self.found.len();
                 let own = |(account, order): &(AccountId, OrderView)| keys.contains(&(*account, order.order));
-                self.found.extend(orders.into_iter().rev().filter(own).take(room).map(|(_, order)| order));
+                self.found.extend(orders.into_iter().rev().filter(own).take(remaining).map(|(_, order)| order));
             }
             Sheet::Others(sheets) => {
                 // A child's keys all lie above the highest key of the next child.
@@ -204,8 +204,9 @@ mod tests {
                         history.give(&mut search);
                         assert_eq!(search.wants(), None, "all is in memory");
                         let later = own.iter().filter(|order| after.is_none_or(|after| order.order > after));
-                        let must: Vec<OrderView> = later.take(limit as usize).map(|order| (*order).clone()).collect();
-                        assert_eq!(search.orders(), must, "{limit} after {after:?} of {account}");
+                        let expected: Vec<OrderView> =
+                            later.take(limit as usize).map(|order| (*order).clone()).collect();
+                        assert_eq!(search.orders(), expected, "{limit} after {after:?} of {account}");
                     }
                 }
             }

@@ -12,7 +12,7 @@ use stakehold_raft::{machine::Stamp, mistake};
 use super::{
     command::{Admission, Instruction},
     format::FUNDED_UNTIL_IT_FITS,
-    participants::Entered,
+    participants::Participants,
     references::Key,
     types::{AccountId, Minor},
 };
@@ -51,7 +51,7 @@ pub struct Funding {
     /// Advanced by cancel-all and heartbeat expiry; 0 if absent.
     cancel_epochs: BTreeMap<AccountId, u64>,
     /// Accounts that have sent money. Their wallets are notified when the market becomes final.
-    entered: Entered,
+    participants: Participants,
     held: i128,
 }
 
@@ -102,20 +102,20 @@ impl Funding {
     }
 
     pub fn enter(&mut self, account: AccountId) {
-        self.entered.insert(account);
+        self.participants.insert(account);
     }
 
     /// Prefetches what [`enter`](Self::enter) writes.
     pub(super) fn prefetch(&self) {
-        self.entered.prefetch();
+        self.participants.prefetch();
     }
 
     pub fn forget(&mut self, account: AccountId) {
-        self.entered.remove(account);
+        self.participants.remove(account);
     }
 
     /// Removes and returns all participants.
     pub fn leave(&mut self) -> BTreeSet<AccountId> {
-        std::mem::take(&mut self.entered).into_set()
+        std::mem::take(&mut self.participants).into_set()
     }
 }

@@ -12,13 +12,13 @@ use stakehold_raft::{mistake, reached};
 use super::prefetch;
 
 /// Average number of keys per page above which a page is split.
-const KEYS_A_PAGE: usize = 32;
+const KEYS_PER_PAGE: usize = 32;
 /// Maximum keys per page, which bounds the probe length. Only adversarial keys reach it.
-const KEYS_A_PAGE_MAX: usize = 4 * KEYS_A_PAGE;
+const KEYS_PER_PAGE_MAX: usize = 4 * KEYS_PER_PAGE;
 /// Minimum number of slots per page.
-const LEAST_SLOTS: usize = 8;
+const SLOTS_MIN: usize = 8;
 /// Hash bits from this one up select the first slot to probe. Lower bits select the page.
-const WITHIN: u32 = 20;
+const SLOT_SHIFT: u32 = 20;
 
 /// A key of an index.
 pub(super) trait Hashed: Ord + Copy {
@@ -31,12 +31,12 @@ pub(super) struct Index<K> {
     pages: Vec<Page>,
     count: usize,
     /// Keys whose page was full. A tree is slower, but immune to collisions.
-    alike: Option<Arc<BTreeMap<K, u32>>>,
+    overflow: Option<Arc<BTreeMap<K, u32>>>,
 }
 
 impl<K> Default for Index<K> {
     fn default() -> Self {
-        Self { pages: Vec::new(), count: 0, alike: None }
+        Self { pages: Vec::new(), count: 0, overflow: None }
     }
 }
 
@@ -53,8 +53,8 @@ impl Page {
     }
 
     /// A page for `keys` keys with spare capacity, since growing rehashes the page.
-    fn with_room(keys: usize) -> Self {
-        Self::of((keys * 2).next_power_of_two().max(LEAST_SLOTS))
+    fn with_capacity(keys: usize) -> Self {
+        Self::of((keys * 2).next_power_of_two().max(SLOTS_MIN))
     }
 
     fn put(&mut self, slot: u64) {
@@ -75,7 +75,7 @@ impl Page {
 
     /// The first slot to probe.
     fn first(&self, hash: u32) -> usize {
-        hash as usize >> WITHIN & (self.slots.len() - 1)
+        hash as usize >> SLOT_SHIFT & (self.slots.len() - 1)
     }
 
     fn find(&self, hash: u32, is: impl Fn(u32) -> bool) -> Option<u32> {
@@ -104,18 +104,18 @@ impl<K: Hashed> Index<K> {
     /// Returns the key's position. Pages store no keys, so `is` must check whether a candidate position holds this key.
     pub fn find(&self, key: &K, is: impl Fn(u32) -> bool) -> Option<u32> {
         let hash = mixed(key);
-        self.page_of(hash)?.find(hash, is).or_else(|| self.alike.as_ref()?.get(key).copied())
+        self.page_of(hash)?.find(hash, is).or_else(|| self.overflow.as_ref()?.get(key).copied())
     }
 
     /// Adds a key that is not in the index yet.
     pub fn insert(&mut self, key: K, number: u32) {
         let hash = mixed(&key);
-        if self.page_of(hash).is_some_and(|page| page.filled >= KEYS_A_PAGE_MAX) {
-            Arc::make_mut(self.alike.get_or_insert_default()).insert(key, number);
+        if self.page_of(hash).is_some_and(|page| page.filled >= KEYS_PER_PAGE_MAX) {
+            Arc::make_mut(self.overflow.get_or_insert_default()).insert(key, number);
             return;
         }
         self.count += 1;
-        if self.count > self.pages.len() * KEYS_A_PAGE {
+        if self.count > self.pages.len() * KEYS_PER_PAGE {
             self.split();
         }
         let pages = self.pages.len();
@@ -137,8 +137,8 @@ impl<K: Hashed> Index<K> {
 
     /// Number of keys that did not fit in their page.
     #[cfg(test)]
-    pub fn alike(&self) -> usize {
-        self.alike.as_ref().map_or(0, |alike| alike.len())
+    pub fn overflow_len(&self) -> usize {
+        self.overflow.as_ref().map_or(0, |overflow| overflow.len())
     }
 
     fn page_of(&self, hash: u32) -> Option<&Page> {
@@ -149,13 +149,13 @@ impl<K: Hashed> Index<K> {
     fn split(&mut self) {
         let new = self.pages.len();
         if new == 0 {
-            return self.pages.push(Page::of(LEAST_SLOTS));
+            return self.pages.push(Page::of(SLOTS_MIN));
         }
         reached!("references.index_split");
         let older = new - (new + 1).next_power_of_two() / 2;
         let half = self.pages[older].filled / 2;
-        self.pages.push(Page::with_room(half));
-        let slots = std::mem::replace(&mut self.pages[older], Page::with_room(half)).slots;
+        self.pages.push(Page::with_capacity(half));
+        let slots = std::mem::replace(&mut self.pages[older], Page::with_capacity(half)).slots;
         let lost = usize::from(mistake!("references.split_loses_one"));
         for slot in slots.iter().filter(|slot| **slot != 0).skip(lost) {
             let page = page(hash_of(*slot), new + 1).expect("there is a page");
@@ -186,9 +186,9 @@ mod tests {
     }
 
     #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-    struct Alike(u32);
+    struct Colliding(u32);
 
-    impl Hashed for Alike {
+    impl Hashed for Colliding {
         fn hash(&self) -> u64 {
             7
         }
@@ -215,18 +215,18 @@ mod tests {
         }
         let sizes = index.pages.iter().map(|page| page.slots.len());
         let (largest, all) = (sizes.clone().max().unwrap(), sizes.sum::<usize>());
-        assert!(largest <= 8 * KEYS_A_PAGE && all < 4 * 20_000, "{largest} slots in a page, {all} in all");
-        assert_eq!(index.alike(), 0);
+        assert!(largest <= 8 * KEYS_PER_PAGE && all < 4 * 20_000, "{largest} slots in a page, {all} in all");
+        assert_eq!(index.overflow_len(), 0);
     }
 
     #[test]
-    fn keys_of_one_hash_are_told_apart_and_no_page_takes_more_than_its_share() {
+    fn colliding_keys_overflow_and_are_still_found() {
         let mut index = Index::default();
-        (0..1_000).for_each(|number| index.insert(Alike(number), number));
-        assert_eq!(index.alike(), 1_000 - 128);
+        (0..1_000).for_each(|number| index.insert(Colliding(number), number));
+        assert_eq!(index.overflow_len(), 1_000 - 128);
         for number in 0..1_000 {
-            assert_eq!(index.find(&Alike(number), |found| found == number), Some(number));
+            assert_eq!(index.find(&Colliding(number), |found| found == number), Some(number));
         }
-        assert_eq!(index.find(&Alike(1_000), |_| false), None);
+        assert_eq!(index.find(&Colliding(1_000), |_| false), None);
     }
 }

@@ -13,7 +13,7 @@ use stakehold_raft::machine::Stamp;
 use super::types::{AccountId, MarketId};
 
 /// Minimum retention, several times a gateway's retry window.
-const KEPT_MS: u64 = 60_000;
+const RETENTION_MS: u64 = 60_000;
 
 /// An event that invalidates in-flight orders.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -32,7 +32,7 @@ pub(super) struct Interruptions {
 
 impl Interruptions {
     pub(super) fn note(&mut self, interruption: Interruption, stamp: Stamp) {
-        let old = stamp.saturating_sub(KEPT_MS);
+        let old = stamp.saturating_sub(RETENTION_MS);
         if self.swept < old {
             self.last.retain(|_, last| *last >= old);
             self.swept = stamp;
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_minute_is_known_and_no_more_than_two_are_kept() {
+    fn interruptions_are_retained_for_one_to_two_minutes() {
         let (mut interruptions, of) =
             (Interruptions::default(), |second| Interruption::MarketChanged(MarketId(second)));
         for second in 1..300_u64 {

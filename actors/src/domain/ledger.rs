@@ -179,7 +179,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_checkpoint_says_all_that_was_posted_and_in_which_order() {
+    fn a_checkpoint_commits_to_all_postings_and_their_order() {
         let posting = |n: u64| Posting::new(Account::External, Account::Wallet(AccountId(n)), Minor(n as i64));
         let of = |numbers: &[u64]| {
             let mut journal = Journal::default();

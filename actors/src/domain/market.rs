@@ -110,7 +110,7 @@ pub struct Market {
 /// Mirrors the fields of [`Market`], so that deserialising can rebuild the lookups afterwards.
 #[derive(Deserialize)]
 #[serde(remote = "Market")]
-struct Written {
+struct MarketFields {
     id: MarketId,
     definition: MarketDefinition,
     status: MarketStatus,
@@ -134,8 +134,8 @@ struct Written {
 
 impl<'de> Deserialize<'de> for Market {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut market = Written::deserialize(deserializer)?;
-        market.make_lookups();
+        let mut market = MarketFields::deserialize(deserializer)?;
+        market.rebuild_lookups();
         Ok(market)
     }
 }

@@ -24,11 +24,11 @@ impl<T> Default for PackedList<T> {
 }
 
 /// The largest length that the one-byte prefix can hold.
-const LONGEST: usize = 255;
+const VALUE_BYTES_MAX: usize = 255;
 
 impl<T: Serialize + DeserializeOwned> PackedList<T> {
     /// The buffer grows linearly, because doubling would waste much of the memory saved.
-    const ROOM: usize = 256;
+    const GROWTH_BYTES: usize = 256;
 
     pub fn count(&self) -> usize {
         self.len
@@ -37,11 +37,11 @@ impl<T: Serialize + DeserializeOwned> PackedList<T> {
     /// # Panics
     /// When the value takes more than 255 bytes.
     pub fn push_back(&mut self, value: &T) {
-        let mut packed = [0; LONGEST];
+        let mut packed = [0; VALUE_BYTES_MAX];
         let packed = &*postcard::to_slice(value, &mut packed).expect("what is listed is short");
-        let room = self.bytes.capacity() - self.bytes.len();
-        if room <= packed.len() {
-            self.bytes.reserve_exact(packed.len().max(Self::ROOM) + 1);
+        let spare = self.bytes.capacity() - self.bytes.len();
+        if spare <= packed.len() {
+            self.bytes.reserve_exact(packed.len().max(Self::GROWTH_BYTES) + 1);
         }
         self.bytes.push(packed.len() as u8);
         self.bytes.extend_from_slice(packed);
@@ -49,8 +49,8 @@ impl<T: Serialize + DeserializeOwned> PackedList<T> {
     }
 
     pub(super) fn prefetch_end(&self) {
-        const USUAL: usize = 48;
-        prefetch::room(&self.bytes, USUAL);
+        const PREFETCH_BYTES: usize = 48;
+        prefetch::past_end(&self.bytes, PREFETCH_BYTES);
     }
 
     /// Removes the oldest value, if any.
@@ -74,9 +74,9 @@ impl<T: Serialize + DeserializeOwned> PackedList<T> {
     fn raw(&self) -> impl Iterator<Item = Raw<'_>> {
         let mut rest = &self.bytes[..];
         std::iter::from_fn(move || {
-            let (len, behind) = rest.split_first()?;
-            let (value, behind) = behind.split_at(usize::from(*len));
-            rest = behind;
+            let (len, tail) = rest.split_first()?;
+            let (value, tail) = tail.split_at(usize::from(*len));
+            rest = tail;
             Some(Raw(value))
         })
     }
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_is_what_it_would_be_unpacked() {
+    fn behaves_and_encodes_as_an_unpacked_list() {
         let (mut packed, mut plain) = (PackedList::default(), VecDeque::new());
         packed.drop_front();
         for n in 0..300 {

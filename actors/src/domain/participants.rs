@@ -11,62 +11,62 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::{prefetch, types::AccountId};
 
 /// Number of buffered inserts that triggers a flush.
-const TOGETHER: usize = 64;
+const BUFFER_MAX: usize = 64;
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Entered {
+pub(super) struct Participants {
     sorted: BTreeSet<AccountId>,
-    latest: Vec<AccountId>,
+    buffer: Vec<AccountId>,
 }
 
-impl Entered {
+impl Participants {
     pub fn insert(&mut self, account: AccountId) {
-        self.latest.push(account);
-        if self.latest.len() == TOGETHER {
-            self.sort();
+        self.buffer.push(account);
+        if self.buffer.len() == BUFFER_MAX {
+            self.flush();
         }
     }
 
     pub fn prefetch(&self) {
-        prefetch::end(&self.latest);
+        prefetch::end(&self.buffer);
     }
 
     pub fn remove(&mut self, account: AccountId) {
-        self.sort();
+        self.flush();
         self.sorted.remove(&account);
     }
 
     pub fn into_set(mut self) -> BTreeSet<AccountId> {
-        self.sort();
+        self.flush();
         self.sorted
     }
 
-    fn sort(&mut self) {
-        self.sorted.extend(self.latest.drain(..));
+    fn flush(&mut self) {
+        self.sorted.extend(self.buffer.drain(..));
     }
 
     fn in_order(&self) -> Vec<AccountId> {
-        self.sorted.union(&self.latest.iter().copied().collect()).copied().collect()
+        self.sorted.union(&self.buffer.iter().copied().collect()).copied().collect()
     }
 }
 
-impl PartialEq for Entered {
+impl PartialEq for Participants {
     fn eq(&self, other: &Self) -> bool {
         self.in_order() == other.in_order()
     }
 }
 
-impl Eq for Entered {}
+impl Eq for Participants {}
 
-impl Serialize for Entered {
+impl Serialize for Participants {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         self.in_order().serialize(serializer)
     }
 }
 
-impl<'de> Deserialize<'de> for Entered {
+impl<'de> Deserialize<'de> for Participants {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Ok(Self { sorted: BTreeSet::deserialize(deserializer)?, latest: Vec::new() })
+        Ok(Self { sorted: BTreeSet::deserialize(deserializer)?, buffer: Vec::new() })
     }
 }
 
@@ -75,21 +75,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_a_plain_set_to_whoever_looks() {
-        let (mut entered, mut plain) = (Entered::default(), BTreeSet::new());
+    fn behaves_and_encodes_as_an_ordered_set() {
+        let (mut participants, mut plain) = (Participants::default(), BTreeSet::new());
         for n in 1..500 {
             let account = AccountId(n * n % 211);
-            entered.insert(account);
+            participants.insert(account);
             plain.insert(account);
             if n % 150 == 0 {
-                entered.remove(account);
+                participants.remove(account);
                 plain.remove(&account);
             }
-            let bytes = postcard::to_stdvec(&entered).unwrap();
+            let bytes = postcard::to_stdvec(&participants).unwrap();
             assert_eq!(bytes, postcard::to_stdvec(&plain).unwrap());
-            assert_eq!(postcard::from_bytes::<Entered>(&bytes).unwrap(), entered);
-            assert_eq!(entered.clone().into_set(), plain);
-            assert!(entered.latest.len() < TOGETHER);
+            assert_eq!(postcard::from_bytes::<Participants>(&bytes).unwrap(), participants);
+            assert_eq!(participants.clone().into_set(), plain);
+            assert!(participants.buffer.len() < BUFFER_MAX);
         }
     }
 }

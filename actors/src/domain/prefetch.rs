@@ -30,11 +30,11 @@ pub(super) fn counts<T: ?Sized>(value: &std::sync::Arc<T>) {
 
 /// Prefetches the space for a list's next item.
 pub(super) fn end<T>(list: &[T]) {
-    room(list, size_of::<T>());
+    past_end(list, size_of::<T>());
 }
 
 /// Prefetches `size` bytes past the end of a list.
-pub(super) fn room<T>(list: &[T], size: usize) {
+pub(super) fn past_end<T>(list: &[T], size: usize) {
     // An empty list's pointer may dangle, which would waste a page walk.
     if !list.is_empty() {
         bytes(list.as_ptr_range().end.cast(), size);

@@ -192,7 +192,7 @@ pub struct References {
 
 impl References {
     pub fn known(&self, key: Key, content: u64) -> Known {
-        judged(self.record(key), content)
+        compare_content(self.record(key), content)
     }
 
     /// Binds a tombstone to the content of the first call that reaches it. Does nothing for other verdicts.
@@ -332,7 +332,7 @@ impl References {
     }
 }
 
-fn judged(record: Option<Record>, content: u64) -> Known {
+fn compare_content(record: Option<Record>, content: u64) -> Known {
     match record {
         None => Known::New,
         Some(record) if record.content == content || record.content == ANY_CONTENT => Known::Same(record.verdict),
@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn a_verdict_in_advance_is_bound_to_the_first_content() {
+    fn a_tombstone_is_bound_to_the_first_content() {
         let mut references = References::default();
         let a = key(1, "a", 0);
         references.remember(a, ANY_CONTENT, &Stored::Refused(Refusal::Cancelled));
@@ -393,7 +393,7 @@ mod tests {
 
     /// Compares verdicts and tombstones with a plain map, and with a copy that is periodically restored.
     #[test]
-    fn many_answers_are_all_remembered_and_a_copy_goes_on_like_the_original() {
+    fn a_restored_copy_behaves_like_the_original() {
         let (mut references, mut plain) = (References::default(), BTreeMap::new());
         let mut copy = references.clone();
         for number in 0..1_000_u64 {
@@ -445,7 +445,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_off_is_not_read() {
+    fn truncated_input_is_rejected() {
         let mut references = References::default();
         for number in 0..40 {
             references.remember(key(1, &format!("r{number}"), 0), 5, &Stored::Done);
@@ -464,9 +464,10 @@ mod tests {
     }
 
     #[test]
-    fn keys_that_were_chosen_to_be_alike_are_all_remembered() {
-        let alike = |number: u64| Key { account: AccountId(1), hash: u128::from(number) << 64 };
-        let keys: Vec<Key> = (0..2_000).flat_map(|number| [alike(number), key(2, &format!("r{number}"), 0)]).collect();
+    fn colliding_keys_are_all_stored() {
+        let colliding = |number: u64| Key { account: AccountId(1), hash: u128::from(number) << 64 };
+        let keys: Vec<Key> =
+            (0..2_000).flat_map(|number| [colliding(number), key(2, &format!("r{number}"), 0)]).collect();
         let verdict = |number: usize| Stored::MarketCreated(MarketId(number as u64));
         let mut references = References::default();
         for (number, key) in keys.iter().enumerate() {
@@ -474,7 +475,7 @@ mod tests {
             references.remember(*key, 5, &verdict(number));
         }
         for references in [References::read(&mut &bytes(&references)[..]).unwrap(), references] {
-            assert!(references.index.alike() > 1_800);
+            assert!(references.index.overflow_len() > 1_800);
             for (number, key) in keys.iter().enumerate() {
                 assert_eq!(references.known(*key, 5), Known::Same(verdict(number)));
             }

@@ -192,7 +192,7 @@ mod tests {
 
         /// Includes dead heats, which are the reason for rounding once per account.
         #[test]
-        fn nobody_loses_more_than_the_exposure(
+        fn no_account_loses_more_than_its_exposure(
             amounts in prop::collection::vec((-1000i64..1000, -1000i64..1000), 1..7),
             (winners, tied, turn) in (1..4usize, 1..7usize, 0..7usize),
         ) {

@@ -127,7 +127,7 @@ impl Statement {
     }
 
     /// Number of statement lines that are not archived.
-    pub fn here(&self) -> usize {
+    pub fn resident(&self) -> usize {
         self.lines.count()
     }
 
@@ -137,7 +137,7 @@ impl Statement {
     }
 
     /// Discards all but the newest `most` lines.
-    pub fn forget_beyond(&mut self, most: usize) {
+    pub fn keep_newest(&mut self, most: usize) {
         let lines = Arc::make_mut(&mut self.lines);
         while lines.count() > most {
             lines.drop_front();
@@ -158,18 +158,18 @@ impl Statement {
             sheets: 1 + below.map_or(0, |(older, newer)| older.sheets + newer.sheets),
             first: below.map_or(first, |(older, _)| older.first),
         });
-        self.forget_beyond(self.here() - sheet.lines.len());
+        self.keep_newest(self.resident() - sheet.lines.len());
     }
 
     /// Number of the oldest line that is not archived.
     fn first(&self) -> u64 {
-        self.count + 1 - self.here() as u64
+        self.count + 1 - self.resident() as u64
     }
 
     /// Starts a page of up to `limit` lines numbered below `before`, newest first.
     pub fn page(&self, before: Option<u64>, limit: usize, trees: Vec<Tree>) -> Page {
-        let (first, here) = (self.first(), self.here());
-        let wanted = before.map_or(here, |before| here.min(before.saturating_sub(first) as usize));
+        let (first, resident) = (self.first(), self.resident());
+        let wanted = before.map_or(resident, |before| resident.min(before.saturating_sub(first) as usize));
         let older = wanted.saturating_sub(limit);
         let mut page = Page { before, limit, lines: Vec::new(), trees };
         page.add(first + older as u64, self.lines.all_but(older).collect());
@@ -215,8 +215,8 @@ impl Page {
         let before = self.before.map(|before| before + u64::from(mistake!("statement.page_overlaps")));
         let numbered = lines.into_iter().enumerate().map(|(n, line)| (first + n as u64, line)).rev();
         let wanted = numbered.filter(|(number, _)| before.is_none_or(|before| *number < before));
-        let room = self.limit.saturating_sub(self.lines.len());
-        self.lines.extend(wanted.take(room).map(|(number, line)| line.numbered(number)));
+        let remaining = self.limit.saturating_sub(self.lines.len());
+        self.lines.extend(wanted.take(remaining).map(|(number, line)| line.numbered(number)));
     }
 
     pub fn lines(self) -> Vec<StatementLine> {
@@ -249,7 +249,7 @@ impl Filing {
         trees: &mut Vec<Tree>,
         history: &mut History,
     ) {
-        while statement.here() > self.lines {
+        while statement.resident() > self.lines {
             statement.file(account, self.lines.div_ceil(2), trees, |sheet| history.put(sheet, self.volume_bytes));
         }
     }
@@ -270,7 +270,7 @@ mod tests {
             let kind = LineKind::Deposit;
             statement.note(&Line { at, kind, amount, available: amount, owed: none, market: None, reference: None });
             FILING.file(ACCOUNT, &mut statement, &mut trees, &mut history);
-            assert!((3..=6).contains(&statement.here()) || at < 3);
+            assert!((3..=6).contains(&statement.resident()) || at < 3);
         }
         (statement, trees, history)
     }
@@ -280,7 +280,7 @@ mod tests {
         for lines in (0..60).chain([500, 3_000]) {
             let (statement, trees, history) = with(lines);
             let sheets = trees.iter().map(|tree| u64::from(tree.sheets)).sum::<u64>();
-            assert_eq!(sheets * 3 + statement.here() as u64, lines);
+            assert_eq!(sheets * 3 + statement.resident() as u64, lines);
             let logarithm = sheets.checked_ilog2().map_or(0, |log| log as usize + 1);
             assert!(trees.len() <= logarithm + 1, "{} trees of {sheets} sheets", trees.len());
             let befores = (0..lines + 3).step_by(1 + lines as usize / 40).map(Some);
@@ -293,18 +293,18 @@ mod tests {
                     read += 1;
                 }
                 let newest = before.map_or(lines, |before| lines.min(before.saturating_sub(1)));
-                let must: Vec<(u64, u64)> = (1..=newest).rev().take(limit).map(|n| (n, n)).collect();
-                let is: Vec<(u64, u64)> = page.lines().iter().map(|line| (line.number, line.at)).collect();
-                assert_eq!(is, must, "{lines} lines, at most {limit} before {before:?}");
+                let expected: Vec<(u64, u64)> = (1..=newest).rev().take(limit).map(|n| (n, n)).collect();
+                let actual: Vec<(u64, u64)> = page.lines().iter().map(|line| (line.number, line.at)).collect();
+                assert_eq!(actual, expected, "{lines} lines, at most {limit} before {before:?}");
                 assert!(read <= limit / 3 + 2 + 2 * logarithm, "{read} of {sheets} sheets for {limit} lines");
             }
         }
     }
 
     #[test]
-    fn what_is_beyond_is_forgotten_where_nothing_is_filed() {
+    fn old_lines_are_discarded_without_an_archive() {
         let (mut statement, ..) = with(6);
-        statement.forget_beyond(2);
+        statement.keep_newest(2);
         let numbers: Vec<u64> = statement.page(None, 9, Vec::new()).lines().iter().map(|line| line.number).collect();
         assert_eq!((numbers, statement.count()), (vec![6, 5], 6));
     }

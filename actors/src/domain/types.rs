@@ -17,7 +17,7 @@ pub struct Minor(pub i64);
 impl Minor {
     pub const ZERO: Minor = Minor(0);
     /// The largest size of an order, deposit or withdrawal: ten thousand million units of currency.
-    /// A thousand times this (the longest odds), times a million fills, still fits in 64 bits.
+    /// Multiplied by the longest odds in hundredths, it still fits in 64 bits.
     pub const MAX_AMOUNT: Minor = Minor(1_000_000_000_000);
 
     pub fn is_positive(self) -> bool {

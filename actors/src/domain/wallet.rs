@@ -108,7 +108,7 @@ impl Wallet {
             Refusal::AccountCap => self.cap? - self.in_markets(),
             _ => return None,
         };
-        Some(left + self.place_of(market).map_or(Minor::ZERO, |at| self.markets[at].1))
+        Some(left + self.market_index(market).map_or(Minor::ZERO, |at| self.markets[at].1))
     }
 
     /// Adds money, repaying debt first.
@@ -146,20 +146,20 @@ impl Wallet {
 
     /// Records a signed change of the account's money in `market`.
     pub fn moved(&mut self, market: MarketId, change: Minor) {
-        match self.place_of(market) {
+        match self.market_index(market) {
             Ok(at) => self.markets[at].1 += change,
             Err(at) => self.markets.insert(at, (market, change)),
         }
     }
 
-    fn place_of(&self, market: MarketId) -> Result<usize, usize> {
+    fn market_index(&self, market: MarketId) -> Result<usize, usize> {
         self.markets.binary_search_by_key(&market, |(market, _)| *market)
     }
 
     /// Forgets a market that the account has left, unless money is still in transit to it. In that case the market
     /// repeats the notice when it returns the money.
     pub fn left(&mut self, market: MarketId) {
-        if let Ok(at) = self.place_of(market)
+        if let Ok(at) = self.market_index(market)
             && self.markets[at].1 == Minor::ZERO
         {
             self.markets.remove(at);
@@ -187,7 +187,7 @@ impl Wallet {
 
     /// Number of statement lines that are not archived.
     pub(super) fn lines(&self) -> usize {
-        self.statement.here()
+        self.statement.resident()
     }
 
     pub fn view(&self, account: AccountId) -> AccountView {
@@ -222,7 +222,7 @@ pub struct Wallets {
     available: i128,
     owed: i128,
     /// Accounts with new statement lines. Drained after each command, message or deadline.
-    noted: Vec<AccountId>,
+    with_new_lines: Vec<AccountId>,
 }
 
 impl Wallets {
@@ -255,7 +255,7 @@ impl Wallets {
         let lines = wallet.statement.count();
         let result = change(wallet);
         if wallet.statement.count() != lines {
-            self.noted.push(account);
+            self.with_new_lines.push(account);
         }
         let (available, owed) = (wallet.available, wallet.owed);
         assert!(
@@ -285,8 +285,8 @@ impl Wallets {
     }
 
     /// Pops an account that has new statement lines. An account appears once per change that added lines.
-    pub(super) fn take_noted(&mut self) -> Option<AccountId> {
-        self.noted.pop()
+    pub(super) fn pop_with_new_lines(&mut self) -> Option<AccountId> {
+        self.with_new_lines.pop()
     }
 
     pub(super) fn statement_mut(&mut self, account: AccountId) -> Option<&mut Statement> {
@@ -328,7 +328,7 @@ impl Wallets {
         let wallets = Buckets::<AccountId, Wallet>::read(bytes)?;
         let available = wallets.iter().map(|(_, wallet)| i128::from(wallet.available.0)).sum();
         let owed = wallets.iter().map(|(_, wallet)| i128::from(wallet.owed.0)).sum();
-        Ok(Self { wallets, available, owed, noted: Vec::new() })
+        Ok(Self { wallets, available, owed, with_new_lines: Vec::new() })
     }
 }
 
@@ -363,7 +363,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "I2")]
-    fn money_available_beside_a_debt_is_found() {
+    fn a_balance_alongside_a_debt_panics() {
         let mut wallets = Wallets::default();
         wallets.create(AccountId(1), "u").unwrap();
         wallets.change(AccountId(1), |wallet| *wallet = with(5, 5));

@@ -2,10 +2,10 @@
 
 use super::*;
 
-const TELLS: u16 = format::WALLET_TELLS_ITS_MEANS;
+const REPORTS_MEANS: u16 = format::WALLET_TELLS_ITS_MEANS;
 
-fn raised(format: u16) -> Two {
-    let mut two = Two::new();
+fn raised(format: u16) -> TwoCells {
+    let mut two = TwoCells::new();
     for cell in [WALLETS, MARKETS] {
         two.world.command(cell, two.now, Command::Raise { format });
     }
@@ -26,13 +26,13 @@ fn lay_the_field(format: u16, cap: Option<i64>, lays: &[(i64, i64)]) -> (Vec<Opt
         funds.push(Fund { instruction, admission, attempt: 1, amount: Minor(asked) });
     }
     let keys: Vec<OrderKey> = funds.iter().map(|fund| fund.instruction.key()).collect();
-    let mut told = Vec::new();
+    let mut effects = Vec::new();
     while !funds.is_empty() {
         for fund in &funds {
-            assert!(fund.attempt <= 3, "nobody goes round in circles");
+            assert!(fund.attempt <= 3, "funding retries converge");
             two.world.command(WALLETS, two.now, Command::Fund(fund.clone()));
         }
-        told.extend(two.world.drain(two.now));
+        effects.extend(two.world.drain(two.now));
         let again = |fund: Fund| match two.world.cell(MARKETS).needed(&fund.instruction) {
             Needed::More { short, attempt } => Some(Fund { amount: short, attempt: attempt + 1, ..fund }),
             _ => None,
@@ -41,7 +41,7 @@ fn lay_the_field(format: u16, cap: Option<i64>, lays: &[(i64, i64)]) -> (Vec<Opt
     }
     let margin = two.margin(account);
     assert_eq!((two.wallet(account), total(&two.world)), ((2000 - margin, 0, margin), 0));
-    (keys.iter().map(|key| decided(&told, key).err()).collect(), margin)
+    (keys.iter().map(|key| decided(&effects, key).err()).collect(), margin)
 }
 
 fn each_for_itself(sizes: [i64; 3]) -> [(i64, i64); 3] {
@@ -49,34 +49,37 @@ fn each_for_itself(sizes: [i64; 3]) -> [(i64, i64); 3] {
 }
 
 #[test]
-fn who_has_the_worst_case_to_the_penny_is_refused_only_in_older_formats() {
+fn an_exactly_sufficient_balance_is_refused_only_in_older_formats() {
     let lays = each_for_itself([1200, 1600, 2000]);
-    assert_eq!(lay_the_field(TELLS, None, &lays), (vec![None; 3], 2000));
-    assert_eq!(lay_the_field(TELLS - 1, None, &lays), (vec![None, None, Some(Refusal::InsufficientFunds)], 1600));
+    assert_eq!(lay_the_field(REPORTS_MEANS, None, &lays), (vec![None; 3], 2000));
+    assert_eq!(
+        lay_the_field(REPORTS_MEANS - 1, None, &lays),
+        (vec![None, None, Some(Refusal::InsufficientFunds)], 1600)
+    );
 }
 
 #[test]
-fn who_lacks_a_penny_is_refused() {
+fn a_balance_one_penny_short_is_refused() {
     let lays = each_for_itself([1200, 1600, 2001]);
-    assert_eq!(lay_the_field(TELLS, None, &lays), (vec![None, None, Some(Refusal::InsufficientFunds)], 1600));
+    assert_eq!(lay_the_field(REPORTS_MEANS, None, &lays), (vec![None, None, Some(Refusal::InsufficientFunds)], 1600));
 }
 
 #[test]
 fn a_cap_is_reached_and_not_passed() {
     let lays = each_for_itself([600, 800, 1000]);
-    assert_eq!(lay_the_field(TELLS, Some(1000), &lays), (vec![None; 3], 1000));
-    assert_eq!(lay_the_field(TELLS, Some(999), &lays), (vec![None, None, Some(Refusal::AccountCap)], 800));
+    assert_eq!(lay_the_field(REPORTS_MEANS, Some(1000), &lays), (vec![None; 3], 1000));
+    assert_eq!(lay_the_field(REPORTS_MEANS, Some(999), &lays), (vec![None, None, Some(Refusal::AccountCap)], 800));
 }
 
 #[test]
-fn two_that_hold_half_each_do_not_wait_for_each_other() {
-    assert_eq!(lay_the_field(TELLS, None, &[(1600, 1000), (1600, 1000)]), (vec![None; 2], 1600));
+fn two_half_funded_orders_do_not_deadlock() {
+    assert_eq!(lay_the_field(REPORTS_MEANS, None, &[(1600, 1000), (1600, 1000)]), (vec![None; 2], 1600));
 }
 
 /// The attempt at which an order that needs the whole balance is refused, while `others` pending orders hold a penny
 /// each.
 fn gives_up_at(others: usize) -> Option<u8> {
-    let mut two = raised(TELLS);
+    let mut two = raised(REPORTS_MEANS);
     let admission = two.world.cell(MARKETS).admission(two.back, two.market, two.now + 500).unwrap();
     for _ in 0..others {
         let instruction = two.order(two.back, Side::Back, 100, 200);
@@ -94,6 +97,6 @@ fn gives_up_at(others: usize) -> Option<u8> {
 }
 
 #[test]
-fn an_empty_wallet_is_asked_five_times_and_in_a_crowd_twice() {
+fn funding_is_tried_five_times_or_twice_under_contention() {
     assert_eq!([1, 31, 32].map(gives_up_at), [5, 5, 2].map(Some));
 }

@@ -22,7 +22,7 @@ use stakehold_raft::{CellId, Machine, ids::kind};
 use crate::world::{World, total};
 
 /// Two cells: wallets in the first, a market of three runners in the second.
-struct Two {
+struct TwoCells {
     world: World,
     now: u64,
     market: MarketId,
@@ -48,7 +48,7 @@ fn winner(runner: RunnerId) -> MarketResult {
     MarketResult::Fractions((1..=3).map(|n| (RunnerId(n), fraction(n))).collect())
 }
 
-impl Two {
+impl TwoCells {
     fn new() -> Self {
         let mut world = World::new(2);
         let back = AccountId(world.placed_in(kind::ACCOUNT, WALLETS, 1));
@@ -139,7 +139,7 @@ fn decided(effects: &[(CellId, Effect)], of: &OrderKey) -> Result<OrderView, Ref
 
 #[test]
 fn money_goes_to_the_market_with_the_order_and_comes_back_with_a_cancel() {
-    let mut two = Two::new();
+    let mut two = TwoCells::new();
     let lay = two.order(two.lay, Side::Lay, 1000, 300);
     let view = two.fund(lay.clone()).unwrap();
     assert_eq!((two.wallet(two.lay), two.margin(two.lay)), ((3000, 0, 2000), 2000));
@@ -148,9 +148,9 @@ fn money_goes_to_the_market_with_the_order_and_comes_back_with_a_cancel() {
     let (verdict, _) = two.world.command(MARKETS, two.now, cancel);
     let expected = Verdict::Cancelled { order: Some(view.order), cancelled: Minor(1000), released: Minor(2000) };
     assert_eq!(verdict, expected);
-    let told = two.world.drain(two.now);
+    let effects = two.world.drain(two.now);
     let credited = Effect::Credited { account: two.lay, market: two.market };
-    assert!(told.contains(&(WALLETS, credited)), "the wallet says when the money is there");
+    assert!(effects.contains(&(WALLETS, credited)), "the wallet says when the money is there");
     assert_eq!((two.wallet(two.lay), two.margin(two.lay)), ((5000, 0, 0), 0));
     assert_eq!(two.world.cell(MARKETS).needed(&lay), Needed::Verdict(Ok(view)), "a retry gives the first answer");
 }
@@ -158,7 +158,7 @@ fn money_goes_to_the_market_with_the_order_and_comes_back_with_a_cancel() {
 /// `docs/exchange-rules.md`, section 4.
 #[test]
 fn a_hedge_needs_no_wallet_and_frees_the_margin_when_it_fills() {
-    let mut two = Two::new();
+    let mut two = TwoCells::new();
     let (bet, against) = (two.order(two.back, Side::Back, 1000, 300), two.order(two.lay, Side::Lay, 1000, 300));
     two.fund(against).unwrap();
     assert_eq!(two.fund(bet).unwrap().matched, Minor(1000));
@@ -179,8 +179,8 @@ fn a_hedge_needs_no_wallet_and_frees_the_margin_when_it_fills() {
 
 /// `docs/exchange-rules.md`, section 3: the account wins 1900 and withdraws 2900, then a correction makes it lose 1000.
 #[test]
-fn what_cannot_be_given_back_is_owed_and_the_next_credit_pays_it() {
-    let mut two = Two::new();
+fn an_unpaid_collection_becomes_debt_that_the_next_credit_repays() {
+    let mut two = TwoCells::new();
     let (bet, against) = (two.order(two.back, Side::Back, 1000, 300), two.order(two.lay, Side::Lay, 1000, 300));
     two.fund(against).unwrap();
     two.fund(bet).unwrap();
@@ -198,11 +198,11 @@ fn what_cannot_be_given_back_is_owed_and_the_next_credit_pays_it() {
     assert_eq!(two.wallet(two.lay), (5950, 0, 0), "the winner has 1000 less 5 %, and did not wait");
     assert_eq!(total(&two.world), 0);
 
-    let (_, told) = {
+    let (_, effects) = {
         let deposit = Command::Deposit { account, amount: Minor(3000), reference: reference("pays") };
         two.world.command(WALLETS, two.now, deposit)
     };
-    assert!(matches!(told[..], [Effect::Posted(_)]));
+    assert!(matches!(effects[..], [Effect::Posted(_)]));
     assert_eq!(two.wallet(two.back), (100, 0, 0), "a credit pays the debt first");
 
     two.operate(Command::Resettle { market, result: MarketResult::Void, reference: reference("s3") });
@@ -215,7 +215,7 @@ fn what_cannot_be_given_back_is_owed_and_the_next_credit_pays_it() {
 /// `docs/exchange-rules.md`, section 3: commission is `floor(net × rate × (1 − discount))`.
 #[test]
 fn a_discount_holds_from_the_next_funded_order_and_through_corrections() {
-    let mut two = Two::new();
+    let mut two = TwoCells::new();
     let (market, account) = (two.market, two.back);
     let discount = |bp, name| Command::SetDiscount { account, discount_bp: bp, reference: reference(name) };
     let too_much = two.world.command(WALLETS, two.now, discount(10_001, "too-much")).0;
@@ -241,7 +241,7 @@ fn a_discount_holds_from_the_next_funded_order_and_through_corrections() {
 
 #[test]
 fn an_order_that_a_release_left_short_is_held_and_funded_again() {
-    let mut two = Two::new();
+    let mut two = TwoCells::new();
     let (bet, against) = (two.order(two.back, Side::Back, 1000, 300), two.order(two.lay, Side::Lay, 2000, 300));
     two.fund(against).unwrap();
     two.fund(bet).unwrap();
@@ -260,8 +260,8 @@ fn an_order_that_a_release_left_short_is_held_and_funded_again() {
     let admission_fill = two.world.cell(MARKETS).admission(two.lay, two.market, two.now + 1000).unwrap();
     let execute = Command::Execute { instruction: fill, admission: admission_fill };
     assert!(matches!(two.world.command(MARKETS, two.now, execute).0, Verdict::Accepted(_)));
-    let told = two.world.drain(two.now);
-    let short = told.iter().find_map(|(_, effect)| match effect {
+    let effects = two.world.drain(two.now);
+    let short = effects.iter().find_map(|(_, effect)| match effect {
         Effect::OrderPending { key: of, short, attempt: 1, .. } if *of == key => Some(*short),
         _ => None,
     });
@@ -285,8 +285,8 @@ fn an_order_that_a_release_left_short_is_held_and_funded_again() {
 }
 
 #[test]
-fn what_is_held_goes_back_when_its_time_is_over() {
-    let mut two = Two::new();
+fn held_money_is_refunded_on_expiry() {
+    let mut two = TwoCells::new();
     let order = two.order(two.back, Side::Back, 1000, 300);
     let key = order.key();
     let admission = two.world.cell(MARKETS).admission(two.back, two.market, two.now + 500).unwrap();
@@ -305,7 +305,7 @@ fn a_third_funding_that_is_still_short_is_the_last_only_in_older_formats() {
 }
 
 fn is_funded_penny_by_penny(format: u16, last: u8) {
-    let mut two = Two::new();
+    let mut two = TwoCells::new();
     two.world.command(MARKETS, two.now, Command::Raise { format });
     let instruction = two.order(two.back, Side::Back, 1000, 300);
     let key = instruction.key();
@@ -313,20 +313,20 @@ fn is_funded_penny_by_penny(format: u16, last: u8) {
     for attempt in 1..=last {
         let fund = Fund { instruction: instruction.clone(), admission, attempt, amount: Minor(1) };
         two.world.command(WALLETS, two.now, Command::Fund(fund));
-        let told = two.world.drain(two.now);
+        let effects = two.world.drain(two.now);
         if attempt < last {
             let short = Minor(1000 - i64::from(attempt));
             assert_eq!(two.world.cell(MARKETS).needed(&instruction), Needed::More { short, attempt });
         } else {
-            assert_eq!(decided(&told, &key), Err(Refusal::InsufficientFunds));
+            assert_eq!(decided(&effects, &key), Err(Refusal::InsufficientFunds));
         }
     }
     assert_eq!(two.wallet(two.back), (2000, 0, 0));
 }
 
 #[test]
-fn an_order_passes_through_its_wallet_with_nothing_only_in_newer_formats() {
-    let mut two = Two::new();
+fn a_zero_funding_is_accepted_only_in_newer_formats() {
+    let mut two = TwoCells::new();
     let (bet, hedge) = (two.order(two.back, Side::Back, 1000, 300), two.order(two.back, Side::Lay, 500, 200));
     two.fund(bet).unwrap();
     let admission = two.world.cell(MARKETS).admission(two.back, two.market, two.now + 500).unwrap();
@@ -343,8 +343,8 @@ fn an_order_passes_through_its_wallet_with_nothing_only_in_newer_formats() {
 }
 
 #[test]
-fn a_wallet_keeps_a_final_market_in_mind_until_the_money_on_its_way_there_is_back() {
-    let mut two = Two::new();
+fn a_wallet_tracks_a_final_market_until_money_in_transit_returns() {
+    let mut two = TwoCells::new();
     let (first, late) = (two.order(two.back, Side::Back, 500, 300), two.order(two.back, Side::Back, 400, 300));
     two.fund(first).unwrap();
     let admission = two.world.cell(MARKETS).admission(two.back, two.market, two.now + 500).unwrap();
@@ -370,7 +370,7 @@ fn a_wallet_keeps_a_final_market_in_mind_until_the_money_on_its_way_there_is_bac
 
 #[test]
 fn a_cancel_by_reference_kills_an_order_that_is_still_in_funding() {
-    let mut two = Two::new();
+    let mut two = TwoCells::new();
     let order = two.order(two.back, Side::Back, 1000, 300);
     let key = order.key();
     let admission = two.world.cell(MARKETS).admission(two.back, two.market, two.now + 500).unwrap();
@@ -395,7 +395,7 @@ fn a_cancel_by_reference_kills_an_order_that_is_still_in_funding() {
 #[test]
 fn an_order_on_its_way_across_a_suspension_or_a_cancel_all_is_not_accepted() {
     for (command, refusal) in [(0, Refusal::MarketChanged), (1, Refusal::Cancelled)] {
-        let mut two = Two::new();
+        let mut two = TwoCells::new();
         let order = two.order(two.back, Side::Back, 1000, 300);
         let key = order.key();
         let admission = two.world.cell(MARKETS).admission(two.back, two.market, two.now + 500).unwrap();
@@ -414,8 +414,8 @@ fn an_order_on_its_way_across_a_suspension_or_a_cancel_all_is_not_accepted() {
 }
 
 #[test]
-fn a_wallet_that_cannot_pay_is_a_verdict_of_the_market_and_stays_one() {
-    let mut two = Two::new();
+fn the_market_stores_an_insufficient_funds_verdict() {
+    let mut two = TwoCells::new();
     let order = two.order(two.back, Side::Back, 2001, 300);
     assert_eq!(two.fund(order.clone()), Err(Refusal::InsufficientFunds));
     let deposit = Command::Deposit { account: two.back, amount: Minor(5000), reference: reference("more") };
@@ -430,7 +430,7 @@ fn a_wallet_that_cannot_pay_is_a_verdict_of_the_market_and_stays_one() {
 
 #[test]
 fn an_armed_heartbeat_that_is_not_renewed_cancels_in_every_market() {
-    let mut two = Two::new();
+    let mut two = TwoCells::new();
     let order = two.order(two.back, Side::Back, 1000, 300);
     two.fund(order).unwrap();
     let account = two.back;
@@ -438,14 +438,14 @@ fn an_armed_heartbeat_that_is_not_renewed_cancels_in_every_market() {
     two.world.command(WALLETS, two.now + 900, Command::Heartbeat { account, timeout_ms: 1000 });
     assert_eq!(two.world.drain(two.now + 1899), []);
     assert_eq!(two.margin(account), 1000);
-    let told = two.world.drain(two.now + 1900);
-    assert!(told.contains(&(WALLETS, Effect::HeartbeatExpired { account })));
+    let effects = two.world.drain(two.now + 1900);
+    assert!(effects.contains(&(WALLETS, Effect::HeartbeatExpired { account })));
     assert_eq!((two.margin(account), two.wallet(account)), (0, (2000, 0, 0)));
 }
 
 #[test]
 fn a_market_suspends_itself_at_its_start() {
-    let mut two = Two::new();
+    let mut two = TwoCells::new();
     let event = two.world.placed_in(kind::EVENT, MARKETS, 100);
     let definition = MarketDefinition { start: Some(5000), ..definition(event) };
     let create = Command::CreateMarket { definition: Box::new(definition), reference: reference("m2") };
@@ -461,7 +461,7 @@ fn a_market_suspends_itself_at_its_start() {
 
 #[test]
 fn a_replacement_that_needs_money_travels_like_an_order() {
-    let mut two = Two::new();
+    let mut two = TwoCells::new();
     let lay = two.order(two.lay, Side::Lay, 1000, 300);
     let old = two.fund(lay).unwrap();
     let replacement = Instruction::Replace(Replacement {
@@ -479,7 +479,7 @@ fn a_replacement_that_needs_money_travels_like_an_order() {
 
 #[test]
 fn an_account_cap_bounds_what_is_in_markets() {
-    let mut two = Two::new();
+    let mut two = TwoCells::new();
     let account = two.back;
     let cap = Command::SetCap { account, cap: Some(Minor(1500)), reference: reference("cap") };
     two.world.command(WALLETS, two.now, cap);

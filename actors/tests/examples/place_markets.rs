@@ -8,7 +8,7 @@ use stakehold_actors::domain::{
 const RUNNERS: i64 = 40;
 
 #[test]
-fn in_a_large_field_the_worst_winners_count_wherever_they_stand() {
+fn exposure_finds_the_worst_winners_in_a_large_field() {
     // A permutation of -20..=19.
     let worth: Vec<i64> = (0..RUNNERS).map(|runner| runner * 37 % RUNNERS - 20).collect();
     let mut sorted = worth.clone();

@@ -79,9 +79,9 @@ impl World {
                     let watermark = self.replica(to).acknowledgement(from).through;
                     if let Some(delivery) = self.replica(from).outgoing(to, watermark, 100) {
                         quiet = false;
-                        let (receipt, told) = self.deliver(to, stamp, delivery);
+                        let (receipt, emitted) = self.deliver(to, stamp, delivery);
                         assert!(!receipt.refused);
-                        effects.extend(told.into_iter().map(|effect| (to, effect)));
+                        effects.extend(emitted.into_iter().map(|effect| (to, effect)));
                         let ack = self.replica(to).acknowledgement(from);
                         let applied = self.commit(from, stamp, vec![ack], vec![]);
                         effects.extend(applied.effects.into_iter().map(|effect| (from, effect)));

@@ -30,7 +30,7 @@ async fn orders_are_listed_from_more_markets_than_are_asked_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_cancel_of_everything_is_answered_when_slow_cells_have_done_it_too() {
+async fn cancel_all_waits_for_slow_cells() {
     let (cluster, cells) = (Cluster::start(2).await, Cells::new(2).unwrap());
     cluster.raise().await;
     let ada = account(&cluster, 1, 100_000).await;

@@ -13,7 +13,7 @@ const FIRST: &str = "archive/0-0.volume";
 /// Far more than could be fetched within [`REPAIR_TIMEOUT`] at one per second.
 const VOLUMES: usize = 12;
 /// Allows for two scrub rounds and one peer timeout.
-const A_WHILE: Duration = Duration::from_secs(5);
+const REPAIR_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Three nodes that replicate one cell with many volumes.
 async fn with_a_history() -> Cluster {
@@ -34,13 +34,13 @@ async fn restart(cluster: &mut Cluster, node: u16) {
 
 /// Polls `condition` for up to [`REPAIR_TIMEOUT`], since file repairs emit no event.
 async fn soon(what: &str, condition: impl Fn() -> bool) {
-    let mut looks = interval(A_WHILE / 100);
+    let mut polls = interval(REPAIR_TIMEOUT / 100);
     let wait = async {
         while !condition() {
-            looks.tick().await;
+            polls.tick().await;
         }
     };
-    timeout(A_WHILE, wait).await.unwrap_or_else(|_| panic!("not in time: {what}"));
+    timeout(REPAIR_TIMEOUT, wait).await.unwrap_or_else(|_| panic!("not in time: {what}"));
 }
 
 /// Restarts node 3 without its archive and waits until it lacks only these files.
@@ -62,7 +62,7 @@ async fn a_peer_whose_disk_hangs_is_not_waited_for_with_every_volume() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_volume_that_nobody_has_holds_up_no_other_and_comes_back_from_a_backup() {
+async fn a_lost_volume_blocks_no_other_and_is_restored_from_a_backup() {
     let mut cluster = with_a_history().await;
     let [backup, _] = [1, 2].map(|node| cluster.disk(node).take(|name| name == FIRST));
     fetches_all_but(&mut cluster, &[FIRST]).await;
@@ -79,8 +79,8 @@ async fn a_volume_that_nobody_has_holds_up_no_other_and_comes_back_from_a_backup
 #[tokio::test(start_paused = true)]
 async fn a_volume_that_cannot_be_read_is_in_the_status_while_no_peer_gives_it() {
     let cluster = with_a_history().await;
-    cluster.part(3, 1);
-    cluster.part(3, 2);
+    cluster.cut_link(3, 1);
+    cluster.cut_link(3, 2);
     cluster.disk(3).spoil(FIRST, 0);
     assert_eq!(cluster.host(3).volume(CELL, 0).await, None);
     let notices = cluster.host(3).notices();
@@ -88,27 +88,27 @@ async fn a_volume_that_cannot_be_read_is_in_the_status_while_no_peer_gives_it() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_operator_learns_of_each_volume_that_was_mended() {
+async fn each_repaired_volume_is_counted() {
     let mut cluster = with_a_history().await;
     let whole = volumes(&cluster, 3);
     assert!(cluster.disk(3).flip(FIRST, 20, 1));
     cluster.disk(3).spoil("archive/0-1.volume", 0);
     restart(&mut cluster, 3).await;
-    let is_mended = || cluster.exchange(3).load().disk_damage >= 2 && cluster.host(3).missing_volume(CELL).is_none();
-    soon("both are found and mended", is_mended).await;
+    let is_repaired = || cluster.exchange(3).load().disk_damage >= 2 && cluster.host(3).missing_volume(CELL).is_none();
+    soon("both volumes are repaired", is_repaired).await;
     assert_eq!(cluster.disk(3).contents(FIRST).as_ref(), whole.get(FIRST));
     assert_eq!([1, 2, 3].map(|node| cluster.exchange(node).load().disk_damage), [0, 0, 2]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn new_volumes_are_read_back_within_a_while_and_then_left_alone() {
+async fn new_volumes_are_scrubbed_soon_and_then_left_alone() {
     let cluster = with_a_history().await;
     let damage_found = || cluster.exchange(3).load().disk_damage;
     let newest = format!("archive/0-{}.volume", volumes(&cluster, 3).len() - 1);
     assert!(cluster.disk(3).flip(&newest, 20, 1));
-    soon("the round has come to the newest", || damage_found() == 1).await;
+    soon("the scrub reaches the newest volume", || damage_found() == 1).await;
     cluster.disk(3).take(|name| name.starts_with("archive/") && name != newest);
     // No scrub should run during this time.
-    sleep(A_WHILE).await;
-    assert_eq!(damage_found(), 1, "nobody has looked again");
+    sleep(REPAIR_TIMEOUT).await;
+    assert_eq!(damage_found(), 1, "no second scrub has run");
 }

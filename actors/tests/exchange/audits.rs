@@ -6,7 +6,7 @@ use stakehold_actors::api::{Request, Response};
 use crate::{account, support::Cluster};
 
 #[tokio::test(start_paused = true)]
-async fn more_audits_at_once_than_cells_remember_are_all_answered_and_none_with_old_books() {
+async fn concurrent_audits_beyond_the_retention_limit_all_return_current_totals() {
     let cluster = Cluster::of(7, 4).await;
     for round in 1..=3 {
         account(&cluster, round, 1_000).await;

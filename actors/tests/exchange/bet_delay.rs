@@ -17,7 +17,7 @@ use crate::{account, assert_audit_is_zero, market, order, place, reference, supp
 
 /// A cell admits 2,048 new orders at a time. A five-second bet delay must not limit it to 400 per second.
 #[tokio::test(start_paused = true)]
-async fn orders_in_a_bet_delay_take_no_room_from_others() {
+async fn orders_in_a_bet_delay_use_no_admission_capacity() {
     let cluster = Cluster::start(1).await;
     let (hot, calm) = (market(&cluster, 1).await, market(&cluster, 2).await);
     let ada = account(&cluster, 15, 10_000_000).await;
@@ -36,14 +36,14 @@ async fn orders_in_a_bet_delay_take_no_room_from_others() {
     let meanwhile = async {
         tokio::time::sleep(Duration::from_secs(1)).await;
         place(&cluster, 2, ada, calm, "calm", order(1, Side::Back, 300, 200)).await.outcome.expect("rests");
-        assert!(began.elapsed() < Duration::from_secs(2), "it waits for nobody's bet delay");
+        assert!(began.elapsed() < Duration::from_secs(2), "another market's bet delay does not block it");
     };
     let (placed, ()) = tokio::join!(futures::future::join_all(calls), meanwhile);
     for placed in placed {
         let Ok(Response::Placed { reports, .. }) = placed else { panic!("{placed:?}") };
         assert!(reports.iter().all(|report| report.outcome.is_ok()), "{reports:?}");
     }
-    assert!(began.elapsed() < Duration::from_secs(10), "nobody served the delay twice");
+    assert!(began.elapsed() < Duration::from_secs(10), "no order was delayed twice");
     assert_audit_is_zero(&cluster).await;
 }
 
@@ -63,12 +63,12 @@ async fn a_bet_delay_longer_than_the_deadline_has_its_verdict_through_every_node
     }
     let again = Instant::now();
     place(&cluster, 2, ada, market, "slow-1", order(1, Side::Back, 300, 200)).await.outcome.expect("it rests");
-    assert!(again.elapsed() < Duration::from_secs(1), "who asks again does not serve the delay again");
+    assert!(again.elapsed() < Duration::from_secs(1), "a retry is not delayed again");
 }
 
 /// The first attempt comes through a gateway with a slow clock, and the client retries through another.
 #[tokio::test(start_paused = true)]
-async fn a_bet_that_comes_after_its_deadline_does_not_take_the_next_try_along() {
+async fn an_expired_attempt_does_not_fail_its_retry() {
     let cluster = Cluster::start(2).await;
     let ada = account(&cluster, 70, 10_000).await;
     let market = market(&cluster, 1).await;
@@ -88,7 +88,7 @@ async fn a_bet_that_comes_after_its_deadline_does_not_take_the_next_try_along() 
 
 /// The account has no money in the market yet, so its wallet does not know of the order.
 #[tokio::test(start_paused = true)]
-async fn what_waits_out_its_bet_delay_is_cancelled_with_all_else() {
+async fn cancel_all_reaches_orders_in_a_bet_delay() {
     let cluster = Cluster::start(4).await;
     cluster.raise().await;
     for (event, armed) in [(1, false), (2, true), (3, false), (4, true)] {
@@ -115,7 +115,7 @@ async fn what_waits_out_its_bet_delay_is_cancelled_with_all_else() {
 
 /// The simulator cannot cover this: its older releases differ only in their formats.
 #[tokio::test(start_paused = true)]
-async fn a_leader_whose_program_cannot_be_told_when_a_bet_came_is_asked_again_without() {
+async fn a_retry_omits_the_arrival_time_for_an_older_leader() {
     let mut cluster = Cluster::start(1).await;
     let (account, market) = (account(&cluster, 90, 10_000).await, market(&cluster, 1).await);
     cluster.found().await;
@@ -141,7 +141,7 @@ async fn a_leader_whose_program_cannot_be_told_when_a_bet_came_is_asked_again_wi
 
 /// The cancel-all and the next order reach the market's cell by different paths.
 #[tokio::test(start_paused = true)]
-async fn what_is_placed_after_all_was_cancelled_stays() {
+async fn an_order_placed_after_cancel_all_is_accepted() {
     let cluster = Cluster::start(4).await;
     cluster.raise().await;
     let ada = account(&cluster, 91, 1_000_000).await;

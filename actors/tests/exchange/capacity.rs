@@ -15,7 +15,7 @@ const ORDERS: usize = 200;
 
 /// Sends eleven batches of 200 orders and checks that each is placed completely and in order, or not at all. Returns
 /// the number rejected as busy.
-async fn turned_away(wallet_beside_market: bool) -> usize {
+async fn busy_batches(wallet_beside_market: bool) -> usize {
     let cells = if wallet_beside_market { 1 } else { 2 };
     let cluster = Cluster::start(cells).await;
     let market = market(&cluster, 1).await;
@@ -40,13 +40,13 @@ async fn turned_away(wallet_beside_market: bool) -> usize {
 
 /// A client that gets `Busy` may place the bet elsewhere.
 #[tokio::test(start_paused = true)]
-async fn of_a_call_that_finds_no_room_nothing_is_placed() {
-    assert_eq!(turned_away(false).await, 1, "room for ten calls and a part of one");
+async fn a_batch_rejected_as_busy_places_nothing() {
+    assert_eq!(busy_batches(false).await, 1, "the capacity is ten batches and part of another");
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_taken_in_is_not_turned_away_for_its_funding() {
-    assert_eq!(turned_away(true).await, 1, "half of the fundings have to queue");
+async fn an_admitted_order_is_not_rejected_at_funding() {
+    assert_eq!(busy_batches(true).await, 1, "half of the fundings have to queue");
 }
 
 /// A batch of [`ORDERS`] orders that all need funding.
@@ -58,7 +58,7 @@ fn ladder(account: AccountId, market: MarketId, call: u32) -> Request {
 /// Calls arrive a millisecond apart in virtual time, far faster than the disks can commit them. At most 32,768 orders
 /// may be in a bet delay.
 #[tokio::test(start_paused = true)]
-async fn a_rush_in_play_is_served_in_turn_or_refused_at_once_and_leaves_its_room_to_others_in_the_delay() {
+async fn an_in_play_burst_is_queued_or_rejected_at_once_and_blocks_no_other_market() {
     const DELAY: Duration = Duration::from_secs(12);
     let cluster = &Cluster::start(1).await;
     let (hot, calm) = (market(cluster, 1).await, market(cluster, 2).await);

@@ -3,7 +3,7 @@
 use super::*;
 
 #[tokio::test(start_paused = true)]
-async fn who_lays_several_fields_at_once_is_asked_for_their_worst_cases_and_no_more() {
+async fn concurrent_batches_are_funded_only_for_their_worst_cases() {
     let cluster = Cluster::start(4).await;
     cluster.raise().await;
     let account = account(&cluster, 1, 6 * 1_000).await;
@@ -28,7 +28,7 @@ async fn who_lays_several_fields_at_once_is_asked_for_their_worst_cases_and_no_m
 }
 
 #[tokio::test(start_paused = true)]
-async fn nobody_counts_on_money_that_a_better_price_sends_back() {
+async fn a_forecast_does_not_rely_on_money_that_a_better_price_releases() {
     let cluster = Cluster::start(2).await;
     cluster.raise().await;
     let (backer, market) = (account(&cluster, 1, 100).await, market(&cluster, 1).await);

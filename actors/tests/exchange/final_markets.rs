@@ -37,9 +37,9 @@ async fn a_market_is_final_after_a_month_and_its_orders_are_found_on_the_disk() 
     let [one, two] = accounts;
     let market = market(&cluster, 1).await;
     for nth in 0..ORDERS {
-        let (who, side) = if nth % 3 == 0 { (one, Side::Back) } else { (two, Side::Lay) };
+        let (bettor, side) = if nth % 3 == 0 { (one, Side::Back) } else { (two, Side::Lay) };
         let (node, name) = (1 + (nth % 3) as u16, format!("o{nth}"));
-        let placed = place(&cluster, node, who, market, &name, order(1, side, 300, 200)).await;
+        let placed = place(&cluster, node, bettor, market, &name, order(1, side, 300, 200)).await;
         assert!(placed.outcome.is_ok());
     }
     let settle = Request::Settle { market, result: winner(1), reference: reference("settle") };
@@ -78,8 +78,8 @@ async fn a_market_is_final_after_a_month_and_its_orders_are_found_on_the_disk() 
             let must: Vec<OrderView> = before.iter().filter(|order| order.order > after).take(20).cloned().collect();
             assert_eq!(orders(&cluster, node, page).await, must, "a page of {account}");
         }
-        assert_eq!(orders(&cluster, node, all(AccountId(3))).await, [], "who had none");
+        assert_eq!(orders(&cluster, node, all(AccountId(3))).await, [], "an account without orders");
     }
-    assert!(!is_listed(&cluster, market).await, "who wants to see it knows its number");
+    assert!(!is_listed(&cluster, market).await, "a final market is not listed");
     assert_audit_is_zero(&cluster).await;
 }

@@ -4,33 +4,33 @@
 use super::*;
 
 #[tokio::test(start_paused = true)]
-async fn what_is_cancelled_after_a_hand_over_is_never_placed() {
+async fn an_order_cancelled_after_a_leader_transfer_is_never_placed() {
     let cluster = Cluster::start(4).await;
-    let who = account(&cluster, 91, 5_000).await;
+    let bettor = account(&cluster, 91, 5_000).await;
     let market = market(&cluster, 21).await;
     cluster.call(1, Request::TurnInPlay { market, bet_delay_s: 5 }).await.expect("turns in play");
     let cell = stakehold_raft::CellId(market.cell().unwrap());
     let leader = until(&cluster, 10, "the cell has a leader", async || cluster.leader(cell)).await;
 
     // The client gives up, but the order stays in its bet delay.
-    let bet = place(&cluster, leader, who, market, "late", order(1, Side::Back, 400, 1_000));
+    let bet = place(&cluster, leader, bettor, market, "late", order(1, Side::Back, 400, 1_000));
     assert!(tokio::time::timeout(Duration::from_secs(1), bet).await.is_err());
     cluster.hand_over(leader).await;
     let next = until(&cluster, 10, "another node leads", async || cluster.leader(cell).filter(|l| *l != leader)).await;
     let cancel = CancelOrder { which: WhichOrder::Reference(reference("late"), 0), reduction: None };
-    let cancel = Request::Cancel { account: who, market, orders: vec![cancel] };
+    let cancel = Request::Cancel { account: bettor, market, orders: vec![cancel] };
     match cluster.call(next, cancel).await {
         Ok(Response::Cancelled { reports, .. }) => assert_eq!(reports[0].outcome, Ok(Minor::ZERO)),
         other => panic!("{other:?}"),
     }
     tokio::time::sleep(Duration::from_secs(20)).await;
-    let orders = cluster.call(next, Request::ListOrders { account: who, market: Some(market) }).await;
+    let orders = cluster.call(next, Request::ListOrders { account: bettor, market: Some(market) }).await;
     assert_eq!(orders, Ok(Response::Orders(Vec::new())));
-    assert_eq!(wallet(&cluster, who).await.available, Minor(5_000));
+    assert_eq!(wallet(&cluster, bettor).await.available, Minor(5_000));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_that_its_peers_have_lost_is_not_asked_for_ever() {
+async fn a_gateway_abandons_a_deposed_leader() {
     let cluster = Cluster::of(4, 4).await;
     let cells = Cells::new(4).unwrap();
     for number in 101..109 {
@@ -43,7 +43,7 @@ async fn a_leader_that_its_peers_have_lost_is_not_asked_for_ever() {
     let get = |number| Request::GetAccount { account: AccountId(number) };
     cluster.call(outside, get(101)).await.expect("there");
     for other in (1..=4).filter(|node| ![outside, leader].contains(node)) {
-        cluster.part(leader, other);
+        cluster.cut_link(leader, other);
     }
     until(&cluster, 10, "another node leads", async || cluster.leaders(cell).find(|node| *node != leader)).await;
     for number in (101..109).filter(|number| cells.cell_of(kind::ACCOUNT, *number) == cell) {
@@ -52,7 +52,7 @@ async fn a_leader_that_its_peers_have_lost_is_not_asked_for_ever() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_answer_that_is_too_large_to_pass_between_nodes_is_refused_in_words() {
+async fn an_oversized_forwarded_response_gives_a_clear_error() {
     let cluster = Cluster::start(4).await;
     let runners = (1..=200).map(|id| (id, "x".repeat(100)));
     let definition = Box::new(MarketDefinition::win(EventId(31), "The 3.30", runners));
@@ -64,13 +64,13 @@ async fn an_answer_that_is_too_large_to_pass_between_nodes_is_refused_in_words()
     let other = (1..=3).find(|node| *node != leader).unwrap();
     let look = |node| cluster.call(node, Request::GetMarket { market });
     assert!(matches!(look(other).await, Ok(Response::Market(_))));
-    cluster.narrow(16 << 10);
+    cluster.limit_frame_size(16 << 10);
     assert!(matches!(look(other).await, Err(ApiError::Invalid(sentence)) if sentence.contains("ask for less")));
-    assert!(matches!(look(leader).await, Ok(Response::Market(_))), "it has not far to go");
+    assert!(matches!(look(leader).await, Ok(Response::Market(_))), "a local response has no frame limit");
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_follows_on_a_node_that_is_cut_off_is_sent_elsewhere() {
+async fn feeds_end_on_a_partitioned_node() {
     let cluster = Cluster::start(4).await;
     let market = market(&cluster, 11).await;
     let cell = stakehold_raft::CellId(market.cell().unwrap());
@@ -79,7 +79,7 @@ async fn who_follows_on_a_node_that_is_cut_off_is_sent_elsewhere() {
     let mut feed = cluster.exchange(lone).feed(market).expect("a feed");
     assert!(matches!(feed.next().await, Some(FeedEvent::Image(_))));
     for other in (1..=3).filter(|node| *node != lone) {
-        cluster.part(lone, other);
+        cluster.cut_link(lone, other);
     }
     let ended = async { while feed.next().await.is_some() {} };
     tokio::time::timeout(Duration::from_secs(30), ended).await.expect("it ends");
@@ -89,22 +89,22 @@ async fn who_follows_on_a_node_that_is_cut_off_is_sent_elsewhere() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_waits_for_a_snapshot_passes_off_no_old_book() {
+async fn a_node_awaiting_a_snapshot_serves_no_stale_book() {
     // In one of the two runs, the node without a replica asks the lagging follower first.
     for follower in 0..2 {
-        passes_off_no_old_book(follower).await;
+        assert_no_stale_book(follower).await;
     }
 }
 
-async fn passes_off_no_old_book(follower: usize) {
+async fn assert_no_stale_book(follower: usize) {
     let mut cluster = Cluster::of(4, 1).await;
     let (market, cell) = (market(&cluster, 11).await, stakehold_raft::CellId(0));
-    let who = account(&cluster, 7, 1_000_000).await;
+    let bettor = account(&cluster, 7, 1_000_000).await;
     let leader = cluster.leader(cell).expect("it has answered");
     let away = (1..=4).filter(|node| *node != leader && cluster.holds(*node, cell)).nth(follower).unwrap();
     let bets = async |cluster: &Cluster, numbers: std::ops::Range<u32>| {
         for n in numbers {
-            place(cluster, leader, who, market, &format!("b{n}"), order(1, Side::Back, 400, 200))
+            place(cluster, leader, bettor, market, &format!("b{n}"), order(1, Side::Back, 400, 200))
                 .await
                 .outcome
                 .unwrap();

@@ -97,11 +97,11 @@ async fn book(cluster: &Cluster, node: u16, market: MarketId) -> BookView {
 async fn until<T>(cluster: &Cluster, seconds: u64, what: &str, look: impl AsyncFn() -> Option<T>) -> T {
     let looking = async {
         loop {
-            let stir = cluster.stir();
+            let next_event = cluster.next_event();
             if let Some(found) = look().await {
                 return found;
             }
-            stir.await;
+            next_event.await;
         }
     };
     tokio::time::timeout(Duration::from_secs(seconds), looking).await.unwrap_or_else(|_| panic!("not in time: {what}"))
@@ -256,21 +256,21 @@ async fn the_orders_of_a_call_need_no_more_money_than_one_after_the_other() {
 #[tokio::test(start_paused = true)]
 async fn one_reference_has_one_effect_and_one_answer_through_every_node() {
     let cluster = Cluster::start(4).await;
-    let who = account(&cluster, 21, 5_000).await;
+    let bettor = account(&cluster, 21, 5_000).await;
     let market = market(&cluster, 8).await;
-    let first = place(&cluster, 1, who, market, "once", order(2, Side::Back, 400, 700)).await;
+    let first = place(&cluster, 1, bettor, market, "once", order(2, Side::Back, 400, 700)).await;
     for node in 1..=3 {
-        assert_eq!(place(&cluster, node, who, market, "once", order(2, Side::Back, 400, 700)).await, first);
+        assert_eq!(place(&cluster, node, bettor, market, "once", order(2, Side::Back, 400, 700)).await, first);
     }
-    let other = place(&cluster, 2, who, market, "once", order(2, Side::Back, 400, 800)).await;
+    let other = place(&cluster, 2, bettor, market, "once", order(2, Side::Back, 400, 800)).await;
     assert_eq!(other.outcome, Err(Refusal::ReferenceReused));
-    assert_eq!(wallet(&cluster, who).await.available, Minor(4_300));
+    assert_eq!(wallet(&cluster, bettor).await.available, Minor(4_300));
 
-    let poor = place(&cluster, 2, who, market, "poor", order(2, Side::Back, 400, 900_000)).await;
+    let poor = place(&cluster, 2, bettor, market, "poor", order(2, Side::Back, 400, 900_000)).await;
     assert_eq!(poor.outcome, Err(Refusal::InsufficientFunds));
-    let request = Request::Deposit { account: who, amount: Minor(1_000_000), reference: reference("later") };
+    let request = Request::Deposit { account: bettor, amount: Minor(1_000_000), reference: reference("later") };
     cluster.call(1, request).await.expect("deposited");
-    let again = place(&cluster, 3, who, market, "poor", order(2, Side::Back, 400, 900_000)).await;
+    let again = place(&cluster, 3, bettor, market, "poor", order(2, Side::Back, 400, 900_000)).await;
     assert_eq!(again.outcome, Err(Refusal::InsufficientFunds), "a refusal is remembered");
     assert_audit_is_zero(&cluster).await;
 }
@@ -278,18 +278,18 @@ async fn one_reference_has_one_effect_and_one_answer_through_every_node() {
 #[tokio::test(start_paused = true)]
 async fn a_cancel_gives_the_money_back_before_it_answers() {
     let cluster = Cluster::start(4).await;
-    let who = account(&cluster, 31, 5_000).await;
+    let bettor = account(&cluster, 31, 5_000).await;
     let market = market(&cluster, 9).await;
-    place(&cluster, 1, who, market, "a", order(1, Side::Back, 400, 1_000)).await.outcome.expect("rests");
+    place(&cluster, 1, bettor, market, "a", order(1, Side::Back, 400, 1_000)).await.outcome.expect("rests");
     let cancel = CancelOrder { which: WhichOrder::Reference(reference("a"), 0), reduction: Some(Minor(400)) };
-    match cluster.call(2, Request::Cancel { account: who, market, orders: vec![cancel] }).await {
+    match cluster.call(2, Request::Cancel { account: bettor, market, orders: vec![cancel] }).await {
         Ok(Response::Cancelled { reports, funds_pending }) => {
             assert_eq!(reports[0].outcome, Ok(Minor(400)));
             assert!(!funds_pending);
         }
         other => panic!("{other:?}"),
     }
-    assert_eq!(wallet(&cluster, who).await.available, Minor(4_400));
+    assert_eq!(wallet(&cluster, bettor).await.available, Minor(4_400));
 }
 
 #[tokio::test(start_paused = true)]
@@ -324,9 +324,9 @@ async fn a_feed_from_any_replica_rebuilds_the_book() {
     let Some(FeedEvent::Image(image)) = feed.next().await else { panic!("an image first") };
     let mut sequence = image.sequence;
     for n in 0..60u32 {
-        let (who, side) = if n % 2 == 0 { (a, Side::Back) } else { (b, Side::Lay) };
+        let (bettor, side) = if n % 2 == 0 { (a, Side::Back) } else { (b, Side::Lay) };
         let order = order(1 + u64::from(n % 3), side, 200 + 2 * (n * 7 % 11), 200 + i64::from(n));
-        place(&cluster, 1 + (n % 3) as u16, who, market, &format!("o{n}"), order).await.outcome.expect("accepted");
+        place(&cluster, 1 + (n % 3) as u16, bettor, market, &format!("o{n}"), order).await.outcome.expect("accepted");
     }
     let target = book(&cluster, leader, market).await;
     let mut last = None;
@@ -361,10 +361,10 @@ async fn follow((feed, seen): &mut (MarketFeed, Option<u64>), last: u64) {
 #[tokio::test(start_paused = true)]
 async fn an_order_for_a_market_that_is_not_there_leaves_nothing_behind() {
     let cluster = Cluster::start(4).await;
-    let who = account(&cluster, 61, 5_000).await;
+    let bettor = account(&cluster, 61, 5_000).await;
     let first = market(&cluster, 11).await;
     let second = MarketId::new(first.cell().unwrap(), first.number().unwrap() + 1);
-    let bet = || place(&cluster, 2, who, second, "early", order(1, Side::Back, 300, 100));
+    let bet = || place(&cluster, 2, bettor, second, "early", order(1, Side::Back, 300, 100));
     assert_eq!(bet().await.outcome, Err(Refusal::UnknownMarket));
     let create = Request::CreateMarket { definition: definition(11), reference: reference("second") };
     match cluster.call(1, create).await {
@@ -372,11 +372,11 @@ async fn an_order_for_a_market_that_is_not_there_leaves_nothing_behind() {
         other => panic!("{other:?}"),
     }
     cluster.call(1, Request::OpenMarket { market: second }).await.expect("opens");
-    assert!(bet().await.outcome.is_ok(), "nobody remembers that it was refused");
+    assert!(bet().await.outcome.is_ok(), "the refusal was not stored");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_without_a_replica_tells_a_markets_changes_too() {
+async fn a_node_without_a_replica_relays_a_markets_feed() {
     let mut cluster = Cluster::of(5, 4).await;
     let (a, b) = (account(&cluster, 51, 900_000).await, account(&cluster, 52, 900_000).await);
     let market = market(&cluster, 11).await;
@@ -384,13 +384,13 @@ async fn a_node_without_a_replica_tells_a_markets_changes_too() {
     let outside: Vec<u16> = (1..=5).filter(|node| !cluster.holds(*node, cell)).collect();
     assert_eq!(outside.len(), 2, "three of five have a replica");
     let unknown = MarketId::new(cell.0, 99);
-    let mut nothing = cluster.exchange(outside[0]).feed(unknown).expect("it is found out when it is looked at");
+    let mut nothing = cluster.exchange(outside[0]).feed(unknown).expect("the error comes with the first image");
     assert_eq!(nothing.image().await.err(), Some(ApiError::Refused(Refusal::UnknownMarket)));
     // Cell 4 is the first that does not exist.
     let nowhere = Request::Book { market: MarketId::new(4, 1) };
     let asked = Instant::now();
     assert_eq!(cluster.call(1, nowhere).await, Err(ApiError::Refused(Refusal::UnknownMarket)));
-    assert_eq!(asked.elapsed(), Duration::ZERO, "nobody needs to be asked");
+    assert_eq!(asked.elapsed(), Duration::ZERO, "the gateway answers locally");
 
     let feed = |node: u16| (cluster.exchange(node).feed(market).expect("a feed"), None);
     // Two subscribers on one node share a relay.
@@ -398,9 +398,9 @@ async fn a_node_without_a_replica_tells_a_markets_changes_too() {
     let mut placed = 0;
     let mut bet = async |cluster: &Cluster, count: u32| {
         for n in placed..placed + count {
-            let (who, side) = if n % 2 == 0 { (a, Side::Back) } else { (b, Side::Lay) };
+            let (bettor, side) = if n % 2 == 0 { (a, Side::Back) } else { (b, Side::Lay) };
             let order = order(1 + u64::from(n % 3), side, 200 + 2 * (n * 7 % 11), 200 + i64::from(n));
-            place(cluster, outside[0], who, market, &format!("o{n}"), order).await.outcome.expect("accepted");
+            place(cluster, outside[0], bettor, market, &format!("o{n}"), order).await.outcome.expect("accepted");
         }
         placed += count;
         book(cluster, outside[0], market).await.sequence
@@ -414,7 +414,7 @@ async fn a_node_without_a_replica_tells_a_markets_changes_too() {
     let replicas: Vec<u16> = (1..=5).filter(|node| cluster.holds(*node, cell)).collect();
     for node in replicas {
         cluster.crash(node).await;
-        until(&cluster, 10, "somebody leads", async || cluster.leader(cell)).await;
+        until(&cluster, 10, "the cell has a leader", async || cluster.leader(cell)).await;
         let last = bet(&cluster, 10).await;
         for feed in &mut feeds {
             follow(feed, last).await;
@@ -439,25 +439,25 @@ async fn nothing_is_lost_or_doubled_when_leaders_die_in_the_middle() {
         let leader = until(&cluster, 10, "the cell has a leader", async || cluster.leader(cell)).await;
         let through = (1..=3).find(|node| *node != leader).unwrap();
         for n in 0..10u32 {
-            let who = accounts[(n % 3) as usize];
+            let bettor = accounts[(n % 3) as usize];
             let side = if n % 2 == 0 { Side::Back } else { Side::Lay };
             let order = order(1 + u64::from(n % 3), side, 200 + 2 * (n % 7), 300);
             let name = format!("r{round}-{n}");
-            let report = place(&cluster, through, who, market, &name, order.clone()).await;
-            answers.push((who, name, order, report));
+            let report = place(&cluster, through, bettor, market, &name, order.clone()).await;
+            answers.push((bettor, name, order, report));
         }
         cluster.crash(leader).await;
         // Retries through a survivor return the original verdicts.
-        for (who, name, order, report) in answers.iter().rev().take(10) {
-            assert_eq!(&place(&cluster, through, *who, market, name, order.clone()).await, report);
+        for (bettor, name, order, report) in answers.iter().rev().take(10) {
+            assert_eq!(&place(&cluster, through, *bettor, market, name, order.clone()).await, report);
         }
         cluster.boot(leader).await;
     }
     assert_audit_is_zero(&cluster).await;
     let placed = answers.iter().filter(|(.., report)| report.outcome.is_ok()).count();
     let mut listed = 0;
-    for who in accounts {
-        match cluster.call(1, Request::ListOrders { account: who, market: None }).await {
+    for bettor in accounts {
+        match cluster.call(1, Request::ListOrders { account: bettor, market: None }).await {
             Ok(Response::Orders(orders)) => listed += orders.len(),
             other => panic!("{other:?}"),
         }
@@ -501,7 +501,7 @@ async fn without_a_quorum_calls_wait_for_an_election_and_then_no_longer() {
     for account in &accounts {
         for request in [deposit(account, "second"), Request::GetAccount { account: *account }] {
             let (answer, seconds) = timed(&cluster, 1, request).await;
-            assert_eq!((answer, seconds), (Err(ApiError::Unavailable), 0), "others have waited long enough");
+            assert_eq!((answer, seconds), (Err(ApiError::Unavailable), 0), "a known outage fails fast");
         }
     }
     cluster.boot(2).await;

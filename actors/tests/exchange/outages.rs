@@ -34,7 +34,7 @@ struct Outage {
     /// The cell whose leader survives without followers.
     down: Tenants,
     /// A healthy cell, whose leader has no replica of `down`.
-    well: Tenants,
+    healthy: Tenants,
     gone: Vec<u16>,
     left: Vec<u16>,
 }
@@ -46,8 +46,9 @@ async fn outage() -> Outage {
     let placement = cluster.host(1).placement().clone();
     let replicas = &placement[&CellId(0)];
     let (gone, left): (Vec<u16>, Vec<u16>) = (1..=5).partition(|n| replicas[1..].iter().any(|node| node.0 == *n));
-    let (well, _) = placement.iter().find(|(_, its)| !replicas.contains(&its[0]) && left.contains(&its[1].0)).unwrap();
-    let (down, well) = (Tenants::of(&cluster, CellId(0)).await, Tenants::of(&cluster, *well).await);
+    let (healthy, _) =
+        placement.iter().find(|(_, its)| !replicas.contains(&its[0]) && left.contains(&its[1].0)).unwrap();
+    let (down, healthy) = (Tenants::of(&cluster, CellId(0)).await, Tenants::of(&cluster, *healthy).await);
     let in_its_place = |cell: &CellId| cluster.leader(*cell) == Some(placement[cell][0].0);
     until(&cluster, 60, "leaders stay", async || placement.keys().all(in_its_place).then_some(())).await;
     for node in &gone {
@@ -57,57 +58,57 @@ async fn outage() -> Outage {
         let asked = left.iter().map(|node| cluster.call(*node, Request::GetAccount { account: down.account }));
         assert_eq!(join_all(asked).await, vec![Err(ApiError::Unavailable); 3]);
     }
-    Outage { cluster, down, well, gone, left }
+    Outage { cluster, down, healthy, gone, left }
 }
 
 #[tokio::test(start_paused = true)]
 async fn no_money_is_sent_to_a_market_whose_leader_has_no_quorum() {
-    let Outage { cluster, down, well, left, .. } = outage().await;
+    let Outage { cluster, down, healthy, left, .. } = outage().await;
     let mut answers = Vec::new();
     for node in &left {
-        answers.push(cluster.call(*node, well.bet_on(&down, "the-same")).await);
+        answers.push(cluster.call(*node, healthy.bet_on(&down, "the-same")).await);
     }
-    let wallet = cluster.call(left[0], Request::GetAccount { account: well.account }).await;
+    let wallet = cluster.call(left[0], Request::GetAccount { account: healthy.account }).await;
     assert!(matches!(&wallet, Ok(Response::Account(view)) if view.available == Minor(MONEY)), "{wallet:?}");
     assert_eq!(answers, vec![Err(ApiError::Unavailable); 3]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn bets_whose_wallet_is_down_leave_room_for_others() {
-    let Outage { cluster, down, well, .. } = &outage().await;
-    let node = cluster.leader(well.cell).unwrap();
+async fn bets_whose_wallet_is_down_do_not_exhaust_capacity() {
+    let Outage { cluster, down, healthy, .. } = &outage().await;
+    let node = cluster.leader(healthy.cell).unwrap();
     let bet = async |n: u64| {
         // Paces the load in virtual time. If each bet waited for an election, capacity would run out.
         tokio::time::sleep(Duration::from_millis(n)).await;
-        let who = if n.is_multiple_of(100) { well } else { down };
-        let answer = cluster.call(node, who.bet_on(well, &format!("b{n}"))).await;
-        assert_eq!(answer.err(), (who.cell == down.cell).then_some(ApiError::Unavailable), "bet {n}");
+        let bettor = if n.is_multiple_of(100) { healthy } else { down };
+        let answer = cluster.call(node, bettor.bet_on(healthy, &format!("b{n}"))).await;
+        assert_eq!(answer.err(), (bettor.cell == down.cell).then_some(ApiError::Unavailable), "bet {n}");
     };
     join_all((0..Limits::default().calls_per_cell as u64).map(bet)).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_call_of_which_only_a_part_needs_the_wallet_is_seldom_in_the_way() {
-    let Outage { cluster, down, well, .. } = &outage().await;
-    let node = cluster.leader(well.cell).unwrap();
+async fn a_partly_decided_batch_rarely_holds_capacity_while_retrying() {
+    let Outage { cluster, down, healthy, .. } = &outage().await;
+    let node = cluster.leader(healthy.cell).unwrap();
     // There is no ninth runner: that verdict needs no money.
     let orders = [9, 1].map(|runner| order(runner, Side::Back, 400, 1_000)).into();
-    let bets = Request::Place { account: down.account, market: well.market, reference: reference("two"), orders };
+    let bets = Request::Place { account: down.account, market: healthy.market, reference: reference("two"), orders };
     let mut call = std::pin::pin!(cluster.call(node, bets));
-    let (mut looks, mut in_the_way) = (0, 0);
+    let (mut polls, mut in_the_way) = (0, 0);
     let answer = loop {
         if let Ok(answer) = tokio::time::timeout(Duration::from_millis(7), &mut call).await {
             break answer;
         }
-        looks += 1;
+        polls += 1;
         in_the_way += cluster.exchange(node).load().calls;
     };
     assert_eq!(answer, Err(ApiError::Unknown));
-    assert!((1..looks / 5).contains(&in_the_way), "{in_the_way} of {looks}");
+    assert!((1..polls / 5).contains(&in_the_way), "{in_the_way} of {looks}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn those_who_are_left_ask_for_clients_and_for_help() {
+async fn surviving_nodes_stay_ready_and_report_the_cell_as_leaderless() {
     let Outage { cluster, down, left, .. } = outage().await;
     for exchange in left.iter().map(|node| cluster.exchange(*node)) {
         assert_eq!(exchange.ready(), Ok(()));
@@ -116,8 +117,8 @@ async fn those_who_are_left_ask_for_clients_and_for_help() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn nobody_is_refused_once_the_cell_is_back() {
-    let Outage { mut cluster, down, well, gone, left } = outage().await;
+async fn no_request_fails_once_the_cell_recovers() {
+    let Outage { mut cluster, down, healthy, gone, left } = outage().await;
     cluster.boot(gone[0]).await;
     let group = cluster.host(cluster.leader(down.cell).unwrap()).cell(down.cell).unwrap();
     // No entry is applied and no election held, so only the next heartbeat reveals the recovery.
@@ -129,7 +130,7 @@ async fn nobody_is_refused_once_the_cell_is_back() {
     };
     tokio::time::timeout(Duration::from_secs(2), back).await.expect("before the outage is forgotten");
     for node in left {
-        for bet in [down.bet_on(&well, &format!("b{node}")), well.bet_on(&down, &format!("b{node}"))] {
+        for bet in [down.bet_on(&healthy, &format!("b{node}")), healthy.bet_on(&down, &format!("b{node}"))] {
             assert_eq!(cluster.call(node, bet).await.err(), None);
         }
     }

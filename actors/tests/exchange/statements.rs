@@ -32,7 +32,7 @@ fn lines(numbers: std::ops::RangeInclusive<u64>) -> Vec<(u64, Minor)> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn every_line_ever_is_there_through_every_node_and_whatever_rots() {
+async fn statements_are_complete_on_every_node_and_survive_corruption() {
     let mut cluster = Cluster::start(2).await;
     cluster.raise().await;
     let account = AccountId(7);

@@ -48,9 +48,9 @@ impl Entropy for Seeded {
     }
 }
 
-struct NoEnd;
+struct PanicOnExit;
 
-impl Fate for NoEnd {
+impl Fate for PanicOnExit {
     fn end(&self, reason: &str) {
         panic!("a node ended: {reason}");
     }
@@ -62,7 +62,7 @@ type Frame = (u64, Class, Bytes);
 struct Wires {
     inbound: BTreeMap<NodeId, Arc<dyn Inbound>>,
     away: BTreeSet<NodeId>,
-    parted: BTreeSet<(NodeId, NodeId)>,
+    cut_links: BTreeSet<(NodeId, NodeId)>,
     links: BTreeMap<(NodeId, NodeId), mpsc::UnboundedSender<Frame>>,
     /// Incremented by each crash or partition, which drops the frames in flight.
     cuts: u64,
@@ -74,8 +74,8 @@ struct Wires {
 
 impl Wires {
     fn up(&self, a: NodeId, b: NodeId) -> bool {
-        let parted = self.parted.contains(&(a.min(b), a.max(b)));
-        self.inbound.contains_key(&b) && !parted && !self.away.contains(&a) && !self.away.contains(&b)
+        let cut_links = self.cut_links.contains(&(a.min(b), a.max(b)));
+        self.inbound.contains_key(&b) && !cut_links && !self.away.contains(&a) && !self.away.contains(&b)
     }
 }
 
@@ -137,7 +137,7 @@ pub struct Cluster {
     config: HostConfig,
     disks: BTreeMap<NodeId, MemDisk>,
     nodes: BTreeMap<NodeId, Node>,
-    lives: u64,
+    boots: u64,
     calls: AtomicU64,
 }
 
@@ -163,7 +163,7 @@ impl Cluster {
             config,
             disks: (1..=nodes).map(|n| (NodeId(n), MemDisk::new(u64::from(n)))).collect(),
             nodes: BTreeMap::new(),
-            lives: 0,
+            boots: 0,
             calls: AtomicU64::new(0),
         };
         for node in 1..=nodes {
@@ -181,14 +181,14 @@ impl Cluster {
     /// Starts a node's replicas without an exchange on top.
     pub async fn boot_host(&mut self, node: u16) -> (World, Arc<Host<WithMeta<Cell>>>) {
         let node = NodeId(node);
-        self.lives += 1;
+        self.boots += 1;
         let world = World {
             node,
             clock: self.clock.clone(),
-            entropy: Arc::new(Seeded(AtomicU64::new(u64::from(node.0) << 32 | self.lives))),
+            entropy: Arc::new(Seeded(AtomicU64::new(u64::from(node.0) << 32 | self.boots))),
             disk: Arc::new(self.disks[&node].boot()),
             net: Arc::new(Port(node, self.board.clone())),
-            fate: Arc::new(NoEnd),
+            fate: Arc::new(PanicOnExit),
         };
         let cells = self.config.cells;
         let make = move |cell| match cell {
@@ -240,16 +240,16 @@ impl Cluster {
         }
         self.disks[&node].kill();
         self.nodes.remove(&node).expect("it lives").host.stop().await;
-        self.disks[&node].crash(self.lives);
+        self.disks[&node].crash(self.boots);
     }
 
     /// Cuts the link between two nodes.
-    pub fn part(&self, a: u16, b: u16) {
+    pub fn cut_link(&self, a: u16, b: u16) {
         let (a, b) = (NodeId(a.min(b)), NodeId(a.max(b)));
         let ends = {
             let mut wires = self.board.wires();
             wires.cuts += 1;
-            wires.parted.insert((a, b));
+            wires.cut_links.insert((a, b));
             [(wires.inbound[&a].clone(), b), (wires.inbound[&b].clone(), a)]
         };
         for (end, other) in ends {
@@ -258,12 +258,12 @@ impl Cluster {
     }
 
     /// Makes partitioned peers appear connected.
-    pub fn hide_partings(&self) {
+    pub fn hide_cut_links(&self) {
         self.board.wires().oblivious = true;
     }
 
     /// Limits the size of frames between nodes.
-    pub fn narrow(&self, largest: usize) {
+    pub fn limit_frame_size(&self, largest: usize) {
         self.board.wires().largest = Some(largest);
     }
 
@@ -301,16 +301,16 @@ impl Cluster {
     }
 
     /// Resolves on the next effect or leader change in any cell.
-    pub fn stir(&self) -> impl Future<Output = ()> + use<> {
-        let mut stirs: Vec<BoxFuture<'static, ()>> = Vec::new();
+    pub fn next_event(&self) -> impl Future<Output = ()> + use<> {
+        let mut events: Vec<BoxFuture<'static, ()>> = Vec::new();
         for group in self.nodes.values().flat_map(|node| node.host.cells()) {
             let (mut effects, mut leadership) = (group.subscribe(), group.on_leadership());
             leadership.mark_unchanged();
             // A group that stops also wakes the caller, whose next wait omits that node.
-            stirs.push(Box::pin(async move { drop(effects.next().await) }));
-            stirs.push(Box::pin(async move { drop(leadership.changed().await) }));
+            events.push(Box::pin(async move { drop(effects.next().await) }));
+            events.push(Box::pin(async move { drop(leadership.changed().await) }));
         }
-        async move { drop(futures::future::select_all(stirs).await) }
+        async move { drop(futures::future::select_all(events).await) }
     }
 
     /// Calls as the operator through `node`.

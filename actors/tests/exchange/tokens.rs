@@ -18,7 +18,7 @@ async fn with_two_tokens(nodes: u16) -> (Cluster, u16) {
     let cluster = Cluster::of(nodes, 1).await;
     let leader = cluster.host(1).placement()[&CellId::META][0].0;
     let in_its_place = async || cluster.leader(CellId::META).filter(|node| *node == leader);
-    until(&cluster, 60, "the meta cell is led where it stays", in_its_place).await;
+    until(&cluster, 60, "the meta cell has its preferred leader", in_its_place).await;
     for token in [STOLEN, OWN] {
         cluster.exchange(1).create_token(Operator, token).await.unwrap();
     }
@@ -34,8 +34,8 @@ async fn revoke_without(cluster: &Cluster, leader: u16) -> u16 {
     let others: Vec<u16> = (1..=5).filter(|node| *node != leader).collect();
     let (&follower, majority) = others.split_first().unwrap();
     for &other in majority {
-        cluster.part(leader, other);
-        cluster.part(follower, other);
+        cluster.cut_link(leader, other);
+        cluster.cut_link(follower, other);
     }
     cluster.exchange(majority[0]).revoke_tokens(Operator, Some(OWN)).await.unwrap();
     sleep(LEASE).await;
@@ -44,10 +44,10 @@ async fn revoke_without(cluster: &Cluster, leader: u16) -> u16 {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_hears_a_leader_in_a_minority_has_no_lease() {
+async fn a_follower_of_a_minority_leader_has_no_lease() {
     let (cluster, leader) = with_two_tokens(5).await;
     // Makes the isolated leader keep sending occasional heartbeats.
-    cluster.hide_partings();
+    cluster.hide_cut_links();
     let follower = revoke_without(&cluster, leader).await;
     let mut heard = false;
     for _ in 0..200 {
@@ -59,7 +59,7 @@ async fn who_hears_a_leader_in_a_minority_has_no_lease() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_is_cut_off_with_his_leader_is_not_led_and_has_no_lease() {
+async fn a_follower_partitioned_with_its_leader_is_leaderless_and_has_no_lease() {
     let (cluster, leader) = with_two_tokens(5).await;
     let follower = revoke_without(&cluster, leader).await;
     let meta = cluster.host(follower).cell(CellId::META).unwrap();
@@ -71,7 +71,7 @@ async fn who_is_cut_off_with_his_leader_is_not_led_and_has_no_lease() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn after_a_power_loss_nobody_takes_a_good_token_for_unknown() {
+async fn after_a_power_loss_no_node_rejects_a_valid_token() {
     // Enough tokens that the log no longer persists the commit index after each one.
     const LAST: u8 = 80;
     let (mut cluster, _) = with_two_tokens(3).await;
@@ -106,7 +106,7 @@ async fn a_lease_outlasts_an_election() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_leader_with_a_program_from_before_leases_gives_one_to_whoever_hears_him() {
+async fn a_leader_that_predates_leases_grants_one_to_connected_followers() {
     let (mut cluster, leader) = with_two_tokens(3).await;
     cluster.found().await;
     cluster.crash(leader).await;
@@ -117,15 +117,15 @@ async fn a_leader_with_a_program_from_before_leases_gives_one_to_whoever_hears_h
     let meta = older.cell(CellId::META).unwrap();
     timeout(LEASE * 12, meta.on_leadership().wait_for(|lead| lead.leading)).await.expect("it is handed back").unwrap();
     let (near, far) = (leader % 3 + 1, (leader + 1) % 3 + 1);
-    cluster.part(leader, far);
-    cluster.part(near, far);
+    cluster.cut_link(leader, far);
+    cluster.cut_link(near, far);
     sleep(LEASE * 2).await;
     assert!(meta.is_leader());
     assert_eq!([near, far].map(|node| cluster.exchange(node).has_token_lease()), [true, false]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn of_two_who_end_each_others_tokens_one_keeps_his() {
+async fn only_one_of_two_mutual_revocations_succeeds() {
     let (cluster, leader) = with_two_tokens(3).await;
     let exchange = cluster.exchange(leader);
     let outcomes = join_all([OWN, STOLEN].map(|own| exchange.revoke_tokens(Operator, Some(own)))).await;
@@ -134,7 +134,7 @@ async fn of_two_who_end_each_others_tokens_one_keeps_his() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn more_tokens_than_a_queue_holds_end_at_once() {
+async fn revocation_handles_more_tokens_than_the_queue_holds() {
     let (cluster, leader) = with_two_tokens(3).await;
     let exchange = cluster.exchange(leader);
     let many = 0..=cluster.host(leader).config().max_queue;

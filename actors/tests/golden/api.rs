@@ -35,7 +35,7 @@ fn new_order() -> NewOrder {
 }
 
 #[test]
-fn a_request_is_what_it_ever_was() {
+fn request_encoding_is_stable() {
     let orders = || {
         let which = [WhichOrder::Id(ORDER), WhichOrder::Reference(reference("place-1"), 3)];
         which.into_iter().zip([None, Some(Minor(400))]).map(|(which, reduction)| CancelOrder { which, reduction })
@@ -225,7 +225,7 @@ fn audit() -> AuditView {
 }
 
 #[test]
-fn a_response_is_what_it_ever_was() {
+fn response_encoding_is_stable() {
     let line = || StatementLine {
         number: 300,
         at: 1_700_000_000_000,
@@ -306,7 +306,7 @@ fn a_response_is_what_it_ever_was() {
 }
 
 #[test]
-fn an_error_is_what_it_ever_was() {
+fn error_encoding_is_stable() {
     check("errors.txt", include_str!("errors.txt"), |lines| {
         variants!(lines, ApiError {
             "refused": ApiError::Refused(_) => ApiError::Refused(Refusal::InsufficientFunds),

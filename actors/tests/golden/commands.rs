@@ -53,7 +53,7 @@ pub(crate) fn dead_heat() -> MarketResult {
 }
 
 #[test]
-fn a_command_is_in_the_log_as_it_ever_was() {
+fn command_encoding_is_stable() {
     check("commands.txt", include_str!("commands.txt"), |lines| {
         variants!(lines, Command {
             "create account": Command::CreateAccount { .. } =>
@@ -130,7 +130,7 @@ fn member(incarnation: u32) -> Member {
 }
 
 #[test]
-fn a_change_of_the_meta_cell_is_in_the_log_as_it_ever_was() {
+fn meta_command_encoding_is_stable() {
     check("meta.txt", include_str!("meta.txt"), |lines| {
         variants!(lines, MetaCommand {
             "found": MetaCommand::Found(_) => MetaCommand::Found(Founding {
@@ -159,7 +159,7 @@ fn a_change_of_the_meta_cell_is_in_the_log_as_it_ever_was() {
 }
 
 #[test]
-fn a_batch_is_in_the_log_as_it_ever_was() {
+fn batch_encoding_is_stable() {
     let command = || MetaOr::Cell(Command::Open { market: MARKET });
     let meta = || MetaOr::Meta(MetaCommand::Remove { space: "token".into(), key: vec![1] });
     let delivery = || Delivery {

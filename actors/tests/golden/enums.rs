@@ -22,7 +22,7 @@ use crate::{
 };
 
 /// Pins every variant of a fieldless enum.
-macro_rules! words {
+macro_rules! unit_variants {
     ($lines:expr, $type:ident { $($variant:ident)+ }) => {{
         let _: fn(&$type) = |value| match value { $($type::$variant => ()),+ };
         $($lines.value(concat!(stringify!($type), " ", stringify!($variant)), &$type::$variant);)+
@@ -30,16 +30,16 @@ macro_rules! words {
 }
 
 #[test]
-fn every_word_is_written_as_it_ever_was() {
+fn enum_encoding_is_stable() {
     check("words.txt", include_str!("words.txt"), |lines| {
-        words!(lines, Side { Back Lay });
-        words!(lines, NonRunners { Uncovered Covered None });
-        words!(lines, Persistence { Lapse Persist });
-        words!(lines, MarketStatus { Inactive Open Suspended Closed });
-        words!(lines, CreditKind { Release Return Settlement Correction });
-        words!(lines, CollectKind { NonRunner Correction });
-        words!(lines, LineKind { Deposit Withdraw Fund Release Return Settle Correct Collect });
-        words!(lines, Refusal {
+        unit_variants!(lines, Side { Back Lay });
+        unit_variants!(lines, NonRunners { Uncovered Covered None });
+        unit_variants!(lines, Persistence { Lapse Persist });
+        unit_variants!(lines, MarketStatus { Inactive Open Suspended Closed });
+        unit_variants!(lines, CreditKind { Release Return Settlement Correction });
+        unit_variants!(lines, CollectKind { NonRunner Correction });
+        unit_variants!(lines, LineKind { Deposit Withdraw Fund Release Return Settle Correct Collect });
+        unit_variants!(lines, Refusal {
             UnknownAccount UnknownMarket UnknownOrder MarketNotOpen MarketSuspended MarketClosed MarketChanged
             InvalidRunner RunnerRemoved InvalidOdds InvalidSize InvalidMinFill InvalidProfitRatio WouldMatch NotFilled
             Conflict AccountCap MarketCap EventCap InsufficientFunds Cancelled Expired Busy InvalidResult
@@ -88,7 +88,7 @@ pub(crate) fn view() -> OrderView {
 }
 
 #[test]
-fn what_a_cell_keeps_is_written_as_it_ever_was() {
+fn stored_state_encoding_is_stable() {
     let key = || Key::order(&place());
     check("kept.txt", include_str!("kept.txt"), |lines| {
         lines.value("key of an order", &key());

@@ -13,7 +13,7 @@ use crate::{
 };
 
 #[test]
-fn a_message_between_cells_is_what_it_ever_was() {
+fn message_encoding_is_stable() {
     let credit = |kind, amount| CreditLine { account: ACCOUNT, amount: Minor(amount), kind, left_market: Minor(90) };
     let collect = |kind| CollectLine { account: ACCOUNT, amount: Minor(250), kind };
     let unpaid = || Funded {

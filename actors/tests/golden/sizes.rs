@@ -88,7 +88,7 @@ fn sent(markets: &mut Replica<Cell>, item: Item<Command>) -> Vec<usize> {
 }
 
 #[test]
-fn what_is_done_at_once_is_as_much_as_ever() {
+fn message_and_settlement_batch_sizes_are_stable() {
     let mut cells = [MARKETS, WALLETS].map(|cell| Replica::new(cell, Cell::new(cell, two())));
     let there = (1..).filter(|account| two().cell_of(kind::ACCOUNT, *account) == WALLETS);
     let accounts: Vec<AccountId> = there.map(AccountId).take(MANY).collect();
@@ -114,7 +114,7 @@ fn what_is_done_at_once_is_as_much_as_ever() {
 }
 
 #[test]
-fn statements_are_filed_where_they_ever_were() {
+fn statement_archiving_limits_are_stable() {
     let mut wallets = Replica::new(WALLETS, Cell::new(WALLETS, two()));
     assert_eq!(run(&mut wallets, Command::Raise { format: format::NEWEST }), Verdict::Done);
     let account = (1..).map(AccountId).find(|account| two().cell_of(kind::ACCOUNT, account.0) == WALLETS).unwrap();

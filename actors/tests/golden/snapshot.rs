@@ -45,12 +45,12 @@ fn snapshot(replica: &Replica<Node>) -> Vec<u8> {
 
 /// Checks that `bytes` restore to the state of `from` and encode to the same bytes again.
 fn same(from: &Replica<Node>, bytes: &[u8]) -> Result<(), String> {
-    let restored = from.restore(bytes).map_err(|e| format!("does not come back: {e}"))?;
+    let restored = from.restore(bytes).map_err(|e| format!("cannot be restored: {e}"))?;
     if restored.digest() != from.digest() {
-        return Err("comes back as another state".into());
+        return Err("restores to a different state".into());
     }
     if snapshot(&restored) != bytes {
-        return Err("comes back, and is written differently then".into());
+        return Err("encodes differently after a restore".into());
     }
     Ok(())
 }
@@ -68,7 +68,7 @@ impl Pair {
         self.replicas[usize::from(cell.0)].apply(batch)
     }
 
-    fn told(&mut self, cell: CellId, command: Command) -> (Verdict, Vec<Effect>) {
+    fn run_with_effects(&mut self, cell: CellId, command: Command) -> (Verdict, Vec<Effect>) {
         let mut applied = self.apply(cell, vec![Item::Command(MetaOr::Cell(command))]);
         match applied.outcomes.pop() {
             Some(Outcome::Verdict(MetaOr::Cell(verdict))) => (verdict, applied.effects),
@@ -77,7 +77,7 @@ impl Pair {
     }
 
     fn run(&mut self, cell: CellId, command: Command) -> Verdict {
-        self.told(cell, command).0
+        self.run_with_effects(cell, command).0
     }
 
     fn account(&mut self, cell: CellId, from: u64, name: &str) -> AccountId {
@@ -100,7 +100,7 @@ impl Pair {
         let market = self.replicas[0].machine().cell();
         let admission = market.admission(order.account, order.market, self.now + 1_000).unwrap();
         let fund = Fund { instruction: Instruction::Place(order), admission, attempt: 1, amount: Minor(amount) };
-        let (verdict, effects) = self.told(cell, Command::Fund(fund));
+        let (verdict, effects) = self.run_with_effects(cell, Command::Fund(fund));
         assert_eq!(verdict, Verdict::Funding);
         effects
     }
@@ -155,12 +155,12 @@ fn accepted(effects: &[Effect]) -> bool {
 /// A cell with statement lines of most kinds; a market with resting, matched, reduced and pending orders; one settled
 /// after a non-runner; one with a settlement step due; every kind of verdict; a running audit; and streams in both
 /// directions.
-fn lived_in() -> Replica<Node> {
-    lived_in_since(format::FIRST)
+fn populated() -> Replica<Node> {
+    populated_in_format(format::FIRST)
 }
 
 /// Like [`populated`], but raised to `format` while still empty.
-fn lived_in_since(format: u16) -> Replica<Node> {
+fn populated_in_format(format: u16) -> Replica<Node> {
     use Side::{Back, Lay};
     let mut pair = Pair { replicas: [empty(HERE), empty(THERE)], now: START };
     if format > format::FIRST {
@@ -273,17 +273,17 @@ fn founded() -> Replica<Node> {
 }
 
 #[test]
-fn a_snapshot_is_what_it_ever_was_and_comes_back() {
+fn snapshots_are_stable_and_restore() {
     check("snapshots.txt", include_str!("snapshots.txt"), |lines| {
         let raised = |format| {
-            let mut replica = lived_in();
+            let mut replica = populated();
             let raise = Item::Command(MetaOr::Cell(Command::Raise { format }));
             replica.apply(Batch { stamp: START, origin: Origin::default(), acks: vec![], items: vec![raise] });
             replica
         };
         // One entry finalises the market, and the next archives its orders.
         let finalised = |entries| {
-            let mut replica = lived_in_since(format::ORDERS_ARE_FILED);
+            let mut replica = populated_in_format(format::ORDERS_ARE_FILED);
             let cell = replica.machine().cell();
             let market = cell.market_ids().find(|id| cell.market(*id).is_some_and(|m| m.settlement() > 0)).unwrap();
             let finalise = Item::Command(MetaOr::Cell(Command::Finalise { market }));
@@ -293,20 +293,20 @@ fn a_snapshot_is_what_it_ever_was_and_comes_back() {
             replica
         };
         let cells = [
-            ("cell of format 1", lived_in()),
+            ("cell of format 1", populated()),
             ("cell of format 2", raised(format::NAMES_IN_CHARACTERS)),
             ("cell of format 3 that was raised to it", raised(format::ANSWERS_BY_MARKET)),
-            ("cell of format 3", lived_in_since(format::ANSWERS_BY_MARKET)),
-            ("cell of format 4", lived_in_since(format::CANCELS_EVERYWHERE)),
+            ("cell of format 3", populated_in_format(format::ANSWERS_BY_MARKET)),
+            ("cell of format 4", populated_in_format(format::CANCELS_EVERYWHERE)),
             ("cell of format 4 that is to file orders", finalised(1)),
             ("cell of format 4 that has filed them", finalised(2)),
-            ("cell of format 5", lived_in_since(format::STAYS_POST_ONLY)),
-            ("cell of format 6", lived_in_since(format::NO_GAIN_BY_ROUNDING)),
-            ("cell of format 7", lived_in_since(format::NO_WAY_AROUND_ROUNDING)),
-            ("cell of format 8", lived_in_since(format::FUNDED_UNTIL_IT_FITS)),
-            ("cell of format 9", lived_in_since(format::WALLET_TELLS_ITS_MEANS)),
-            ("cell of format 10", lived_in_since(format::DATES_INTERRUPTIONS)),
-            ("cell of format 11", lived_in_since(format::MARKET_OPTIONS)),
+            ("cell of format 5", populated_in_format(format::STAYS_POST_ONLY)),
+            ("cell of format 6", populated_in_format(format::NO_GAIN_BY_ROUNDING)),
+            ("cell of format 7", populated_in_format(format::NO_WAY_AROUND_ROUNDING)),
+            ("cell of format 8", populated_in_format(format::FUNDED_UNTIL_IT_FITS)),
+            ("cell of format 9", populated_in_format(format::WALLET_TELLS_ITS_MEANS)),
+            ("cell of format 10", populated_in_format(format::DATES_INTERRUPTIONS)),
+            ("cell of format 11", populated_in_format(format::MARKET_OPTIONS)),
             ("meta cell", founded()),
         ];
         for (name, replica) in cells {

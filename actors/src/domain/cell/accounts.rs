@@ -3,7 +3,7 @@
 
 use stakehold_raft::{machine::Stamp, mistake};
 
-use super::{Cell, apply_context::Turn};
+use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::Verdict,
     content::content,
@@ -42,12 +42,12 @@ impl Cell {
 
     pub(super) fn deposit(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         account: AccountId,
         amount: Minor,
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
-        let stamp = turn.stamp;
+        let stamp = ctx.stamp;
         self.wallet_call(stamp, account, reference, &Call::Deposit(amount), amount, |cell| {
             check_amount(amount)?;
             let split = cell
@@ -62,20 +62,20 @@ impl Cell {
                 })
                 .ok_or(Refusal::UnknownAccount)??;
             cell.head.books.measured.external -= i128::from(amount.0);
-            turn.post(Account::External, Account::Wallet(account), split.available);
-            turn.post(Account::External, Account::Owed(account), split.owed);
+            ctx.post(Account::External, Account::Wallet(account), split.available);
+            ctx.post(Account::External, Account::Owed(account), split.owed);
             Ok(())
         })
     }
 
     pub(super) fn withdraw(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         account: AccountId,
         amount: Minor,
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
-        let stamp = turn.stamp;
+        let stamp = ctx.stamp;
         self.wallet_call(stamp, account, reference, &Call::Withdraw(amount), amount, |cell| {
             check_amount(amount)?;
             cell.wallets
@@ -86,19 +86,19 @@ impl Cell {
                 })
                 .ok_or(Refusal::UnknownAccount)??;
             cell.head.books.measured.external += i128::from(amount.0);
-            turn.post(Account::Wallet(account), Account::External, amount);
+            ctx.post(Account::Wallet(account), Account::External, amount);
             Ok(())
         })
     }
 
     pub(super) fn set_cap(
         &mut self,
-        turn: &Turn<'_>,
+        ctx: &ApplyContext<'_>,
         account: AccountId,
         cap: Option<Minor>,
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
-        self.wallet_call(turn.stamp, account, reference, &Call::Cap(cap), cap.unwrap_or_default(), |cell| {
+        self.wallet_call(ctx.stamp, account, reference, &Call::Cap(cap), cap.unwrap_or_default(), |cell| {
             if cap.is_some_and(|cap| cap.is_negative() || cap > MAX_BALANCE) {
                 return Err(Refusal::InvalidAmount);
             }
@@ -108,12 +108,12 @@ impl Cell {
 
     pub(super) fn set_discount(
         &mut self,
-        turn: &Turn<'_>,
+        ctx: &ApplyContext<'_>,
         account: AccountId,
         discount_bp: u32,
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
-        self.wallet_call(turn.stamp, account, reference, &Call::Discount(discount_bp), Minor::ZERO, |cell| {
+        self.wallet_call(ctx.stamp, account, reference, &Call::Discount(discount_bp), Minor::ZERO, |cell| {
             if i128::from(discount_bp) > BASIS_POINTS {
                 return Err(Refusal::InvalidAmount);
             }
@@ -135,7 +135,7 @@ impl Cell {
             return Err(Refusal::UnknownAccount);
         }
         let (key, content) = (Key::wallet(account, reference), content(call));
-        let verdict = match self.called(key, content) {
+        let verdict = match self.lookup_call(key, content) {
             Known::Reused => return Err(Refusal::ReferenceReused),
             Known::Same(verdict) => verdict,
             Known::New => {

@@ -28,21 +28,21 @@ fn max_lines() -> usize {
 const MERGE_WITHIN: usize = 32;
 
 /// The time and the accumulated output of one command, message or deadline.
-pub(super) struct Turn<'a> {
+pub(super) struct ApplyContext<'a> {
     pub stamp: Stamp,
     out: &'a mut Out<Cell>,
     quiet: bool,
     postings: Vec<Posting>,
-    credits: Gathered<CreditLine>,
-    collects: Gathered<CollectLine>,
-    left: Gathered<AccountId>,
+    credits: LineBatches<CreditLine>,
+    collects: LineBatches<CollectLine>,
+    left: LineBatches<AccountId>,
 }
 
 /// Lines grouped by destination cell and market. A sorted vector beats a map here, since a bet typically adds at most
 /// one line.
-struct Gathered<L>(Vec<((CellId, MarketId), Vec<L>)>);
+struct LineBatches<L>(Vec<((CellId, MarketId), Vec<L>)>);
 
-impl<L> Gathered<L> {
+impl<L> LineBatches<L> {
     fn add(&mut self, to: CellId, market: MarketId, line: L) {
         match self.0.binary_search_by_key(&(to, market), |(target, _)| *target) {
             Ok(at) => self.0[at].1.push(line),
@@ -55,16 +55,16 @@ impl<L> Gathered<L> {
     }
 }
 
-impl<'a> Turn<'a> {
+impl<'a> ApplyContext<'a> {
     pub fn new(stamp: Stamp, out: &'a mut Out<Cell>, quiet: bool, postings: Vec<Posting>) -> Self {
         Self {
             stamp,
             out,
             quiet,
             postings,
-            credits: Gathered(Vec::new()),
-            collects: Gathered(Vec::new()),
-            left: Gathered(Vec::new()),
+            credits: LineBatches(Vec::new()),
+            collects: LineBatches(Vec::new()),
+            left: LineBatches(Vec::new()),
         }
     }
 
@@ -74,12 +74,12 @@ impl<'a> Turn<'a> {
         }
     }
 
-    pub fn tell(&mut self, effect: Effect) {
+    pub fn emit(&mut self, effect: Effect) {
         self.out.tell(effect);
     }
 
     /// Emits an effect that clients do not need; see [`Cell::for_clients`].
-    fn tell_watchers(&mut self, effect: impl FnOnce() -> Effect) {
+    fn emit_verbose(&mut self, effect: impl FnOnce() -> Effect) {
         if !self.quiet {
             self.out.tell(effect());
         }
@@ -92,13 +92,14 @@ impl<'a> Turn<'a> {
 
 /// How a wallet classifies the releases and collections of a market operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Names {
+pub(super) struct TransferKinds {
     pub credit: CreditKind,
     pub collect: CollectKind,
 }
 
 /// For all operations other than settlement steps.
-pub(super) const TRADING: Names = Names { credit: CreditKind::Release, collect: CollectKind::NonRunner };
+pub(super) const TRADING: TransferKinds =
+    TransferKinds { credit: CreditKind::Release, collect: CollectKind::NonRunner };
 
 impl Message {
     /// The money in the message, signed: a collection is money that must come back.
@@ -118,12 +119,12 @@ impl Message {
 
 impl Cell {
     /// Sends to another cell; the money in it is in transit from now on.
-    pub(super) fn send(&mut self, turn: &mut Turn<'_>, to: CellId, message: Message) {
+    pub(super) fn send(&mut self, ctx: &mut ApplyContext<'_>, to: CellId, message: Message) {
         self.head.books.measured.transit += message.money();
         // One entry may deliver many messages, so merge the credits that go to the same cell. Credits may overtake each
         // other but no other message: a marker defines an audit's cut.
         if let Message::Credits { market, lines } = &message {
-            let sent = turn.out.messages.iter_mut().rev().filter(|(cell, _)| *cell == to).map(|(_, sent)| sent);
+            let sent = ctx.out.messages.iter_mut().rev().filter(|(cell, _)| *cell == to).map(|(_, sent)| sent);
             let gathered = sent
                 .map_while(|sent| match sent {
                     Message::Credits { market, lines } => Some(Some((*market, lines))),
@@ -136,11 +137,11 @@ impl Cell {
                 return gathered.extend_from_slice(lines);
             }
         }
-        turn.out.send(to, message);
+        ctx.out.send(to, message);
     }
 
     /// Takes a received message's money out of transit, and counts it in any audit whose cut it crossed.
-    pub(super) fn take_in(&mut self, from: CellId, message: &Message) {
+    pub(super) fn record_arrival(&mut self, from: CellId, message: &Message) {
         let money = message.money();
         self.head.books.measured.transit -= money;
         self.head.audits.crossed(from, money);
@@ -155,41 +156,47 @@ impl Cell {
     }
 
     /// Pays a wallet, local or remote, from the ledger account `source`.
-    pub(super) fn pay(&mut self, turn: &mut Turn<'_>, source: Account, market: MarketId, line: CreditLine) {
+    pub(super) fn pay(&mut self, ctx: &mut ApplyContext<'_>, source: Account, market: MarketId, line: CreditLine) {
         let to = self.wallet_cell(line.account);
         if to == self.head.id {
-            self.credit_wallet(turn, source, market, &line);
+            self.credit_wallet(ctx, source, market, &line);
         } else {
-            turn.post(source, self.transit_to(to), line.amount);
-            turn.credits.add(to, market, line);
+            ctx.post(source, self.transit_to(to), line.amount);
+            ctx.credits.add(to, market, line);
         }
     }
 
     /// Collects from a wallet, local or remote, into the ledger account `target`.
-    fn charge(&mut self, turn: &mut Turn<'_>, target: Account, market: MarketId, line: CollectLine) {
+    fn charge(&mut self, ctx: &mut ApplyContext<'_>, target: Account, market: MarketId, line: CollectLine) {
         let to = self.wallet_cell(line.account);
         if to == self.head.id {
-            self.charge_wallet(turn, target, market, &line);
+            self.charge_wallet(ctx, target, market, &line);
         } else {
-            turn.post(self.transit_to(to), target, line.amount);
-            turn.collects.add(to, market, line);
+            ctx.post(self.transit_to(to), target, line.amount);
+            ctx.collects.add(to, market, line);
         }
     }
 
     /// Tells the accounts' wallets that they have nothing left in the market.
-    pub(super) fn tell_left(
+    pub(super) fn notify_left(
         &self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         market: MarketId,
         accounts: impl IntoIterator<Item = AccountId>,
     ) {
         for account in accounts {
-            turn.left.add(self.wallet_cell(account), market, account);
+            ctx.left.add(self.wallet_cell(account), market, account);
         }
     }
 
-    pub(super) fn credit_wallet(&mut self, turn: &mut Turn<'_>, source: Account, market: MarketId, line: &CreditLine) {
-        let (account, stamp) = (line.account, turn.stamp);
+    pub(super) fn credit_wallet(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        source: Account,
+        market: MarketId,
+        line: &CreditLine,
+    ) {
+        let (account, stamp) = (line.account, ctx.stamp);
         let kind = match line.kind {
             CreditKind::Release => LineKind::Release,
             CreditKind::Return => LineKind::Return,
@@ -208,13 +215,19 @@ impl Cell {
         let split = split
             .unwrap_or_else(|| panic!("money comes back only to a wallet that gave some, not to account {account}"));
         reached!("money.paid_a_debt", split.owed.is_positive());
-        turn.post(source, Account::Wallet(account), split.available);
-        turn.post(source, Account::Owed(account), split.owed);
-        turn.tell_watchers(|| Effect::Credited { account, market });
+        ctx.post(source, Account::Wallet(account), split.available);
+        ctx.post(source, Account::Owed(account), split.owed);
+        ctx.emit_verbose(|| Effect::Credited { account, market });
     }
 
-    pub(super) fn charge_wallet(&mut self, turn: &mut Turn<'_>, target: Account, market: MarketId, line: &CollectLine) {
-        let (account, stamp) = (line.account, turn.stamp);
+    pub(super) fn charge_wallet(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        target: Account,
+        market: MarketId,
+        line: &CollectLine,
+    ) {
+        let (account, stamp) = (line.account, ctx.stamp);
         let split = self.wallets.change(account, |wallet| {
             let split = wallet.collect(line.amount);
             if line.kind == CollectKind::NonRunner {
@@ -230,18 +243,18 @@ impl Cell {
         });
         reached!("money.collected", split.available.is_positive());
         reached!("money.owed", split.owed.is_positive());
-        turn.post(Account::Wallet(account), target, split.available);
-        turn.post(Account::Owed(account), target, split.owed);
-        turn.tell_watchers(|| Effect::Credited { account, market });
+        ctx.post(Account::Wallet(account), target, split.available);
+        ctx.post(Account::Owed(account), target, split.owed);
+        ctx.emit_verbose(|| Effect::Credited { account, market });
     }
 
     /// Runs a market operation and applies its changes to wallets, feeds and the ledger. Returns `None` for an unknown
     /// market.
     pub(super) fn on_market<R>(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         id: MarketId,
-        names: Names,
+        kinds: TransferKinds,
         act: impl FnOnce(&mut Market, &mut Changes) -> R,
     ) -> Option<R> {
         let slot = self.markets.get_mut(&id)?;
@@ -255,29 +268,29 @@ impl Cell {
         measured.commission += i128::from(changes.commission.0);
         measured.rounding += i128::from(changes.rounding.0);
         for order in changes.orders.drain(..) {
-            turn.tell_watchers(|| {
+            ctx.emit_verbose(|| {
                 let (account, order) = market.changed(order);
                 Effect::Order { account, order }
             });
         }
         if market.sequence() != before.2 {
-            turn.tell(Effect::Market(MarketDelta {
+            ctx.emit(Effect::Market(MarketDelta {
                 market: id,
                 sequence: market.sequence(),
-                at: turn.stamp,
+                at: ctx.stamp,
                 status: market.status(),
                 in_play: market.in_play(),
                 levels: Few::from_slice(&changes.levels),
                 trades: Few::from_slice(&changes.trades),
             }));
         }
-        self.absorb(turn, id, names, &changes);
+        self.apply_changes(ctx, id, kinds, &changes);
         changes.clear();
         self.changes = changes;
         Some(result)
     }
 
-    fn absorb(&mut self, turn: &mut Turn<'_>, market: MarketId, names: Names, changes: &Changes) {
+    fn apply_changes(&mut self, ctx: &mut ApplyContext<'_>, market: MarketId, kinds: TransferKinds, changes: &Changes) {
         // Net change of each margin from settlement postings, before the payouts below.
         let mut moved: BTreeMap<AccountId, Minor> = BTreeMap::new();
         for posting in &changes.postings {
@@ -293,23 +306,23 @@ impl Cell {
             if let MarketAccount::Margin(account) = posting.credit {
                 *moved.entry(account).or_default() += posting.amount;
             }
-            turn.post(account(posting.debit), account(posting.credit), posting.amount);
+            ctx.post(account(posting.debit), account(posting.credit), posting.amount);
         }
         for (account, amount) in &changes.collects {
-            let line = CollectLine { account: *account, amount: *amount, kind: names.collect };
+            let line = CollectLine { account: *account, amount: *amount, kind: kinds.collect };
             moved.remove(account);
-            self.charge(turn, Account::Margin(market, *account), market, line);
+            self.charge(ctx, Account::Margin(market, *account), market, line);
         }
         for (account, amount) in &changes.releases {
             let left_market = *amount - moved.remove(account).unwrap_or_default();
-            let line = CreditLine { account: *account, amount: *amount, kind: names.credit, left_market };
-            self.pay(turn, Account::Margin(market, *account), market, line);
+            let line = CreditLine { account: *account, amount: *amount, kind: kinds.credit, left_market };
+            self.pay(ctx, Account::Margin(market, *account), market, line);
         }
         // An account that lost its whole margin gets no payout, but its wallet must stop counting that money.
         for (account, change) in moved {
             if change != Minor::ZERO {
-                let line = CreditLine { account, amount: Minor::ZERO, kind: names.credit, left_market: -change };
-                self.pay(turn, Account::Margin(market, account), market, line);
+                let line = CreditLine { account, amount: Minor::ZERO, kind: kinds.credit, left_market: -change };
+                self.pay(ctx, Account::Margin(market, account), market, line);
             }
         }
     }
@@ -324,37 +337,37 @@ impl Cell {
     }
 
     /// Sends the accumulated transfers and records the postings.
-    pub(super) fn finish(&mut self, mut turn: Turn<'_>) {
-        for ((to, market), lines) in turn.credits.take() {
+    pub(super) fn finish(&mut self, mut ctx: ApplyContext<'_>) {
+        for ((to, market), lines) in ctx.credits.take() {
             reached!("money.sent_back");
             for chunk in lines.chunks(max_lines()) {
-                self.send(&mut turn, to, Message::Credits { market, lines: chunk.to_vec() });
+                self.send(&mut ctx, to, Message::Credits { market, lines: chunk.to_vec() });
             }
         }
-        for ((to, market), lines) in turn.collects.take() {
+        for ((to, market), lines) in ctx.collects.take() {
             for chunk in lines.chunks(max_lines()) {
-                self.send(&mut turn, to, Message::Collect { market, lines: chunk.to_vec() });
+                self.send(&mut ctx, to, Message::Collect { market, lines: chunk.to_vec() });
             }
         }
-        for ((to, market), accounts) in turn.left.take() {
+        for ((to, market), accounts) in ctx.left.take() {
             if to == self.head.id {
                 self.left(market, &accounts);
             } else {
                 for chunk in accounts.chunks(max_lines()) {
-                    self.send(&mut turn, to, Message::Left { market, accounts: chunk.to_vec() });
+                    self.send(&mut ctx, to, Message::Left { market, accounts: chunk.to_vec() });
                 }
             }
         }
-        for posting in &turn.postings {
+        for posting in &ctx.postings {
             self.head.books.posted.post(posting);
             self.head.books.journal.note(posting);
         }
-        let mut postings = std::mem::take(&mut turn.postings);
+        let mut postings = std::mem::take(&mut ctx.postings);
         if self.quiet {
             postings.clear();
             self.postings = postings;
         } else if !postings.is_empty() {
-            turn.tell(Effect::Posted(postings));
+            ctx.emit(Effect::Posted(postings));
         }
     }
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use stakehold_raft::{history::Place, machine::Stamp, mistake, reached};
 
-use super::{Cell, apply_context::Turn};
+use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::Verdict,
     deadlines::Deadline,
@@ -21,23 +21,27 @@ use crate::domain::{
 
 /// A market's progress from settlement to the archive.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) enum Past {
+pub(super) enum ArchiveState {
     /// Not settled yet, or finalised in a format that discarded the orders.
     #[default]
     None,
     /// The settlement finished paying out at this time.
     Settled(Stamp),
     /// Final and being archived: the market just before it became final, the last archived order, and the partial tree.
-    Filing(#[serde(serialize_with = "inside", deserialize_with = "shared")] Arc<Market>, Option<OrderId>, Filer),
+    Filing(
+        #[serde(serialize_with = "serialize_shared", deserialize_with = "deserialize_shared")] Arc<Market>,
+        Option<OrderId>,
+        Filer,
+    ),
     /// Final and archived. Holds the root of the order tree, if there were orders.
     Filed(Option<Place>),
 }
 
-fn inside<S: Serializer>(market: &Arc<Market>, to: S) -> Result<S::Ok, S::Error> {
+fn serialize_shared<S: Serializer>(market: &Arc<Market>, to: S) -> Result<S::Ok, S::Error> {
     market.serialize(to)
 }
 
-fn shared<'de, D: Deserializer<'de>>(from: D) -> Result<Arc<Market>, D::Error> {
+fn deserialize_shared<'de, D: Deserializer<'de>>(from: D) -> Result<Arc<Market>, D::Error> {
     Market::deserialize(from).map(Arc::new)
 }
 
@@ -51,55 +55,55 @@ pub enum Orders {
 
 impl Cell {
     /// Records when a settlement finished.
-    pub(super) fn note_settled(&mut self, id: MarketId, stamp: Stamp) {
+    pub(super) fn record_settled(&mut self, id: MarketId, stamp: Stamp) {
         if self.format >= format::ORDERS_ARE_FILED
             && let Some(slot) = self.markets.get_mut(&id)
         {
-            slot.past = Past::Settled(stamp);
+            slot.archive = ArchiveState::Settled(stamp);
         }
     }
 
     /// Migrates to [`format::ORDERS_ARE_FILED`]. Older formats kept no settlement time, so settled markets get `stamp`.
-    pub(super) fn note_all_settled(&mut self, stamp: Stamp) {
+    pub(super) fn backfill_settled_times(&mut self, stamp: Stamp) {
         for slot in self.markets.iter_mut() {
             let market = &slot.market;
             let settled = market.settlement() > 0 && !market.settling() && !market.finalised();
             if settled && !mistake!("final.settled_before_the_format") {
-                slot.past = Past::Settled(stamp);
+                slot.archive = ArchiveState::Settled(stamp);
             }
         }
     }
 
     /// Markets that were settled at or before `stamp` and are not final.
     pub fn settled_since(&self, stamp: Stamp) -> impl Iterator<Item = MarketId> {
-        let settled = move |past: &Past| matches!(past, Past::Settled(since) if *since <= stamp);
-        let markets = self.markets.iter().filter(move |slot| settled(&slot.past) && !slot.market.settling());
+        let settled = move |archive: &ArchiveState| matches!(archive, ArchiveState::Settled(since) if *since <= stamp);
+        let markets = self.markets.iter().filter(move |slot| settled(&slot.archive) && !slot.market.settling());
         markets.map(|slot| slot.market.id())
     }
 
     /// Makes the result permanent, schedules the archiving of the orders, drops the verdicts and notifies the wallets.
-    pub(super) fn finalise(&mut self, turn: &mut Turn<'_>, id: MarketId) -> Result<Verdict, Refusal> {
+    pub(super) fn finalise(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) -> Result<Verdict, Refusal> {
         let filed = self.format >= format::ORDERS_ARE_FILED;
         let slot = self.markets.get(&id).filter(|slot| filed && !slot.market.finalised());
         let before = slot.map(|slot| slot.market.clone());
-        self.live(turn, id, |market, _| market.finalise())?;
+        self.transition(ctx, id, |market, _| market.finalise())?;
         if let (Some(market), Some(slot)) = (before, self.markets.get_mut(&id)) {
-            slot.past = Past::Filing(market, None, Filer::default());
+            slot.archive = ArchiveState::Filing(market, None, Filer::default());
             if !mistake!("final.orders_never_filed") {
-                self.head.deadlines.set(turn.stamp, Deadline::Filing(id));
+                self.head.deadlines.set(ctx.stamp, Deadline::Filing(id));
             }
         }
-        self.forget(id);
+        self.drop_verdicts(id);
         reached!("settle.final");
         let entered = self.on_funding(id, |funding| funding.leave()).unwrap_or_default();
-        self.tell_left(turn, id, entered);
+        self.notify_left(ctx, id, entered);
         Ok(Verdict::Done)
     }
 
     /// Archives the next `accounts_per_step` orders.
-    pub(super) fn file_orders(&mut self, turn: &Turn<'_>, id: MarketId) {
+    pub(super) fn archive_orders(&mut self, ctx: &ApplyContext<'_>, id: MarketId) {
         let Some(slot) = self.markets.get_mut(&id) else { return };
-        let Past::Filing(market, last, filer) = &mut slot.past else { return };
+        let ArchiveState::Filing(market, last, filer) = &mut slot.archive else { return };
         let (width, most) = (self.filing.lines, self.head.accounts_per_step as usize);
         let mut put = |sheet: &_| self.history.put(sheet, self.filing.volume_bytes);
         let mut filed = 0;
@@ -110,25 +114,25 @@ impl Cell {
         }
         if filed == most {
             reached!("final.filed_in_steps");
-            return self.head.deadlines.set(self.next_step(turn), Deadline::Filing(id));
+            return self.head.deadlines.set(self.next_step(ctx), Deadline::Filing(id));
         }
         reached!("final.filed");
-        slot.past = Past::Filed(std::mem::take(filer).finish(width, &mut put));
+        slot.archive = ArchiveState::Filed(std::mem::take(filer).finish(width, &mut put));
     }
 
     /// Whether any final market still has orders to archive.
     pub fn files_orders(&self) -> bool {
-        self.markets.iter().any(|slot| matches!(slot.past, Past::Filing(..)))
+        self.markets.iter().any(|slot| matches!(slot.archive, ArchiveState::Filing(..)))
     }
 
     /// A page of an account's orders in a market, by ascending id.
     pub fn orders_in(&self, account: AccountId, market: MarketId, page: OrdersPage) -> Orders {
         let Some(slot) = self.markets.get(&market) else { return Orders::Here(Vec::new()) };
-        match &slot.past {
-            Past::Filing(market, ..) if !mistake!("orders.gone_while_filed") => {
+        match &slot.archive {
+            ArchiveState::Filing(market, ..) if !mistake!("orders.gone_while_filed") => {
                 Orders::Here(market.orders_on(account, page))
             }
-            Past::Filed(top) => Orders::Filed(Search::new(*top, account, page)),
+            ArchiveState::Filed(top) => Orders::Filed(Search::new(*top, account, page)),
             _ => Orders::Here(slot.market.orders_on(account, page)),
         }
     }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, mistake, reached};
 
-use super::{Cell, apply_context::Turn};
+use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::{AuditPart, Effect, Message},
     ledger::{Checkpoint, Totals},
@@ -59,13 +59,13 @@ impl Audits {
 
 impl Cell {
     /// Records this cell's totals and sends its markers, once per audit. Audit numbers increase.
-    pub(super) fn start_audit(&mut self, turn: &mut Turn<'_>, number: u64) {
+    pub(super) fn start_audit(&mut self, ctx: &mut ApplyContext<'_>, number: u64) {
         if self.head.audits.running.contains_key(&number) || number <= self.head.audits.forgotten {
             return;
         }
         let others: BTreeSet<CellId> = self.head.cells.all().filter(|cell| *cell != self.head.id).collect();
         for to in &others {
-            self.send(turn, *to, Message::Marker { audit: number });
+            self.send(ctx, *to, Message::Marker { audit: number });
         }
         // The receiving cell counts money in transit.
         let totals = Totals { transit: 0, ..self.totals() };
@@ -76,21 +76,21 @@ impl Cell {
             let (oldest, _) = audits.running.pop_first().expect("there are more than are kept");
             audits.forgotten = oldest;
         }
-        self.tell_audited(turn, number);
+        self.emit_audited(ctx, number);
     }
 
-    pub(super) fn marker(&mut self, turn: &mut Turn<'_>, from: CellId, number: u64) {
-        self.start_audit(turn, number);
+    pub(super) fn marker(&mut self, ctx: &mut ApplyContext<'_>, from: CellId, number: u64) {
+        self.start_audit(ctx, number);
         let audit = self.head.audits.running.get_mut(&number);
         if audit.is_some_and(|audit| audit.missing.remove(&from)) {
-            self.tell_audited(turn, number);
+            self.emit_audited(ctx, number);
         }
     }
 
-    fn tell_audited(&self, turn: &mut Turn<'_>, number: u64) {
+    fn emit_audited(&self, ctx: &mut ApplyContext<'_>, number: u64) {
         if let Some(part) = self.audit(number) {
             reached!("audit.crossed_by_money", part.in_flight != 0);
-            turn.tell(Effect::Audited(part));
+            ctx.emit(Effect::Audited(part));
         }
     }
 

@@ -5,7 +5,7 @@ use stakehold_raft::{mistake, reached};
 
 use super::{
     Cell,
-    apply_context::{TRADING, Turn},
+    apply_context::{ApplyContext, TRADING},
 };
 use crate::domain::{
     command::{Effect, Instruction, OrderKey, Verdict, WhichOrder},
@@ -22,7 +22,7 @@ const TOMBSTONE_MS: u64 = 60_000;
 impl Cell {
     pub(super) fn cancel(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         account: AccountId,
         market: MarketId,
         which: WhichOrder,
@@ -33,18 +33,18 @@ impl Cell {
             return Err(Refusal::UnknownMarket);
         }
         match which {
-            WhichOrder::Id(order) => self.cancel_order(turn, account, market, order, reduction),
+            WhichOrder::Id(order) => self.cancel_order(ctx, account, market, order, reduction),
             WhichOrder::Reference(reference, index) => {
                 let key = Key::of_order(account, market, &reference, index);
-                if let Some(verdict) = self.answered(market, key)? {
+                if let Some(verdict) = self.stored_verdict(market, key)? {
                     let order = verdict.order_id().ok_or(Refusal::OrderDone)?;
-                    return self.cancel_order(turn, account, market, order, reduction);
+                    return self.cancel_order(ctx, account, market, order, reduction);
                 }
                 if reduction.is_some() {
                     // An order cannot be reduced before it is accepted.
                     return Err(Refusal::InvalidReduction);
                 }
-                if let Some(pending) = self.end_pending(turn, market, key, Refusal::Cancelled) {
+                if let Some(pending) = self.refuse_pending(ctx, market, key, Refusal::Cancelled) {
                     reached!("pending.cancelled");
                     let cancelled = match &pending.instruction {
                         Instruction::Place(order) => order.size,
@@ -56,27 +56,27 @@ impl Cell {
                 if !in_funding {
                     return Err(Refusal::UnknownOrder);
                 }
-                self.cancel_in_advance(turn, key, OrderKey { account, market, reference, index });
+                self.store_tombstone(ctx, key, OrderKey { account, market, reference, index });
                 Ok(Verdict::Cancelled { order: None, cancelled: Minor::ZERO, released: Minor::ZERO })
             }
         }
     }
 
     /// Stores a tombstone: a refusal for an instruction that has not arrived. Its funding will be returned unused.
-    fn cancel_in_advance(&mut self, turn: &mut Turn<'_>, key: Key, order: OrderKey) {
+    fn store_tombstone(&mut self, ctx: &mut ApplyContext<'_>, key: Key, order: OrderKey) {
         reached!("cancel.tombstone");
         if !mistake!("cancel.no_tombstone") {
             let call = Key::of_order(order.account, order.market, &order.reference, 0);
-            let keep_until = turn.stamp.saturating_add(TOMBSTONE_MS);
+            let keep_until = ctx.stamp.saturating_add(TOMBSTONE_MS);
             let refused = Refused { key, call, content: ANY_CONTENT, refusal: Refusal::Cancelled, keep_until };
-            self.remember_refusal(turn.stamp, Some(order.market), refused);
+            self.remember_refusal(ctx.stamp, Some(order.market), refused);
         }
-        turn.tell(Effect::OrderDecided { key: order, content: ANY_CONTENT, outcome: Err(Refusal::Cancelled) });
+        ctx.emit(Effect::OrderDecided { key: order, content: ANY_CONTENT, outcome: Err(Refusal::Cancelled) });
     }
 
     fn cancel_order(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         account: AccountId,
         market: MarketId,
         order: OrderId,
@@ -86,7 +86,7 @@ impl Cell {
             market.check_rounding_of_rest(account, order, by, self.format)?;
         }
         let (cancelled, released) = self
-            .on_market(turn, market, TRADING, |market, changes| {
+            .on_market(ctx, market, TRADING, |market, changes| {
                 let cancelled = market.cancel(account, order, reduction, changes);
                 (cancelled, released(changes, account))
             })
@@ -96,21 +96,21 @@ impl Cell {
 
     pub(super) fn cancel_all(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         account: AccountId,
         market: MarketId,
     ) -> Result<Verdict, Refusal> {
-        self.cancel_all_of(turn, account, market).ok_or(Refusal::UnknownMarket)
+        self.cancel_all_of(ctx, account, market).ok_or(Refusal::UnknownMarket)
     }
 
     /// Applies a cancel-all sent by the account's wallet, which expects no verdict.
-    pub(super) fn cancel_all_here(&mut self, turn: &mut Turn<'_>, account: AccountId, market: MarketId) {
+    pub(super) fn cancel_all_here(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId, market: MarketId) {
         // A market this cell does not have holds nothing to cancel.
-        let _ = self.cancel_all_of(turn, account, market);
+        let _ = self.cancel_all_of(ctx, account, market);
     }
 
-    fn cancel_all_of(&mut self, turn: &mut Turn<'_>, account: AccountId, id: MarketId) -> Option<Verdict> {
-        let (orders, mut released) = self.on_market(turn, id, TRADING, |market, changes| {
+    fn cancel_all_of(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId, id: MarketId) -> Option<Verdict> {
+        let (orders, mut released) = self.on_market(ctx, id, TRADING, |market, changes| {
             let orders = market.cancel_all(account, changes);
             (orders, released(changes, account))
         })?;
@@ -120,9 +120,10 @@ impl Cell {
             }
             funding.select(|pending| pending.instruction.account() == account)
         })?;
-        self.note_interruption(turn, Interruption::CancelledAll(account, id));
+        self.record_interruption(ctx, Interruption::CancelledAll(account, id));
         for key in waiting {
-            released += self.end_pending(turn, id, key, Refusal::Cancelled).map_or(Minor::ZERO, |pending| pending.held);
+            released +=
+                self.refuse_pending(ctx, id, key, Refusal::Cancelled).map_or(Minor::ZERO, |pending| pending.held);
         }
         Some(Verdict::CancelledAll { orders, released })
     }

@@ -3,7 +3,7 @@
 
 use stakehold_raft::{mistake, reached};
 
-use super::{Cell, apply_context::Turn};
+use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::{CollectLine, CreditLine, Fund, Funded, Message, Verdict},
     format,
@@ -21,7 +21,7 @@ impl Cell {
 
     /// Debits the wallet and sends the money with the instruction. If the wallet cannot pay, the instruction is sent
     /// without money: only the market's cell decides, and the margin there may suffice by then.
-    pub(super) fn fund(&mut self, turn: &mut Turn<'_>, fund: Fund) -> Result<Verdict, Refusal> {
+    pub(super) fn fund(&mut self, ctx: &mut ApplyContext<'_>, fund: Fund) -> Result<Verdict, Refusal> {
         let Fund { instruction, admission, attempt, amount } = fund;
         let (account, market) = (instruction.account(), instruction.market());
         if !self.holds_wallet(account) {
@@ -31,16 +31,16 @@ impl Cell {
         if amount < self.least_funding() || amount > MAX_BALANCE || attempt == 0 {
             return Err(Refusal::InvalidAmount);
         }
-        if turn.congested(to) {
+        if ctx.congested(to) {
             reached!("fund.congested");
             return Ok(Verdict::Busy);
         }
-        let taken = if turn.stamp > admission.good_until {
+        let taken = if ctx.stamp > admission.good_until {
             Err(Refusal::Expired)
         } else if amount == Minor::ZERO {
             Ok(())
         } else {
-            self.take_for_market(turn, account, market, amount)
+            self.take_for_market(ctx, account, market, amount)
         };
         let (amount, refusal) = match taken {
             Ok(()) => (amount, None),
@@ -48,29 +48,29 @@ impl Cell {
         };
         let wallet = self.wallets.get(account);
         let discount_bp = wallet.map_or(0, |wallet| wallet.discount_bp);
-        let tells = self.format >= format::WALLET_TELLS_ITS_MEANS;
-        let means = refusal.filter(|_| tells).and_then(|refusal| wallet?.means(market, refusal));
+        let reports_means = self.format >= format::WALLET_TELLS_ITS_MEANS;
+        let means = refusal.filter(|_| reports_means).and_then(|refusal| wallet?.means(market, refusal));
         let funded = Funded { instruction, admission, attempt, amount, refusal, discount_bp };
         reached!("fund.wallet_could_not_pay", refusal.is_some());
         if to == self.head.id {
             reached!("fund.within_a_cell");
-            turn.post(Account::Wallet(account), Account::Held(market, account), amount);
-            self.arrive(turn, funded, means);
+            ctx.post(Account::Wallet(account), Account::Held(market, account), amount);
+            self.apply_funding(ctx, funded, means);
         } else {
             reached!("fund.sent");
-            turn.post(Account::Wallet(account), self.transit_to(to), amount);
+            ctx.post(Account::Wallet(account), self.transit_to(to), amount);
             let message = match means {
                 Some(means) => Message::Unpaid { funded, means },
                 None => Message::Funded(funded),
             };
-            self.send(turn, to, message);
+            self.send(ctx, to, message);
         }
         Ok(Verdict::Funding)
     }
 
     fn take_for_market(
         &mut self,
-        turn: &Turn<'_>,
+        ctx: &ApplyContext<'_>,
         account: AccountId,
         market: MarketId,
         amount: Minor,
@@ -84,7 +84,7 @@ impl Cell {
                 }
                 wallet.take(amount)?;
                 wallet.moved(market, amount);
-                wallet.note(turn.stamp, LineKind::Fund, amount, Some(market), None);
+                wallet.note(ctx.stamp, LineKind::Fund, amount, Some(market), None);
                 Ok(())
             })
             .ok_or(Refusal::UnknownAccount)?
@@ -93,26 +93,26 @@ impl Cell {
     /// Applies [`Message::Credits`].
     pub(super) fn credits(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         from: stakehold_raft::CellId,
         market: MarketId,
         lines: &[CreditLine],
     ) {
         for line in lines {
-            self.credit_wallet(turn, self.transit_from(from), market, line);
+            self.credit_wallet(ctx, self.transit_from(from), market, line);
         }
     }
 
     /// Applies [`Message::Collect`].
     pub(super) fn collect(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         from: stakehold_raft::CellId,
         market: MarketId,
         lines: &[CollectLine],
     ) {
         for line in lines {
-            self.charge_wallet(turn, self.transit_from(from), market, line);
+            self.charge_wallet(ctx, self.transit_from(from), market, line);
         }
     }
 

@@ -6,7 +6,7 @@
 
 use stakehold_raft::{machine::Stamp, mistake, reached};
 
-use super::{Cell, apply_context::Turn};
+use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::{Effect, Message, Verdict},
     deadlines::Deadline,
@@ -25,14 +25,14 @@ impl Cell {
     /// Arms or renews the heartbeat. A timeout of 0 disarms it.
     pub(super) fn heartbeat(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         account: AccountId,
         timeout_ms: u64,
     ) -> Result<Verdict, Refusal> {
         if timeout_ms != 0 && !(MIN_HEARTBEAT_MS..=MAX_HEARTBEAT_MS).contains(&timeout_ms) {
             return Err(Refusal::InvalidAmount);
         }
-        let next = (timeout_ms != 0).then(|| Heartbeat { timeout_ms, due: turn.stamp.saturating_add(timeout_ms) });
+        let next = (timeout_ms != 0).then(|| Heartbeat { timeout_ms, due: ctx.stamp.saturating_add(timeout_ms) });
         let before = self
             .wallets
             .change(account, |wallet| std::mem::replace(&mut wallet.heartbeat, next))
@@ -46,7 +46,7 @@ impl Cell {
         Ok(Verdict::Done)
     }
 
-    pub(super) fn heartbeat_expired(&mut self, turn: &mut Turn<'_>, account: AccountId, due: Stamp) {
+    pub(super) fn heartbeat_expired(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId, due: Stamp) {
         let disarmed = self.wallets.change(account, |wallet| wallet.heartbeat.take());
         assert!(
             disarmed.flatten().is_some_and(|heartbeat| heartbeat.due == due),
@@ -56,28 +56,32 @@ impl Cell {
             && let Some(heartbeat) = disarmed.flatten()
         {
             // Cannot fail: this heartbeat was valid when it was armed.
-            let _ = self.heartbeat(turn, account, heartbeat.timeout_ms);
+            let _ = self.heartbeat(ctx, account, heartbeat.timeout_ms);
         }
         reached!("heartbeat.expired");
-        turn.tell(Effect::HeartbeatExpired { account });
-        self.cancel_in_all(turn, account);
+        ctx.emit(Effect::HeartbeatExpired { account });
+        self.cancel_in_all(ctx, account);
     }
 
-    pub(super) fn cancel_everywhere(&mut self, turn: &mut Turn<'_>, account: AccountId) -> Result<Verdict, Refusal> {
+    pub(super) fn cancel_everywhere(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        account: AccountId,
+    ) -> Result<Verdict, Refusal> {
         if self.wallets.get(account).is_none() {
             return Err(Refusal::UnknownAccount);
         }
-        self.cancel_in_all(turn, account);
+        self.cancel_in_all(ctx, account);
         Ok(Verdict::Done)
     }
 
     /// Advances the account's cancel epoch in all markets of this cell, so that orders admitted earlier are refused.
-    pub(super) fn cancel_taken_in(&mut self, turn: &Turn<'_>, account: AccountId) {
+    pub(super) fn cancel_admitted(&mut self, ctx: &ApplyContext<'_>, account: AccountId) {
         // Older snapshot formats cannot store the counter.
         if self.format < format::CANCELS_EVERYWHERE {
             return;
         }
-        self.note_interruption(turn, Interruption::CancelledEverywhere(account));
+        self.record_interruption(ctx, Interruption::CancelledEverywhere(account));
         match self.cancels.get_mut(&account) {
             Some(times) => *times += 1,
             None => {
@@ -86,21 +90,21 @@ impl Cell {
         }
     }
 
-    fn cancel_in_all(&mut self, turn: &mut Turn<'_>, account: AccountId) {
+    fn cancel_in_all(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId) {
         if self.format >= format::CANCELS_EVERYWHERE && !mistake!("cancel.only_where_money_is") {
-            self.cancel_taken_in(turn, account);
+            self.cancel_admitted(ctx, account);
             let (own, cells) = (self.head.id, self.head.cells);
             for to in cells.all().filter(|to| *to != own) {
-                self.send(turn, to, Message::CancelTakenIn { account });
+                self.send(ctx, to, Message::CancelTakenIn { account });
             }
         }
         let entered: Vec<MarketId> = self.wallets.get(account).map_or(Vec::new(), |wallet| wallet.markets().collect());
         for market in entered {
             match self.market_cell(market) {
-                Some(to) if to == self.head.id => self.cancel_all_here(turn, account, market),
+                Some(to) if to == self.head.id => self.cancel_all_here(ctx, account, market),
                 Some(to) => {
                     reached!("cancel.sent_to_another_cell");
-                    self.send(turn, to, Message::CancelAll { account, market });
+                    self.send(ctx, to, Message::CancelAll { account, market });
                 }
                 None => {}
             }

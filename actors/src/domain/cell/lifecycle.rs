@@ -6,9 +6,9 @@ use std::sync::Arc;
 use stakehold_raft::{ids::kind, mistake, reached};
 
 use super::{
-    Cell, Slot,
-    apply_context::{TRADING, Turn},
-    archive::Past,
+    Cell, MarketSlot,
+    apply_context::{ApplyContext, TRADING},
+    archive::ArchiveState,
 };
 use crate::domain::{
     command::Verdict,
@@ -35,7 +35,7 @@ pub(super) enum Call<'a> {
 impl Cell {
     pub(super) fn create_market(
         &mut self,
-        turn: &Turn<'_>,
+        ctx: &ApplyContext<'_>,
         definition: MarketDefinition,
         options: &MarketOptions,
         default_non_runners: NonRunners,
@@ -59,50 +59,51 @@ impl Cell {
             let mut market = Market::new(id, definition)?;
             market.set_non_runners(non_runners);
             cell.head.markets += 1;
-            let (funding, answers, self_cancelled) = Default::default();
-            let slot = Slot { market: Arc::new(market), funding, answers, self_cancelled, past: Past::None };
+            let (funding, verdicts, self_cancelled) = Default::default();
+            let slot =
+                MarketSlot { market: Arc::new(market), funding, verdicts, self_cancelled, archive: ArchiveState::None };
             assert!(cell.markets.push(slot), "market {id} is the next");
             cell.head.events.entry(event).or_default().push(id);
-            if let Some(start) = start.filter(|start| *start > turn.stamp && !mistake!("market.start_forgotten")) {
+            if let Some(start) = start.filter(|start| *start > ctx.stamp && !mistake!("market.start_forgotten")) {
                 cell.head.deadlines.set(start, Deadline::Start(id));
             }
             Ok(Stored::MarketCreated(id))
         })
     }
 
-    pub(super) fn open(&mut self, turn: &mut Turn<'_>, market: MarketId) -> Result<Verdict, Refusal> {
-        self.live(turn, market, |market, changes| market.open(changes))
+    pub(super) fn open(&mut self, ctx: &mut ApplyContext<'_>, market: MarketId) -> Result<Verdict, Refusal> {
+        self.transition(ctx, market, |market, changes| market.open(changes))
     }
 
-    pub(super) fn suspend(&mut self, turn: &mut Turn<'_>, market: MarketId) -> Result<Verdict, Refusal> {
-        self.live(turn, market, |market, changes| market.suspend(changes))
+    pub(super) fn suspend(&mut self, ctx: &mut ApplyContext<'_>, market: MarketId) -> Result<Verdict, Refusal> {
+        self.transition(ctx, market, |market, changes| market.suspend(changes))
     }
 
     pub(super) fn turn_in_play(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         market: MarketId,
         bet_delay_s: u16,
     ) -> Result<Verdict, Refusal> {
-        self.live(turn, market, |market, changes| market.turn_in_play(bet_delay_s, changes))
+        self.transition(ctx, market, |market, changes| market.turn_in_play(bet_delay_s, changes))
     }
 
     /// Suspends a market at its scheduled start, if it is open and not yet in play.
-    pub(super) fn start(&mut self, turn: &mut Turn<'_>, id: MarketId) {
+    pub(super) fn start(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) {
         let open = self
             .markets
             .get(&id)
             .is_some_and(|slot| slot.market.status() == MarketStatus::Open && !slot.market.in_play());
         if open {
             reached!("market.suspended_at_its_start");
-            let suspended = self.suspend(turn, id);
+            let suspended = self.suspend(ctx, id);
             assert_eq!(suspended, Ok(Verdict::Done), "an open market can be suspended");
         }
     }
 
     pub(super) fn remove_runner(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         market: MarketId,
         runner: RunnerId,
         factor: u32,
@@ -110,24 +111,24 @@ impl Cell {
     ) -> Result<Verdict, Refusal> {
         self.operator_call(reference, content(&Call::Remove(market, runner, factor)), |cell| {
             let format = cell.format;
-            cell.live(turn, market, |market, changes| market.remove_runner_in(format, runner, factor, changes))?;
+            cell.transition(ctx, market, |market, changes| market.remove_runner_in(format, runner, factor, changes))?;
             Ok(Stored::Done)
         })
     }
 
     /// Runs a market operation that may advance the epoch, and refuses the pending instructions that it invalidates.
-    pub(super) fn live(
+    pub(super) fn transition(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         id: MarketId,
         act: impl FnOnce(&mut Market, &mut Changes) -> Result<(), Refusal>,
     ) -> Result<Verdict, Refusal> {
         let before = self.market(id).map(Market::epoch);
-        self.on_market(turn, id, TRADING, act).ok_or(Refusal::UnknownMarket)??;
+        self.on_market(ctx, id, TRADING, act).ok_or(Refusal::UnknownMarket)??;
         if self.market(id).map(Market::epoch) != before {
-            self.note_interruption(turn, Interruption::MarketChanged(id));
+            self.record_interruption(ctx, Interruption::MarketChanged(id));
         }
-        self.end_outdated(turn, id);
+        self.refuse_stale_pending(ctx, id);
         Ok(Verdict::Done)
     }
 
@@ -140,7 +141,7 @@ impl Cell {
     ) -> Result<Verdict, Refusal> {
         let key = Key::operator(reference);
         let content = if mistake!("operator.content_not_compared") { 1 } else { content };
-        let verdict = match self.called(key, content) {
+        let verdict = match self.lookup_call(key, content) {
             Known::Reused => return Err(Refusal::ReferenceReused),
             Known::Same(verdict) => verdict,
             Known::New => {

@@ -7,8 +7,8 @@ use stakehold_raft::{CellId, mistake, reached, wall_clock};
 
 use super::{
     Cell,
-    apply_context::{TRADING, Turn},
-    dedup::Told,
+    apply_context::{ApplyContext, TRADING},
+    dedup::DedupLookup,
 };
 use crate::domain::{
     command::{Admission, CreditKind, CreditLine, Effect, Funded, Instruction, Replacement, Verdict},
@@ -34,7 +34,7 @@ impl Cell {
     /// Executes an instruction with the margin that is already in the market.
     pub(super) fn execute(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         instruction: &Instruction,
         admission: Admission,
     ) -> Result<Verdict, Refusal> {
@@ -43,28 +43,28 @@ impl Cell {
             return Err(Refusal::UnknownMarket);
         }
         let outcome = match self.claim(instruction.market(), key, content) {
-            Told::Not(refusal) => return Err(refusal),
-            Told::Before(verdict) => {
+            DedupLookup::Refused(refusal) => return Err(refusal),
+            DedupLookup::Duplicate(verdict) => {
                 let outcome = verdict.outcome(instruction);
-                self.tell_decided(turn, instruction, content, outcome.clone());
+                self.emit_decided(ctx, instruction, content, outcome.clone());
                 outcome
             }
-            Told::New => {
+            DedupLookup::New => {
                 if let Some(pending) = self.pending(instruction.market(), key) {
                     if pending.instruction != *instruction {
                         return Err(Refusal::ReferenceReused);
                     }
                     return Ok(Verdict::Pending { short: pending.short, attempt: pending.attempt });
                 }
-                let outcome = match self.attempt(turn, instruction, admission, Minor::ZERO) {
+                let outcome = match self.attempt(ctx, instruction, admission, Minor::ZERO) {
                     Err(PlaceError::Short(short)) => return Ok(Verdict::NeedsFunds(short)),
                     Err(PlaceError::Refused(refusal)) => Err(refusal),
                     Ok(view) => Ok(view),
                 };
                 if mistake!("execute.not_remembered") {
-                    self.tell_decided(turn, instruction, content, outcome.clone());
+                    self.emit_decided(ctx, instruction, content, outcome.clone());
                 } else {
-                    self.decide(turn, key, content, instruction, admission, outcome.clone());
+                    self.decide(ctx, key, content, instruction, admission, outcome.clone());
                 }
                 outcome
             }
@@ -73,16 +73,16 @@ impl Cell {
     }
 
     /// Applies [`Message::Funded`].
-    pub(super) fn funded(&mut self, turn: &mut Turn<'_>, from: CellId, funded: Funded) {
+    pub(super) fn funded(&mut self, ctx: &mut ApplyContext<'_>, from: CellId, funded: Funded) {
         let held = Account::Held(funded.instruction.market(), funded.instruction.account());
         reached!("fund.arrived");
-        turn.post(self.transit_from(from), held, funded.amount);
-        self.arrive(turn, funded, None);
+        ctx.post(self.transit_from(from), held, funded.amount);
+        self.apply_funding(ctx, funded, None);
     }
 
     /// Decides a funded instruction, or holds it for more funds. Its money is already posted to [`Account::Held`]. If
     /// the wallet could not pay, it carries the wallet's refusal and possibly the account's `means`.
-    pub(super) fn arrive(&mut self, turn: &mut Turn<'_>, funded: Funded, means: Option<Minor>) {
+    pub(super) fn apply_funding(&mut self, ctx: &mut ApplyContext<'_>, funded: Funded, means: Option<Minor>) {
         let Funded { instruction, admission, attempt, amount, refusal, discount_bp } = funded;
         let (account, market) = (instruction.account(), instruction.market());
         let (key, content) = (Key::order(&instruction), instruction.content());
@@ -90,43 +90,43 @@ impl Cell {
             self.on_funding(market, |funding| funding.enter(account));
         }
         match self.claim(market, key, content) {
-            Told::Not(refusal) => {
-                self.give_back(turn, market, account, amount);
-                return self.tell_decided(turn, &instruction, content, Err(refusal));
+            DedupLookup::Refused(refusal) => {
+                self.refund(ctx, market, account, amount);
+                return self.emit_decided(ctx, &instruction, content, Err(refusal));
             }
-            Told::Before(verdict) => {
+            DedupLookup::Duplicate(verdict) => {
                 reached!("fund.already_decided", amount.is_positive());
-                self.give_back(turn, market, account, amount);
-                return self.tell_decided(turn, &instruction, content, verdict.outcome(&instruction));
+                self.refund(ctx, market, account, amount);
+                return self.emit_decided(ctx, &instruction, content, verdict.outcome(&instruction));
             }
-            Told::New => {}
+            DedupLookup::New => {}
         }
         let mut available = amount;
         if let Some(pending) = self.pending(market, key) {
             if pending.instruction != instruction {
-                self.give_back(turn, market, account, amount);
-                return self.tell_decided(turn, &instruction, content, Err(Refusal::ReferenceReused));
+                self.refund(ctx, market, account, amount);
+                return self.emit_decided(ctx, &instruction, content, Err(Refusal::ReferenceReused));
             }
             if attempt <= pending.attempt {
                 // A duplicate funding, from a sender that had not seen the first.
                 reached!("fund.same_again");
                 let (short, attempt) = (pending.short, pending.attempt);
-                self.give_back(turn, market, account, amount);
-                return self.tell_pending(turn, &instruction, content, short, attempt);
+                self.refund(ctx, market, account, amount);
+                return self.emit_pending(ctx, &instruction, content, short, attempt);
             }
             reached!("fund.second");
-            available += self.end_wait(market, key).map_or(Minor::ZERO, |pending| pending.held);
+            available += self.take_pending(market, key).map_or(Minor::ZERO, |pending| pending.held);
         }
         let mut refusal = refusal.filter(|refusal| !self.may_ask_for_less(attempt, *refusal));
-        let mut tried = self.attempt(turn, &instruction, admission, available);
+        let mut tried = self.attempt(ctx, &instruction, admission, available);
         if let (Err(PlaceError::Short(short)), Some(means)) = (&mut tried, means)
-            && self.may_yet_pay(&instruction, attempt, available + *short, means)
+            && self.means_suffice(&instruction, attempt, available + *short, means)
         {
             reached!("fund.within_its_means", refusal.is_some());
             refusal = None;
             // Return what is held and start over. Two orders that each held a part would deadlock.
             if !mistake!("fund.holds_while_it_waits") {
-                self.give_back(turn, market, account, available);
+                self.refund(ctx, market, account, available);
                 *short += std::mem::take(&mut available);
             }
         }
@@ -137,9 +137,9 @@ impl Cell {
                 Err(Refusal::InsufficientFunds)
             }
             (Err(PlaceError::Short(short)), None) => {
-                let expires = admission.good_until.min(turn.stamp.saturating_add(MAX_PENDING_MS)).saturating_add(1);
+                let expires = admission.good_until.min(ctx.stamp.saturating_add(MAX_PENDING_MS)).saturating_add(1);
                 reached!("fund.pending");
-                self.tell_pending(turn, &instruction, content, short, attempt);
+                self.emit_pending(ctx, &instruction, content, short, attempt);
                 let pending = Pending { instruction, admission, attempt, held: available, short, expires };
                 self.on_funding(market, |funding| funding.hold(key, pending));
                 if mistake!("pending.never_ends") {
@@ -150,10 +150,10 @@ impl Cell {
         };
         match outcome {
             Err(_) if mistake!("fund.refused_and_kept") => {}
-            Err(_) => self.give_back(turn, market, account, available),
+            Err(_) => self.refund(ctx, market, account, available),
             Ok(_) => self.grant_discount(market, account, discount_bp),
         }
-        self.decide(turn, key, content, &instruction, admission, outcome);
+        self.decide(ctx, key, content, &instruction, admission, outcome);
     }
 
     /// Whether to retry despite the wallet's refusal. The first amount was estimated while other orders were in flight,
@@ -165,7 +165,7 @@ impl Cell {
 
     /// Whether to retry because the account's `means` cover its margin plus `more`. The money that the wallet lacked
     /// was then in transit or held for the account's other orders in this market.
-    fn may_yet_pay(&self, instruction: &Instruction, attempt: u8, more: Minor, means: Minor) -> bool {
+    fn means_suffice(&self, instruction: &Instruction, attempt: u8, more: Minor, means: Minor) -> bool {
         let Some(slot) = self.markets.get(&instruction.market()) else { return false };
         slot.market.margin(instruction.account()) + more <= means
             && slot.funding.has_patience(attempt)
@@ -185,14 +185,14 @@ impl Cell {
     /// and the money stays held.
     fn attempt(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         instruction: &Instruction,
         admission: Admission,
         money: Minor,
     ) -> Result<OrderView, PlaceError> {
         let (account, id) = (instruction.account(), instruction.market());
         let slot = self.markets.get(&id).ok_or(Refusal::UnknownMarket)?;
-        if turn.stamp > admission.good_until && !mistake!("order.deadline_ignored") {
+        if ctx.stamp > admission.good_until && !mistake!("order.deadline_ignored") {
             reached!("order.expired");
             return Err(Refusal::Expired.into());
         }
@@ -212,11 +212,11 @@ impl Cell {
             }
         }
         self.check_rounding(&slot.market, instruction)?;
-        let stamp = if mistake!("apply.wall_clock") { wall_clock!() } else { turn.stamp };
+        let stamp = if mistake!("apply.wall_clock") { wall_clock!() } else { ctx.stamp };
         let (order, others) = (self.next_order(), self.event_exposure_others(id, account));
         let stays_post_only = self.format >= format::STAYS_POST_ONLY && !mistake!("replace.forgets_post_only");
         let (view, self_cancelled) = self
-            .on_market(turn, id, TRADING, |market, changes| {
+            .on_market(ctx, id, TRADING, |market, changes| {
                 let view = match instruction {
                     Instruction::Place(request) => {
                         let placed = market.place(stamp, order, request, money, others, changes)?;
@@ -239,7 +239,7 @@ impl Cell {
             Arc::make_mut(&mut slot.self_cancelled).insert(order, self_cancelled);
         }
         self.head.orders += 1;
-        turn.post(Account::Held(id, account), Account::Margin(id, account), money);
+        ctx.post(Account::Held(id, account), Account::Margin(id, account), money);
         Ok(view)
     }
 
@@ -263,7 +263,7 @@ impl Cell {
     /// Stores an instruction's verdict and emits it.
     fn decide(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         key: Key,
         content: u64,
         instruction: &Instruction,
@@ -274,24 +274,31 @@ impl Cell {
         if let Err(refusal) = outcome {
             let refused =
                 Refused { key, call: Key::call(instruction), content, refusal, keep_until: admission.good_until };
-            self.remember_refusal(turn.stamp, Some(market), refused);
+            self.remember_refusal(ctx.stamp, Some(market), refused);
         } else {
             self.remember(market, key, content, &Stored::order(instruction, &outcome));
             if instruction.reference().1 > 0
-                && let Some(answers) = self.bounded_answers(Some(market))
+                && let Some(verdicts) = self.bounded_verdicts(Some(market))
             {
-                answers.pin_call(Key::call(instruction));
+                verdicts.pin_call(Key::call(instruction));
             }
         }
-        self.tell_decided(turn, instruction, content, outcome);
+        self.emit_decided(ctx, instruction, content, outcome);
     }
 
-    fn tell_decided(&self, turn: &mut Turn<'_>, instruction: &Instruction, content: u64, outcome: Outcome) {
-        turn.tell(Effect::OrderDecided { key: instruction.key(), content, outcome });
+    fn emit_decided(&self, ctx: &mut ApplyContext<'_>, instruction: &Instruction, content: u64, outcome: Outcome) {
+        ctx.emit(Effect::OrderDecided { key: instruction.key(), content, outcome });
     }
 
-    fn tell_pending(&self, turn: &mut Turn<'_>, instruction: &Instruction, content: u64, short: Minor, attempt: u8) {
-        turn.tell(Effect::OrderPending { key: instruction.key(), content, short, attempt });
+    fn emit_pending(
+        &self,
+        ctx: &mut ApplyContext<'_>,
+        instruction: &Instruction,
+        content: u64,
+        short: Minor,
+        attempt: u8,
+    ) {
+        ctx.emit(Effect::OrderPending { key: instruction.key(), content, short, attempt });
     }
 
     fn pending(&self, market: MarketId, key: Key) -> Option<&Pending> {
@@ -299,31 +306,31 @@ impl Cell {
     }
 
     /// Removes a pending instruction and its deadline. Its money stays in [`Account::Held`].
-    fn end_wait(&mut self, market: MarketId, key: Key) -> Option<Pending> {
+    fn take_pending(&mut self, market: MarketId, key: Key) -> Option<Pending> {
         let pending = self.on_funding(market, |funding| funding.release(key)).flatten()?;
         self.head.deadlines.clear(pending.expires, Deadline::Pending(market, key));
         Some(pending)
     }
 
     /// Refuses a pending instruction and refunds its held money. Returns the removed entry.
-    pub(super) fn end_pending(
+    pub(super) fn refuse_pending(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         market: MarketId,
         key: Key,
         refusal: Refusal,
     ) -> Option<Pending> {
-        let pending = self.end_wait(market, key)?;
+        let pending = self.take_pending(market, key)?;
         if !mistake!("pending.held_is_lost") {
-            self.give_back(turn, market, pending.instruction.account(), pending.held);
+            self.refund(ctx, market, pending.instruction.account(), pending.held);
         }
         let content = pending.instruction.content();
-        self.decide(turn, key, content, &pending.instruction, pending.admission, Err(refusal));
+        self.decide(ctx, key, content, &pending.instruction, pending.admission, Err(refusal));
         Some(pending)
     }
 
     /// Refuses the pending instructions from an earlier epoch, which can no longer be accepted.
-    pub(super) fn end_outdated(&mut self, turn: &mut Turn<'_>, id: MarketId) {
+    pub(super) fn refuse_stale_pending(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) {
         let Some(slot) = self.markets.get(&id) else { return };
         let epoch = slot.market.epoch();
         let refusal = match slot.market.status() {
@@ -332,33 +339,33 @@ impl Cell {
         };
         for key in slot.funding.select(|pending| pending.admission.epoch != epoch) {
             reached!("pending.outdated");
-            self.end_pending(turn, id, key, refusal);
+            self.refuse_pending(ctx, id, key, refusal);
         }
     }
 
     /// Returns held money to the wallet. If the market is final or unknown, also tells the wallet to forget the market.
-    fn give_back(&mut self, turn: &mut Turn<'_>, market: MarketId, account: AccountId, amount: Minor) {
+    fn refund(&mut self, ctx: &mut ApplyContext<'_>, market: MarketId, account: AccountId, amount: Minor) {
         if !amount.is_positive() {
             return;
         }
         reached!("fund.returned");
         let line = CreditLine { account, amount, kind: CreditKind::Return, left_market: amount };
-        self.pay(turn, Account::Held(market, account), market, line);
+        self.pay(ctx, Account::Held(market, account), market, line);
         if self.markets.get(&market).is_none_or(|slot| slot.market.finalised()) {
             self.on_funding(market, |funding| funding.forget(account));
-            self.tell_left(turn, market, [account]);
+            self.notify_left(ctx, market, [account]);
         }
     }
 
     pub(super) fn set_persistence(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         account: AccountId,
         market: MarketId,
         order: crate::domain::types::OrderId,
         persistence: Persistence,
     ) -> Result<Verdict, Refusal> {
-        self.on_market(turn, market, TRADING, |market, changes| {
+        self.on_market(ctx, market, TRADING, |market, changes| {
             market.set_persistence(account, order, persistence, changes)
         })
         .ok_or(Refusal::UnknownMarket)?

@@ -3,7 +3,7 @@
 use smallvec::SmallVec;
 use stakehold_raft::machine::{Coming, LOOK_AHEAD};
 
-use super::{Cell, Slot};
+use super::{Cell, MarketSlot};
 use crate::domain::{
     command::{Command, Instruction, Message},
     market, prefetch,
@@ -12,26 +12,26 @@ use crate::domain::{
 };
 
 /// A cell with fewer wallets and orders than this fits in the CPU caches.
-const SMALL: u64 = 2_048;
+const SMALL_CELL_MAX: u64 = 2_048;
 
 /// An order for a market of this cell.
 struct Bet<'a> {
-    slot: &'a Slot,
+    slot: &'a MarketSlot,
     order: &'a OrderRequest,
     key: Key,
 }
 
 impl Bet<'_> {
     fn prefetch(&self, cell: &Cell, depth: u8) {
-        let Slot { market, funding, answers, .. } = self.slot;
-        cell.answers.unfiled.prefetch(&self.key, depth);
+        let MarketSlot { market, funding, verdicts, .. } = self.slot;
+        cell.verdicts.unassigned.prefetch(&self.key, depth);
         let Some(depth) = depth.checked_sub(1) else {
             prefetch::shared(market);
             prefetch::shared(funding);
-            return prefetch::shared(answers);
+            return prefetch::shared(verdicts);
         };
         market.prefetch(self.order, depth);
-        answers.prefetch(&self.key, depth);
+        verdicts.prefetch(&self.key, depth);
         if depth == 0 {
             funding.prefetch();
         }
@@ -73,13 +73,13 @@ impl Cell {
 
     /// Always false with debug assertions, so that tests exercise prefetching.
     fn is_small(&self) -> bool {
-        self.wallets.count() + self.head.orders < SMALL && !cfg!(debug_assertions)
+        self.wallets.count() + self.head.orders < SMALL_CELL_MAX && !cfg!(debug_assertions)
     }
 
     fn bet<'a>(&'a self, instruction: &'a Instruction) -> Option<Bet<'a>> {
         let Instruction::Place(order) = instruction else { return None };
         let is_here = self.market_cell(order.market) == Some(self.head.id);
-        let slot = self.markets.in_the_place_of(order.market).filter(|_| is_here)?;
+        let slot = self.markets.slot_at(order.market).filter(|_| is_here)?;
         prefetch::value(slot);
         Some(Bet { slot, order, key: Key::order(instruction) })
     }

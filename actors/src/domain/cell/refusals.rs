@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use stakehold_raft::machine::Stamp;
 
-use super::{Cell, apply_context::Turn};
+use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     deadlines::Deadline,
     format,
@@ -22,7 +22,7 @@ const EVICTIONS_PER_STEP: usize = 4_096;
 
 impl Cell {
     pub(super) fn remember_refusal(&mut self, now: Stamp, market: Option<MarketId>, refused: Refused) {
-        let Some(answers) = self.bounded_answers(market) else {
+        let Some(verdicts) = self.bounded_verdicts(market) else {
             let verdict = Stored::Refused(refused.refusal);
             return match market {
                 Some(market) => self.remember(market, refused.key, refused.content, &verdict),
@@ -30,34 +30,34 @@ impl Cell {
             };
         };
         let account = refused.key.account();
-        let is_scheduled = answers.refusals.next_eviction(account).is_some();
+        let is_scheduled = verdicts.refusals.next_eviction(account).is_some();
         let keep_until = refused.keep_until.max(now.saturating_add(RETRY_WINDOW_MS));
-        answers.remember_refusal(Refused { keep_until, ..refused });
+        verdicts.remember_refusal(Refused { keep_until, ..refused });
         if !is_scheduled {
             self.schedule_eviction(now, market, account);
         }
     }
 
-    pub(super) fn evict_refusals(&mut self, turn: &Turn<'_>, market: Option<MarketId>, account: AccountId) {
-        if let Some(answers) = self.bounded_answers(market) {
-            answers.evict_refusals(account, turn.stamp, EVICTIONS_PER_STEP);
+    pub(super) fn evict_refusals(&mut self, ctx: &ApplyContext<'_>, market: Option<MarketId>, account: AccountId) {
+        if let Some(verdicts) = self.bounded_verdicts(market) {
+            verdicts.evict_refusals(account, ctx.stamp, EVICTIONS_PER_STEP);
         }
-        self.schedule_eviction(turn.stamp, market, account);
+        self.schedule_eviction(ctx.stamp, market, account);
     }
 
     fn schedule_eviction(&mut self, now: Stamp, market: Option<MarketId>, account: AccountId) {
-        if let Some(due) = self.bounded_answers(market).and_then(|answers| answers.refusals.next_eviction(account)) {
+        if let Some(due) = self.bounded_verdicts(market).and_then(|verdicts| verdicts.refusals.next_eviction(account)) {
             let due = due.checked_next_multiple_of(EVICTION_INTERVAL_MS).unwrap_or(due);
             self.head.deadlines.set(due.max(now.saturating_add(1)), Deadline::Refusals(market, account));
         }
     }
 
     /// The verdicts of a market or of the wallets, if the cell's format bounds their refusals.
-    pub(super) fn bounded_answers(&mut self, market: Option<MarketId>) -> Option<&mut References> {
+    pub(super) fn bounded_verdicts(&mut self, market: Option<MarketId>) -> Option<&mut References> {
         match market {
             _ if self.format < format::BOUNDED_REFUSALS => None,
-            Some(market) => self.markets.get_mut(&market).map(|slot| Arc::make_mut(&mut slot.answers)),
-            None => Some(&mut self.answers.calls),
+            Some(market) => self.markets.get_mut(&market).map(|slot| Arc::make_mut(&mut slot.verdicts)),
+            None => Some(&mut self.verdicts.calls),
         }
     }
 }

@@ -4,7 +4,7 @@ use stakehold_raft::{machine::Stamp, mistake, reached};
 
 use super::{
     Cell,
-    apply_context::{Names, Turn},
+    apply_context::{ApplyContext, TransferKinds},
     lifecycle::Call,
 };
 use crate::domain::{
@@ -22,60 +22,60 @@ pub(super) const ACCOUNTS_PER_STEP: u32 = 500;
 impl Cell {
     pub(super) fn settle(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         market: MarketId,
         result: MarketResult,
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
         self.operator_call(reference, content(&Call::Settle(market, &result)), |cell| {
-            cell.live(turn, market, |market, changes| market.begin_settlement(result, changes))?;
-            cell.head.deadlines.set(turn.stamp, Deadline::Settlement(market));
+            cell.transition(ctx, market, |market, changes| market.begin_settlement(result, changes))?;
+            cell.head.deadlines.set(ctx.stamp, Deadline::Settlement(market));
             Ok(Stored::Done)
         })
     }
 
     pub(super) fn resettle(
         &mut self,
-        turn: &mut Turn<'_>,
+        ctx: &mut ApplyContext<'_>,
         market: MarketId,
         result: MarketResult,
         reference: &Reference,
     ) -> Result<Verdict, Refusal> {
         self.operator_call(reference, content(&Call::Resettle(market, &result)), |cell| {
-            cell.live(turn, market, |market, changes| market.resettle(result, changes))?;
-            cell.head.deadlines.set(turn.stamp, Deadline::Settlement(market));
+            cell.transition(ctx, market, |market, changes| market.resettle(result, changes))?;
+            cell.head.deadlines.set(ctx.stamp, Deadline::Settlement(market));
             Ok(Stored::Done)
         })
     }
 
     /// When the next step of a long job is due. A deadline at the current stamp would fire before each of an entry's
     /// hundreds of items, so the whole job would run in one apply and stall the node.
-    pub(super) fn next_step(&self, turn: &Turn<'_>) -> Stamp {
+    pub(super) fn next_step(&self, ctx: &ApplyContext<'_>) -> Stamp {
         let later = self.format >= format::ONE_STEP_AN_ENTRY && !mistake!("settlement.all_steps_in_one_entry");
-        turn.stamp.saturating_add(Stamp::from(later))
+        ctx.stamp.saturating_add(Stamp::from(later))
     }
 
-    pub(super) fn settlement_step(&mut self, turn: &mut Turn<'_>, id: MarketId) {
+    pub(super) fn settlement_step(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) {
         let Some(slot) = self.markets.get(&id) else { return };
-        let names = match slot.market.settlement() {
-            0 | 1 => Names { credit: CreditKind::Settlement, collect: CollectKind::Correction },
-            _ => Names { credit: CreditKind::Correction, collect: CollectKind::Correction },
+        let kinds = match slot.market.settlement() {
+            0 | 1 => TransferKinds { credit: CreditKind::Settlement, collect: CollectKind::Correction },
+            _ => TransferKinds { credit: CreditKind::Correction, collect: CollectKind::Correction },
         };
         let step = self.head.accounts_per_step as usize;
-        let finished = self.on_market(turn, id, names, |market, changes| market.settlement_step(step, changes));
+        let finished = self.on_market(ctx, id, kinds, |market, changes| market.settlement_step(step, changes));
         if finished == Some(false) {
             reached!("settle.in_steps");
-            return self.head.deadlines.set(self.next_step(turn), Deadline::Settlement(id));
+            return self.head.deadlines.set(self.next_step(ctx), Deadline::Settlement(id));
         }
         let Some(slot) = self.markets.get(&id) else { return };
         assert_eq!(slot.market.clearing().0, 0, "I5: what market {id} cleared does not add up to zero");
         let version = slot.market.settlement();
         reached!("settle.paid");
         reached!("settle.corrected", version > 1);
-        self.note_settled(id, turn.stamp);
-        turn.tell(Effect::Settled { market: id, version });
+        self.record_settled(id, ctx.stamp);
+        ctx.emit(Effect::Settled { market: id, version });
         if mistake!("final.forgotten_when_settled") {
-            self.forget(id);
+            self.drop_verdicts(id);
         }
     }
 }

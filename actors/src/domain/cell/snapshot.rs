@@ -26,7 +26,7 @@ use std::{iter, sync::Arc};
 use serde::{Serialize, de::DeserializeOwned};
 use stakehold_raft::{history::History, limit, machine::Chunks, mistake, plain};
 
-use super::{Cell, Head, Slot, archive::Past, dedup::Answers, markets::Markets};
+use super::{Cell, Head, MarketSlot, archive::ArchiveState, dedup::Verdicts, markets::Markets};
 use crate::domain::{
     buckets::Buckets,
     deadlines::Deadlines,
@@ -40,9 +40,9 @@ use crate::domain::{
 };
 
 /// Version byte of a cell in the first format, which the oldest release can read.
-const FIRST: u8 = 3;
+const VERSION_PLAIN: u8 = 3;
 /// Version byte that is followed by the format.
-const WITH_FORMAT: u8 = 4;
+const VERSION_WITH_FORMAT: u8 = 4;
 /// Maximum chunk size in bytes.
 const MAX_CHUNK: usize = 256 * 1024;
 
@@ -50,7 +50,7 @@ fn bytes<T: Serialize>(value: &T) -> Vec<u8> {
     plain::write(value, Vec::new())
 }
 
-fn bounded(bytes: Vec<u8>) -> Vec<Vec<u8>> {
+fn split_chunk(bytes: Vec<u8>) -> Vec<Vec<u8>> {
     let most = limit!(MAX_CHUNK, miniature = 1 << 10);
     if bytes.len() <= most { vec![bytes] } else { bytes.chunks(most).map(<[u8]>::to_vec).collect() }
 }
@@ -60,38 +60,38 @@ impl Cell {
         let format = if mistake!("format.snapshot_before_its_time") { format::NEWEST } else { self.format };
         let head = iter::once_with(move || {
             if format == format::FIRST {
-                bytes(&(FIRST, &self.head))
+                bytes(&(VERSION_PLAIN, &self.head))
             } else {
-                bytes(&(WITH_FORMAT, format, &self.head))
+                bytes(&(VERSION_WITH_FORMAT, format, &self.head))
             }
         });
         let count = iter::once_with(move || bytes(&(self.markets.len() as u64)));
         let (by_market, is_filed) = (format >= format::ANSWERS_BY_MARKET, format >= format::ORDERS_ARE_FILED);
         let markets = self.markets.iter().flat_map(move |slot| {
             let market = bytes(&(slot.market.id(), &*slot.market, &*slot.funding));
-            let answers = by_market.then(|| slot.answers.chunks()).into_iter().flatten();
-            let past = is_filed.then(|| bytes(&slot.past));
+            let verdicts = by_market.then(|| slot.verdicts.chunks()).into_iter().flatten();
+            let archive = is_filed.then(|| bytes(&slot.archive));
             let extension = (format >= format::MARKET_OPTIONS)
-                .then(|| bytes(&(slot.market.non_runners(), &slot.answers.refusals, &*slot.self_cancelled)));
-            iter::once(market).chain(answers).chain(past).chain(extension)
+                .then(|| bytes(&(slot.market.non_runners(), &slot.verdicts.refusals, &*slot.self_cancelled)));
+            iter::once(market).chain(verdicts).chain(archive).chain(extension)
         });
         let everywhere = format >= format::CANCELS_EVERYWHERE;
         let cancels = everywhere.then(|| self.cancels.chunks()).into_iter().flatten();
         let filed = (format >= format::STATEMENTS_ARE_FILED)
             .then(|| self.filed.chunks().chain(iter::once_with(move || bytes(&self.history))));
         let wallets = self.wallets.chunks().chain(cancels).chain(filed.into_iter().flatten());
-        let parts = head.chain(wallets).chain(self.answers_chunks(by_market)).chain(count).chain(markets);
+        let parts = head.chain(wallets).chain(self.verdict_chunks(by_market)).chain(count).chain(markets);
         let interruptions = (format >= format::DATES_INTERRUPTIONS).then_some(&*self.interruptions);
-        let refusals = (format >= format::BOUNDED_REFUSALS).then_some(&self.answers.calls.refusals);
+        let refusals = (format >= format::BOUNDED_REFUSALS).then_some(&self.verdicts.calls.refusals);
         let tail = interruptions.into_iter().map(bytes).chain(refusals.into_iter().map(bytes));
-        Box::new(parts.chain(tail).flat_map(bounded))
+        Box::new(parts.chain(tail).flat_map(split_chunk))
     }
 
-    fn answers_chunks(&self, by_market: bool) -> Chunks<'_> {
-        let Answers { calls, unfiled } = &self.answers;
+    fn verdict_chunks(&self, by_market: bool) -> Chunks<'_> {
+        let Verdicts { calls, unassigned } = &self.verdicts;
         match by_market {
-            true => Box::new(calls.chunks().chain(unfiled.chunks())),
-            false => Box::new(iter::once_with(|| unfiled.old_chunks()).flatten()),
+            true => Box::new(calls.chunks().chain(unassigned.chunks())),
+            false => Box::new(iter::once_with(|| unassigned.old_chunks()).flatten()),
         }
     }
 
@@ -99,16 +99,17 @@ impl Cell {
         let (version, mut rest) = bytes.split_first().ok_or("the snapshot is empty")?;
         let rest = &mut rest;
         let format = match *version {
-            FIRST => format::FIRST,
-            WITH_FORMAT => take(rest, "format")?,
+            VERSION_PLAIN => format::FIRST,
+            VERSION_WITH_FORMAT => take(rest, "format")?,
             other => {
                 return Err(format!(
-                    "the snapshot has version {other}, this program reads {FIRST} and {WITH_FORMAT}: run the program that wrote it"
+                    "the snapshot has version {other}, this program reads {VERSION_PLAIN} and \
+                     {VERSION_WITH_FORMAT}: run the program that wrote it"
                 ));
             }
         };
-        if format > self.knows {
-            return Err(too_new(format, self.knows));
+        if format > self.max_format {
+            return Err(too_new(format, self.max_format));
         }
         let mut head: Head = take(rest, "head")?;
         if mistake!("snapshot.deadlines_lost") {
@@ -142,11 +143,11 @@ impl Cell {
             (Buckets::default(), History::default())
         };
         let by_market = format >= format::ANSWERS_BY_MARKET;
-        let mut answers = if by_market {
-            let calls = answers_of(References::read(rest))?;
-            Answers { calls, unfiled: answers_of(References::read(rest))? }
+        let mut verdicts = if by_market {
+            let calls = verdicts_or_error(References::read(rest))?;
+            Verdicts { calls, unassigned: verdicts_or_error(References::read(rest))? }
         } else {
-            Answers { calls: References::default(), unfiled: answers_of(References::read_old(rest))? }
+            Verdicts { calls: References::default(), unassigned: verdicts_or_error(References::read_old(rest))? }
         };
         let count: u64 = take(rest, "number of markets")?;
         let mut markets = Markets::default();
@@ -155,32 +156,33 @@ impl Cell {
             if mistake!("settlement.begins_anew_after_a_crash") {
                 market.forget_whom_it_paid();
             }
-            let mut answers = if by_market { answers_of(References::read(rest))? } else { References::default() };
-            let past = if format >= format::ORDERS_ARE_FILED { take(rest, "past")? } else { Past::None };
+            let mut verdicts =
+                if by_market { verdicts_or_error(References::read(rest))? } else { References::default() };
+            let archive = if format >= format::ORDERS_ARE_FILED { take(rest, "past")? } else { ArchiveState::None };
             let mut self_cancelled = Arc::default();
             if format >= format::MARKET_OPTIONS {
                 market.set_non_runners(take(rest, "non-runner policy")?);
-                answers.refusals = take(rest, "refusals")?;
+                verdicts.refusals = take(rest, "refusals")?;
                 self_cancelled = Arc::new(take(rest, "self-cancels")?);
             }
-            let (market, funding, answers) = (Arc::new(market), Arc::new(funding), Arc::new(answers));
-            if market.id() != id || !markets.push(Slot { market, funding, answers, self_cancelled, past }) {
+            let (market, funding, verdicts) = (Arc::new(market), Arc::new(funding), Arc::new(verdicts));
+            if market.id() != id || !markets.push(MarketSlot { market, funding, verdicts, self_cancelled, archive }) {
                 return Err(format!("the snapshot's market {id} is out of its place"));
             }
         }
         let is_dated = format >= format::DATES_INTERRUPTIONS;
         let interruptions = if is_dated { Arc::new(take(rest, "interruptions")?) } else { Arc::default() };
         if format >= format::BOUNDED_REFUSALS {
-            answers.calls.refusals = take(rest, "refusals")?;
+            verdicts.calls.refusals = take(rest, "refusals")?;
         }
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));
         }
         let format = if mistake!("format.lost_in_the_snapshot") { format::FIRST } else { format };
-        let (knows, quiet, filing) = (self.knows, self.quiet, self.filing);
+        let (max_format, quiet, filing) = (self.max_format, self.quiet, self.filing);
         Ok(Cell {
             format,
-            knows,
+            max_format,
             quiet,
             head,
             wallets,
@@ -189,7 +191,7 @@ impl Cell {
             history,
             filed,
             filing,
-            answers,
+            verdicts,
             markets,
             changes: Changes::default(),
             postings: Vec::new(),
@@ -198,13 +200,13 @@ impl Cell {
 }
 
 /// The error message for a format that this node does not support.
-pub(super) fn too_new(format: u16, knows: u16) -> String {
+pub(super) fn too_new(format: u16, max_format: u16) -> String {
     format!(
-        "this cell has format {format}, and this node knows formats up to {knows}: run the newer program here, or take `format` out of its configuration"
+        "this cell has format {format}, and this node knows formats up to {max_format}: run the newer program here, or take `format` out of its configuration"
     )
 }
 
-fn answers_of(read: Result<References, postcard::Error>) -> Result<References, String> {
+fn verdicts_or_error(read: Result<References, postcard::Error>) -> Result<References, String> {
     let read = read.map_err(|e| format!("the snapshot's answers are unreadable: {e}"))?;
     Ok(if mistake!("snapshot.references_forgotten") { References::default() } else { read })
 }

@@ -15,7 +15,7 @@ use crate::domain::{
 const NOW: Stamp = 1_000;
 
 /// Applies a command as a replica does, firing due deadlines first.
-fn told(cell: &mut Cell, stamp: Stamp, command: Command) -> (Verdict, Vec<(CellId, Message)>, Vec<Effect>) {
+fn apply(cell: &mut Cell, stamp: Stamp, command: Command) -> (Verdict, Vec<(CellId, Message)>, Vec<Effect>) {
     let mut out = Out::new(BTreeSet::new());
     if cell.next_deadline().is_some_and(|due| due <= stamp) {
         cell.fire(stamp, &mut out);
@@ -25,7 +25,7 @@ fn told(cell: &mut Cell, stamp: Stamp, command: Command) -> (Verdict, Vec<(CellI
 }
 
 fn run(cell: &mut Cell, command: Command) -> Verdict {
-    told(cell, NOW, command).0
+    apply(cell, NOW, command).0
 }
 
 fn reference(text: impl ToString) -> Reference {
@@ -36,7 +36,7 @@ fn restored(cell: &Cell) -> Cell {
     cell.restore(&cell.chunks().flatten().collect::<Vec<u8>>()).unwrap()
 }
 
-fn alone() -> Cell {
+fn single_cell() -> Cell {
     Cell::new(CellId(0), Cells::new(1).unwrap())
 }
 
@@ -95,10 +95,10 @@ fn outcome(effects: &[Effect]) -> Result<crate::domain::types::OrderView, Refusa
 
 #[test]
 fn where_wallet_and_market_share_a_cell_it_is_one_apply() {
-    let mut cell = alone();
+    let mut cell = single_cell();
     let (u, m) = (account(&mut cell, 1, 500), market(&mut cell, "m", definition(1)));
     let command = fund(&cell, order(u, m, Side::Back, 200, "a"), 200);
-    let (verdict, messages, effects) = told(&mut cell, NOW, command);
+    let (verdict, messages, effects) = apply(&mut cell, NOW, command);
     assert_eq!((verdict, messages), (Verdict::Funding, vec![]));
     assert_eq!(outcome(&effects).unwrap().remaining, Minor(200));
     assert_eq!(cell.account_view(u).unwrap().available, Minor(300));
@@ -106,8 +106,8 @@ fn where_wallet_and_market_share_a_cell_it_is_one_apply() {
 }
 
 #[test]
-fn a_cell_for_clients_does_the_same_and_tells_only_what_they_wait_for_or_follow() {
-    let (mut watched, mut quiet) = (alone(), alone().for_clients());
+fn a_cell_for_clients_has_the_same_state_and_fewer_effects() {
+    let (mut watched, mut quiet) = (single_cell(), single_cell().for_clients());
     let [(u, v, m), other] = [&mut watched, &mut quiet]
         .map(|cell| (account(cell, 1, 500), account(cell, 2, 500), market(cell, "m", definition(1))));
     assert_eq!((u, v, m), other);
@@ -123,9 +123,9 @@ fn a_cell_for_clients_does_the_same_and_tells_only_what_they_wait_for_or_follow(
     for command in commands {
         let is_for_clients =
             |effect: &Effect| !matches!(effect, Effect::Order { .. } | Effect::Credited { .. } | Effect::Posted(_));
-        let (verdict, messages, effects) = told(&mut watched, NOW, command.clone());
+        let (verdict, messages, effects) = apply(&mut watched, NOW, command.clone());
         let (for_clients, others): (Vec<_>, Vec<_>) = effects.into_iter().partition(is_for_clients);
-        assert_eq!(told(&mut quiet, NOW, command), (verdict, messages, for_clients));
+        assert_eq!(apply(&mut quiet, NOW, command), (verdict, messages, for_clients));
         kept.push(others.len());
         assert_eq!(quiet.digest(), watched.digest());
         let snapshot: Vec<u8> = Cell::snapshot(&quiet.freeze()).flatten().collect();
@@ -136,7 +136,7 @@ fn a_cell_for_clients_does_the_same_and_tells_only_what_they_wait_for_or_follow(
 
 #[test]
 fn a_market_is_found_by_its_own_number_only() {
-    let mut cell = alone();
+    let mut cell = single_cell();
     let markets = [1, 2].map(|event| market(&mut cell, &event.to_string(), definition(event)));
     assert_eq!(markets, [MarketId::new(0, 1), MarketId::new(0, 2)]);
     assert_eq!(markets.map(|id| cell.market(id).map(Market::id)), markets.map(Some));
@@ -146,12 +146,12 @@ fn a_market_is_found_by_its_own_number_only() {
 
 #[test]
 fn no_money_leaves_for_a_cell_that_is_not_there() {
-    let mut cell = alone();
+    let mut cell = single_cell();
     let u = account(&mut cell, 1, 500);
     let instruction = order(u, MarketId::new(1, 1), Side::Back, 200, "a");
     let admission = Admission { epoch: 1, cancel_epoch: 0, good_until: NOW + 1_000 };
     let fund = Command::Fund(Fund { instruction, admission, attempt: 1, amount: Minor(200) });
-    assert_eq!(told(&mut cell, NOW, fund), (Verdict::Refused(Refusal::UnknownMarket), vec![], vec![]));
+    assert_eq!(apply(&mut cell, NOW, fund), (Verdict::Refused(Refusal::UnknownMarket), vec![], vec![]));
     assert_eq!(cell.account_view(u).unwrap().available, Minor(500));
 }
 
@@ -167,12 +167,12 @@ fn a_congested_stream_refuses_funding_and_remembers_nothing() {
     let (before, mut out) = (cell.digest(), Out::new(BTreeSet::from([CellId(1)])));
     assert_eq!(cell.apply(NOW, command.clone(), &mut out), Verdict::Busy);
     assert_eq!(cell.digest(), before);
-    let (verdict, messages, _) = told(&mut cell, NOW, command);
+    let (verdict, messages, _) = apply(&mut cell, NOW, command);
     assert_eq!((verdict, messages.len()), (Verdict::Funding, 1));
 }
 
 #[test]
-fn what_nobody_can_mean_is_refused_and_changes_nothing() {
+fn invalid_commands_are_refused_and_change_nothing() {
     let mut cell = Cell::new(CellId(0), Cells::new(2).unwrap());
     let cells = Cells::new(2).unwrap();
     let key = |kind, cell| (1..).find(|key| cells.cell_of(kind, *key) == CellId(cell)).unwrap();
@@ -231,7 +231,7 @@ fn what_nobody_can_mean_is_refused_and_changes_nothing() {
 
 #[test]
 fn a_wallet_call_has_one_effect_and_one_answer() {
-    let mut cell = alone();
+    let mut cell = single_cell();
     let u = account(&mut cell, 1, 500);
     let withdraw = |amount| Command::Withdraw { account: u, amount: Minor(amount), reference: reference("w") };
     let first = run(&mut cell, withdraw(400));
@@ -262,7 +262,7 @@ fn other_commands_get_in_between_the_steps_of_a_settlement() {
     for n in 0..4 {
         assert!(settled > 0 || cell.next_deadline() == Some(NOW), "the next step is due now");
         let command = fund(&cell, order(accounts[0], other, Side::Back, 10, format!("between{n}")), 10);
-        let (_, _, effects) = told(&mut cell, NOW, command);
+        let (_, _, effects) = apply(&mut cell, NOW, command);
         assert!(outcome(&effects).is_ok());
         let paid = Effect::Settled { market: m, version: 1 };
         settled += effects.iter().filter(|effect| **effect == paid).count();
@@ -282,11 +282,11 @@ fn an_entry_takes_one_step_however_many_items_it_has() {
     }
     let settle = Command::Settle { market: m, result: MarketResult::Void, reference: reference("s") };
     for (begins, command) in [(NOW, settle), (2 * NOW, Command::Finalise { market: m })] {
-        assert_eq!(told(&mut cell, begins, command).0, Verdict::Done);
+        assert_eq!(apply(&mut cell, begins, command).0, Verdict::Done);
         for step in 0..3 {
             assert_eq!(cell.next_deadline(), Some(begins + step), "five are three steps of two");
             for _ in 0..10 {
-                told(&mut cell, begins + step, Command::Heartbeat { account: AccountId(1), timeout_ms: 0 });
+                apply(&mut cell, begins + step, Command::Heartbeat { account: AccountId(1), timeout_ms: 0 });
             }
         }
         assert_eq!(cell.next_deadline(), None);
@@ -294,8 +294,8 @@ fn an_entry_takes_one_step_however_many_items_it_has() {
 }
 
 #[test]
-fn who_loses_everything_reads_of_the_settlement_too() {
-    let mut cell = alone();
+fn a_total_loss_gets_a_settlement_line() {
+    let mut cell = single_cell();
     let m = market(&mut cell, "m", definition(1));
     let [backer, layer, aside] = [1, 2, 3].map(|n| account(&mut cell, n, 500));
     let place = |cell: &mut Cell, instruction| {
@@ -318,36 +318,36 @@ fn who_loses_everything_reads_of_the_settlement_too() {
         lines.into_iter().filter(|line| line.kind == "settle").map(|line| line.amount.0).collect::<Vec<_>>()
     };
     let (lost, won, nothing) = (settled(backer), settled(layer), settled(aside));
-    assert_eq!((lost, nothing), (vec![0], vec![]), "nothing came back of what was there; nothing was there");
+    assert_eq!((lost, nothing), (vec![0], vec![]), "a lost margin gets a line, no margin gets none");
     assert!(won.len() == 1 && won[0] > 200, "{won:?}");
 }
 
 #[test]
 fn a_heartbeat_and_a_start_that_are_due_fire_in_order_before_the_command() {
-    let mut cell = alone();
+    let mut cell = single_cell();
     let (u, m) = (
         account(&mut cell, 1, 500),
         market(&mut cell, "m", MarketDefinition { start: Some(NOW + 50), ..definition(1) }),
     );
     run(&mut cell, Command::Heartbeat { account: u, timeout_ms: 500 });
     let command = fund(&cell, order(u, m, Side::Back, 200, "a"), 200);
-    let (_, _, effects) = told(&mut cell, NOW + 50, command);
+    let (_, _, effects) = apply(&mut cell, NOW + 50, command);
     assert_eq!(outcome(&effects), Err(Refusal::MarketChanged), "the start came first");
     assert_eq!(cell.account_view(u).unwrap().available, Minor(500));
-    let (_, _, effects) = told(&mut cell, NOW + 500, Command::Marker { audit: 1 });
+    let (_, _, effects) = apply(&mut cell, NOW + 500, Command::Marker { audit: 1 });
     assert_eq!(effects[0], Effect::HeartbeatExpired { account: u });
 }
 
 #[test]
 fn an_events_exposure_is_the_sum_over_its_markets_and_its_cap_counts_them_all() {
-    let mut cell = alone();
+    let mut cell = single_cell();
     let u = account(&mut cell, 1, 1_000);
     let capped = || MarketDefinition { event_cap: Some(Minor(300)), ..definition(1) };
     let (a, b) = (market(&mut cell, "a", capped()), market(&mut cell, "b", capped()));
     let elsewhere = market(&mut cell, "c", definition(2));
     let mut place = |market, size, name: &str| {
         let command = fund(&cell, order(u, market, Side::Back, size, name), size);
-        outcome(&told(&mut cell, NOW, command).2)
+        outcome(&apply(&mut cell, NOW, command).2)
     };
     assert!(place(a, 200, "1").is_ok());
     assert!(place(elsewhere, 200, "2").is_ok());
@@ -359,7 +359,7 @@ fn an_events_exposure_is_the_sum_over_its_markets_and_its_cap_counts_them_all() 
 /// Runs an audit over both cells and returns the sum of its parts.
 fn audit(cells: &mut [Cell; 2], number: u64) -> i128 {
     let mut parts: Vec<AuditPart> = Vec::new();
-    let (_, messages, _) = told(&mut cells[0], NOW, Command::Marker { audit: number });
+    let (_, messages, _) = apply(&mut cells[0], NOW, Command::Marker { audit: number });
     let mut queue: Vec<_> = messages.into_iter().map(|(to, message)| (CellId(0), to, message)).collect();
     while let Some((from, to, message)) = queue.pop() {
         let mut out = Out::new(BTreeSet::new());
@@ -397,14 +397,14 @@ fn a_penny_from_nowhere_turns_the_audit_non_zero() {
 #[test]
 #[should_panic(expected = "I1")]
 fn a_balance_change_without_a_posting_halts_the_replica() {
-    let mut cell = alone();
+    let mut cell = single_cell();
     let u = account(&mut cell, 1, 500);
     cell.wallets.change(u, |wallet| wallet.credit(Minor(1))).unwrap();
     run(&mut cell, Command::Marker { audit: 1 });
 }
 
 #[test]
-fn what_travels_together_never_overtakes_the_marker_of_an_audit() {
+fn merged_credits_never_overtake_an_audit_marker() {
     let two = Cells::new(2).unwrap();
     let mut cell = Cell::new(CellId(0), two);
     let u = AccountId((1..).find(|key| two.cell_of(kind::ACCOUNT, *key) == CellId(1)).unwrap());
@@ -434,19 +434,19 @@ fn what_travels_together_never_overtakes_the_marker_of_an_audit() {
 
 #[test]
 fn only_the_last_audits_are_kept_and_a_late_marker_starts_none_again() {
-    let mut cell = alone();
+    let mut cell = single_cell();
     for number in 1..=6 {
         run(&mut cell, Command::Marker { audit: number });
     }
     let kept: Vec<u64> = (1..=6).filter(|number| cell.audit(*number).is_some()).collect();
     assert_eq!(kept, [3, 4, 5, 6]);
-    let (_, _, effects) = told(&mut cell, NOW, Command::Marker { audit: 2 });
+    let (_, _, effects) = apply(&mut cell, NOW, Command::Marker { audit: 2 });
     assert_eq!((effects, cell.audit(2)), (vec![], None));
 }
 
 #[test]
 fn a_snapshot_comes_in_bounded_chunks_and_only_into_its_own_cell() {
-    let mut cell = alone();
+    let mut cell = single_cell();
     let m = market(&mut cell, "m", definition(1));
     for n in 1..=3_000 {
         let u = account(&mut cell, n, 100);
@@ -456,7 +456,7 @@ fn a_snapshot_comes_in_bounded_chunks_and_only_into_its_own_cell() {
     let frozen = cell.freeze();
     let bytes: Vec<u8> =
         Cell::snapshot(&frozen).inspect(|chunk| assert!(chunk.len() <= 256 * 1024)).flatten().collect();
-    let restored = alone().restore(&bytes).unwrap();
+    let restored = single_cell().restore(&bytes).unwrap();
     assert_eq!((restored.digest(), restored.totals()), (cell.digest(), cell.totals()));
     let other = Cell::new(CellId(1), Cells::new(2).unwrap()).restore(&bytes).unwrap_err();
     assert_eq!(other, "the snapshot is of cell c0 of 1, not c1 of 2");
@@ -466,16 +466,16 @@ fn a_snapshot_comes_in_bounded_chunks_and_only_into_its_own_cell() {
         (&[9], "version 9"),
         (&[], "empty"),
     ] {
-        let error = alone().restore(bytes).unwrap_err();
+        let error = single_cell().restore(bytes).unwrap_err();
         assert!(error.contains(complaint), "{error}");
     }
 }
 
 #[test]
 fn a_cell_is_raised_to_a_newer_format_once_and_its_snapshots_say_so() {
-    let mut cell = alone();
+    let mut cell = single_cell();
     let bytes = |cell: &Cell| cell.chunks().flatten().collect::<Vec<u8>>();
-    let old = |cell: &Cell| alone().knowing(format::FIRST).restore(&bytes(cell));
+    let old = |cell: &Cell| single_cell().knowing(format::FIRST).restore(&bytes(cell));
     // 100 characters, 200 bytes.
     let named = |account| Command::CreateAccount { account: AccountId(account), name: "é".repeat(100) };
     assert_eq!(run(&mut cell, named(1)), Verdict::Refused(Refusal::InvalidDefinition));
@@ -484,9 +484,9 @@ fn a_cell_is_raised_to_a_newer_format_once_and_its_snapshots_say_so() {
     let raise = |format| Command::Raise { format };
     assert_eq!(run(&mut cell, raise(format::NEWEST)), Verdict::Done);
     assert_eq!(run(&mut cell, raise(format::FIRST)), Verdict::Done);
-    assert_eq!(cell.format(), format::NEWEST, "a leader that has not heard of it yet takes nothing back");
+    assert_eq!(cell.format(), format::NEWEST, "a format is never lowered");
     assert_eq!(run(&mut cell, named(1)), Verdict::Done);
-    let restored = alone().restore(&bytes(&cell)).unwrap();
+    let restored = single_cell().restore(&bytes(&cell)).unwrap();
     assert_eq!((restored.format(), restored.digest()), (cell.format(), cell.digest()));
     let refused = old(&cell).unwrap_err();
     assert!(refused.contains("has format 11") && refused.contains("up to 1: run the newer program"), "{refused}");
@@ -495,26 +495,26 @@ fn a_cell_is_raised_to_a_newer_format_once_and_its_snapshots_say_so() {
 #[test]
 #[should_panic(expected = "has format 12, and this node knows formats up to 11")]
 fn a_format_that_is_not_known_halts_the_replica() {
-    run(&mut alone(), Command::Raise { format: format::NEWEST + 1 });
+    run(&mut single_cell(), Command::Raise { format: format::NEWEST + 1 });
 }
 
 #[test]
-fn a_final_market_forgets_what_it_answered_and_does_nothing_twice() {
+fn a_final_market_drops_its_verdicts_and_refuses_retries() {
     for format in [format::NAMES_IN_CHARACTERS, format::ANSWERS_BY_MARKET] {
-        let mut cell = alone();
+        let mut cell = single_cell();
         run(&mut cell, Command::Raise { format });
         let (u, m) = (account(&mut cell, 1, 500), market(&mut cell, "m", definition(1)));
         let (bet, late) = (order(u, m, Side::Back, 200, "a"), order(u, m, Side::Back, 100, "late"));
         let (bet, late) = (fund(&cell, bet, 200), fund(&cell, late, 100));
-        let first = outcome(&told(&mut cell, NOW, bet.clone()).2);
+        let first = outcome(&apply(&mut cell, NOW, bet.clone()).2);
         assert!(first.is_ok());
         let settle = Command::Settle { market: m, result: MarketResult::Void, reference: reference("s") };
         for command in [settle.clone(), Command::Finalise { market: m }] {
             // Until the market is final, a retry gets the original verdict and its funding is returned.
-            assert_eq!(outcome(&told(&mut cell, NOW, bet.clone()).2), first);
+            assert_eq!(outcome(&apply(&mut cell, NOW, bet.clone()).2), first);
             assert_eq!(run(&mut cell, command), Verdict::Done);
         }
-        let (answers, balance) = (cell.sizes().2, cell.account_view(u).unwrap());
+        let (verdicts, balance) = (cell.sizes().2, cell.account_view(u).unwrap());
         let by_reference = Command::Cancel {
             account: u,
             market: m,
@@ -523,35 +523,35 @@ fn a_final_market_forgets_what_it_answered_and_does_nothing_twice() {
             in_funding: true,
         };
         if format == format::NAMES_IN_CHARACTERS {
-            assert_eq!(outcome(&told(&mut cell, NOW, bet).2), first);
-            assert_eq!(outcome(&told(&mut cell, NOW, late).2), Err(Refusal::MarketClosed));
+            assert_eq!(outcome(&apply(&mut cell, NOW, bet).2), first);
+            assert_eq!(outcome(&apply(&mut cell, NOW, late).2), Err(Refusal::MarketClosed));
             continue;
         }
         for command in [bet, late] {
             let Command::Fund(Fund { instruction, admission, .. }) = &command else { panic!() };
-            assert_eq!(outcome(&told(&mut cell, NOW, command.clone()).2), Err(Refusal::MarketFinal));
+            assert_eq!(outcome(&apply(&mut cell, NOW, command.clone()).2), Err(Refusal::MarketFinal));
             assert_eq!(cell.needed(instruction), views::Needed::Verdict(Err(Refusal::MarketFinal)));
             let execute = Command::Execute { instruction: instruction.clone(), admission: *admission };
             assert_eq!(run(&mut cell, execute), Verdict::Refused(Refusal::MarketFinal));
         }
         assert_eq!(run(&mut cell, by_reference), Verdict::Refused(Refusal::MarketFinal));
-        assert_eq!(cell.sizes().2, answers, "nothing is remembered there any more");
+        assert_eq!(cell.sizes().2, verdicts, "nothing is remembered there any more");
         assert_eq!(cell.account_view(u).unwrap().available, balance.available);
         assert_eq!(run(&mut cell, settle), Verdict::Done, "the operator's calls are the cell's");
     }
 }
 
 #[test]
-fn what_was_answered_before_a_raise_stays_answered_and_replicas_agree_whatever_they_were_read_from() {
-    let mut cell = alone();
+fn verdicts_survive_a_format_upgrade_and_restored_replicas_agree() {
+    let mut cell = single_cell();
     let (u, m) = (account(&mut cell, 1, 100_000), market(&mut cell, "m", definition(1)));
     let bet = |cell: &Cell, n: u64| fund(cell, order(u, m, Side::Back, 10, n), 10);
-    let mut answers = vec![];
+    let mut verdicts = vec![];
     for n in 0..100 {
         let command = bet(&cell, n);
-        answers.push((command.clone(), outcome(&told(&mut cell, NOW, command).2)));
+        verdicts.push((command.clone(), outcome(&apply(&mut cell, NOW, command).2)));
     }
-    let read = |cell: &Cell| alone().restore(&cell.chunks().flatten().collect::<Vec<u8>>()).unwrap();
+    let read = |cell: &Cell| single_cell().restore(&cell.chunks().flatten().collect::<Vec<u8>>()).unwrap();
     let mut other = read(&cell);
     for cell in [&mut cell, &mut other] {
         run(cell, Command::Raise { format: format::ANSWERS_BY_MARKET });
@@ -559,22 +559,22 @@ fn what_was_answered_before_a_raise_stays_answered_and_replicas_agree_whatever_t
     assert_eq!(cell.digest(), other.digest());
     for n in 100..200 {
         let command = bet(&cell, n);
-        answers.push((command.clone(), outcome(&told(&mut cell, NOW, command.clone()).2)));
-        told(&mut other, NOW, command);
+        verdicts.push((command.clone(), outcome(&apply(&mut cell, NOW, command.clone()).2)));
+        apply(&mut other, NOW, command);
         if n % 30 == 0 {
             other = read(&other);
         }
     }
     assert_eq!(cell.digest(), other.digest());
-    for (command, answer) in answers {
-        assert_eq!(outcome(&told(&mut cell, NOW, command).2), answer);
+    for (command, answer) in verdicts {
+        assert_eq!(outcome(&apply(&mut cell, NOW, command).2), answer);
     }
 }
 
 #[test]
-fn neither_a_reduction_nor_an_own_order_lets_a_lay_live_on_rounding() {
+fn neither_a_reduction_nor_an_own_order_bypasses_the_rounding_check() {
     for (format, refuses) in [(format::NO_GAIN_BY_ROUNDING, false), (format::NO_WAY_AROUND_ROUNDING, true)] {
-        let mut cell = alone();
+        let mut cell = single_cell();
         run(&mut cell, Command::Raise { format });
         let (u, v) = (account(&mut cell, 1, 10_000), account(&mut cell, 2, 10_000));
         let market = market(&mut cell, "m", MarketDefinition { min_stake: Minor(100), ..definition(1) });

@@ -3,7 +3,7 @@
 use serde::de::DeserializeOwned;
 use stakehold_raft::{history::Place, machine::Stamp, mistake, reached};
 
-use super::{Cell, Slot, dedup::Told};
+use super::{Cell, MarketSlot, dedup::DedupLookup};
 use crate::domain::{
     command::{Admission, Instruction},
     interruptions::Interruption,
@@ -71,7 +71,7 @@ impl Cell {
 
     /// Number of wallets, markets and stored verdicts.
     pub fn sizes(&self) -> (u64, u64, u64) {
-        (self.wallets.count(), self.markets.len() as u64, self.answers_count())
+        (self.wallets.count(), self.markets.len() as u64, self.verdict_count())
     }
 
     pub fn market(&self, market: MarketId) -> Option<&Market> {
@@ -147,7 +147,7 @@ impl Cell {
     }
 
     /// Number of cancel-alls that have applied to the account in this market, both per-market and cluster-wide.
-    pub(super) fn cancel_epoch(&self, slot: &Slot, account: AccountId) -> u64 {
+    pub(super) fn cancel_epoch(&self, slot: &MarketSlot, account: AccountId) -> u64 {
         slot.funding.cancel_epoch(account) + self.cancels.get(&account).copied().unwrap_or_default()
     }
 
@@ -155,10 +155,10 @@ impl Cell {
     pub fn needed(&self, instruction: &Instruction) -> Needed {
         self.prefetch_needed(instruction);
         let key = Key::order(instruction);
-        match self.told(instruction.market(), key, instruction.content()) {
-            Told::Not(refusal) => return Needed::Verdict(Err(refusal)),
-            Told::Before(verdict) => return Needed::Verdict(verdict.outcome(instruction)),
-            Told::New => {}
+        match self.lookup_instruction(instruction.market(), key, instruction.content()) {
+            DedupLookup::Refused(refusal) => return Needed::Verdict(Err(refusal)),
+            DedupLookup::Duplicate(verdict) => return Needed::Verdict(verdict.outcome(instruction)),
+            DedupLookup::New => {}
         }
         let Some(slot) = self.markets.get(&instruction.market()) else { return Needed::Funds(Minor::ZERO) };
         if let Some(pending) = slot.funding.pending(key) {

@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_a_list_and_an_ordered_map_to_whoever_looks() {
+    fn behaves_and_encodes_as_a_list_and_an_ordered_map() {
         let (mut accounts, mut list, mut map) = (Accounts::default(), Vec::new(), BTreeMap::new());
         for id in (1..211).map(|n| AccountId(n * 37 % 211)) {
             assert_eq!(accounts.number(id), None);

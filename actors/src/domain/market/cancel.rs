@@ -2,7 +2,7 @@
 
 use stakehold_raft::mistake;
 
-use super::{Changes, Market, matching::Left, orders::Order};
+use super::{Changes, Market, matching::WithdrawReason, orders::Order};
 use crate::domain::types::{AccountId, MarketStatus, Minor, OrderId, OrderView, Persistence, Refusal, Side};
 
 impl Market {
@@ -37,7 +37,7 @@ impl Market {
         if left.is_positive() && !self.could_be_placed(left, order.tick) {
             return Err(Refusal::InvalidReduction);
         }
-        self.withdraw(number, amount, Left::Cancelled, out);
+        self.withdraw(number, amount, WithdrawReason::Cancelled, out);
         if left.is_positive() && mistake!("queue.place_lost_by_reduction") {
             self.leave_book(number, left, out);
             self.rest(number, out);
@@ -65,7 +65,7 @@ impl Market {
             .map(|number| {
                 let order = self.order_ref(number);
                 let cancelled = (order.id, order.remaining());
-                self.withdraw_rest(number, Left::Cancelled, out);
+                self.withdraw_rest(number, WithdrawReason::Cancelled, out);
                 cancelled
             })
             .collect();

@@ -5,7 +5,7 @@ use stakehold_raft::mistake;
 
 use super::{
     Market, PlaceError, ReplaceRequest,
-    limits::{ENTRANCE, SMALL_STAKE_PAYS, VOLUME_MAX},
+    limits::{FIRST_FUNDING_MIN, SMALL_STAKE_RETURN_MIN, VOLUME_MAX},
     margin::Resize,
     orders::{Flags, Order},
 };
@@ -120,7 +120,7 @@ impl Market {
     /// Without it, a risk-free order could be placed for an account that does not exist. Any excess is released.
     pub fn entrance(&self, account: AccountId) -> Minor {
         let enters = self.account_number(account).is_none() && !mistake!("order.enters_without_a_wallet");
-        if enters { ENTRANCE } else { Minor::ZERO }
+        if enters { FIRST_FUNDING_MIN } else { Minor::ZERO }
     }
 
     pub(super) fn check_funds(&self, margin: Minor, after: Minor, funded: Minor) -> Result<(), PlaceError> {
@@ -145,7 +145,7 @@ impl Market {
             && size <= d.max_stake
             && !(size == d.max_stake && mistake!("order.highest_stake_refused"))
             && (size >= d.min_stake
-                || size.times(tick.price()) >= SMALL_STAKE_PAYS && !mistake!("order.small_stake_refused"))
+                || size.times(tick.price()) >= SMALL_STAKE_RETURN_MIN && !mistake!("order.small_stake_refused"))
     }
 
     /// Whether a new order at this price could have this size.

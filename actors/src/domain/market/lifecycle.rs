@@ -5,7 +5,7 @@
 
 use stakehold_raft::{mistake, reached};
 
-use super::{Changes, Market, limits::BET_DELAY_MAX_S, matching::Left};
+use super::{Changes, Market, limits::BET_DELAY_MAX_S, matching::WithdrawReason};
 use crate::domain::types::{MarketStatus, Persistence, Refusal};
 
 impl Market {
@@ -62,7 +62,9 @@ impl Market {
             self.in_play = true;
             self.epoch += u64::from(!mistake!("market.epoch_stays_in_play"));
             if !mistake!("market.lapse_orders_stay") {
-                self.withdraw_all(out, |order| (order.persistence == Persistence::Lapse).then_some(Left::Lapsed));
+                self.withdraw_all(out, |order| {
+                    (order.persistence == Persistence::Lapse).then_some(WithdrawReason::Lapsed)
+                });
                 reached!("market.lapsed_in_play", !out.touched.orders.is_empty());
             }
             self.finish(out, true);

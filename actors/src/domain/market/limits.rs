@@ -17,16 +17,16 @@ pub const BET_DELAY_MAX_S: u16 = 30;
 pub const VOLUME_MAX: Minor = Minor(9_000_000_000_000_000);
 
 /// A stake below the market's minimum is accepted if `size × price in hundredths` reaches this, a return of 10.00.
-pub const SMALL_STAKE_PAYS: i64 = 100_000;
+pub const SMALL_STAKE_RETURN_MIN: i64 = 100_000;
 
 /// Rounding must remove less than a lay's liability divided by this.
-pub const ROUNDING_TAKES: i128 = 5;
+pub const ROUNDING_LOSS_DIVISOR: i128 = 5;
 
 /// 100 % in basis points.
 pub const BASIS_POINTS: u32 = 10_000;
 
 /// Minimum funding of an account's first order in a market.
-pub(super) const ENTRANCE: Minor = Minor(1);
+pub(super) const FIRST_FUNDING_MIN: Minor = Minor(1);
 
 /// An order's answer names at most this many of the orders that self-trade prevention cancelled for it.
 pub const SELF_CANCELS_MAX: usize = 200;

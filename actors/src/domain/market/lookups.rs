@@ -13,9 +13,9 @@ use crate::domain::{
 };
 
 /// An account with up to this many resting orders is scanned instead of indexed.
-const FEW: usize = 8;
+const SCAN_MAX: usize = 8;
 /// Number of an account's orders between two milestones.
-const MILE: u32 = 64;
+const MILESTONE_INTERVAL: u32 = 64;
 
 /// Runner, side and price.
 type Level = (u16, Side, Tick);
@@ -30,26 +30,26 @@ pub(super) struct Lookups {
 
 impl Market {
     /// Rebuilds the indexes after deserialising.
-    pub(super) fn make_lookups(&mut self) {
+    pub(super) fn rebuild_lookups(&mut self) {
         for order in 0..self.orders.len() as u32 {
-            self.note_taken(OrderNo(order));
+            self.index_order(OrderNo(order));
         }
         let many = (0..self.accounts.len() as u32).filter(|account| self.offers_many(*account));
         self.lookups.offers = many.map(|account| (account, self.sum_offers(account))).collect();
     }
 
     /// Indexes an account's newest order.
-    pub(super) fn note_taken(&mut self, order: OrderNo) {
+    pub(super) fn index_order(&mut self, order: OrderNo) {
         let account = self.order_ref(order).account;
         let owner = self.account_mut(account);
         owner.orders += 1;
-        if owner.orders.is_multiple_of(MILE) {
+        if owner.orders.is_multiple_of(MILESTONE_INTERVAL) {
             self.lookups.milestones.insert((account, order));
         }
     }
 
     /// Records a signed change of an order's resting size.
-    pub(super) fn note_offered(&mut self, order: OrderNo, more: Minor) {
+    pub(super) fn index_resting_change(&mut self, order: OrderNo, more: Minor) {
         let (account, level) = (self.order_ref(order).account, self.level_of(order));
         if !self.offers_many(account) {
             self.lookups.offers.remove(&account);
@@ -87,7 +87,7 @@ impl Market {
     /// The account's oldest `count` orders from `first` on, plus a bounded number of later ones, newest first.
     pub(super) fn orders_down_to(&self, account: u32, first: OrderNo, count: u32) -> impl Iterator<Item = OrderNo> {
         let mut ahead = self.lookups.milestones.range((account, first)..(account + 1, OrderNo(0)));
-        let beyond = ahead.nth(count.div_ceil(MILE) as usize).map(|(_, order)| *order);
+        let beyond = ahead.nth(count.div_ceil(MILESTONE_INTERVAL) as usize).map(|(_, order)| *order);
         self.orders_back_from(beyond.or(self.accounts[account as usize].latest))
             .take_while(move |order| *order >= first)
     }
@@ -100,7 +100,7 @@ impl Market {
     }
 
     fn offers_many(&self, account: u32) -> bool {
-        self.accounts[account as usize].resting.len() > FEW
+        self.accounts[account as usize].resting.len() > SCAN_MAX
     }
 
     fn offers_of(&self, account: u32) -> impl Iterator<Item = (Level, Minor)> {

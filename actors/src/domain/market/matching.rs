@@ -16,7 +16,7 @@ use crate::domain::{
 
 /// Why unmatched size is removed from an order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Left {
+pub(super) enum WithdrawReason {
     Cancelled,
     Lapsed,
 }
@@ -44,7 +44,7 @@ impl Market {
                 if out.self_cancelled.len() < SELF_CANCELS_MAX {
                     out.self_cancelled.push(self.order_ref(maker.order).id);
                 }
-                self.withdraw_rest(maker.order, Left::Cancelled, out);
+                self.withdraw_rest(maker.order, WithdrawReason::Cancelled, out);
             } else {
                 self.fill(taker, maker, wanted.min(maker.size), out);
             }
@@ -54,7 +54,7 @@ impl Market {
     fn fill(&mut self, taker: OrderNo, maker: Resting, stake: Minor, out: &mut Changes) {
         let tick = if mistake!("match.at_takers_price") { self.order_ref(taker).tick } else { maker.tick };
         let price = tick.price();
-        let put_up = liability(stake, price);
+        let fill_liability = liability(stake, price);
         self.leave_book(maker.order, stake, out);
         for number in [taker, maker.order] {
             self.change(number, out, |order| {
@@ -64,8 +64,8 @@ impl Market {
             let &Order { account, runner, side, .. } = self.order_ref(number);
             let inexact = stake.times(price - 100) % 100 != 0;
             let rounded = side == Side::Back && inexact && mistake!("match.rounded_up_for_both");
-            let put_up = put_up + Minor(i64::from(rounded));
-            self.account_mut(account).positions.get_mut(runner).fill(side, stake, put_up);
+            let fill_liability = fill_liability + Minor(i64::from(rounded));
+            self.account_mut(account).positions.get_mut(runner).fill(side, stake, fill_liability);
             if self.is_covered() {
                 self.account_mut(account).stakes.add_fill(runner, side, price, stake);
             }
@@ -93,20 +93,20 @@ impl Market {
         order.slot = Some(book.rest(number, order.side, order.tick, left));
         self.accounts.at_mut(order.account as usize).resting.insert(number);
         out.touched.levels.push((order.runner, order.side, order.tick));
-        self.note_offered(number, left);
+        self.index_resting_change(number, left);
     }
 
     /// Removes `amount` of an order's unmatched size, whether or not it is in the book.
-    pub(super) fn withdraw(&mut self, number: OrderNo, amount: Minor, how: Left, out: &mut Changes) {
+    pub(super) fn withdraw(&mut self, number: OrderNo, amount: Minor, how: WithdrawReason, out: &mut Changes) {
         self.leave_book(number, amount, out);
         self.change(number, out, |order| match how {
-            Left::Cancelled => order.cancelled += amount,
-            Left::Lapsed => order.lapsed += amount,
+            WithdrawReason::Cancelled => order.cancelled += amount,
+            WithdrawReason::Lapsed => order.lapsed += amount,
         });
     }
 
     /// Removes all of an order's unmatched size, if any.
-    pub(super) fn withdraw_rest(&mut self, number: OrderNo, how: Left, out: &mut Changes) {
+    pub(super) fn withdraw_rest(&mut self, number: OrderNo, how: WithdrawReason, out: &mut Changes) {
         let left = self.order_ref(number).remaining();
         if left.is_positive() {
             self.withdraw(number, left, how, out);
@@ -114,7 +114,7 @@ impl Market {
     }
 
     /// Withdraws each resting order for which `which` returns a reason, account by account and newest first.
-    pub(super) fn withdraw_all(&mut self, out: &mut Changes, which: impl Fn(&Order) -> Option<Left>) {
+    pub(super) fn withdraw_all(&mut self, out: &mut Changes, which: impl Fn(&Order) -> Option<WithdrawReason>) {
         for account in 0..self.accounts.len() {
             for number in self.accounts[account].resting.clone().iter().rev() {
                 if let Some(how) = which(self.order_ref(number)) {
@@ -134,7 +134,7 @@ impl Market {
             assert!(was_there, "an order in the book is among its account's");
         }
         out.touched.levels.push((order.runner, order.side, order.tick));
-        self.note_offered(number, -amount);
+        self.index_resting_change(number, -amount);
     }
 
     /// Changes an order's amounts and updates the account's position for the new unmatched size.

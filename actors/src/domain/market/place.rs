@@ -6,7 +6,7 @@ use stakehold_raft::mistake;
 use super::{
     Changes, Market, PlaceError,
     check::Checked,
-    matching::Left,
+    matching::WithdrawReason,
     orders::{Flags, Order},
 };
 use crate::domain::{
@@ -75,10 +75,10 @@ impl Market {
             reference: &order.reference,
             index: order.index,
         };
-        let number = self.take(new, checked, funded, out);
+        let number = self.record_order(new, checked, funded, out);
         self.cross(number, out);
         if order.fill_or_kill && !mistake!("fill_or_kill.rest_stays") {
-            self.withdraw_rest(number, Left::Cancelled, out);
+            self.withdraw_rest(number, WithdrawReason::Cancelled, out);
         } else {
             self.rest(number, out);
         }
@@ -109,7 +109,7 @@ impl Market {
 
         let &Order { account, side, persistence, flags, .. } = self.order_ref(old);
         let size = self.order_ref(old).remaining();
-        self.withdraw_rest(old, Left::Cancelled, out);
+        self.withdraw_rest(old, WithdrawReason::Cancelled, out);
         let new = NewOrder {
             id: new_id,
             placed: stamp,
@@ -122,7 +122,7 @@ impl Market {
             reference: &request.reference,
             index: request.index,
         };
-        let number = self.take(new, checked, funded, out);
+        let number = self.record_order(new, checked, funded, out);
         self.cross(number, out);
         self.rest(number, out);
         self.finish(out, false);
@@ -138,7 +138,7 @@ impl Market {
     }
 
     /// Records a fully unmatched order and adds its funding to the margin.
-    fn take(&mut self, new: NewOrder<'_>, checked: Checked, funded: Minor, out: &mut Changes) -> OrderNo {
+    fn record_order(&mut self, new: NewOrder<'_>, checked: Checked, funded: Minor, out: &mut Changes) -> OrderNo {
         assert!(!funded.is_negative(), "an order brings money or none");
         assert!(self.orders.last().is_none_or(|last| last.id < new.id), "order ids rise, {} does not", new.id);
         let number = OrderNo(u32::try_from(self.orders.len()).expect("a market has fewer than 2^32 orders"));
@@ -169,7 +169,7 @@ impl Market {
         rule.resize(owner.positions.get_mut(checked.runner), &mut owner.stakes, checked.open(order.side, order.size));
         self.resting += order.size;
         self.orders.push(order);
-        self.note_taken(number);
+        self.index_order(number);
         out.touched.accounts.push(new.account);
         out.touched.orders.push(number);
         number

@@ -3,7 +3,7 @@
 
 use stakehold_raft::{mistake, reached};
 
-use super::{Changes, Market, matching::Left, orders::Flags};
+use super::{Changes, Market, matching::WithdrawReason, orders::Flags};
 use crate::domain::{
     format,
     options::NonRunners,
@@ -51,8 +51,8 @@ impl Market {
         }
         self.epoch += 1;
         self.withdraw_all(out, |order| match order.side {
-            _ if order.runner == number => Some(Left::Lapsed),
-            Side::Lay => (!mistake!("removal.lays_stay")).then_some(Left::Cancelled),
+            _ if order.runner == number => Some(WithdrawReason::Lapsed),
+            Side::Lay => (!mistake!("removal.lays_stay")).then_some(WithdrawReason::Cancelled),
             Side::Back => None,
         });
         self.void_runner(number, factor, out);
@@ -115,7 +115,7 @@ impl Market {
         for number in 0..self.accounts.len() {
             if self.shortfall(number).is_positive() && !mistake!("removal.short_account_keeps_its_orders") {
                 for order in self.accounts[number].resting.clone().iter() {
-                    self.withdraw_rest(order, Left::Cancelled, out);
+                    self.withdraw_rest(order, WithdrawReason::Cancelled, out);
                 }
             }
             let short = self.shortfall(number);

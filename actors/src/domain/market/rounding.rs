@@ -5,7 +5,7 @@
 
 use stakehold_raft::mistake;
 
-use super::{Market, ReplaceRequest, limits::ROUNDING_TAKES};
+use super::{Market, ReplaceRequest, limits::ROUNDING_LOSS_DIVISOR};
 use crate::domain::{
     format,
     ladder::Tick,
@@ -65,7 +65,7 @@ impl Market {
         let order = self.allows_changes().and_then(|()| self.own_resting(account, order));
         let Ok(order) = order.map(|number| self.order_ref(number)) else { return Ok(()) };
         let leaves_a_lay = order.side == Side::Lay && by.is_positive() && by < order.remaining();
-        if leaves_a_lay && self.is_spared(order.remaining() - by, order.tick) {
+        if leaves_a_lay && self.rounding_gains_too_much(order.remaining() - by, order.tick) {
             Err(Refusal::InvalidReduction)
         } else {
             Ok(())
@@ -74,20 +74,21 @@ impl Market {
 
     fn rounds_away(&self, layer: AccountId, runner: u16, limit: Tick, size: Minor, format: u16) -> bool {
         // A lay this large passes even at 1.01, so the book need not be read.
-        let is_large = i128::from(size.0) >= 100 * ROUNDING_TAKES;
+        let is_large = i128::from(size.0) >= 100 * ROUNDING_LOSS_DIVISOR;
         if is_large || format < format::NO_GAIN_BY_ROUNDING || mistake!("order.judged_at_its_limit") {
             return false;
         }
         let passes_own = format >= format::NO_WAY_AROUND_ROUNDING && !mistake!("order.judged_at_its_own_decoy");
         let own = self.account_number(layer).filter(|_| passes_own);
         let lowest = self.offered_to(own, runner, Side::Lay, limit).next();
-        self.is_spared(size, limit) || lowest.is_some_and(|(tick, _)| self.is_spared(size, tick))
+        self.rounding_gains_too_much(size, limit)
+            || lowest.is_some_and(|(tick, _)| self.rounding_gains_too_much(size, tick))
     }
 
     /// Whether rounding removes too much of the liability. With a minimum stake of one unit, as in replays, only
     /// removing all of it is too much.
-    fn is_spared(&self, size: Minor, tick: Tick) -> bool {
-        let most = if self.definition.min_stake > Minor(1) { ROUNDING_TAKES } else { 1 };
+    fn rounding_gains_too_much(&self, size: Minor, tick: Tick) -> bool {
+        let most = if self.definition.min_stake > Minor(1) { ROUNDING_LOSS_DIVISOR } else { 1 };
         let exact = i128::from(size.0) * i128::from(tick.price() - 100);
         exact % 100 * most >= exact
     }

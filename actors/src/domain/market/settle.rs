@@ -12,7 +12,7 @@ use super::{
     accounts::Accounts,
     chunks::Chunks,
     lookups::Lookups,
-    matching::Left,
+    matching::WithdrawReason,
     orders::{Account, Settled},
 };
 use crate::domain::{
@@ -27,7 +27,7 @@ pub(super) struct Settlement {
     pub version: u32,
     pub result: Option<MarketResult>,
     /// `Some` while a settlement is in progress.
-    work: Option<Work>,
+    progress: Option<Progress>,
     clearing: Minor,
     /// The house's rounding income from the latest settlement.
     rounding: Minor,
@@ -35,7 +35,7 @@ pub(super) struct Settlement {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Work {
+struct Progress {
     /// `None` when the market is void.
     shares: Option<Shares>,
     /// Index of the next account to settle.
@@ -51,7 +51,7 @@ impl Settlement {
 
     /// Whether the first settlement has paid out the margin of the account at this index.
     fn reached(&self, number: u32) -> bool {
-        self.version > 1 || (self.version == 1 && self.work.as_ref().is_none_or(|work| number < work.next))
+        self.version > 1 || (self.version == 1 && self.progress.as_ref().is_none_or(|progress| number < progress.next))
     }
 }
 
@@ -71,7 +71,7 @@ impl Market {
         let shares = self.shares(&result)?;
         self.status = MarketStatus::Closed;
         self.epoch += 1;
-        self.withdraw_all(out, |_| Some(Left::Lapsed));
+        self.withdraw_all(out, |_| Some(WithdrawReason::Lapsed));
         self.settle_by(result, shares);
         self.report(out, true);
         Ok(())
@@ -101,8 +101,8 @@ impl Market {
     /// Settles the next `max_accounts` accounts. Returns whether none is left to settle.
     pub fn settlement_step(&mut self, max_accounts: usize, out: &mut Changes) -> bool {
         self.begin(out);
-        let Some(mut work) = self.settlement.work.take() else { return true };
-        let first = work.next as usize;
+        let Some(mut progress) = self.settlement.progress.take() else { return true };
+        let first = progress.next as usize;
         let end = self.accounts.len().min(first.saturating_add(max_accounts));
         for number in first..end {
             let account = self.accounts.at_mut(number);
@@ -112,25 +112,25 @@ impl Market {
             } {
                 account.settled = Settled::default();
             }
-            let net = work.shares.as_ref().map_or(Minor::ZERO, |shares| shares.net(&account.positions));
+            let net = progress.shares.as_ref().map_or(Minor::ZERO, |shares| shares.net(&account.positions));
             let commission = commission(net, self.definition.commission_bp, account.discount_bp);
             self.settlement.clearing += account.settled.net - net;
             self.margins -= i128::from(account.margin.0);
             settle(account, Settled { net, commission }, self.settlement.version > 1, out);
-            if work.voidness_changes {
+            if progress.voidness_changes {
                 let matched = |order: &OrderNo| self.order_ref(*order).matched.is_positive();
                 out.touched.orders.extend(self.orders_of_account(&self.accounts[number]).filter(matched));
             }
         }
-        work.next = end as u32;
+        progress.next = end as u32;
         let finished = end == self.accounts.len();
         if !finished && end > first + 1 && mistake!("settlement.step_begins_with_one_paid") {
-            work.next -= 1;
+            progress.next -= 1;
         }
         if finished {
             self.close_clearing(out);
         } else {
-            self.settlement.work = Some(work);
+            self.settlement.progress = Some(progress);
         }
         self.report(out, finished);
         finished
@@ -138,14 +138,14 @@ impl Market {
 
     /// Whether a settlement has begun and not finished.
     pub fn settling(&self) -> bool {
-        self.settlement.work.is_some()
+        self.settlement.progress.is_some()
     }
 
     /// Discards the progress of a running settlement, so that accounts are paid twice. Only a simulator mutant calls
     /// this; it remains because it is released API.
     pub fn forget_whom_it_paid(&mut self) {
-        let Some(work) = &mut self.settlement.work else { return };
-        work.next = 0;
+        let Some(progress) = &mut self.settlement.progress else { return };
+        progress.next = 0;
         self.accounts.iter_mut().for_each(|account| account.settled = Settled::default());
     }
 
@@ -194,7 +194,7 @@ impl Market {
         self.settlement.result = Some(result);
         self.settlement.version += 1;
         let voidness_changes = was_void != self.settlement.is_void() && !mistake!("result.void_not_told");
-        self.settlement.work = Some(Work { shares, next: 0, voidness_changes });
+        self.settlement.progress = Some(Progress { shares, next: 0, voidness_changes });
     }
 
     /// Posts the rounding remainder to the house. It is never negative, and below one unit per account.

@@ -63,7 +63,7 @@ pub(super) fn fractions(shares: &[(RunnerId, u32, u32)]) -> MarketResult {
     MarketResult::Fractions(shares.iter().map(share).collect())
 }
 
-pub(super) struct Desk {
+pub(super) struct Harness {
     pub market: Market,
     pub out: Changes,
     next_order: u64,
@@ -79,11 +79,11 @@ pub(super) struct Desk {
     sequence: u64,
 }
 
-impl Desk {
+impl Harness {
     pub fn new(definition: MarketDefinition) -> Self {
-        let mut desk = Self::unopened(definition);
-        desk.open();
-        desk
+        let mut harness = Self::unopened(definition);
+        harness.open();
+        harness
     }
 
     pub fn unopened(definition: MarketDefinition) -> Self {
@@ -141,7 +141,7 @@ impl Desk {
             Ok(_) => self.pay_in(order.account, funded),
             Err(_) => assert_eq!(self.market, before, "a refused order changes nothing"),
         }
-        self.settle_up();
+        self.apply_changes();
         placed
     }
 
@@ -193,19 +193,19 @@ impl Desk {
             Ok(_) => self.pay_in(request.account, funded),
             Err(_) => assert_eq!(self.market, before, "a refused move changes nothing"),
         }
-        self.settle_up();
+        self.apply_changes();
         moved
     }
 
     pub fn cancel(&mut self, account: AccountId, order: OrderId, reduction: Option<i64>) -> Result<i64, Refusal> {
         let cancelled = self.market.cancel(account, order, reduction.map(Minor), &mut self.out);
-        self.settle_up();
+        self.apply_changes();
         cancelled.map(|cancelled| cancelled.0)
     }
 
     pub fn cancel_all(&mut self, account: AccountId) -> Vec<(OrderId, Minor)> {
         let cancelled = self.market.cancel_all(account, &mut self.out);
-        self.settle_up();
+        self.apply_changes();
         cancelled
     }
 
@@ -216,28 +216,28 @@ impl Desk {
         persistence: Persistence,
     ) -> Result<OrderView, Refusal> {
         let set = self.market.set_persistence(account, order, persistence, &mut self.out);
-        self.settle_up();
+        self.apply_changes();
         set
     }
 
     pub fn open(&mut self) {
         self.market.open(&mut self.out).unwrap();
-        self.settle_up();
+        self.apply_changes();
     }
 
     pub fn suspend(&mut self) {
         self.market.suspend(&mut self.out).unwrap();
-        self.settle_up();
+        self.apply_changes();
     }
 
     pub fn turn_in_play(&mut self) {
         self.market.turn_in_play(5, &mut self.out).unwrap();
-        self.settle_up();
+        self.apply_changes();
     }
 
     pub fn remove(&mut self, runner: RunnerId, factor: u32) -> Result<(), Refusal> {
         let removed = self.market.remove_runner(runner, factor, &mut self.out);
-        self.settle_up();
+        self.apply_changes();
         removed
     }
 
@@ -248,11 +248,11 @@ impl Desk {
         } else {
             self.market.resettle(result, &mut self.out)?;
         }
-        self.settle_up();
+        self.apply_changes();
         while self.market.settling() {
             let finished = self.market.settlement_step(2, &mut self.out);
             assert_eq!(finished, !self.market.settling());
-            self.settle_up();
+            self.apply_changes();
         }
         assert_eq!(self.market.clearing(), Minor::ZERO);
         Ok(())
@@ -270,7 +270,7 @@ impl Desk {
 
     /// Applies the changes as a feed subscriber would, and checks that they reproduce the book and the orders.
     fn read_feeds(&mut self) {
-        let told = (self.out.levels.len(), self.out.trades.len());
+        let reported = (self.out.levels.len(), self.out.trades.len());
         for change in &self.out.levels {
             let level = (change.runner, change.side, change.price);
             match change.size {
@@ -288,7 +288,7 @@ impl Desk {
         }
         assert!(self.out.orders.is_sorted_by(|a, b| a < b), "each order once, in order");
         let sequence = self.market.sequence();
-        assert!(sequence == self.sequence + 1 || (sequence == self.sequence && told == (0, 0)));
+        assert!(sequence == self.sequence + 1 || (sequence == self.sequence && reported == (0, 0)));
         self.sequence = sequence;
         let mut levels = BTreeMap::new();
         for book in self.market.book().runners {
@@ -320,7 +320,7 @@ impl Desk {
 
     /// Applies the changes as a cell would, and checks the ledger against the market's margins, clearing and house
     /// income.
-    fn settle_up(&mut self) {
+    fn apply_changes(&mut self) {
         for posting in &self.out.postings {
             assert!(posting.amount.is_positive());
             *self.ledger.entry(posting.debit).or_default() -= posting.amount.0;

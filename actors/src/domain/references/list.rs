@@ -16,12 +16,12 @@ use super::{Key, Record, Stored};
 use crate::domain::{prefetch, types::AccountId};
 
 /// Entries per page, few enough that copying a page is cheap.
-const PAGE: usize = 32;
+const PAGE_ENTRIES: usize = 32;
 const LENGTH: usize = 2;
 const KEY: usize = 24;
 const CONTENT: usize = 8;
 /// Bytes to prefetch for a new entry. Few entries are longer.
-const USUAL: usize = 96;
+const PREFETCH_BYTES: usize = 96;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct List {
@@ -35,11 +35,11 @@ pub(super) struct List {
 struct Page {
     bytes: Vec<u8>,
     /// Offset of each entry, after its length prefix.
-    starts: [u32; PAGE],
+    starts: [u32; PAGE_ENTRIES],
 }
 
 impl Page {
-    fn answer(&self, at: usize) -> &[u8] {
+    fn entry(&self, at: usize) -> &[u8] {
         let start = self.starts[at] as usize;
         let length = u16::from_le_bytes(self.bytes[start - LENGTH..start].try_into().expect("two bytes"));
         &self.bytes[start..start + usize::from(length)]
@@ -51,13 +51,16 @@ impl List {
         self.len
     }
 
-    fn answer(&self, number: u32) -> &[u8] {
-        self.full.get(number as usize / PAGE).map_or(&self.open, Arc::as_ref).answer(number as usize % PAGE)
+    fn entry(&self, number: u32) -> &[u8] {
+        self.full
+            .get(number as usize / PAGE_ENTRIES)
+            .map_or(&self.open, Arc::as_ref)
+            .entry(number as usize % PAGE_ENTRIES)
     }
 
     pub fn key(&self, number: u32) -> Key {
-        let answer = self.answer(number);
-        let (account, hash) = answer[..KEY].split_at(8);
+        let entry = self.entry(number);
+        let (account, hash) = entry[..KEY].split_at(8);
         Key {
             account: AccountId(u64::from_le_bytes(account.try_into().expect("eight bytes"))),
             hash: u128::from_le_bytes(hash.try_into().expect("sixteen bytes")),
@@ -65,12 +68,12 @@ impl List {
     }
 
     pub fn content(&self, number: u32) -> u64 {
-        let content = &self.answer(number)[KEY..KEY + CONTENT];
+        let content = &self.entry(number)[KEY..KEY + CONTENT];
         u64::from_le_bytes(content.try_into().expect("eight bytes"))
     }
 
     pub fn record(&self, number: u32) -> Record {
-        let verdict = &self.answer(number)[KEY + CONTENT..];
+        let verdict = &self.entry(number)[KEY + CONTENT..];
         let verdict = postcard::from_bytes(verdict).expect("verdicts are read before they are kept");
         Record { content: self.content(number), verdict }
     }
@@ -92,9 +95,9 @@ impl List {
         write(bytes);
         let length = u16::try_from(bytes.len() - start).expect("verdicts are short");
         bytes[start - LENGTH..start].copy_from_slice(&length.to_le_bytes());
-        starts[self.len % PAGE] = start as u32;
+        starts[self.len % PAGE_ENTRIES] = start as u32;
         self.len += 1;
-        if self.len.is_multiple_of(PAGE) {
+        if self.len.is_multiple_of(PAGE_ENTRIES) {
             // The clone has no spare capacity, and the open page keeps its buffer.
             self.full.push(Arc::new(self.open.clone()));
             self.open.bytes.clear();
@@ -103,13 +106,13 @@ impl List {
     }
 
     pub fn prefetch_end(&self) {
-        prefetch::room(&self.open.bytes, USUAL);
+        prefetch::past_end(&self.open.bytes, PREFETCH_BYTES);
     }
 
     /// Sets a tombstone's content.
     pub fn bind(&mut self, number: u32, content: u64) {
-        let page = self.full.get_mut(number as usize / PAGE).map_or(&mut self.open, Arc::make_mut);
-        let start = page.starts[number as usize % PAGE] as usize + KEY;
+        let page = self.full.get_mut(number as usize / PAGE_ENTRIES).map_or(&mut self.open, Arc::make_mut);
+        let start = page.starts[number as usize % PAGE_ENTRIES] as usize + KEY;
         page.bytes[start..start + CONTENT].copy_from_slice(&content.to_le_bytes());
     }
 
@@ -130,16 +133,16 @@ impl List {
     pub fn read(bytes: &mut &[u8], len: u64) -> Result<Self, postcard::Error> {
         let mut read = Self::default();
         for _ in 0..len {
-            let answer = bytes.split_at_checked(LENGTH).and_then(|(length, rest)| {
+            let entry = bytes.split_at_checked(LENGTH).and_then(|(length, rest)| {
                 rest.split_at_checked(usize::from(u16::from_le_bytes(length.try_into().ok()?)))
             });
-            let (answer, rest) = answer.ok_or(postcard::Error::DeserializeUnexpectedEnd)?;
-            let verdict = answer.get(KEY + CONTENT..).ok_or(postcard::Error::DeserializeUnexpectedEnd)?;
+            let (entry, rest) = entry.ok_or(postcard::Error::DeserializeUnexpectedEnd)?;
+            let verdict = entry.get(KEY + CONTENT..).ok_or(postcard::Error::DeserializeUnexpectedEnd)?;
             let (_, more) = postcard::take_from_bytes::<Stored>(verdict)?;
             if !more.is_empty() {
                 return Err(postcard::Error::DeserializeBadEncoding);
             }
-            read.append(|bytes| bytes.extend_from_slice(answer));
+            read.append(|bytes| bytes.extend_from_slice(entry));
             *bytes = rest;
         }
         Ok(read)

@@ -5,7 +5,7 @@ use crate::domain::market::SELF_CANCELS_MAX;
 
 fn place(cell: &mut Cell, instruction: Instruction) -> OrderId {
     let command = fund(cell, instruction, 1_000);
-    outcome(&told(cell, NOW, command).2).unwrap().order
+    outcome(&apply(cell, NOW, command).2).unwrap().order
 }
 
 #[test]
@@ -16,7 +16,7 @@ fn a_retried_creation_finds_its_market_whatever_the_default_is_by_then() {
         default_non_runners,
         reference: reference(name),
     };
-    let mut cell = alone();
+    let mut cell = single_cell();
     let old = market(&mut cell, "old", definition(1));
     assert_eq!(
         run(&mut cell, create("early", None, NonRunners::Covered)),
@@ -39,7 +39,7 @@ fn a_retried_creation_finds_its_market_whatever_the_default_is_by_then() {
 fn a_place_market_reduces_only_the_winnings_from_its_format_on() {
     let (old, new) = (format::PLACE_REDUCTION - 1, format::PLACE_REDUCTION);
     for (format, winners, price) in [(old, 2, 120), (new, 2, 160), (new, 1, 120)] {
-        let mut cell = alone();
+        let mut cell = single_cell();
         run(&mut cell, Command::Raise { format });
         let (u, v) = (account(&mut cell, 1, 1_000), account(&mut cell, 2, 1_000));
         let m = market(&mut cell, "m", MarketDefinition { winners, ..definition(1) });
@@ -56,7 +56,7 @@ fn a_place_market_reduces_only_the_winnings_from_its_format_on() {
 #[test]
 fn an_order_remembers_the_first_own_orders_that_it_cancelled() {
     for (format, named) in [(format::SELF_CANCELS, SELF_CANCELS_MAX), (format::SELF_CANCELS - 1, 0)] {
-        let mut cell = alone();
+        let mut cell = single_cell();
         run(&mut cell, Command::Raise { format });
         let (u, m) = (account(&mut cell, 1, 10_000), market(&mut cell, "m", definition(1)));
         let lays: Vec<_> = (0..=SELF_CANCELS_MAX).map(|n| place(&mut cell, order(u, m, Side::Lay, 10, n))).collect();

@@ -7,7 +7,7 @@ use crate::domain::{cell::views::Needed, references::REFUSALS_KEPT};
 const LATER: Stamp = NOW + 11_000;
 
 fn setup(format: u16) -> (Cell, AccountId, MarketId) {
-    let mut cell = alone();
+    let mut cell = single_cell();
     run(&mut cell, Command::Raise { format });
     let (account, market) = (account(&mut cell, 1, 500), market(&mut cell, "m", definition(1)));
     (cell, account, market)
@@ -109,9 +109,9 @@ fn a_forgotten_withdrawal_is_judged_again_and_a_payment_is_never_forgotten() {
     }
     run(&mut cell, deposit("more"));
     advance(&mut cell, LATER);
-    assert_eq!(told(&mut restored(&cell), LATER, withdraw(1)).0, refused);
+    assert_eq!(apply(&mut restored(&cell), LATER, withdraw(1)).0, refused);
     for command in [withdraw(0), withdraw(0), deposit("in")] {
-        assert!(matches!(told(&mut cell, LATER, command).0, Verdict::Wallet(_)));
+        assert!(matches!(apply(&mut cell, LATER, command).0, Verdict::Wallet(_)));
     }
     assert_eq!(cell.account_view(account).unwrap().available, Minor(400));
 }

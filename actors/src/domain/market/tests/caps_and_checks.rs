@@ -6,168 +6,168 @@ use crate::domain::format::NEWEST;
 #[test]
 fn the_first_rule_that_is_broken_is_the_verdict() {
     // Each step breaks one more rule, from the last check to the first.
-    let mut desk = Desk::new(MarketDefinition { market_cap: Some(Minor(1000)), ..definition(3) });
-    desk.remove(C, 0).unwrap();
-    desk.open();
-    desk.lay(V, A, 150, 100);
+    let mut harness = Harness::new(MarketDefinition { market_cap: Some(Minor(1000)), ..definition(3) });
+    harness.remove(C, 0).unwrap();
+    harness.open();
+    harness.lay(V, A, 150, 100);
     let mut order = request(U, A, Side::Back, 150, 5000);
-    let verdict = |desk: &mut Desk, order: &OrderRequest| desk.submit_with(order, Minor::ZERO, Minor::ZERO);
+    let verdict = |harness: &mut Harness, order: &OrderRequest| harness.submit_with(order, Minor::ZERO, Minor::ZERO);
     let refused = |refusal| Err(PlaceError::Refused(refusal));
 
     assert_eq!(
-        verdict(&mut desk, &OrderRequest { size: Minor(1000), ..order.clone() }),
+        verdict(&mut harness, &OrderRequest { size: Minor(1000), ..order.clone() }),
         Err(PlaceError::Short(Minor(1000)))
     );
-    assert_eq!(verdict(&mut desk, &order), refused(Refusal::MarketCap));
+    assert_eq!(verdict(&mut harness, &order), refused(Refusal::MarketCap));
     order.fill_or_kill = true;
-    assert_eq!(verdict(&mut desk, &order), refused(Refusal::NotFilled));
+    assert_eq!(verdict(&mut harness, &order), refused(Refusal::NotFilled));
     order.post_only = true;
-    assert_eq!(verdict(&mut desk, &order), refused(Refusal::Conflict));
+    assert_eq!(verdict(&mut harness, &order), refused(Refusal::Conflict));
     order.fill_or_kill = false;
-    assert_eq!(verdict(&mut desk, &order), refused(Refusal::WouldMatch));
+    assert_eq!(verdict(&mut harness, &order), refused(Refusal::WouldMatch));
     order.min_fill = Some(Minor(0));
-    assert_eq!(verdict(&mut desk, &order), refused(Refusal::InvalidMinFill));
+    assert_eq!(verdict(&mut harness, &order), refused(Refusal::InvalidMinFill));
     order.size = Minor(0);
-    assert_eq!(verdict(&mut desk, &order), refused(Refusal::InvalidSize));
+    assert_eq!(verdict(&mut harness, &order), refused(Refusal::InvalidSize));
     order.price = 15_100;
-    assert_eq!(verdict(&mut desk, &order), refused(Refusal::InvalidOdds));
+    assert_eq!(verdict(&mut harness, &order), refused(Refusal::InvalidOdds));
     order.runner = C;
-    assert_eq!(verdict(&mut desk, &order), refused(Refusal::RunnerRemoved));
+    assert_eq!(verdict(&mut harness, &order), refused(Refusal::RunnerRemoved));
     order.runner = RunnerId(99);
-    assert_eq!(verdict(&mut desk, &order), refused(Refusal::InvalidRunner));
-    desk.suspend();
-    assert_eq!(verdict(&mut desk, &order), refused(Refusal::MarketSuspended));
-    desk.settle(MarketResult::Void).unwrap();
-    assert_eq!(verdict(&mut desk, &order), refused(Refusal::MarketClosed));
+    assert_eq!(verdict(&mut harness, &order), refused(Refusal::InvalidRunner));
+    harness.suspend();
+    assert_eq!(verdict(&mut harness, &order), refused(Refusal::MarketSuspended));
+    harness.settle(MarketResult::Void).unwrap();
+    assert_eq!(verdict(&mut harness, &order), refused(Refusal::MarketClosed));
 }
 
 #[test]
 fn a_minimum_fill_comes_before_a_profit_ratio() {
-    let mut desk = Desk::new(MarketDefinition { min_stake: Minor(1), ..definition(2) });
+    let mut harness = Harness::new(MarketDefinition { min_stake: Minor(1), ..definition(2) });
     let mut order = request(U, A, Side::Back, 110, 9);
     for side in [Side::Back, Side::Lay] {
         order.side = side;
-        assert_eq!(desk.submit(&order), Err(Refusal::InvalidProfitRatio), "{side:?}");
+        assert_eq!(harness.submit(&order), Err(Refusal::InvalidProfitRatio), "{side:?}");
     }
     order.min_fill = Some(Minor(1));
-    assert_eq!(desk.submit(&order), Err(Refusal::InvalidMinFill), "only with fill-or-kill");
+    assert_eq!(harness.submit(&order), Err(Refusal::InvalidMinFill), "only with fill-or-kill");
     order.fill_or_kill = true;
-    assert_eq!(desk.submit(&order), Err(Refusal::InvalidProfitRatio));
+    assert_eq!(harness.submit(&order), Err(Refusal::InvalidProfitRatio));
     order.min_fill = Some(Minor(10));
-    assert_eq!(desk.submit(&order), Err(Refusal::InvalidMinFill), "more than the size");
-    assert!(desk.place(U, A, Side::Back, 110, 10).is_ok());
+    assert_eq!(harness.submit(&order), Err(Refusal::InvalidMinFill), "more than the size");
+    assert!(harness.place(U, A, Side::Back, 110, 10).is_ok());
 }
 
 #[test]
-fn nobody_wins_by_repeating_what_rounds_in_his_favour() {
-    let mut desk = Desk::new(definition(2));
-    desk.back(V, A, 110, 10_000);
+fn lays_that_gain_from_rounding_are_refused() {
+    let mut harness = Harness::new(definition(2));
+    harness.back(V, A, 110, 10_000);
     let lay = |price, size| request(U, A, Side::Lay, price, size);
     // Valid at their limits, but at 1.10 the liabilities round from 0.90 to 0, 1.90 to 1 and 2.50 to 2.
     for (price, size) in [(12_000, 9), (12_000, 19), (5_000, 25)] {
-        assert!(desk.market.exposure_with(&lay(price, size)).is_ok());
+        assert!(harness.market.exposure_with(&lay(price, size)).is_ok());
         assert_eq!(
-            desk.market.check_rounding(&lay(price, size), NEWEST),
+            harness.market.check_rounding(&lay(price, size), NEWEST),
             Err(Refusal::InvalidProfitRatio),
             "{size} @ {price}"
         );
     }
     for (price, size) in [(12_000, 10), (12_000, 24), (5_000, 59), (120, 100)] {
-        assert_eq!(desk.market.check_rounding(&lay(price, size), NEWEST), Ok(()), "{size} @ {price}");
+        assert_eq!(harness.market.check_rounding(&lay(price, size), NEWEST), Ok(()), "{size} @ {price}");
     }
     // The limit price is checked even without a match: 1.99 rounds to 1.
-    assert_eq!(desk.market.check_rounding(&lay(101, 199), NEWEST), Err(Refusal::InvalidProfitRatio));
+    assert_eq!(harness.market.check_rounding(&lay(101, 199), NEWEST), Err(Refusal::InvalidProfitRatio));
     assert_eq!(
-        desk.market.check_rounding(&request(U, A, Side::Back, 101, 199), NEWEST),
+        harness.market.check_rounding(&request(U, A, Side::Back, 101, 199), NEWEST),
         Ok(()),
         "that is the backer's loss"
     );
     let removed = OrderRequest { runner: RunnerId(99), ..lay(12_000, 9) };
-    assert_eq!(desk.market.check_rounding(&removed, NEWEST), Ok(()), "that is said by others");
+    assert_eq!(harness.market.check_rounding(&removed, NEWEST), Ok(()), "another check reports this");
     let post_only = OrderRequest { post_only: true, ..lay(12_000, 9) };
     assert_eq!(
-        desk.market.check_rounding(&post_only, NEWEST),
+        harness.market.check_rounding(&post_only, NEWEST),
         Err(Refusal::WouldMatch),
-        "what comes first is said first"
+        "the earlier rule takes precedence"
     );
     for size in [i64::MIN, -5, 0, i64::MAX] {
-        assert_eq!(desk.market.check_rounding(&lay(12_000, size), NEWEST), Ok(()), "no size at all is said by others");
+        assert_eq!(harness.market.check_rounding(&lay(12_000, size), NEWEST), Ok(()), "another check reports the size");
     }
 }
 
 #[test]
-fn what_fills_have_left_goes_anywhere_but_to_where_it_lives_on_rounding() {
-    let mut desk = Desk::new(definition(2));
+fn a_remainder_cannot_move_to_a_price_that_gains_from_rounding() {
+    let mut harness = Harness::new(definition(2));
     let moved = |order: &OrderView, price| {
         let reference = Reference::new("moved").unwrap();
         ReplaceRequest { account: U, order: order.order, price, reference, index: 0 }
     };
-    let rest = desk.lay(U, B, 200, 119);
-    desk.back(V, B, 200, 100);
-    assert_eq!(desk.market.check_rounding_of_move(&moved(&rest, 300), NEWEST), Ok(()));
-    assert_eq!(desk.market.check_rounding_of_move(&moved(&rest, 110), NEWEST), Err(Refusal::InvalidProfitRatio));
-    assert_eq!(desk.market.check_rounding_of_move(&moved(&rest, 301), NEWEST), Ok(()), "that is said by others");
+    let rest = harness.lay(U, B, 200, 119);
+    harness.back(V, B, 200, 100);
+    assert_eq!(harness.market.check_rounding_of_move(&moved(&rest, 300), NEWEST), Ok(()));
+    assert_eq!(harness.market.check_rounding_of_move(&moved(&rest, 110), NEWEST), Err(Refusal::InvalidProfitRatio));
+    assert_eq!(harness.market.check_rounding_of_move(&moved(&rest, 301), NEWEST), Ok(()), "another check reports this");
 
-    let rest = desk.lay(U, A, 105, 109);
-    desk.back(V, A, 105, 100);
-    assert_eq!(desk.market.check_rounding_of_move(&moved(&rest, 300), NEWEST), Ok(()));
-    desk.back(V, A, 110, 100);
+    let rest = harness.lay(U, A, 105, 109);
+    harness.back(V, A, 105, 100);
+    assert_eq!(harness.market.check_rounding_of_move(&moved(&rest, 300), NEWEST), Ok(()));
+    harness.back(V, A, 110, 100);
     assert_eq!(
-        desk.market.check_rounding_of_move(&moved(&rest, 300), NEWEST),
+        harness.market.check_rounding_of_move(&moved(&rest, 300), NEWEST),
         Err(Refusal::InvalidProfitRatio),
         "9 @ 1.10"
     );
 }
 
 #[test]
-fn a_market_that_takes_single_units_takes_what_rounding_does_to_them() {
-    let desk = Desk::new(MarketDefinition { min_stake: Minor(1), ..definition(2) });
+fn a_minimum_stake_of_one_relaxes_the_rounding_check() {
+    let harness = Harness::new(MarketDefinition { min_stake: Minor(1), ..definition(2) });
     let lay = |size| request(U, A, Side::Lay, 101, size);
-    assert_eq!(desk.market.check_rounding(&lay(199), NEWEST), Ok(()));
-    assert_eq!(desk.market.check_rounding(&lay(99), NEWEST), Err(Refusal::InvalidProfitRatio));
+    assert_eq!(harness.market.check_rounding(&lay(199), NEWEST), Ok(()));
+    assert_eq!(harness.market.check_rounding(&lay(99), NEWEST), Err(Refusal::InvalidProfitRatio));
 }
 
 #[test]
 fn a_market_that_has_not_opened_takes_no_orders() {
-    let mut desk = Desk::unopened(definition(2));
-    assert_eq!(desk.place(U, A, Side::Back, 200, 100), Err(Refusal::MarketNotOpen));
+    let mut harness = Harness::unopened(definition(2));
+    assert_eq!(harness.place(U, A, Side::Back, 200, 100), Err(Refusal::MarketNotOpen));
 }
 
 #[test]
 fn caps_stop_what_raises_an_exposure_and_nothing_else() {
     let caps = MarketDefinition { market_cap: Some(Minor(1000)), event_cap: Some(Minor(1500)), ..definition(3) };
-    let mut desk = Desk::new(caps);
+    let mut harness = Harness::new(caps);
     let back = request(U, A, Side::Back, 200, 1000);
     let cap = |refusal| Err(PlaceError::Refused(refusal));
-    assert_eq!(desk.submit_with(&back, Minor(1000), Minor(501)), cap(Refusal::EventCap));
-    assert!(desk.submit_with(&back, Minor(1000), Minor(500)).is_ok());
+    assert_eq!(harness.submit_with(&back, Minor(1000), Minor(501)), cap(Refusal::EventCap));
+    assert!(harness.submit_with(&back, Minor(1000), Minor(500)).is_ok());
 
     let more = request(U, A, Side::Back, 200, 100);
-    assert_eq!(desk.submit_with(&more, Minor(100), Minor::ZERO), cap(Refusal::MarketCap));
+    assert_eq!(harness.submit_with(&more, Minor(100), Minor::ZERO), cap(Refusal::MarketCap));
     // A hedge passes, however much is at stake elsewhere by now.
     let hedge = request(U, A, Side::Lay, 190, 1000);
-    assert!(desk.submit_with(&hedge, Minor::ZERO, Minor(1_000_000)).is_ok());
+    assert!(harness.submit_with(&hedge, Minor::ZERO, Minor(1_000_000)).is_ok());
 
     // Funding of 999.00 cannot buy a liability of 600 million.
     let wild = request(V, A, Side::Lay, 100_000, 60_000_000);
-    assert_eq!(desk.submit_with(&wild, Minor(99_900), Minor::ZERO), cap(Refusal::MarketCap));
+    assert_eq!(harness.submit_with(&wild, Minor(99_900), Minor::ZERO), cap(Refusal::MarketCap));
 }
 
 #[test]
 fn a_move_that_raises_an_exposure_meets_the_caps_and_the_funds() {
-    let mut desk = Desk::new(MarketDefinition { market_cap: Some(Minor(1000)), ..definition(2) });
-    let order = desk.lay(U, A, 200, 500).order;
+    let mut harness = Harness::new(MarketDefinition { market_cap: Some(Minor(1000)), ..definition(2) });
+    let order = harness.lay(U, A, 200, 500).order;
     let to = |price| ReplaceRequest { account: U, order, price, reference: Reference::new("moved").unwrap(), index: 0 };
-    assert_eq!(desk.replace_with(&to(250), Minor(249), Minor::ZERO), Err(PlaceError::Short(Minor(1))));
+    assert_eq!(harness.replace_with(&to(250), Minor(249), Minor::ZERO), Err(PlaceError::Short(Minor(1))));
     let refused = Err(PlaceError::Refused(Refusal::MarketCap));
-    assert_eq!(desk.replace_with(&to(310), Minor(1000), Minor::ZERO), refused);
-    assert!(desk.replace_with(&to(300), Minor(500), Minor::ZERO).is_ok());
+    assert_eq!(harness.replace_with(&to(310), Minor(1000), Minor::ZERO), refused);
+    assert!(harness.replace_with(&to(300), Minor(500), Minor::ZERO).is_ok());
 }
 
 #[test]
 fn no_sequence_of_orders_exceeds_the_volume() {
     let huge = Minor::MAX_AMOUNT;
-    let mut market = Desk::new(MarketDefinition { max_stake: huge, ..definition(2) }).market;
+    let mut market = Harness::new(MarketDefinition { max_stake: huge, ..definition(2) }).market;
     let (mut out, mut taken) = (Changes::default(), 0);
     let verdict = loop {
         let (account, side) = if taken % 2 == 0 { (U, Side::Back) } else { (V, Side::Lay) };
@@ -211,14 +211,14 @@ fn a_definition_must_be_possible() {
 }
 
 #[test]
-fn whoever_comes_into_a_market_brings_a_penny_of_his_wallet_even_without_a_risk() {
+fn a_first_order_needs_funding_even_without_risk() {
     // Both runners win in every outcome, so a back cannot lose.
-    let mut desk = Desk::new(MarketDefinition { winners: 2, ..definition(2) });
+    let mut harness = Harness::new(MarketDefinition { winners: 2, ..definition(2) });
     let back = |account| request(account, A, Side::Back, 300, 100);
-    assert_eq!(desk.market.exposure_with(&back(U)), Ok(Minor(0)));
-    assert_eq!(desk.submit_with(&back(U), Minor(0), Minor::ZERO), Err(PlaceError::Short(Minor(1))));
-    desk.submit_with(&back(U), Minor(1), Minor::ZERO).unwrap();
-    assert_eq!(desk.market.margin(U), Minor(0), "it goes back at once");
+    assert_eq!(harness.market.exposure_with(&back(U)), Ok(Minor(0)));
+    assert_eq!(harness.submit_with(&back(U), Minor(0), Minor::ZERO), Err(PlaceError::Short(Minor(1))));
+    harness.submit_with(&back(U), Minor(1), Minor::ZERO).unwrap();
+    assert_eq!(harness.market.margin(U), Minor(0), "it goes back at once");
     // Later orders need no minimum funding.
-    desk.submit_with(&back(U), Minor(0), Minor::ZERO).unwrap();
+    harness.submit_with(&back(U), Minor(0), Minor::ZERO).unwrap();
 }

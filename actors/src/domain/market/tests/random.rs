@@ -19,13 +19,13 @@ const PRICES: [u32; 16] = [101, 102, 110, 137, 150, 157, 200, 220, 250, 300, 310
 type Raw = (u8, u8, u8, u8, u16, u8);
 
 struct Pair {
-    desk: Desk,
+    harness: Harness,
     naive: NaiveMarket,
 }
 
 impl Pair {
     fn new(definition: MarketDefinition) -> Self {
-        Self { desk: Desk::new(definition.clone()), naive: NaiveMarket::new(definition) }
+        Self { harness: Harness::new(definition.clone()), naive: NaiveMarket::new(definition) }
     }
 
     fn step(&mut self, raw: Raw) {
@@ -36,7 +36,7 @@ impl Pair {
             220..=227 => self.cancel_all(raw),
             228..=235 => self.swap_persistence(raw),
             236..=241 => {
-                self.desk.suspend();
+                self.harness.suspend();
                 self.naive.status = MarketStatus::Suspended;
             }
             242..=247 => self.turn_in_play(),
@@ -44,7 +44,7 @@ impl Pair {
         }
         self.agree();
         if raw.5 > 60 && self.naive.status == MarketStatus::Suspended {
-            self.desk.open();
+            self.harness.open();
             self.naive.status = MarketStatus::Open;
         }
     }
@@ -66,7 +66,7 @@ impl Pair {
         };
         let expected = self.naive.check(&order);
         assert_eq!(
-            self.desk.market.exposure_with(&order).is_ok(),
+            self.harness.market.exposure_with(&order).is_ok(),
             expected.is_ok() || expected == Err(Refusal::MarketCap)
         );
         let least = i64::from(!self.naive.margins.contains_key(&order.account));
@@ -74,7 +74,7 @@ impl Pair {
         // Funds one unit too little, exactly enough, or too much.
         let short = how % 5 == 0 && needed > 0;
         let funded = if short { needed - 1 } else { needed + i64::from(how % 3) * 10 };
-        let placed = self.desk.submit_with(&order, Minor(funded), Minor::ZERO);
+        let placed = self.harness.submit_with(&order, Minor(funded), Minor::ZERO);
         match (expected, placed) {
             (Err(refusal), placed) => assert_eq!(placed, Err(PlaceError::Refused(refusal))),
             (Ok(_), Err(error)) => assert_eq!((error, short), (PlaceError::Short(Minor(1)), true)),
@@ -82,7 +82,7 @@ impl Pair {
                 assert!(!short);
                 *self.naive.margins.entry(order.account).or_default() += funded;
                 self.naive.place(view.order, &order);
-                assert_eq!(sorted(&self.desk.last.releases), lines(self.naive.release()));
+                assert_eq!(sorted(&self.harness.last.releases), lines(self.naive.release()));
             }
         }
     }
@@ -100,11 +100,11 @@ impl Pair {
             () if amount <= 0 || !fits => Err(Refusal::InvalidReduction),
             () => Ok(amount),
         };
-        assert_eq!(self.desk.cancel(order.account, order.id, reduction), expected);
+        assert_eq!(self.harness.cancel(order.account, order.id, reduction), expected);
         if expected.is_ok() {
             self.naive.orders[at].remaining -= amount;
             self.naive.orders[at].cancelled += amount;
-            assert_eq!(sorted(&self.desk.last.releases), lines(self.naive.release()));
+            assert_eq!(sorted(&self.harness.last.releases), lines(self.naive.release()));
         }
     }
 
@@ -131,13 +131,13 @@ impl Pair {
         let reference = Reference::new("moved").unwrap();
         let request = ReplaceRequest { account: order.account, order: order.id, price, reference, index: 0 };
         let needed = expected.map_or(0, |after| (after - self.margin(order.account)).max(0));
-        match self.desk.replace_with(&request, Minor(needed), Minor::ZERO) {
+        match self.harness.replace_with(&request, Minor(needed), Minor::ZERO) {
             Err(error) => assert_eq!(Err(error), expected.map_err(PlaceError::Refused)),
             Ok(view) => {
                 assert!(expected.is_ok());
                 *self.naive.margins.entry(order.account).or_default() += needed;
                 self.naive.replace(at, view.order, price);
-                assert_eq!(sorted(&self.desk.last.releases), lines(self.naive.release()));
+                assert_eq!(sorted(&self.harness.last.releases), lines(self.naive.release()));
             }
         }
     }
@@ -149,15 +149,15 @@ impl Pair {
             expected.push((order.id, Minor(order.remaining)));
             order.cancelled += std::mem::take(&mut order.remaining);
         }
-        assert_eq!(self.desk.cancel_all(account), expected);
-        assert_eq!(sorted(&self.desk.last.releases), lines(self.naive.release()));
+        assert_eq!(self.harness.cancel_all(account), expected);
+        assert_eq!(sorted(&self.harness.last.releases), lines(self.naive.release()));
     }
 
     fn swap_persistence(&mut self, (_, _, _, _, size, how): Raw) {
         let Some(at) = self.pick(size) else { return };
         let order = &mut self.naive.orders[at];
         let wish = if how & 1 == 0 { Persistence::Lapse } else { Persistence::Persist };
-        let set = self.desk.set_persistence(order.account, order.id, wish);
+        let set = self.harness.set_persistence(order.account, order.id, wish);
         if order.remaining > 0 {
             order.persistence = wish;
             assert_eq!(set.map(|view| view.persistence), Ok(wish));
@@ -167,11 +167,11 @@ impl Pair {
     }
 
     fn turn_in_play(&mut self) {
-        if !self.desk.market.in_play() {
+        if !self.harness.market.in_play() {
             self.naive.turn_in_play();
         }
-        self.desk.turn_in_play();
-        assert_eq!(sorted(&self.desk.last.releases), lines(self.naive.release()));
+        self.harness.turn_in_play();
+        assert_eq!(sorted(&self.harness.last.releases), lines(self.naive.release()));
     }
 
     fn remove(&mut self, (_, who, runner, _, size, _): Raw) {
@@ -179,30 +179,30 @@ impl Pair {
         let runner = runners[usize::from(runner) % runners.len()].id;
         let factor = if who & 8 == 0 { u32::from(size % 2600) } else { u32::from(size) };
         if !self.naive.live.contains(&runner) {
-            assert_eq!(self.desk.remove(runner, factor), Err(Refusal::RunnerRemoved));
+            assert_eq!(self.harness.remove(runner, factor), Err(Refusal::RunnerRemoved));
             return;
         }
-        self.desk.remove(runner, factor).unwrap();
+        self.harness.remove(runner, factor).unwrap();
         let collected = lines(self.naive.remove(runner, factor));
         let released = lines(self.naive.release());
-        assert_eq!(sorted(&self.desk.last.collects), collected);
-        assert_eq!(sorted(&self.desk.last.releases), released);
+        assert_eq!(sorted(&self.harness.last.collects), collected);
+        assert_eq!(sorted(&self.harness.last.releases), released);
     }
 
     /// Settles with a random result and checks every payout.
     fn settle(&mut self, (void, first, tied, places, ..): Raw) {
         let result = if void % 8 == 0 { MarketResult::Void } else { self.result(first, tied, places) };
         self.naive.settle(&result);
-        self.desk.settle(result).unwrap();
+        self.harness.settle(result).unwrap();
         for (&account, &payout) in &self.naive.payouts {
-            assert_eq!(self.desk.cash(account), payout, "{account}");
-            assert_eq!((self.desk.market.margin(account), self.desk.exposure(account)), (Minor::ZERO, 0));
+            assert_eq!(self.harness.cash(account), payout, "{account}");
+            assert_eq!((self.harness.market.margin(account), self.harness.exposure(account)), (Minor::ZERO, 0));
         }
-        assert_eq!((self.desk.commission(), self.desk.rounding()), (self.naive.commission, self.naive.rounding));
-        let total = self.naive.payouts.values().sum::<i64>() + self.desk.commission() + self.desk.rounding();
+        assert_eq!((self.harness.commission(), self.harness.rounding()), (self.naive.commission, self.naive.rounding));
+        let total = self.naive.payouts.values().sum::<i64>() + self.harness.commission() + self.harness.rounding();
         assert_eq!(total, 0);
         for order in &self.naive.orders {
-            self.agree_on(order, self.desk.market.settlement.is_void());
+            self.agree_on(order, self.harness.market.settlement.is_void());
         }
     }
 
@@ -239,11 +239,11 @@ impl Pair {
         for order in &self.naive.orders {
             self.agree_on(order, false);
         }
-        let market = &self.desk.market;
+        let market = &self.harness.market;
         for account in market.accounts() {
             let exposure = self.naive.exposure(account);
-            assert_eq!((self.desk.exposure(account), market.margin(account).0), (exposure, exposure), "{account}");
-            assert_eq!(self.desk.cash(account), -exposure);
+            assert_eq!((self.harness.exposure(account), market.margin(account).0), (exposure, exposure), "{account}");
+            assert_eq!(self.harness.cash(account), -exposure);
         }
         self.agree_on_books();
         for winners in self.naive.outcomes() {
@@ -257,7 +257,7 @@ impl Pair {
     }
 
     fn agree_on(&self, order: &NaiveOrder, void: bool) {
-        let view = self.desk.market.order(order.id).unwrap();
+        let view = self.harness.market.order(order.id).unwrap();
         let parts = [view.matched, view.remaining, view.cancelled, view.lapsed, view.voided];
         assert_eq!(parts.into_iter().sum::<Minor>(), view.size);
         let (matched, value, voided) =
@@ -275,7 +275,7 @@ impl Pair {
         for order in self.naive.orders.iter().filter(|order| order.remaining > 0) {
             *levels.entry((order.runner, order.side, order.price)).or_default() += order.remaining;
         }
-        for book in self.desk.market.book().runners {
+        for book in self.harness.market.book().runners {
             let of = |side| levels.iter().filter(move |((r, s, _), _)| (*r, *s) == (book.runner, side));
             let lays: Vec<_> = of(Side::Lay).rev().map(|(&(_, _, price), &size)| (price, Minor(size))).collect();
             let backs: Vec<_> = of(Side::Back).map(|(&(_, _, price), &size)| (price, Minor(size))).collect();
@@ -285,10 +285,10 @@ impl Pair {
             assert_eq!((book.to_back, book.to_lay), (lays, backs));
             let matched = |side| {
                 let orders = self.naive.orders.iter().filter(|o| (o.runner, o.side) == (book.runner, side));
-                orders.map(|o| self.desk.market.order(o.id).unwrap().matched).sum::<Minor>()
+                orders.map(|o| self.harness.market.order(o.id).unwrap().matched).sum::<Minor>()
             };
             assert_eq!(matched(Side::Back), matched(Side::Lay), "what is backed is laid");
-            assert_eq!(self.desk.market.traded(book.runner).iter().map(|t| t.1).sum::<Minor>(), book.matched);
+            assert_eq!(self.harness.market.traded(book.runner).iter().map(|t| t.1).sum::<Minor>(), book.matched);
         }
     }
 }
@@ -370,7 +370,7 @@ proptest! {
     #![proptest_config(cases(60))]
 
     #[test]
-    fn a_long_life_keeps_every_invariant(
+    fn a_long_random_run_keeps_every_invariant(
         definition in any_definition(),
         steps in prop::collection::vec(raw(), 150..250),
         results in prop::collection::vec(raw(), 1..4),
@@ -378,6 +378,6 @@ proptest! {
         let mut pair = Pair::new(definition);
         steps.into_iter().for_each(|step| pair.step(step));
         results.into_iter().for_each(|result| pair.settle(result));
-        pair.desk.market.finalise().unwrap();
+        pair.harness.market.finalise().unwrap();
     }
 }

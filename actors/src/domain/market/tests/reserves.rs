@@ -5,10 +5,10 @@ use proptest::prelude::*;
 use super::*;
 use crate::domain::{format, ladder::Tick};
 
-fn with_policy(non_runners: NonRunners, definition: MarketDefinition) -> Desk {
-    let mut desk = Desk::new(definition);
-    desk.market.set_non_runners(non_runners);
-    desk
+fn with_policy(non_runners: NonRunners, definition: MarketDefinition) -> Harness {
+    let mut harness = Harness::new(definition);
+    harness.market.set_non_runners(non_runners);
+    harness
 }
 
 #[test]
@@ -28,39 +28,39 @@ fn the_reserve_matches_the_worked_examples() {
         for (policy, margin) in
             [(NonRunners::Uncovered, exposure), (NonRunners::None, exposure), (NonRunners::Covered, reserve)]
         {
-            let mut desk = with_policy(policy, definition(3));
+            let mut harness = with_policy(policy, definition(3));
             for &(runner, side, stake, price) in &bets {
                 let (backer, layer) = if side == Back { (U, V) } else { (V, U) };
-                desk.fill(backer, layer, runner, price, stake);
+                harness.fill(backer, layer, runner, price, stake);
             }
-            assert_eq!(desk.cash(U), -margin, "{policy}: {bets:?}");
+            assert_eq!(harness.cash(U), -margin, "{policy}: {bets:?}");
         }
     }
 }
 
 #[test]
 fn a_market_without_non_runners_refuses_a_removal_and_can_be_voided() {
-    let mut desk = with_policy(NonRunners::None, definition(3));
-    desk.fill(U, V, A, 300, 1000);
-    let before = desk.market.clone();
-    assert_eq!(desk.remove(C, 20_000), Err(Refusal::RemovalNotAllowed));
-    assert_eq!(desk.market, before);
-    desk.settle(MarketResult::Void).unwrap();
-    assert_eq!((desk.cash(U), desk.cash(V)), (0, 0));
+    let mut harness = with_policy(NonRunners::None, definition(3));
+    harness.fill(U, V, A, 300, 1000);
+    let before = harness.market.clone();
+    assert_eq!(harness.remove(C, 20_000), Err(Refusal::RemovalNotAllowed));
+    assert_eq!(harness.market, before);
+    harness.settle(MarketResult::Void).unwrap();
+    assert_eq!((harness.cash(U), harness.cash(V)), (0, 0));
 }
 
 #[test]
 fn a_forecast_asks_for_what_the_orders_will_need() {
-    let mut desk = with_policy(NonRunners::Covered, definition(3));
-    desk.fill(U, V, A, 300, 1000);
+    let mut harness = with_policy(NonRunners::Covered, definition(3));
+    harness.fill(U, V, A, 300, 1000);
     let orders = [request(U, A, Side::Lay, 400, 1500), request(U, B, Side::Back, 300, 700)];
-    let mut forecast = Forecast::begin(&desk.market, U);
-    let shares = orders.each_ref().map(|order| forecast.add(&desk.market, order, format::NEWEST));
+    let mut forecast = Forecast::begin(&harness.market, U);
+    let shares = orders.each_ref().map(|order| forecast.add(&harness.market, order, format::NEWEST));
     assert_eq!(shares, [Some(Minor(1500)), Some(Minor(700))]);
     for order in &orders {
-        desk.submit(order).unwrap();
+        harness.submit(order).unwrap();
     }
-    assert_eq!(desk.cash(U), -3200);
+    assert_eq!(harness.cash(U), -3200);
 }
 
 proptest! {
@@ -71,31 +71,31 @@ proptest! {
         steps in prop::collection::vec((0..20_u8, 1..4_u64, 11..16_u64, 101..700_u32, 100..900_i64, 0..100_000_u32), 1..80),
         winners in 1..4_u16,
     ) {
-        let mut desk = with_policy(NonRunners::Covered, MarketDefinition { winners, ..definition(5) });
+        let mut harness = with_policy(NonRunners::Covered, MarketDefinition { winners, ..definition(5) });
         for (kind, account, runner, price, size, factor) in steps {
             let (account, runner) = (AccountId(account), RunnerId(runner));
             let price = (price..).find(|price| Tick::of_price(*price).is_some()).unwrap();
-            let latest = desk.market.orders_of(account).pop().map(|order| order.order);
+            let latest = harness.market.orders_of(account).pop().map(|order| order.order);
             match (kind, latest) {
                 (0, _) => {
-                    let open_backs = |desk: &Desk| -> Minor {
-                        let orders = desk.market.orders_below(None).map(|(_, order)| order);
+                    let open_backs = |harness: &Harness| -> Minor {
+                        let orders = harness.market.orders_below(None).map(|(_, order)| order);
                         orders.filter(|o| o.side == Side::Back && o.runner != runner).map(|o| o.remaining).sum()
                     };
-                    let before = open_backs(&desk);
-                    let _ = desk.remove(runner, factor);
-                    prop_assert_eq!((desk.last.collects.len(), open_backs(&desk)), (0, before));
-                    desk.open();
+                    let before = open_backs(&harness);
+                    let _ = harness.remove(runner, factor);
+                    prop_assert_eq!((harness.last.collects.len(), open_backs(&harness)), (0, before));
+                    harness.open();
                 }
-                (1, Some(order)) => _ = desk.replace(account, order, price),
-                (2, Some(order)) => _ = desk.cancel(account, order, Some(size / 2)),
-                _ => _ = desk.place(account, runner, if kind % 2 == 0 { Side::Back } else { Side::Lay }, price, size),
+                (1, Some(order)) => _ = harness.replace(account, order, price),
+                (2, Some(order)) => _ = harness.cancel(account, order, Some(size / 2)),
+                _ => _ = harness.place(account, runner, if kind % 2 == 0 { Side::Back } else { Side::Lay }, price, size),
             }
             // A market is uncovered when it is deserialised.
-            let mut copy: Market = postcard::from_bytes(&postcard::to_stdvec(&desk.market).unwrap()).unwrap();
-            prop_assert!(copy.accounts().all(|account| copy.exposure(account) <= desk.market.margin(account)));
+            let mut copy: Market = postcard::from_bytes(&postcard::to_stdvec(&harness.market).unwrap()).unwrap();
+            prop_assert!(copy.accounts().all(|account| copy.exposure(account) <= harness.market.margin(account)));
             copy.set_non_runners(NonRunners::Covered);
-            prop_assert_eq!(&copy, &desk.market);
+            prop_assert_eq!(&copy, &harness.market);
         }
     }
 }

@@ -30,47 +30,47 @@ fn a_result_must_fit_the_market() {
         ("one too many", 1, true, fractions(&[(A, 1, 1), (B, 0, 1), (C, 0, 1), (D, 0, 1)]), false),
         ("no common ground", 2, true, three(&[(1, 4294967291), (1, 4294967279), (1, 4294967231)]), false),
     ] {
-        let mut desk = Desk::new(MarketDefinition { winners, complete, ..definition(3) });
+        let mut harness = Harness::new(MarketDefinition { winners, complete, ..definition(3) });
         let verdict = if fits { Ok(()) } else { Err(Refusal::InvalidResult) };
-        assert_eq!(desk.settle(result), verdict, "{name}");
+        assert_eq!(harness.settle(result), verdict, "{name}");
         let status = if fits { MarketStatus::Closed } else { MarketStatus::Open };
-        assert_eq!(desk.market.status(), status, "{name}");
+        assert_eq!(harness.market.status(), status, "{name}");
     }
 }
 
 #[test]
 fn a_removed_runner_is_not_named() {
-    let mut desk = Desk::new(definition(3));
-    desk.remove(C, 0).unwrap();
+    let mut harness = Harness::new(definition(3));
+    harness.remove(C, 0).unwrap();
     let with = fractions(&[(A, 1, 1), (B, 0, 1), (C, 0, 1)]);
-    assert_eq!(desk.settle(with), Err(Refusal::InvalidResult));
-    assert_eq!(desk.settle(fractions(&[(A, 1, 1), (B, 0, 1)])), Ok(()));
+    assert_eq!(harness.settle(with), Err(Refusal::InvalidResult));
+    assert_eq!(harness.settle(fractions(&[(A, 1, 1), (B, 0, 1)])), Ok(()));
 }
 
 #[test]
 fn a_dead_heat_of_k_runners_for_j_places_pays_j_kths() {
     for (k, j) in [(2, 1), (3, 1), (3, 2), (4, 3), (5, 2)] {
-        let mut desk = Desk::new(MarketDefinition { winners: j, ..definition(6) });
-        desk.fill(U, V, A, 400, 1000);
+        let mut harness = Harness::new(MarketDefinition { winners: j, ..definition(6) });
+        harness.fill(U, V, A, 400, 1000);
         let shares: Vec<_> =
             (0..6).map(|n| (RunnerId(11 + n), if n < k { u32::from(j) } else { 0 }, k as u32)).collect();
-        desk.settle(fractions(&shares)).unwrap();
+        harness.settle(fractions(&shares)).unwrap();
         // j/k × 3000 − (1 − j/k) × 1000, each rounded down for its account.
         let exact = 4000 * i64::from(j) - 1000 * k as i64;
         let floor = |n: i64| n.div_euclid(k as i64);
-        assert_eq!((desk.cash(U), desk.cash(V)), (floor(exact), floor(-exact)), "{j} of {k}");
-        assert_eq!(desk.rounding(), -floor(exact) - floor(-exact));
+        assert_eq!((harness.cash(U), harness.cash(V)), (floor(exact), floor(-exact)), "{j} of {k}");
+        assert_eq!(harness.rounding(), -floor(exact) - floor(-exact));
     }
 }
 
 #[test]
-fn in_a_market_that_is_not_complete_everybody_may_lose() {
-    let mut desk = Desk::new(MarketDefinition { complete: false, ..definition(2) });
-    desk.fill(U, V, A, 200, 1000);
-    desk.fill(U, V, B, 200, 1000);
-    assert_eq!((desk.exposure(U), desk.exposure(V)), (2000, 0));
-    desk.settle(fractions(&[(A, 0, 1), (B, 0, 1)])).unwrap();
-    assert_eq!((desk.cash(U), desk.cash(V)), (-2000, 2000));
+fn in_an_incomplete_market_every_listed_runner_may_lose() {
+    let mut harness = Harness::new(MarketDefinition { complete: false, ..definition(2) });
+    harness.fill(U, V, A, 200, 1000);
+    harness.fill(U, V, B, 200, 1000);
+    assert_eq!((harness.exposure(U), harness.exposure(V)), (2000, 0));
+    harness.settle(fractions(&[(A, 0, 1), (B, 0, 1)])).unwrap();
+    assert_eq!((harness.cash(U), harness.cash(V)), (-2000, 2000));
 }
 
 #[test]
@@ -78,13 +78,13 @@ fn corrections_reverse_what_was_posted_also_to_void_and_from_void() {
     let first = || fractions(&[(A, 1, 1), (B, 0, 1), (C, 0, 1)]);
     let heat = || fractions(&[(A, 1, 3), (B, 1, 3), (C, 1, 3)]);
     let play = |results: &[MarketResult]| {
-        let mut desk = Desk::new(MarketDefinition { commission_bp: 500, ..definition(3) });
-        desk.fill(U, V, A, 310, 1003);
-        desk.fill(X, U, B, 157, 333);
+        let mut harness = Harness::new(MarketDefinition { commission_bp: 500, ..definition(3) });
+        harness.fill(U, V, A, 310, 1003);
+        harness.fill(X, U, B, 157, 333);
         for result in results {
-            desk.settle(result.clone()).unwrap();
+            harness.settle(result.clone()).unwrap();
         }
-        desk
+        harness
     };
     for history in [
         vec![MarketResult::Void, first()],
@@ -94,8 +94,9 @@ fn corrections_reverse_what_was_posted_also_to_void_and_from_void() {
         vec![heat(), heat()],
     ] {
         let (corrected, at_once) = (play(&history), play(&history[history.len() - 1..]));
-        let figures =
-            |desk: &Desk| (desk.cash.clone(), desk.commission(), desk.rounding(), desk.market.margins_total());
+        let figures = |harness: &Harness| {
+            (harness.cash.clone(), harness.commission(), harness.rounding(), harness.market.margins_total())
+        };
         assert_eq!(figures(&corrected), figures(&at_once), "{history:?}");
         assert_eq!(corrected.market.settlement() as usize, history.len());
         for order in corrected.market.orders_of(U) {
@@ -105,46 +106,46 @@ fn corrections_reverse_what_was_posted_also_to_void_and_from_void() {
 }
 
 #[test]
-fn void_gives_everybody_back_what_they_put_in() {
-    let mut desk = Desk::new(MarketDefinition { commission_bp: 500, ..definition(3) });
-    desk.fill(U, V, A, 310, 1003);
-    let rests = desk.lay(X, A, 300, 500).order;
-    desk.settle(MarketResult::Void).unwrap();
-    assert_eq!((desk.cash(U), desk.cash(V), desk.cash(X), desk.commission()), (0, 0, 0, 0));
-    assert_eq!(desk.market.order(rests).unwrap().lapsed, Minor(500));
-    let bet = &desk.market.orders_of(U)[0];
+fn voiding_refunds_every_account() {
+    let mut harness = Harness::new(MarketDefinition { commission_bp: 500, ..definition(3) });
+    harness.fill(U, V, A, 310, 1003);
+    let rests = harness.lay(X, A, 300, 500).order;
+    harness.settle(MarketResult::Void).unwrap();
+    assert_eq!((harness.cash(U), harness.cash(V), harness.cash(X), harness.commission()), (0, 0, 0, 0));
+    assert_eq!(harness.market.order(rests).unwrap().lapsed, Minor(500));
+    let bet = &harness.market.orders_of(U)[0];
     assert_eq!((bet.matched, bet.voided, bet.matched_value), (Minor(0), Minor(1003), 0));
-    desk.settle(fractions(&[(A, 0, 1), (B, 1, 1), (C, 0, 1)])).unwrap();
-    let bet = &desk.market.orders_of(U)[0];
+    harness.settle(fractions(&[(A, 0, 1), (B, 1, 1), (C, 0, 1)])).unwrap();
+    let bet = &harness.market.orders_of(U)[0];
     assert_eq!((bet.matched, bet.voided, bet.matched_value), (Minor(1003), Minor(0), 1003 * 310));
 }
 
 #[test]
 fn a_correction_takes_from_those_it_makes_worse_off() {
-    let mut desk = Desk::new(definition(2));
-    desk.fill(U, V, A, 300, 1000);
-    desk.settle(fractions(&[(A, 1, 1), (B, 0, 1)])).unwrap();
-    assert_eq!((desk.exposure(U), desk.exposure(V)), (0, 0));
-    desk.settle(fractions(&[(A, 0, 1), (B, 1, 1)])).unwrap();
-    assert_eq!((desk.cash(U), desk.cash(V)), (-1000, 1000));
-    assert_eq!(desk.exposure(V), 0);
+    let mut harness = Harness::new(definition(2));
+    harness.fill(U, V, A, 300, 1000);
+    harness.settle(fractions(&[(A, 1, 1), (B, 0, 1)])).unwrap();
+    assert_eq!((harness.exposure(U), harness.exposure(V)), (0, 0));
+    harness.settle(fractions(&[(A, 0, 1), (B, 1, 1)])).unwrap();
+    assert_eq!((harness.cash(U), harness.cash(V)), (-1000, 1000));
+    assert_eq!(harness.exposure(V), 0);
 }
 
 #[test]
 fn steps_settle_at_most_as_many_accounts_as_asked() {
-    let mut desk = Desk::new(definition(2));
+    let mut harness = Harness::new(definition(2));
     for n in 0..10 {
-        desk.fill(AccountId(100 + n), AccountId(200 + n), A, 300, 100);
+        harness.fill(AccountId(100 + n), AccountId(200 + n), A, 300, 100);
     }
-    desk.market.begin_settlement(fractions(&[(A, 0, 1), (B, 1, 1)]), &mut desk.out).unwrap();
+    harness.market.begin_settlement(fractions(&[(A, 0, 1), (B, 1, 1)]), &mut harness.out).unwrap();
     let mut paid = 0;
     for step in 1.. {
-        desk.out.clear();
-        let finished = desk.market.settlement_step(7, &mut desk.out);
-        assert!(desk.out.releases.len() <= 7);
-        paid += desk.out.releases.len();
-        let waiting = desk.market.accounts().filter(|&a| desk.market.margin(a) > Minor::ZERO).count();
-        let at_stake = desk.market.accounts().filter(|&a| desk.exposure(a) > 0).count();
+        harness.out.clear();
+        let finished = harness.market.settlement_step(7, &mut harness.out);
+        assert!(harness.out.releases.len() <= 7);
+        paid += harness.out.releases.len();
+        let waiting = harness.market.accounts().filter(|&a| harness.market.margin(a) > Minor::ZERO).count();
+        let at_stake = harness.market.accounts().filter(|&a| harness.exposure(a) > 0).count();
         assert_eq!((waiting, at_stake), (20 - (7 * step).min(20), waiting));
         if finished {
             break;
