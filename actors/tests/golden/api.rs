@@ -34,88 +34,106 @@ fn new_order() -> NewOrder {
     }
 }
 
-#[test]
-fn request_encoding_is_stable() {
+/// Collects the values that `variants!` lists.
+struct Samples(Vec<(&'static str, Request)>);
+
+impl Samples {
+    fn value(&mut self, name: &'static str, request: &Request) {
+        self.0.push((name, request.clone()));
+    }
+}
+
+/// At least one named sample of every request variant.
+pub(crate) fn requests() -> Vec<(&'static str, Request)> {
     let orders = || {
         let which = [WhichOrder::Id(ORDER), WhichOrder::Reference(reference("place-1"), 3)];
         which.into_iter().zip([None, Some(Minor(400))]).map(|(which, reduction)| CancelOrder { which, reduction })
     };
+    let mut samples = Samples(Vec::new());
+    variants!(samples, Request {
+        "create account": Request::CreateAccount { .. } =>
+            Request::CreateAccount { account: ACCOUNT, name: "Ada".into() },
+        "get account": Request::GetAccount { .. } => Request::GetAccount { account: ACCOUNT },
+        "deposit": Request::Deposit { .. } =>
+            Request::Deposit { account: ACCOUNT, amount: Minor(50_000), reference: reference("deposit-1") },
+        "withdraw": Request::Withdraw { .. } =>
+            Request::Withdraw { account: ACCOUNT, amount: Minor(700), reference: reference("withdraw-1") },
+        "set account cap": Request::SetAccountCap { .. } =>
+            Request::SetAccountCap { account: ACCOUNT, cap: Some(Minor(9_000)), reference: reference("cap-1") },
+        "set account discount": Request::SetAccountDiscount { .. } => Request::SetAccountDiscount {
+            account: ACCOUNT,
+            discount_bp: 2_500,
+            reference: reference("discount-1"),
+        },
+        "statement": Request::Statement { .. } =>
+            Request::Statement { account: ACCOUNT, before: Some(300), limit: 20 },
+        "heartbeat": Request::Heartbeat { .. } => Request::Heartbeat { account: ACCOUNT, timeout_ms: 5_000 },
+        "create market with options": Request::CreateMarketWith { .. } => Request::CreateMarketWith {
+            definition: Box::new(definition()),
+            options: MarketOptions { non_runners: Some(NonRunners::None) },
+            reference: reference("market-1"),
+        },
+        "create market": Request::CreateMarket { .. } =>
+            Request::CreateMarket { definition: Box::new(definition()), reference: reference("market-1") },
+        "list markets": Request::ListMarkets => Request::ListMarkets,
+        "get market": Request::GetMarket { .. } => Request::GetMarket { market: MARKET },
+        "book": Request::Book { .. } => Request::Book { market: MARKET },
+        "open market": Request::OpenMarket { .. } => Request::OpenMarket { market: MARKET },
+        "suspend market": Request::SuspendMarket { .. } => Request::SuspendMarket { market: MARKET },
+        "turn in-play": Request::TurnInPlay { .. } => Request::TurnInPlay { market: MARKET, bet_delay_s: 8 },
+        "settle": Request::Settle { .. } =>
+            Request::Settle { market: MARKET, result: dead_heat(), reference: reference("settle-1") },
+        "resettle": Request::Resettle { .. } =>
+            Request::Resettle { market: MARKET, result: MarketResult::Void, reference: reference("resettle-1") },
+        "finalise": Request::Finalise { .. } => Request::Finalise { market: MARKET },
+        "remove runner": Request::RemoveRunner { .. } => Request::RemoveRunner {
+            market: MARKET,
+            runner: RUNNER,
+            factor: 12_500,
+            reference: reference("remove-1"),
+        },
+        "place": Request::Place { .. } => Request::Place {
+            account: ACCOUNT,
+            market: MARKET,
+            reference: reference("place-1"),
+            orders: vec![new_order(), NewOrder { side: Side::Back, min_fill: None, ..new_order() }],
+        },
+        "cancel": Request::Cancel { .. } =>
+            Request::Cancel { account: ACCOUNT, market: MARKET, orders: orders().collect() },
+        "cancel all": Request::CancelAll { .. } => Request::CancelAll { account: ACCOUNT, market: Some(MARKET) },
+        "cancel everywhere": Request::CancelAll { .. } => Request::CancelAll { account: ACCOUNT, market: None },
+        "replace": Request::Replace { .. } => Request::Replace {
+            account: ACCOUNT,
+            market: MARKET,
+            order: ORDER,
+            price: 360,
+            reference: reference("replace-1"),
+        },
+        "set persistence": Request::SetPersistence { .. } => Request::SetPersistence {
+            account: ACCOUNT,
+            market: MARKET,
+            order: ORDER,
+            persistence: Persistence::Persist,
+        },
+        "list orders": Request::ListOrders { .. } => Request::ListOrders { account: ACCOUNT, market: Some(MARKET) },
+        "status": Request::Status => Request::Status,
+        "audit": Request::Audit => Request::Audit,
+        "page orders": Request::PageOrders { .. } => Request::PageOrders {
+            account: ACCOUNT,
+            market: Some(MARKET),
+            page: OrdersPage { open: true, after: Some(ORDER), limit: 300 },
+        },
+        "list accounts": Request::ListAccounts { .. } => Request::ListAccounts { after: Some(ACCOUNT), limit: 300 },
+    });
+    samples.0
+}
+
+#[test]
+fn request_encoding_is_stable() {
     check("requests.txt", include_str!("requests.txt"), |lines| {
-        variants!(lines, Request {
-            "create account": Request::CreateAccount { .. } =>
-                Request::CreateAccount { account: ACCOUNT, name: "Ada".into() },
-            "get account": Request::GetAccount { .. } => Request::GetAccount { account: ACCOUNT },
-            "deposit": Request::Deposit { .. } =>
-                Request::Deposit { account: ACCOUNT, amount: Minor(50_000), reference: reference("deposit-1") },
-            "withdraw": Request::Withdraw { .. } =>
-                Request::Withdraw { account: ACCOUNT, amount: Minor(700), reference: reference("withdraw-1") },
-            "set account cap": Request::SetAccountCap { .. } =>
-                Request::SetAccountCap { account: ACCOUNT, cap: Some(Minor(9_000)), reference: reference("cap-1") },
-            "set account discount": Request::SetAccountDiscount { .. } => Request::SetAccountDiscount {
-                account: ACCOUNT,
-                discount_bp: 2_500,
-                reference: reference("discount-1"),
-            },
-            "statement": Request::Statement { .. } =>
-                Request::Statement { account: ACCOUNT, before: Some(300), limit: 20 },
-            "heartbeat": Request::Heartbeat { .. } => Request::Heartbeat { account: ACCOUNT, timeout_ms: 5_000 },
-            "create market with options": Request::CreateMarketWith { .. } => Request::CreateMarketWith {
-                definition: Box::new(definition()),
-                options: MarketOptions { non_runners: Some(NonRunners::None) },
-                reference: reference("market-1"),
-            },
-            "create market": Request::CreateMarket { .. } =>
-                Request::CreateMarket { definition: Box::new(definition()), reference: reference("market-1") },
-            "list markets": Request::ListMarkets => Request::ListMarkets,
-            "get market": Request::GetMarket { .. } => Request::GetMarket { market: MARKET },
-            "book": Request::Book { .. } => Request::Book { market: MARKET },
-            "open market": Request::OpenMarket { .. } => Request::OpenMarket { market: MARKET },
-            "suspend market": Request::SuspendMarket { .. } => Request::SuspendMarket { market: MARKET },
-            "turn in-play": Request::TurnInPlay { .. } => Request::TurnInPlay { market: MARKET, bet_delay_s: 8 },
-            "settle": Request::Settle { .. } =>
-                Request::Settle { market: MARKET, result: dead_heat(), reference: reference("settle-1") },
-            "resettle": Request::Resettle { .. } =>
-                Request::Resettle { market: MARKET, result: MarketResult::Void, reference: reference("resettle-1") },
-            "finalise": Request::Finalise { .. } => Request::Finalise { market: MARKET },
-            "remove runner": Request::RemoveRunner { .. } => Request::RemoveRunner {
-                market: MARKET,
-                runner: RUNNER,
-                factor: 12_500,
-                reference: reference("remove-1"),
-            },
-            "place": Request::Place { .. } => Request::Place {
-                account: ACCOUNT,
-                market: MARKET,
-                reference: reference("place-1"),
-                orders: vec![new_order(), NewOrder { side: Side::Back, min_fill: None, ..new_order() }],
-            },
-            "cancel": Request::Cancel { .. } =>
-                Request::Cancel { account: ACCOUNT, market: MARKET, orders: orders().collect() },
-            "cancel all": Request::CancelAll { .. } => Request::CancelAll { account: ACCOUNT, market: Some(MARKET) },
-            "cancel everywhere": Request::CancelAll { .. } => Request::CancelAll { account: ACCOUNT, market: None },
-            "replace": Request::Replace { .. } => Request::Replace {
-                account: ACCOUNT,
-                market: MARKET,
-                order: ORDER,
-                price: 360,
-                reference: reference("replace-1"),
-            },
-            "set persistence": Request::SetPersistence { .. } => Request::SetPersistence {
-                account: ACCOUNT,
-                market: MARKET,
-                order: ORDER,
-                persistence: Persistence::Persist,
-            },
-            "list orders": Request::ListOrders { .. } => Request::ListOrders { account: ACCOUNT, market: Some(MARKET) },
-            "status": Request::Status => Request::Status,
-            "audit": Request::Audit => Request::Audit,
-            "page orders": Request::PageOrders { .. } => Request::PageOrders {
-                account: ACCOUNT,
-                market: Some(MARKET),
-                page: OrdersPage { open: true, after: Some(ORDER), limit: 300 },
-            },
-            "list accounts": Request::ListAccounts { .. } => Request::ListAccounts { after: Some(ACCOUNT), limit: 300 },
-        });
+        for (name, request) in requests() {
+            lines.value(name, &request);
+        }
         lines.value(
             "call",
             &Call {

@@ -12,6 +12,7 @@ mod enums;
 mod messages;
 mod sizes;
 mod snapshot;
+mod spec;
 
 use stakehold_actors::domain::{
     command::{Admission, Instruction, Replacement},
