@@ -9,7 +9,6 @@
 use std::iter::successors;
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::mistake;
 
 use super::{
     ladder::{TICKS, Tick},
@@ -218,8 +217,7 @@ impl Book {
     /// The first order that a taker with this side and limit would match: the oldest at the best price.
     pub fn first_against(&self, taker: Side, limit: Tick) -> Option<Resting> {
         let tick = self.best(opposite(taker)).filter(|&tick| accepts(taker, limit, tick))?;
-        let next = |level: &Level| if mistake!("match.latest_first") { level.last } else { level.first };
-        self.level(opposite(taker), tick).map(|level| self.resting(next(level)))
+        self.level(opposite(taker), tick).map(|level| self.resting(level.first))
     }
 
     /// All orders that such a taker could match, in priority order.

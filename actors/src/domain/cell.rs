@@ -32,7 +32,7 @@ use stakehold_raft::{
     history::History,
     ids::kind,
     machine::{Chunks, Coming, Stamp},
-    mistake, reached,
+    reached,
 };
 
 use self::{
@@ -356,10 +356,6 @@ impl Cell {
     fn assert_books(&self) {
         let books = &self.head.books;
         let found = self.totals();
-        // Exempt, to show that an external oracle catches these mutants too.
-        if books.posted != found && (mistake!("fund.refused_and_kept") || mistake!("pending.held_is_lost")) {
-            return;
-        }
         assert_eq!(books.posted, found, "I1: the books of {} are not what its state holds", self.head.id);
         assert_eq!(books.posted.sum(), 0, "I1: the books of {} do not add up to zero", self.head.id);
     }
@@ -433,9 +429,6 @@ impl Machine for Cell {
         let mut hasher = blake3::Hasher::new();
         for chunk in self.chunks() {
             hasher.update(&chunk);
-            if mistake!("digest.of_the_first_part") {
-                break;
-            }
         }
         hasher.finalize().into()
     }

@@ -6,10 +6,7 @@
 use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::{
-    history::{Gather, Place},
-    mistake,
-};
+use stakehold_raft::history::{Gather, Place};
 
 use super::{
     types::{AccountId, OrderId, OrderView},
@@ -72,9 +69,7 @@ impl Filer {
 
     /// Writes the unfinished nodes and returns the root, or `None` if there were no orders.
     pub fn finish(mut self, width: usize, put: &mut impl FnMut(&Sheet) -> Place) -> Option<Place> {
-        if !mistake!("orders.last_sheet_not_filed") {
-            self.close_orders(width, put);
-        }
+        self.close_orders(width, put);
         let mut level = 0;
         loop {
             match self.levels.get(level)?[..] {
@@ -100,7 +95,7 @@ impl Search {
     /// `top` is the root that [`Filer::finish`] returned.
     pub fn new(top: Option<Place>, account: AccountId, page: OrdersPage) -> Self {
         // A closed market has no open orders.
-        let sheets = top.filter(|_| !page.open || mistake!("orders.filed_ones_are_open")).into_iter().collect();
+        let sheets = top.filter(|_| !page.open).into_iter().collect();
         Self { account, page, found: Vec::new(), sheets }
     }
 
@@ -136,8 +131,7 @@ impl Gather for Search {
                 // A child's keys all lie above the highest key of the next child.
                 let next = sheets.iter().skip(1).map(|(highest, _)| Some(highest)).chain([None]);
                 let near = sheets.iter().zip(next).filter(|((highest, _), next)| {
-                    let missed = highest == keys.start() && mistake!("orders.page_misses_the_next_sheet");
-                    highest >= keys.start() && !missed && next.is_none_or(|next| next < keys.end())
+                    highest >= keys.start() && next.is_none_or(|next| next < keys.end())
                 });
                 self.sheets.extend(near.map(|((_, place), _)| *place));
             }

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::{machine::Stamp, mistake};
+use stakehold_raft::machine::Stamp;
 
 use super::{
     command::{Admission, Instruction},
@@ -29,7 +29,7 @@ pub const CROWD: usize = 32;
 /// Number of short fundings after which the verdict is `INSUFFICIENT_FUNDS`. Retries converge: each paid funding adds
 /// to the held money, and no order needs more than its own worst case.
 pub fn max_attempts(format: u16) -> u8 {
-    if format >= FUNDED_UNTIL_IT_FITS && !mistake!("fund.third_is_the_last") { u8::MAX } else { 3 }
+    if format >= FUNDED_UNTIL_IT_FITS { u8::MAX } else { 3 }
 }
 
 /// An instruction that waits for more money.

@@ -7,7 +7,7 @@
 
 use std::{collections::BTreeMap, iter, sync::Arc};
 
-use stakehold_raft::{mistake, reached};
+use stakehold_raft::reached;
 
 use super::prefetch;
 
@@ -156,8 +156,7 @@ impl<K: Hashed> Index<K> {
         let half = self.pages[older].filled / 2;
         self.pages.push(Page::with_capacity(half));
         let slots = std::mem::replace(&mut self.pages[older], Page::with_capacity(half)).slots;
-        let lost = usize::from(mistake!("references.split_loses_one"));
-        for slot in slots.iter().filter(|slot| **slot != 0).skip(lost) {
+        for slot in slots.iter().filter(|slot| **slot != 0) {
             let page = page(hash_of(*slot), new + 1).expect("there is a page");
             self.pages[page].put(*slot);
         }

@@ -9,7 +9,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::{CellId, mistake, plain};
+use stakehold_raft::{CellId, plain};
 
 use super::types::{AccountId, MarketId, Minor};
 
@@ -165,9 +165,6 @@ impl Journal {
     }
 
     fn hash(&self) -> [u8; 32] {
-        if mistake!("ledger.block_not_chained") {
-            return blake3::hash(&self.open).into();
-        }
         let mut hasher = blake3::Hasher::new();
         hasher.update(&self.sealed).update(&self.open);
         hasher.finalize().into()

@@ -24,7 +24,6 @@ mod views;
 mod tests;
 
 use serde::{Deserialize, Deserializer, Serialize};
-use stakehold_raft::mistake;
 
 use self::{
     accounts::Accounts,
@@ -183,9 +182,6 @@ impl Market {
     }
 
     fn runner_number(&self, id: RunnerId) -> Option<u16> {
-        if mistake!("market.runner_by_its_place") {
-            return id.0.checked_sub(1).filter(|at| *at < self.runners.len() as u64).map(|at| at as u16);
-        }
         let at = self.by_runner_id.binary_search_by_key(&id, |&(id, _)| id).ok()?;
         Some(self.by_runner_id[at].1)
     }

@@ -5,7 +5,6 @@
 
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
-use stakehold_raft::mistake;
 
 use super::types::{Minor, Side};
 
@@ -64,9 +63,6 @@ impl Position {
 
     /// Changes the [`cost`] of an unmatched order from `before` to `after`.
     pub fn reopen(&mut self, side: Side, before: Minor, after: Minor) {
-        if side == Side::Lay && mistake!("exposure.unmatched_lay_forgotten") {
-            return;
-        }
         let open = match side {
             Side::Back => &mut self.open_backs,
             Side::Lay => &mut self.open_lays,

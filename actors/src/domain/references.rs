@@ -12,7 +12,7 @@ mod refusals;
 use std::{collections::BTreeMap, iter};
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::{machine::Stamp, mistake, reached};
+use stakehold_raft::{machine::Stamp, reached};
 use xxhash_rust::xxh3::xxh3_128;
 
 use self::list::List;
@@ -44,16 +44,11 @@ impl Key {
     }
 
     pub fn of_order(account: AccountId, market: MarketId, reference: &Reference, index: u16) -> Self {
-        let market = if market != MarketId(0) && mistake!("reference.of_any_market") { MarketId(1) } else { market };
         let mut bytes = [0; 10 + Reference::MAX_LEN];
         bytes[..8].copy_from_slice(&market.0.to_le_bytes());
         bytes[8..10].copy_from_slice(&index.to_le_bytes());
         let text = reference.as_str().as_bytes();
-        let text = if mistake!("reference.end_is_ignored") { &text[..text.len().min(32)] } else { text };
         bytes[10..10 + text.len()].copy_from_slice(text);
-        if mistake!("reference.case_is_ignored") {
-            bytes[10..].make_ascii_lowercase();
-        }
         Self { account, hash: xxh3_128(&bytes[..10 + text.len()]) }
     }
 
@@ -209,7 +204,6 @@ impl References {
     /// Whether the key has a tombstone whose instruction has not arrived.
     pub fn is_in_advance(&self, key: Key) -> bool {
         self.record(key).is_some_and(|record| record.content == ANY_CONTENT)
-            && !mistake!("cancel.tombstone_takes_any_content")
     }
 
     /// The verdict under `key`, whatever its content.
@@ -336,7 +330,6 @@ fn compare_content(record: Option<Record>, content: u64) -> Known {
     match record {
         None => Known::New,
         Some(record) if record.content == content || record.content == ANY_CONTENT => Known::Same(record.verdict),
-        Some(record) if mistake!("reference.content_not_compared") => Known::Same(record.verdict),
         Some(_) => Known::Reused,
     }
 }

@@ -4,7 +4,6 @@
 //! runners. Rounding once, instead of per runner or fill, ensures that no account loses more than its exposure.
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::mistake;
 
 use super::{
     position::{Position, Positions},
@@ -50,11 +49,9 @@ impl Shares {
         let mut named = vec![None; runners.len()];
         let mut denominator: u128 = 1;
         for &(id, fraction) in result {
-            let may_win = |live| live || mistake!("result.names_a_removed_runner");
-            let number =
-                runners.iter().position(|&(r, live)| may_win(live) && r == id).ok_or(Refusal::InvalidResult)?;
-            let twice = named[number].replace(fraction).is_some() && !mistake!("result.names_one_twice");
-            let too_much = fraction.numerator > fraction.denominator && !mistake!("result.one_takes_two_places");
+            let number = runners.iter().position(|&(r, live)| live && r == id).ok_or(Refusal::InvalidResult)?;
+            let twice = named[number].replace(fraction).is_some();
+            let too_much = fraction.numerator > fraction.denominator;
             if twice || fraction.denominator == 0 || too_much {
                 return Err(Refusal::InvalidResult);
             }
@@ -67,16 +64,10 @@ impl Shares {
         if result.len() != live {
             return Err(Refusal::InvalidResult);
         }
-        let share = |f: WinFraction| match f.numerator == f.denominator && mistake!("result.winner_beside_a_dead_heat")
-        {
-            true => 1,
-            false => u128::from(f.numerator) * denominator / u128::from(f.denominator),
-        };
+        let share = |f: WinFraction| u128::from(f.numerator) * denominator / u128::from(f.denominator);
         let numerators: Vec<u128> = named.into_iter().map(|f| f.map_or(0, share)).collect();
         let (sum, places) = (numerators.iter().sum::<u128>(), winners.min(live) as u128 * denominator);
-        if sum > places && !mistake!("result.too_many_winners")
-            || ((complete || mistake!("result.all_winners_wanted")) && sum < places)
-        {
+        if sum > places || (complete && sum < places) {
             return Err(Refusal::InvalidResult);
         }
         Ok(Self { numerators: numerators.into_iter().map(|n| n as i64).collect(), denominator: denominator as i64 })
@@ -85,13 +76,11 @@ impl Shares {
     /// The profit or loss of the positions, rounded down.
     pub fn net(&self, positions: &Positions) -> Minor {
         let denominator = i128::from(self.denominator);
-        let floors = mistake!("dead_heat.floor_for_each_runner");
         let value: i128 = positions
             .iter()
             .map(|(runner, Position { win, lose, .. })| {
                 let share = i128::from(self.numerators[usize::from(runner)]);
-                let exact = share * i128::from(win.0) + (denominator - share) * i128::from(lose.0);
-                if floors { exact.div_euclid(denominator) * denominator } else { exact }
+                share * i128::from(win.0) + (denominator - share) * i128::from(lose.0)
             })
             .sum();
         Minor(i64::try_from(value.div_euclid(denominator)).expect("a net is bounded by the market's volume"))
@@ -104,13 +93,9 @@ fn gcd(a: u128, b: u128) -> u128 {
 
 /// The house's share of a positive net; rate and discount in basis points.
 pub fn commission(net: Minor, rate: u32, discount: u32) -> Minor {
-    let mut kept = BASIS_POINTS - i128::from(discount);
-    if mistake!("commission.discount_twice") {
-        kept = kept * kept / BASIS_POINTS;
-    }
+    let kept = BASIS_POINTS - i128::from(discount);
     assert!(i128::from(rate) <= BASIS_POINTS && kept >= 0, "a rate and a discount are at most the whole");
-    let net = if mistake!("commission.on_a_loss") { Minor(net.0.abs()) } else { net.or_zero() };
-    let share = i128::from(net.0) * i128::from(rate) * kept / (BASIS_POINTS * BASIS_POINTS);
+    let share = i128::from(net.or_zero().0) * i128::from(rate) * kept / (BASIS_POINTS * BASIS_POINTS);
     Minor(i64::try_from(share).expect("a part of a net"))
 }
 

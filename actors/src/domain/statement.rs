@@ -11,7 +11,6 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use stakehold_raft::{
     history::{Gather, History, Place},
     machine::Stamp,
-    mistake,
 };
 
 use super::{
@@ -203,8 +202,7 @@ impl Gather for Page {
     fn take(&mut self, sheet: Sheet) {
         self.trees.pop();
         if let Some((older, newer)) = sheet.below {
-            let in_order = !mistake!("statement.sheets_out_of_order");
-            self.trees.extend(if in_order { [older, newer] } else { [newer, older] });
+            self.trees.extend([older, newer]);
         }
         self.add(sheet.first, sheet.lines);
     }
@@ -212,9 +210,8 @@ impl Gather for Page {
 
 impl Page {
     fn add(&mut self, first: u64, lines: Vec<Line>) {
-        let before = self.before.map(|before| before + u64::from(mistake!("statement.page_overlaps")));
         let numbered = lines.into_iter().enumerate().map(|(n, line)| (first + n as u64, line)).rev();
-        let wanted = numbered.filter(|(number, _)| before.is_none_or(|before| *number < before));
+        let wanted = numbered.filter(|(number, _)| self.before.is_none_or(|before| *number < before));
         let remaining = self.limit.saturating_sub(self.lines.len());
         self.lines.extend(wanted.take(remaining).map(|(number, line)| line.numbered(number)));
     }

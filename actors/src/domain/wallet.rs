@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
-use stakehold_raft::{machine::Stamp, mistake};
+use stakehold_raft::machine::Stamp;
 
 use super::{
     buckets::{Buckets, Keyed},
@@ -113,10 +113,7 @@ impl Wallet {
 
     /// Adds money, repaying debt first.
     pub fn credit(&mut self, amount: Minor) -> Split {
-        let mut owed = self.owed.min(amount);
-        if owed.is_positive() && mistake!("wallet.debt_not_paid_first") {
-            owed = Minor::ZERO;
-        }
+        let owed = self.owed.min(amount);
         let split = Split { available: amount - owed, owed };
         self.owed -= split.owed;
         self.available += split.available;
@@ -137,7 +134,7 @@ impl Wallet {
     /// # Errors
     /// `INSUFFICIENT_FUNDS` if it is too low. The wallet is then unchanged.
     pub fn take(&mut self, amount: Minor) -> Result<(), Refusal> {
-        if self.available < amount && !(mistake!("wallet.pays_what_is_in_markets") && self.in_markets() >= amount) {
+        if self.available < amount {
             return Err(Refusal::InsufficientFunds);
         }
         self.available -= amount;
@@ -258,13 +255,10 @@ impl Wallets {
             self.with_new_lines.push(account);
         }
         let (available, owed) = (wallet.available, wallet.owed);
-        assert!(
-            !available.is_negative() || mistake!("wallet.pays_what_is_in_markets"),
-            "I2: account {account} has {available} available"
-        );
+        assert!(!available.is_negative(), "I2: account {account} has {available} available");
         assert!(!owed.is_negative(), "I2: account {account} owes {owed}");
         assert!(
-            !available.is_positive() || !owed.is_positive() || mistake!("wallet.debt_not_paid_first"),
+            !available.is_positive() || !owed.is_positive(),
             "I2: account {account} has {available} available and owes {owed}"
         );
         self.available += i128::from(available.0) - i128::from(before.0.0);

@@ -1,7 +1,7 @@
 //! Commands that involve only a wallet: create, deposit, withdraw, set the cap and set the discount. All but create are
 //! deduplicated by reference.
 
-use stakehold_raft::{machine::Stamp, mistake};
+use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
@@ -31,9 +31,9 @@ impl Cell {
         if !self.holds_wallet(account) || !account.is_allowed() {
             return Err(Refusal::UnknownAccount);
         }
-        let characters = self.format >= format::NAMES_IN_CHARACTERS || mistake!("format.rule_before_its_time");
+        let characters = self.format >= format::NAMES_IN_CHARACTERS;
         let length = if characters { name.chars().count() } else { name.len() };
-        if length > MAX_NAME && !mistake!("account.name_of_any_length") {
+        if length > MAX_NAME {
             return Err(Refusal::InvalidDefinition);
         }
         self.wallets.create(account, name)?;
@@ -147,7 +147,6 @@ impl Cell {
                     }
                 };
                 match verdict {
-                    _ if mistake!("wallet.reference_not_remembered") => {}
                     Stored::Refused(refusal) => {
                         self.remember_refusal(now, None, Refused { key, call: key, content, refusal, keep_until: now });
                     }

@@ -6,7 +6,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use stakehold_raft::{CellId, Out, limit, machine::Stamp, mistake, reached};
+use stakehold_raft::{CellId, Out, limit, machine::Stamp, reached};
 
 use super::Cell;
 use crate::domain::{
@@ -127,10 +127,9 @@ impl Cell {
             let sent = ctx.out.messages.iter_mut().rev().filter(|(cell, _)| *cell == to).map(|(_, sent)| sent);
             let gathered = sent
                 .map_while(|sent| match sent {
-                    Message::Credits { market, lines } => Some(Some((*market, lines))),
-                    _ => mistake!("credits.overtake_a_marker").then_some(None),
+                    Message::Credits { market, lines } => Some((*market, lines)),
+                    _ => None,
                 })
-                .flatten()
                 .take(MERGE_WITHIN)
                 .find(|(of, gathered)| of == market && gathered.len() + lines.len() <= max_lines());
             if let Some((_, gathered)) = gathered {
@@ -233,9 +232,7 @@ impl Cell {
             if line.kind == CollectKind::NonRunner {
                 wallet.moved(market, line.amount);
             }
-            if !mistake!("statement.collection_not_noted") {
-                wallet.note(stamp, LineKind::Collect, line.amount, Some(market), None);
-            }
+            wallet.note(stamp, LineKind::Collect, line.amount, Some(market), None);
             split
         });
         let split = split.unwrap_or_else(|| {

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use stakehold_raft::{history::Place, machine::Stamp, mistake, reached};
+use stakehold_raft::{history::Place, machine::Stamp, reached};
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
@@ -67,8 +67,7 @@ impl Cell {
     pub(super) fn backfill_settled_times(&mut self, stamp: Stamp) {
         for slot in self.markets.iter_mut() {
             let market = &slot.market;
-            let settled = market.settlement() > 0 && !market.settling() && !market.finalised();
-            if settled && !mistake!("final.settled_before_the_format") {
+            if market.settlement() > 0 && !market.settling() && !market.finalised() {
                 slot.archive = ArchiveState::Settled(stamp);
             }
         }
@@ -89,9 +88,7 @@ impl Cell {
         self.transition(ctx, id, |market, _| market.finalise())?;
         if let (Some(market), Some(slot)) = (before, self.markets.get_mut(&id)) {
             slot.archive = ArchiveState::Filing(market, None, Filer::default());
-            if !mistake!("final.orders_never_filed") {
-                self.head.deadlines.set(ctx.stamp, Deadline::Filing(id));
-            }
+            self.head.deadlines.set(ctx.stamp, Deadline::Filing(id));
         }
         self.drop_verdicts(id);
         reached!("settle.final");
@@ -129,9 +126,7 @@ impl Cell {
     pub fn orders_in(&self, account: AccountId, market: MarketId, page: OrdersPage) -> Orders {
         let Some(slot) = self.markets.get(&market) else { return Orders::Here(Vec::new()) };
         match &slot.archive {
-            ArchiveState::Filing(market, ..) if !mistake!("orders.gone_while_filed") => {
-                Orders::Here(market.orders_on(account, page))
-            }
+            ArchiveState::Filing(market, ..) => Orders::Here(market.orders_on(account, page)),
             ArchiveState::Filed(top) => Orders::Filed(Search::new(*top, account, page)),
             _ => Orders::Here(slot.market.orders_on(account, page)),
         }

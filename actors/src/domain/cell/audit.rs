@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::{CellId, mistake, reached};
+use stakehold_raft::{CellId, reached};
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
@@ -37,7 +37,7 @@ struct Audit {
 impl Audits {
     /// Counts incoming money as in flight for every audit that still awaits the sender's marker.
     pub fn crossed(&mut self, from: CellId, money: i128) {
-        if money == 0 || mistake!("audit.in_flight_forgotten") {
+        if money == 0 {
             return;
         }
         for audit in self.running.values_mut().filter(|audit| audit.missing.contains(&from)) {

@@ -1,7 +1,7 @@
 //! Cancelling one order, an instruction that is still being funded, or all of an account's orders in a market. Cancels
 //! have no reference of their own: repeating a full cancel changes nothing.
 
-use stakehold_raft::{mistake, reached};
+use stakehold_raft::reached;
 
 use super::{
     Cell,
@@ -65,12 +65,10 @@ impl Cell {
     /// Stores a tombstone: a refusal for an instruction that has not arrived. Its funding will be returned unused.
     fn store_tombstone(&mut self, ctx: &mut ApplyContext<'_>, key: Key, order: OrderKey) {
         reached!("cancel.tombstone");
-        if !mistake!("cancel.no_tombstone") {
-            let call = Key::of_order(order.account, order.market, &order.reference, 0);
-            let keep_until = ctx.stamp.saturating_add(TOMBSTONE_MS);
-            let refused = Refused { key, call, content: ANY_CONTENT, refusal: Refusal::Cancelled, keep_until };
-            self.remember_refusal(ctx.stamp, Some(order.market), refused);
-        }
+        let call = Key::of_order(order.account, order.market, &order.reference, 0);
+        let keep_until = ctx.stamp.saturating_add(TOMBSTONE_MS);
+        let refused = Refused { key, call, content: ANY_CONTENT, refusal: Refusal::Cancelled, keep_until };
+        self.remember_refusal(ctx.stamp, Some(order.market), refused);
         ctx.emit(Effect::OrderDecided { key: order, content: ANY_CONTENT, outcome: Err(Refusal::Cancelled) });
     }
 
@@ -115,9 +113,7 @@ impl Cell {
             (orders, released(changes, account))
         })?;
         let waiting = self.on_funding(id, |funding| {
-            if !mistake!("cancel_all.misses_what_is_in_funding") {
-                funding.raise_cancel_epoch(account);
-            }
+            funding.raise_cancel_epoch(account);
             funding.select(|pending| pending.instruction.account() == account)
         })?;
         self.record_interruption(ctx, Interruption::CancelledAll(account, id));

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use stakehold_raft::{mistake, reached};
+use stakehold_raft::reached;
 
 use super::Cell;
 use crate::domain::{
@@ -64,7 +64,7 @@ impl Cell {
     /// Whether the market has dropped its verdicts.
     fn has_dropped_verdicts(&self, market: MarketId) -> bool {
         let finalised = self.markets.get(&market).is_some_and(|slot| slot.market.finalised());
-        self.by_market() && finalised && !mistake!("final.decides_anew")
+        self.by_market() && finalised
     }
 
     /// Looks up an instruction without changing anything.
@@ -131,13 +131,6 @@ impl Cell {
     /// Migrates to [`format::ANSWERS_BY_MARKET`], whose snapshots list verdicts in insertion order. A replica restored
     /// from an older snapshot does not know that order, so every replica sorts the existing verdicts by key.
     pub(super) fn sort_verdicts(&mut self) {
-        if self.format > format::FIRST && mistake!("raise.in_two_steps") {
-            return;
-        }
-        self.verdicts.unassigned = if mistake!("raise.answers_forgotten") {
-            References::default()
-        } else {
-            self.verdicts.unassigned.in_order()
-        };
+        self.verdicts.unassigned = self.verdicts.unassigned.in_order();
     }
 }

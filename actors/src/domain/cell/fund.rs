@@ -1,7 +1,7 @@
 //! The wallet's side of the funding protocol: sending money with an instruction, and applying credits and collections
 //! from markets.
 
-use stakehold_raft::{mistake, reached};
+use stakehold_raft::reached;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
@@ -77,9 +77,7 @@ impl Cell {
     ) -> Result<(), Refusal> {
         self.wallets
             .change(account, |wallet| {
-                let least = if mistake!("wallet.cap_refuses_what_fits") { amount + Minor(1) } else { amount };
-                let above = wallet.cap.is_some_and(|cap| wallet.in_markets() + least > cap);
-                if above && !mistake!("wallet.cap_not_checked") {
+                if wallet.cap.is_some_and(|cap| wallet.in_markets() + amount > cap) {
                     return Err(Refusal::AccountCap);
                 }
                 wallet.take(amount)?;

@@ -4,7 +4,7 @@
 //! are admitted but not yet funded, such as those in a bet delay, so every cell also advances the account's cancel
 //! epoch.
 
-use stakehold_raft::{machine::Stamp, mistake, reached};
+use stakehold_raft::{machine::Stamp, reached};
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
@@ -40,7 +40,7 @@ impl Cell {
         if let Some(before) = before {
             self.head.deadlines.clear(before.due, Deadline::Heartbeat(account));
         }
-        if let Some(next) = next.filter(|_| !mistake!("heartbeat.never_fires")) {
+        if let Some(next) = next {
             self.head.deadlines.set(next.due, Deadline::Heartbeat(account));
         }
         Ok(Verdict::Done)
@@ -52,12 +52,6 @@ impl Cell {
             disarmed.flatten().is_some_and(|heartbeat| heartbeat.due == due),
             "a heartbeat of account {account} expired that was not armed"
         );
-        if mistake!("heartbeat.fires_again")
-            && let Some(heartbeat) = disarmed.flatten()
-        {
-            // Cannot fail: this heartbeat was valid when it was armed.
-            let _ = self.heartbeat(ctx, account, heartbeat.timeout_ms);
-        }
         reached!("heartbeat.expired");
         ctx.emit(Effect::HeartbeatExpired { account });
         self.cancel_in_all(ctx, account);
@@ -91,7 +85,7 @@ impl Cell {
     }
 
     fn cancel_in_all(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId) {
-        if self.format >= format::CANCELS_EVERYWHERE && !mistake!("cancel.only_where_money_is") {
+        if self.format >= format::CANCELS_EVERYWHERE {
             self.cancel_admitted(ctx, account);
             let (own, cells) = (self.head.id, self.head.cells);
             for to in cells.all().filter(|to| *to != own) {

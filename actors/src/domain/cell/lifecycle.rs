@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use stakehold_raft::{ids::kind, mistake, reached};
+use stakehold_raft::{ids::kind, reached};
 
 use super::{
     Cell, MarketSlot,
@@ -50,8 +50,7 @@ impl Cell {
             if non_runners != NonRunners::Uncovered && cell.format < format::MARKET_OPTIONS {
                 return Err(Refusal::InvalidDefinition);
             }
-            let elsewhere = cell.head.cells.cell_of(kind::EVENT, definition.event.0) != cell.head.id;
-            if elsewhere && !mistake!("market.of_an_event_elsewhere") {
+            if cell.head.cells.cell_of(kind::EVENT, definition.event.0) != cell.head.id {
                 return Err(Refusal::InvalidDefinition);
             }
             let id = MarketId::new(cell.head.id.0, cell.head.markets + 1);
@@ -64,7 +63,7 @@ impl Cell {
                 MarketSlot { market: Arc::new(market), funding, verdicts, self_cancelled, archive: ArchiveState::None };
             assert!(cell.markets.push(slot), "market {id} is the next");
             cell.head.events.entry(event).or_default().push(id);
-            if let Some(start) = start.filter(|start| *start > ctx.stamp && !mistake!("market.start_forgotten")) {
+            if let Some(start) = start.filter(|start| *start > ctx.stamp) {
                 cell.head.deadlines.set(start, Deadline::Start(id));
             }
             Ok(Stored::MarketCreated(id))
@@ -140,7 +139,6 @@ impl Cell {
         act: impl FnOnce(&mut Self) -> Result<Stored, Refusal>,
     ) -> Result<Verdict, Refusal> {
         let key = Key::operator(reference);
-        let content = if mistake!("operator.content_not_compared") { 1 } else { content };
         let verdict = match self.lookup_call(key, content) {
             Known::Reused => return Err(Refusal::ReferenceReused),
             Known::Same(verdict) => verdict,

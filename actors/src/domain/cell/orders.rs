@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use stakehold_raft::{CellId, mistake, reached, wall_clock};
+use stakehold_raft::{CellId, reached};
 
 use super::{
     Cell,
@@ -61,11 +61,7 @@ impl Cell {
                     Err(PlaceError::Refused(refusal)) => Err(refusal),
                     Ok(view) => Ok(view),
                 };
-                if mistake!("execute.not_remembered") {
-                    self.emit_decided(ctx, instruction, content, outcome.clone());
-                } else {
-                    self.decide(ctx, key, content, instruction, admission, outcome.clone());
-                }
+                self.decide(ctx, key, content, instruction, admission, outcome.clone());
                 outcome
             }
         };
@@ -125,10 +121,8 @@ impl Cell {
             reached!("fund.within_its_means", refusal.is_some());
             refusal = None;
             // Return what is held and start over. Two orders that each held a part would deadlock.
-            if !mistake!("fund.holds_while_it_waits") {
-                self.refund(ctx, market, account, available);
-                *short += std::mem::take(&mut available);
-            }
+            self.refund(ctx, market, account, available);
+            *short += std::mem::take(&mut available);
         }
         let outcome = match (tried, refusal) {
             (Ok(view), _) => Ok(view),
@@ -142,14 +136,10 @@ impl Cell {
                 self.emit_pending(ctx, &instruction, content, short, attempt);
                 let pending = Pending { instruction, admission, attempt, held: available, short, expires };
                 self.on_funding(market, |funding| funding.hold(key, pending));
-                if mistake!("pending.never_ends") {
-                    return;
-                }
                 return self.head.deadlines.set(expires, Deadline::Pending(market, key));
             }
         };
         match outcome {
-            Err(_) if mistake!("fund.refused_and_kept") => {}
             Err(_) => self.refund(ctx, market, account, available),
             Ok(_) => self.grant_discount(market, account, discount_bp),
         }
@@ -160,22 +150,19 @@ impl Cell {
     /// and may exceed the actual shortfall.
     fn may_ask_for_less(&self, attempt: u8, refusal: Refusal) -> bool {
         let for_money = matches!(refusal, Refusal::InsufficientFunds | Refusal::AccountCap);
-        for_money && attempt == 1 && self.format >= format::ASKS_FOR_LESS && !mistake!("fund.first_refusal_stands")
+        for_money && attempt == 1 && self.format >= format::ASKS_FOR_LESS
     }
 
     /// Whether to retry because the account's `means` cover its margin plus `more`. The money that the wallet lacked
     /// was then in transit or held for the account's other orders in this market.
     fn means_suffice(&self, instruction: &Instruction, attempt: u8, more: Minor, means: Minor) -> bool {
         let Some(slot) = self.markets.get(&instruction.market()) else { return false };
-        slot.market.margin(instruction.account()) + more <= means
-            && slot.funding.has_patience(attempt)
-            && !mistake!("fund.second_refusal_stands")
+        slot.market.margin(instruction.account()) + more <= means && slot.funding.has_patience(attempt)
     }
 
     fn grant_discount(&mut self, market: MarketId, account: AccountId, discount_bp: u32) {
         if let Some(slot) = self.markets.get_mut(&market)
             && slot.market.discount(account).is_some_and(|known| known != discount_bp)
-            && !(slot.market.discount(account) > Some(0) && mistake!("discount.first_one_stays"))
         {
             Arc::make_mut(&mut slot.market).set_discount(account, discount_bp);
         }
@@ -192,7 +179,7 @@ impl Cell {
     ) -> Result<OrderView, PlaceError> {
         let (account, id) = (instruction.account(), instruction.market());
         let slot = self.markets.get(&id).ok_or(Refusal::UnknownMarket)?;
-        if ctx.stamp > admission.good_until && !mistake!("order.deadline_ignored") {
+        if ctx.stamp > admission.good_until {
             reached!("order.expired");
             return Err(Refusal::Expired.into());
         }
@@ -205,16 +192,12 @@ impl Cell {
         }
         if admission.epoch != slot.market.epoch() {
             reached!("order.market_changed_meanwhile");
-            match money.is_positive() {
-                true if mistake!("order.funded_epoch_ignored") => {}
-                false if mistake!("order.late_one_let_in") => {}
-                _ => return Err(Refusal::MarketChanged.into()),
-            }
+            return Err(Refusal::MarketChanged.into());
         }
         self.check_rounding(&slot.market, instruction)?;
-        let stamp = if mistake!("apply.wall_clock") { wall_clock!() } else { ctx.stamp };
+        let stamp = ctx.stamp;
         let (order, others) = (self.next_order(), self.event_exposure_others(id, account));
-        let stays_post_only = self.format >= format::STAYS_POST_ONLY && !mistake!("replace.forgets_post_only");
+        let stays_post_only = self.format >= format::STAYS_POST_ONLY;
         let (view, self_cancelled) = self
             .on_market(ctx, id, TRADING, |market, changes| {
                 let view = match instruction {
@@ -321,9 +304,7 @@ impl Cell {
         refusal: Refusal,
     ) -> Option<Pending> {
         let pending = self.take_pending(market, key)?;
-        if !mistake!("pending.held_is_lost") {
-            self.refund(ctx, market, pending.instruction.account(), pending.held);
-        }
+        self.refund(ctx, market, pending.instruction.account(), pending.held);
         let content = pending.instruction.content();
         self.decide(ctx, key, content, &pending.instruction, pending.admission, Err(refusal));
         Some(pending)

@@ -1,6 +1,6 @@
 //! Settlement in bounded steps. Each step is a deadline, so the cell serves other commands in between.
 
-use stakehold_raft::{machine::Stamp, mistake, reached};
+use stakehold_raft::{machine::Stamp, reached};
 
 use super::{
     Cell,
@@ -51,7 +51,7 @@ impl Cell {
     /// When the next step of a long job is due. A deadline at the current stamp would fire before each of an entry's
     /// hundreds of items, so the whole job would run in one apply and stall the node.
     pub(super) fn next_step(&self, ctx: &ApplyContext<'_>) -> Stamp {
-        let later = self.format >= format::ONE_STEP_AN_ENTRY && !mistake!("settlement.all_steps_in_one_entry");
+        let later = self.format >= format::ONE_STEP_AN_ENTRY;
         ctx.stamp.saturating_add(Stamp::from(later))
     }
 
@@ -74,8 +74,5 @@ impl Cell {
         reached!("settle.corrected", version > 1);
         self.record_settled(id, ctx.stamp);
         ctx.emit(Effect::Settled { market: id, version });
-        if mistake!("final.forgotten_when_settled") {
-            self.drop_verdicts(id);
-        }
     }
 }

@@ -24,15 +24,13 @@
 use std::{iter, sync::Arc};
 
 use serde::{Serialize, de::DeserializeOwned};
-use stakehold_raft::{history::History, limit, machine::Chunks, mistake, plain};
+use stakehold_raft::{history::History, limit, machine::Chunks, plain};
 
 use super::{Cell, Head, MarketSlot, archive::ArchiveState, dedup::Verdicts, markets::Markets};
 use crate::domain::{
     buckets::Buckets,
-    deadlines::Deadlines,
     format,
     funding::Funding,
-    ledger::Journal,
     market::{Changes, Market},
     references::References,
     types::MarketId,
@@ -57,7 +55,7 @@ fn split_chunk(bytes: Vec<u8>) -> Vec<Vec<u8>> {
 
 impl Cell {
     pub(super) fn chunks(&self) -> Chunks<'_> {
-        let format = if mistake!("format.snapshot_before_its_time") { format::NEWEST } else { self.format };
+        let format = self.format;
         let head = iter::once_with(move || {
             if format == format::FIRST {
                 bytes(&(VERSION_PLAIN, &self.head))
@@ -111,13 +109,7 @@ impl Cell {
         if format > self.max_format {
             return Err(too_new(format, self.max_format));
         }
-        let mut head: Head = take(rest, "head")?;
-        if mistake!("snapshot.deadlines_lost") {
-            head.deadlines = Deadlines::default();
-        }
-        if mistake!("snapshot.ledger_begins_anew") {
-            head.books.journal = Journal::default();
-        }
+        let head: Head = take(rest, "head")?;
         if (head.id, head.cells) != (self.head.id, self.head.cells) {
             return Err(format!(
                 "the snapshot is of cell {} of {}, not {} of {}",
@@ -153,9 +145,6 @@ impl Cell {
         let mut markets = Markets::default();
         for _ in 0..count {
             let (id, mut market, funding): (MarketId, Market, Funding) = take(rest, "markets")?;
-            if mistake!("settlement.begins_anew_after_a_crash") {
-                market.forget_whom_it_paid();
-            }
             let mut verdicts =
                 if by_market { verdicts_or_error(References::read(rest))? } else { References::default() };
             let archive = if format >= format::ORDERS_ARE_FILED { take(rest, "past")? } else { ArchiveState::None };
@@ -178,7 +167,6 @@ impl Cell {
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));
         }
-        let format = if mistake!("format.lost_in_the_snapshot") { format::FIRST } else { format };
         let (max_format, quiet, filing) = (self.max_format, self.quiet, self.filing);
         Ok(Cell {
             format,
@@ -207,8 +195,7 @@ pub(super) fn too_new(format: u16, max_format: u16) -> String {
 }
 
 fn verdicts_or_error(read: Result<References, postcard::Error>) -> Result<References, String> {
-    let read = read.map_err(|e| format!("the snapshot's answers are unreadable: {e}"))?;
-    Ok(if mistake!("snapshot.references_forgotten") { References::default() } else { read })
+    read.map_err(|e| format!("the snapshot's answers are unreadable: {e}"))
 }
 
 fn take<T: DeserializeOwned>(bytes: &mut &[u8], what: &str) -> Result<T, String> {

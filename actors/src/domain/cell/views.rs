@@ -1,7 +1,7 @@
 //! Read-only queries on a cell.
 
 use serde::de::DeserializeOwned;
-use stakehold_raft::{history::Place, machine::Stamp, mistake, reached};
+use stakehold_raft::{history::Place, machine::Stamp, reached};
 
 use super::{Cell, MarketSlot, dedup::DedupLookup};
 use crate::domain::{
@@ -117,11 +117,7 @@ impl Cell {
     /// The current epochs, for an order that is admitted now. `None` for an unknown market.
     pub fn admission(&self, account: AccountId, market: MarketId, good_until: u64) -> Option<Admission> {
         let slot = self.markets.get(&market)?;
-        let (mut epoch, cancel_epoch) = (slot.market.epoch(), self.cancel_epoch(slot, account));
-        if mistake!("admission.epochs_stop") {
-            epoch = epoch.min(3);
-        }
-        Some(Admission { epoch, cancel_epoch, good_until })
+        Some(Admission { epoch: slot.market.epoch(), cancel_epoch: self.cancel_epoch(slot, account), good_until })
     }
 
     /// Like [`Cell::admission`], for a retried order that first arrived at `came`, within the last minute. If an epoch
@@ -139,8 +135,8 @@ impl Cell {
         let now = self.admission(account, market, good_until)?;
         let since = |interruption| self.interruptions.came_after(interruption, came);
         let changed = since(Interruption::MarketChanged(market));
-        let cancelled = (since(Interruption::CancelledAll(account, market)) && !mistake!("retry.outlives_cancel_all"))
-            || (since(Interruption::CancelledEverywhere(account)) && !mistake!("retry.outlives_cancel_everywhere"));
+        let cancelled =
+            since(Interruption::CancelledAll(account, market)) || since(Interruption::CancelledEverywhere(account));
         reached!("retry.interrupted", changed || cancelled);
         let epoch = now.epoch.saturating_sub(changed.into());
         Some(Admission { epoch, cancel_epoch: now.cancel_epoch.saturating_sub(cancelled.into()), good_until })
@@ -172,10 +168,7 @@ impl Cell {
             Instruction::Replace(replacement) => slot.market.exposure_with_replacement(&replacement.into()),
         };
         let exposure = exposure.and_then(|exposure| self.check_rounding(&slot.market, instruction).map(|()| exposure));
-        let mut margin = slot.market.margin(instruction.account());
-        if mistake!("needed.margin_not_counted") {
-            margin = Minor::ZERO;
-        }
+        let margin = slot.market.margin(instruction.account());
         let least = slot.market.entrance(instruction.account());
         Needed::Funds(exposure.map_or(Minor::ZERO, |exposure| (exposure.max(least) - margin).or_zero()))
     }

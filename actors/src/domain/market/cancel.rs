@@ -1,9 +1,7 @@
 //! Cancelling and reducing unmatched orders, and changing their persistence.
 
-use stakehold_raft::mistake;
-
-use super::{Changes, Market, matching::WithdrawReason, orders::Order};
-use crate::domain::types::{AccountId, MarketStatus, Minor, OrderId, OrderView, Persistence, Refusal, Side};
+use super::{Changes, Market, matching::WithdrawReason};
+use crate::domain::types::{AccountId, MarketStatus, Minor, OrderId, OrderView, Persistence, Refusal};
 
 impl Market {
     /// Cancels an order's unmatched part, or reduces it by `reduction` while keeping its queue position. A reduction
@@ -26,9 +24,6 @@ impl Market {
         let order = self.order_ref(number);
         let remaining = order.remaining();
         let amount = reduction.unwrap_or(remaining).min(remaining);
-        if mistake!("cancel.subtracts_before_it_checks") {
-            let _ = remaining - amount;
-        }
         // Checked first, because subtracting a negative reduction could overflow.
         if !amount.is_positive() {
             return Err(Refusal::InvalidReduction);
@@ -38,20 +33,6 @@ impl Market {
             return Err(Refusal::InvalidReduction);
         }
         self.withdraw(number, amount, WithdrawReason::Cancelled, out);
-        if left.is_positive() && mistake!("queue.place_lost_by_reduction") {
-            self.leave_book(number, left, out);
-            self.rest(number, out);
-        }
-        if left.is_positive() && mistake!("queue.skipped_by_reduction") {
-            let &Order { runner, side, tick, .. } = self.order_ref(number);
-            let taker = if side == Side::Back { Side::Lay } else { Side::Back };
-            let queue = self.runners[usize::from(runner)].book.against(taker, tick);
-            let others: Vec<_> = queue.filter(|other| other.tick == tick && other.order != number).collect();
-            for other in others {
-                self.leave_book(other.order, other.size, out);
-                self.rest(other.order, out);
-            }
-        }
         self.finish(out, false);
         Ok(amount)
     }
@@ -88,9 +69,7 @@ impl Market {
         self.allows_changes()?;
         let number = self.own_resting(account, id)?;
         self.order_mut(number).persistence = persistence;
-        if !mistake!("order.persistence_not_told") {
-            out.touched.orders.push(number);
-        }
+        out.touched.orders.push(number);
         self.report(out, false);
         Ok(self.order_view(number))
     }

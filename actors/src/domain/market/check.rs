@@ -1,8 +1,6 @@
 //! Read-only order validation. The checks run in this order: market state, runner, odds, size, minimum fill, profit
 //! ratio, post-only, fill-or-kill, caps, funds. The first failure is the verdict.
 
-use stakehold_raft::mistake;
-
 use super::{
     Market, PlaceError, ReplaceRequest,
     limits::{FIRST_FUNDING_MIN, SMALL_STAKE_RETURN_MIN, VOLUME_MAX},
@@ -84,11 +82,8 @@ impl Market {
         self.accepts_orders()?;
         let number = self.own_resting(request.account, request.order)?;
         let old = self.order_ref(number);
-        let price = if mistake!("replace.rounds_the_price") { request.price / 10 * 10 } else { request.price };
-        let tick = Tick::of_price(price).ok_or(Refusal::InvalidOdds)?;
-        if !mistake!("replace.for_no_gain") {
-            check_profit_ratio(old.remaining(), tick)?;
-        }
+        let tick = Tick::of_price(request.price).ok_or(Refusal::InvalidOdds)?;
+        check_profit_ratio(old.remaining(), tick)?;
         let book = &self.runners[usize::from(old.runner)].book;
         if old.flags.has(Flags::POST_ONLY) && book.first_against(old.side, tick).is_some() {
             return Err(Refusal::WouldMatch);
@@ -104,7 +99,7 @@ impl Market {
             Ok(())
         } else if above(self.definition.market_cap, i128::from(after.0)) {
             Err(Refusal::MarketCap)
-        } else if above(self.definition.event_cap, in_event) && !mistake!("cap.event_not_checked") {
+        } else if above(self.definition.event_cap, in_event) {
             Err(Refusal::EventCap)
         } else {
             Ok(())
@@ -119,8 +114,7 @@ impl Market {
     /// The minimum funding for the account's next order: one minor unit for its first in this market, otherwise zero.
     /// Without it, a risk-free order could be placed for an account that does not exist. Any excess is released.
     pub fn entrance(&self, account: AccountId) -> Minor {
-        let enters = self.account_number(account).is_none() && !mistake!("order.enters_without_a_wallet");
-        if enters { FIRST_FUNDING_MIN } else { Minor::ZERO }
+        if self.account_number(account).is_none() { FIRST_FUNDING_MIN } else { Minor::ZERO }
     }
 
     pub(super) fn check_funds(&self, margin: Minor, after: Minor, funded: Minor) -> Result<(), PlaceError> {
@@ -132,7 +126,7 @@ impl Market {
     pub(super) fn own_resting(&self, account: AccountId, id: OrderId) -> Result<OrderNo, Refusal> {
         let number = self.order_number(id).ok_or(Refusal::UnknownOrder)?;
         let order = self.order_ref(number);
-        if self.accounts[order.account as usize].id != account && !mistake!("order.of_another_account") {
+        if self.accounts[order.account as usize].id != account {
             return Err(Refusal::UnknownOrder);
         }
         if order.slot.is_none() { Err(Refusal::OrderDone) } else { Ok(number) }
@@ -143,9 +137,7 @@ impl Market {
         let d = &self.definition;
         size.is_positive()
             && size <= d.max_stake
-            && !(size == d.max_stake && mistake!("order.highest_stake_refused"))
-            && (size >= d.min_stake
-                || size.times(tick.price()) >= SMALL_STAKE_RETURN_MIN && !mistake!("order.small_stake_refused"))
+            && (size >= d.min_stake || size.times(tick.price()) >= SMALL_STAKE_RETURN_MIN)
     }
 
     /// Whether a new order at this price could have this size.
@@ -167,7 +159,6 @@ impl Market {
         match self.status {
             MarketStatus::Open => Ok(()),
             MarketStatus::Inactive => Err(Refusal::MarketNotOpen),
-            MarketStatus::Suspended if mistake!("market.takes_orders_while_suspended") => Ok(()),
             MarketStatus::Suspended => Err(Refusal::MarketSuspended),
             MarketStatus::Closed => Err(Refusal::MarketClosed),
         }
@@ -175,7 +166,7 @@ impl Market {
 
     /// Whether other accounts offer at least `least` at the limit or better.
     fn can_fill(&self, order: &OrderRequest, runner: u16, limit: Tick, least: Minor) -> bool {
-        let own = self.account_number(order.account).filter(|_| !mistake!("fill_or_kill.counts_own_orders"));
+        let own = self.account_number(order.account);
         let mut on_offer = Minor::ZERO;
         self.offered_to(own, runner, order.side, limit).any(|(_, size)| {
             on_offer += size;

@@ -3,7 +3,7 @@
 //! These commands have no reference, so repeating one succeeds without a change. Every transition advances the epoch,
 //! which lets the cell refuse orders admitted before it.
 
-use stakehold_raft::{mistake, reached};
+use stakehold_raft::reached;
 
 use super::{Changes, Market, limits::BET_DELAY_MAX_S, matching::WithdrawReason};
 use crate::domain::types::{MarketStatus, Persistence, Refusal};
@@ -54,19 +54,15 @@ impl Market {
             MarketStatus::Closed => return Err(Refusal::MarketClosed),
             MarketStatus::Open | MarketStatus::Suspended => {}
         }
-        if bet_delay_s > BET_DELAY_MAX_S && !mistake!("market.any_delay_in_play") {
+        if bet_delay_s > BET_DELAY_MAX_S {
             return Err(Refusal::InvalidDefinition);
         }
         self.definition.bet_delay_s = bet_delay_s;
         if !self.in_play {
             self.in_play = true;
-            self.epoch += u64::from(!mistake!("market.epoch_stays_in_play"));
-            if !mistake!("market.lapse_orders_stay") {
-                self.withdraw_all(out, |order| {
-                    (order.persistence == Persistence::Lapse).then_some(WithdrawReason::Lapsed)
-                });
-                reached!("market.lapsed_in_play", !out.touched.orders.is_empty());
-            }
+            self.epoch += 1;
+            self.withdraw_all(out, |order| (order.persistence == Persistence::Lapse).then_some(WithdrawReason::Lapsed));
+            reached!("market.lapsed_in_play", !out.touched.orders.is_empty());
             self.finish(out, true);
         }
         Ok(())

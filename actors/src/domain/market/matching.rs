@@ -1,7 +1,7 @@
 //! Matching, resting and withdrawing orders, and the common end of an operation, which releases excess margin and
 //! reports the changes.
 
-use stakehold_raft::{mistake, node_random, reached};
+use stakehold_raft::reached;
 
 use super::{
     Changes, Market, SELF_CANCELS_MAX,
@@ -39,7 +39,7 @@ impl Market {
             let Some(maker) = self.runners[usize::from(runner)].book.first_against(side, limit) else {
                 return;
             };
-            if self.order_ref(maker.order).account == account && !mistake!("match.own_order") {
+            if self.order_ref(maker.order).account == account {
                 reached!("match.own_order_cancelled");
                 if out.self_cancelled.len() < SELF_CANCELS_MAX {
                     out.self_cancelled.push(self.order_ref(maker.order).id);
@@ -52,8 +52,7 @@ impl Market {
     }
 
     fn fill(&mut self, taker: OrderNo, maker: Resting, stake: Minor, out: &mut Changes) {
-        let tick = if mistake!("match.at_takers_price") { self.order_ref(taker).tick } else { maker.tick };
-        let price = tick.price();
+        let price = maker.tick.price();
         let fill_liability = liability(stake, price);
         self.leave_book(maker.order, stake, out);
         for number in [taker, maker.order] {
@@ -62,9 +61,6 @@ impl Market {
                 order.matched_value = order.matched_value.strict_add(stake.times(price));
             });
             let &Order { account, runner, side, .. } = self.order_ref(number);
-            let inexact = stake.times(price - 100) % 100 != 0;
-            let rounded = side == Side::Back && inexact && mistake!("match.rounded_up_for_both");
-            let fill_liability = fill_liability + Minor(i64::from(rounded));
             self.account_mut(account).positions.get_mut(runner).fill(side, stake, fill_liability);
             if self.is_covered() {
                 self.account_mut(account).stakes.add_fill(runner, side, price, stake);
@@ -74,10 +70,9 @@ impl Market {
             Side::Back => (maker.order, taker),
             Side::Lay => (taker, maker.order),
         };
-        let &Order { runner, tick: limit, .. } = self.order_ref(taker);
+        let runner = self.order_ref(taker).runner;
         let runner = &mut self.runners[usize::from(runner)];
-        let shown = if mistake!("runner.traded_at_takers_price") { limit } else { tick };
-        runner.record(Fill { stake, back, lay, price }, shown);
+        runner.record(Fill { stake, back, lay, price }, maker.tick);
         self.matched += stake;
         out.trades.push(Trade { runner: runner.id, price, size: stake });
     }
@@ -156,9 +151,6 @@ impl Market {
     pub(super) fn finish(&mut self, out: &mut Changes, state_changed: bool) {
         out.touched.accounts.sort_unstable();
         out.touched.accounts.dedup();
-        if mistake!("apply.hash_order") && node_random!() % 2 == 1 {
-            out.touched.accounts.reverse();
-        }
         let rule = self.margin_rule();
         for &number in &out.touched.accounts {
             let account = self.accounts.at_mut(number as usize);
@@ -167,8 +159,6 @@ impl Market {
             // Funds were checked before the order was taken, and a fill never raises an exposure.
             assert!(!excess.is_negative(), "I2: account {} lacks {} of margin", account.id, -excess);
             if excess.is_positive() {
-                let twice = mistake!("market.releases_twice");
-                let excess = if twice { (excess + excess).min(account.margin) } else { excess };
                 account.margin -= excess;
                 self.margins -= i128::from(excess.0);
                 out.releases.push((account.id, excess));

@@ -1,7 +1,6 @@
 //! Placing and replacing orders.
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::mistake;
 
 use super::{
     Changes, Market, PlaceError,
@@ -77,7 +76,7 @@ impl Market {
         };
         let number = self.record_order(new, checked, funded, out);
         self.cross(number, out);
-        if order.fill_or_kill && !mistake!("fill_or_kill.rest_stays") {
+        if order.fill_or_kill {
             self.withdraw_rest(number, WithdrawReason::Cancelled, out);
         } else {
             self.rest(number, out);

@@ -1,7 +1,7 @@
 //! Removing a non-runner: voids its bets, reduces the prices of existing fills on other runners, and covers any
 //! increase in exposure.
 
-use stakehold_raft::{mistake, reached};
+use stakehold_raft::reached;
 
 use super::{Changes, Market, matching::WithdrawReason, orders::Flags};
 use crate::domain::{
@@ -45,22 +45,20 @@ impl Market {
         if factor >= WHOLE_FACTOR {
             return Err(Refusal::InvalidFactor);
         }
-        let unopened = self.status == MarketStatus::Inactive && mistake!("removal.suspends_the_unopened");
-        if self.status == MarketStatus::Open || unopened {
+        if self.status == MarketStatus::Open {
             self.status = MarketStatus::Suspended;
         }
         self.epoch += 1;
         self.withdraw_all(out, |order| match order.side {
             _ if order.runner == number => Some(WithdrawReason::Lapsed),
-            Side::Lay => (!mistake!("removal.lays_stay")).then_some(WithdrawReason::Cancelled),
+            Side::Lay => Some(WithdrawReason::Cancelled),
             Side::Back => None,
         });
         self.void_runner(number, factor, out);
-        let small = SMALL_FACTOR + u32::from(mistake!("removal.small_and_a_bit"));
         let is_place = self.definition.winners > 1;
         if is_place && format >= format::PLACE_REDUCTION {
             self.reduce_prices(|price| reduced_place_price(price, factor), out);
-        } else if is_place || factor >= small {
+        } else if is_place || factor >= SMALL_FACTOR {
             self.reduce_prices(|price| reduced_price(price, factor), out);
         }
         self.rebuild_stakes();
@@ -101,9 +99,7 @@ impl Market {
                     let record = self.orders.at_mut(order.0 as usize);
                     record.matched_value = record.matched_value.strict_sub(value_less);
                     let account = self.accounts.at_mut(record.account as usize);
-                    if record.side == Side::Back || !mistake!("removal.layers_not_reduced") {
-                        account.positions.get_mut(number).reduce(record.side, less);
-                    }
+                    account.positions.get_mut(number).reduce(record.side, less);
                     out.touched.orders.push(order);
                 }
             }
@@ -113,7 +109,7 @@ impl Market {
     /// Raises every short margin to its exposure. `finish` then releases any excess.
     fn cover(&mut self, out: &mut Changes) {
         for number in 0..self.accounts.len() {
-            if self.shortfall(number).is_positive() && !mistake!("removal.short_account_keeps_its_orders") {
+            if self.shortfall(number).is_positive() {
                 for order in self.accounts[number].resting.clone().iter() {
                     self.withdraw_rest(order, WithdrawReason::Cancelled, out);
                 }

@@ -3,8 +3,6 @@
 //! Each fill's liability is rounded down, so repeating a tiny lay could win stakes at almost no risk. The cell runs
 //! these checks before it places, replaces or reduces an order, and passes its [format](mod@format).
 
-use stakehold_raft::mistake;
-
 use super::{Market, ReplaceRequest, limits::ROUNDING_LOSS_DIVISOR};
 use crate::domain::{
     format,
@@ -59,7 +57,7 @@ impl Market {
         by: Minor,
         format: u16,
     ) -> Result<(), Refusal> {
-        if format < format::NO_WAY_AROUND_ROUNDING || mistake!("reduction.leaves_what_rounds_away") {
+        if format < format::NO_WAY_AROUND_ROUNDING {
             return Ok(());
         }
         let order = self.allows_changes().and_then(|()| self.own_resting(account, order));
@@ -75,10 +73,10 @@ impl Market {
     fn rounds_away(&self, layer: AccountId, runner: u16, limit: Tick, size: Minor, format: u16) -> bool {
         // A lay this large passes even at 1.01, so the book need not be read.
         let is_large = i128::from(size.0) >= 100 * ROUNDING_LOSS_DIVISOR;
-        if is_large || format < format::NO_GAIN_BY_ROUNDING || mistake!("order.judged_at_its_limit") {
+        if is_large || format < format::NO_GAIN_BY_ROUNDING {
             return false;
         }
-        let passes_own = format >= format::NO_WAY_AROUND_ROUNDING && !mistake!("order.judged_at_its_own_decoy");
+        let passes_own = format >= format::NO_WAY_AROUND_ROUNDING;
         let own = self.account_number(layer).filter(|_| passes_own);
         let lowest = self.offered_to(own, runner, Side::Lay, limit).next();
         self.rounding_gains_too_much(size, limit)

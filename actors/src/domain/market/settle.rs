@@ -5,7 +5,6 @@
 //! the previous postings, including commission and rounding, and then adds its own.
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::mistake;
 
 use super::{
     Changes, Market, MarketAccount, Posting,
@@ -84,8 +83,7 @@ impl Market {
     /// If the market is unsettled, still settling or final, or the result does not fit the runners.
     pub fn resettle(&mut self, result: MarketResult, out: &mut Changes) -> Result<(), Refusal> {
         self.begin(out);
-        let fixed = self.settlement.finalised && !mistake!("resettlement.after_final");
-        if self.settlement.version == 0 || self.settling() || fixed {
+        if self.settlement.version == 0 || self.settling() || self.settlement.finalised {
             return Err(Refusal::WrongState);
         }
         let shares = self.shares(&result)?;
@@ -106,12 +104,6 @@ impl Market {
         let end = self.accounts.len().min(first.saturating_add(max_accounts));
         for number in first..end {
             let account = self.accounts.at_mut(number);
-            if match self.settlement.version {
-                1 => mistake!("settlement.step_begins_with_one_paid"),
-                _ => mistake!("resettlement.without_reversal"),
-            } {
-                account.settled = Settled::default();
-            }
             let net = progress.shares.as_ref().map_or(Minor::ZERO, |shares| shares.net(&account.positions));
             let commission = commission(net, self.definition.commission_bp, account.discount_bp);
             self.settlement.clearing += account.settled.net - net;
@@ -124,9 +116,6 @@ impl Market {
         }
         progress.next = end as u32;
         let finished = end == self.accounts.len();
-        if !finished && end > first + 1 && mistake!("settlement.step_begins_with_one_paid") {
-            progress.next -= 1;
-        }
         if finished {
             self.close_clearing(out);
         } else {
@@ -193,7 +182,7 @@ impl Market {
         let was_void = self.settlement.is_void();
         self.settlement.result = Some(result);
         self.settlement.version += 1;
-        let voidness_changes = was_void != self.settlement.is_void() && !mistake!("result.void_not_told");
+        let voidness_changes = was_void != self.settlement.is_void();
         self.settlement.progress = Some(Progress { shares, next: 0, voidness_changes });
     }
 
@@ -221,12 +210,7 @@ fn settle(account: &mut Account, now: Settled, correction: bool, out: &mut Chang
 
     let gain = (now.net - now.commission) - (before.net - before.commission);
     let payout = std::mem::take(&mut account.margin) + gain;
-    assert!(
-        correction || !payout.is_negative() || mistake!("settlement.step_begins_with_one_paid"),
-        "I2: account {} would owe {} beyond its margin",
-        account.id,
-        -payout
-    );
+    assert!(correction || !payout.is_negative(), "I2: account {} would owe {} beyond its margin", account.id, -payout);
     if payout.is_positive() {
         out.releases.push((account.id, payout));
     } else if payout.is_negative() {

@@ -1,7 +1,5 @@
 //! Read-only queries on a market.
 
-use stakehold_raft::mistake;
-
 use super::{
     Market,
     orders::{Flags, Order},
@@ -43,8 +41,7 @@ impl Market {
 
     /// The delay for new orders, which is zero unless the market is in play.
     pub fn bet_delay_ms(&self) -> u64 {
-        let waits = self.in_play && !mistake!("bet_delay.forgotten");
-        if waits { u64::from(self.definition.bet_delay_s) * 1000 } else { 0 }
+        if self.in_play { u64::from(self.definition.bet_delay_s) * 1000 } else { 0 }
     }
 
     /// The number of the latest settlement, also of one under way; 0 before the first.
@@ -139,7 +136,7 @@ impl Market {
     /// A page of the account's orders. The cost depends on the page size, not on the number of orders.
     pub fn orders_on(&self, account: AccountId, page: OrdersPage) -> Vec<OrderView> {
         let Some(account) = self.account_number(account) else { return Vec::new() };
-        let first = self.first_after(page.after.filter(|_| !mistake!("orders.page_begins_anew")));
+        let first = self.first_after(page.after);
         let mut numbers: Vec<OrderNo> = if page.open {
             self.accounts[account as usize].resting.since(first).take(page.limit as usize).collect()
         } else {
