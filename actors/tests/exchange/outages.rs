@@ -104,7 +104,7 @@ async fn a_partly_decided_batch_rarely_holds_capacity_while_retrying() {
         in_the_way += cluster.exchange(node).load().calls;
     };
     assert_eq!(answer, Err(ApiError::Unknown));
-    assert!((1..polls / 5).contains(&in_the_way), "{in_the_way} of {looks}");
+    assert!((1..polls / 5).contains(&in_the_way), "{in_the_way} of {polls}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -190,7 +190,8 @@ impl Cell {
 /// The error message for a format that this node does not support.
 pub(super) fn too_new(format: u16, max_format: u16) -> String {
     format!(
-        "this cell has format {format}, and this node knows formats up to {max_format}: run the newer program here, or take `format` out of its configuration"
+        "this cell has format {format}, and this node knows formats up to {max_format}: run the newer program here, \
+         or take `format` out of its configuration"
     )
 }
 

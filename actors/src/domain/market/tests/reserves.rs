@@ -89,7 +89,8 @@ proptest! {
                 }
                 (1, Some(order)) => _ = harness.replace(account, order, price),
                 (2, Some(order)) => _ = harness.cancel(account, order, Some(size / 2)),
-                _ => _ = harness.place(account, runner, if kind % 2 == 0 { Side::Back } else { Side::Lay }, price, size),
+                _ if kind % 2 == 0 => _ = harness.place(account, runner, Side::Back, price, size),
+                _ => _ = harness.place(account, runner, Side::Lay, price, size),
             }
             // A market is uncovered when it is deserialised.
             let mut copy: Market = postcard::from_bytes(&postcard::to_stdvec(&harness.market).unwrap()).unwrap();
