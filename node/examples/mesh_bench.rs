@@ -16,10 +16,12 @@ use std::{
 
 use bytes::Bytes;
 use stakehold::{
-    harness::{Ports, Usage},
-    identity::ClusterId,
-    mesh::{Limits, Mesh, MeshConfig},
-    pki::{Authority, Credentials},
+    identity::{
+        ClusterId,
+        pki::{Authority, Credentials},
+    },
+    server::mesh::{Limits, Mesh, MeshConfig},
+    tools::harness::{Ports, Usage},
 };
 use stakehold_raft::{
     NodeId,

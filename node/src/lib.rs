@@ -1,35 +1,31 @@
-//! The program: what turns replicated cells and actors into a server that people run.
+//! The `stakehold` program: the server around the replicated cells and actors, its clients and its tools.
+//!
+//! Outside tests, a module imports only from the rows below its own.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | [`cli`] | Subcommands and their output |
+//! | [`tools`] | Benchmark, replay, demo bots, process harness |
+//! | [`client`], [`server`] | Clients of a cluster; assembly of one node. Neither imports the other |
+//! | [`frontend`] | The HTTP and QUIC front ends, and the service that they share |
+//! | [`protocol`] | What clients and servers agree on: JSON types, QUIC frames, errors |
+//! | [`identity`] | Data directory identity, founding record, certificates |
+//! | [`config`] | A node's settings |
+//! | [`sys`] | Allocator, files, signals, clock, runtime |
+//!
+//! Start at [`server::node`] for start-up, or at [`frontend::http::answer`] for the path of a request.
 
-pub mod allocator;
-pub mod auth;
-pub mod bench;
-pub mod book;
-pub mod bots;
-pub mod bridge;
 pub mod cli;
 pub mod client;
-pub mod commands;
+#[doc(hidden)]
+mod compat;
 pub mod config;
-pub mod descriptors;
-pub mod exchange;
-#[cfg(test)]
-mod fake;
-pub mod files;
-pub mod gateway;
-pub mod harness;
-pub mod http;
+pub mod frontend;
 pub mod identity;
-pub mod kernel;
-pub mod logging;
-pub mod mesh;
-pub mod metrics;
-#[cfg(test)]
-mod model;
-pub mod node;
-pub mod openapi;
-pub mod order_pages;
-pub mod pki;
-pub mod recording;
-pub mod replay;
-pub mod signals;
-pub mod world;
+pub mod protocol;
+pub mod server;
+pub mod sys;
+pub mod tools;
+
+#[doc(hidden)]
+pub use self::compat::*;

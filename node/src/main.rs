@@ -1,9 +1,9 @@
 use std::process::ExitCode;
 
 #[global_allocator]
-static ALLOCATOR: stakehold::allocator::Allocator = stakehold::allocator::Allocator;
+static ALLOCATOR: stakehold::sys::allocator::Allocator = stakehold::sys::allocator::Allocator;
 
 fn main() -> ExitCode {
-    stakehold::allocator::keep_free_memory();
+    stakehold::sys::allocator::keep_free_memory();
     stakehold::cli::run()
 }

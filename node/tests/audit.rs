@@ -15,14 +15,15 @@ use std::{
 };
 
 use stakehold::{
-    bench::{
-        http::{Answer, Connection},
-        setup::set_up,
-        workload::FUNDS,
+    client::{Client, Target, cluster::Nodes},
+    tools::{
+        bench::{
+            http::{Answer, Connection},
+            setup::set_up,
+            workload::FUNDS,
+        },
+        harness::Cluster,
     },
-    client::{Client, Target},
-    exchange::Nodes,
-    harness::Cluster,
 };
 use stakehold_actors::api::{AuditView, LedgerView, Request, Response};
 use tokio::{process::Command, sync::watch, task::JoinSet, time::timeout};

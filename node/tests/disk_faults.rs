@@ -22,7 +22,7 @@ use std::{
 
 use stakehold::{
     client::{Client, ClientError, Target},
-    harness::{Cluster, HarnessError},
+    tools::harness::{Cluster, HarnessError},
 };
 use stakehold_actors::{
     api::{ApiError, CancelOrder, ClusterStatus, NewOrder, Request, Response, WhichOrder},

@@ -17,7 +17,7 @@ use std::{
 
 use stakehold::{
     client::{Client, ClientError, Target},
-    harness::Cluster,
+    tools::harness::Cluster,
 };
 use stakehold_actors::{
     api::{ApiError, ClusterStatus, Request, Response},

@@ -27,7 +27,7 @@ use rustix::{
 };
 use stakehold::{
     client::{Client, Target, target::NodeAddress},
-    harness::Ports,
+    tools::harness::Ports,
 };
 use stakehold_actors::{
     api::{AuditView, ClusterStatus, NewOrder, Request, Response},

@@ -15,7 +15,7 @@ use std::{
 };
 
 use serde_json::Value;
-use stakehold::{client::Client, harness::Cluster};
+use stakehold::{client::Client, tools::harness::Cluster};
 use stakehold_actors::{api::Request, domain::types::AccountId};
 use tokio::time::timeout;
 

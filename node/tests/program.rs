@@ -18,7 +18,7 @@ use std::{
 };
 
 use rustix::process::{Pid, Signal, kill_process};
-use stakehold::harness::Ports;
+use stakehold::tools::harness::Ports;
 
 const LONG: Duration = Duration::from_secs(60);
 

@@ -5,13 +5,18 @@ use std::{path::Path, process::Stdio, sync::Arc, time::Duration};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use stakehold::{
-    bench::run::{Mode, Options, Target as Measured, run as measure},
-    client::{Target, target::NodeAddress},
-    exchange::{Exchange as _, Nodes},
-    harness::{Cluster, Node, Usage},
-    replay::{
-        report::Notes,
-        run::{Speed, run as replay},
+    client::{
+        Target,
+        cluster::{Exchange as _, Nodes},
+        target::NodeAddress,
+    },
+    tools::{
+        bench::run::{Mode, Options, Target as Measured, run as measure},
+        harness::{Cluster, Node, Usage},
+        replay::{
+            report::Notes,
+            run::{Speed, run as replay},
+        },
     },
 };
 use stakehold_actors::api::{AuditView, Request, Response};
@@ -108,7 +113,7 @@ impl Shell {
 
     async fn audit(&self) -> AuditView {
         let nodes = Nodes::new(&self.cluster.target(), false).unwrap();
-        match stakehold::bench::setup::insist(&*nodes, Request::Audit).await.unwrap() {
+        match stakehold::tools::bench::setup::insist(&*nodes, Request::Audit).await.unwrap() {
             Response::Audit(audit) => *audit,
             other => panic!("{other:?}"),
         }

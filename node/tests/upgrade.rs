@@ -11,7 +11,7 @@ use std::{
 
 use stakehold::{
     client::{Client, ClientError, Target},
-    harness::Cluster,
+    tools::harness::Cluster,
 };
 use stakehold_actors::{
     api::{ApiError, Request, Response},

@@ -32,7 +32,7 @@ use super::{
     target::{checked_token, trim},
     tls,
 };
-use crate::http::json::{Empty, accounts, books};
+use crate::protocol::json::{Empty, accounts, books};
 
 /// Above everything a node takes to answer, a bet delay included.
 const ANSWER_TIME: Duration = Duration::from_secs(95);

@@ -4,9 +4,11 @@
 //! - [`target`]: where the cluster is and what token to use. [`http`]: lean HTTP/1.1 with kept
 //!   connections. [`quic`]: many calls in flight on one connection. [`rest`]: requests and
 //!   responses as HTTP. [`tls`]: whom to trust.
+//! - [`cluster`]: operator calls and feeds across all nodes, for the tools.
 //!
 //! What never lives here: retries on the caller's behalf. Whoever retries reuses the reference.
 
+pub mod cluster;
 pub mod http;
 pub mod quic;
 pub mod rest;

@@ -24,7 +24,7 @@ use tokio::{
 };
 
 use super::{CONNECT_TIME, ClientError, Feed, FeedEvent, Target, reach, target::trim, tls};
-use crate::bridge::protocol::{ALPN, FrameReader, FrameWriter, FromClient, FromServer};
+use crate::protocol::frames::{ALPN, FrameReader, FrameWriter, FromClient, FromServer};
 
 /// As many calls are in flight; more wait. The server's own bound is the same.
 const IN_FLIGHT_MAX: usize = 1_024;

@@ -6,7 +6,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use stakehold_actors::api::{ApiError, Details, OrdersPage, Request, Response};
 
 use super::ClientError;
-use crate::http::{
+use crate::protocol::{
     json::{Empty, ErrorBody, accounts, books, changes, cluster, markets, orders},
     problem::Problem,
 };

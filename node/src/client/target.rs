@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::types::AccountId;
 
 use super::ClientError;
-use crate::files;
+use crate::sys::files;
 
 pub const URL_VARIABLE: &str = "STAKEHOLD_URL";
 pub const TOKEN_VARIABLE: &str = "STAKEHOLD_TOKEN";

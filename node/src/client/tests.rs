@@ -10,10 +10,10 @@ use stakehold_actors::{
 };
 
 use super::*;
-use crate::{
-    bridge::tests::{Bridged, bridged},
+use crate::frontend::{
     fake::{ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN, market_view},
-    http::limits::Limits,
+    quic::tests::{Bridged, bridged},
+    service::limits::Limits,
 };
 use futures::StreamExt as _;
 
@@ -197,14 +197,14 @@ async fn tls_trusts_the_clusters_ca_and_no_other() {
     let bridged = bridged(Limits::default()).await;
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    tokio::spawn(crate::http::server::serve(
+    tokio::spawn(crate::frontend::http::server::serve(
         listener,
         Some(bridged.https()),
         std::sync::Arc::clone(&bridged.served.api),
     ));
     let secure = Target { http: format!("https://localhost:{}", address.port()), ..target(&bridged, ADA_TOKEN) };
     assert!(Client::http(&secure).unwrap().call(Request::GetAccount { account: ADA }).await.is_ok());
-    let other = crate::pki::Authority::create(crate::identity::ClusterId(2), 1_700_000_000_000).unwrap();
+    let other = crate::identity::pki::Authority::create(crate::identity::ClusterId(2), 1_700_000_000_000).unwrap();
     let wrong = Target { ca_pem: Some(other.cert_pem), quic: Some(bridged.address.to_string()), ..secure };
     for client in [Client::http(&wrong), Client::quic(&wrong)] {
         let answer = client.unwrap().call(Request::ListMarkets).await;
@@ -223,7 +223,7 @@ async fn a_server_that_stops_waits_for_no_handshake() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let api = std::sync::Arc::clone(&bridged.served.api);
-    let serving = tokio::spawn(crate::http::server::serve(listener, Some(bridged.https()), api));
+    let serving = tokio::spawn(crate::frontend::http::server::serve(listener, Some(bridged.https()), api));
     let _silent = tokio::net::TcpStream::connect(address).await.unwrap();
     // They are taken in the order in which they come.
     let secure = Target { http: format!("https://localhost:{}", address.port()), ..target(&bridged, ADA_TOKEN) };
@@ -286,7 +286,7 @@ async fn a_lost_connection_fails_what_was_in_flight_and_is_made_anew() {
 async fn one_attempt_to_reach_a_frozen_node_answers_everybody_who_waits() {
     // It takes whatever comes, and says nothing.
     let frozen = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
-    let ca = crate::pki::Authority::create(crate::identity::ClusterId(1), 1_700_000_000_000).unwrap();
+    let ca = crate::identity::pki::Authority::create(crate::identity::ClusterId(1), 1_700_000_000_000).unwrap();
     let target = Target {
         quic: Some(frozen.local_addr().unwrap().to_string()),
         token: Some(ADA_TOKEN.into()),

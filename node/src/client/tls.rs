@@ -5,7 +5,7 @@ use std::{io, sync::Arc};
 use rustls::CertificateError;
 
 use super::ClientError;
-use crate::pki;
+use crate::identity::pki;
 
 /// Trusts the CA in `ca_pem` and offers the given protocols.
 ///

@@ -9,7 +9,7 @@ use stakehold_actors::domain::format;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     Text,
-    /// In the configuration file, relative to its directory; otherwise see [`super::paths`].
+    /// In the configuration file, relative to its directory; otherwise see `cli/config_paths.rs`.
     Path,
     Integer {
         min: i64,

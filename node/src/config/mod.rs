@@ -4,7 +4,6 @@
 //! to agree on (members, cells, replicas); that is in the founding record.
 
 pub mod keys;
-pub(crate) mod paths;
 
 use std::{
     collections::BTreeMap,
@@ -19,7 +18,7 @@ use stakehold_raft::NodeId;
 use toml::{Table, Value};
 
 use self::keys::{KEYS, Key, Kind, PEERS, nearest, variable};
-use crate::{files, mesh};
+use crate::{server::mesh, sys::files};
 
 /// Beside the largest request of a client, a message between nodes holds others, or entries of a log.
 const BESIDE_A_BODY: usize = 3 << 20;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::{Cells, NodeId};
 
 use super::{ClusterId, FORMAT};
-use crate::{config::is_host_port, files};
+use crate::{config::is_host_port, sys::files};
 
 /// What is wrong with a founding record, as a sentence with the next step.
 #[derive(Debug, thiserror::Error)]

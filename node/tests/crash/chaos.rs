@@ -7,7 +7,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use stakehold::harness::Cluster;
+use stakehold::tools::harness::Cluster;
 use stakehold_actors::{
     api::{ClusterStatus, Request, Response},
     domain::types::Refusal,

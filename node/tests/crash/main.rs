@@ -26,7 +26,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use stakehold::harness::Cluster;
+use stakehold::tools::harness::Cluster;
 
 use self::{dice::Dice, field::Field, oracle::Oracle, workload::Workload};
 

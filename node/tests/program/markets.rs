@@ -4,7 +4,7 @@ use std::path::Path;
 
 use stakehold::{
     client::{Client, ClientError, Target},
-    harness::Cluster,
+    tools::harness::Cluster,
 };
 use stakehold_actors::{
     api::{ApiError, NewOrder, Request, Response},

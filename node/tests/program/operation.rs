@@ -10,7 +10,7 @@ use std::{
     },
 };
 
-use stakehold::harness::Cluster;
+use stakehold::tools::harness::Cluster;
 
 use super::*;
 

@@ -1,0 +1,206 @@
+//! `ctl cluster` and `ctl ledger`.
+
+use clap::Subcommand;
+use comfy_table::{Cell, Color};
+use stakehold_actors::api::{ApiError, AuditView, CellView, ClusterStatus, LedgerView, Request, Response};
+
+use super::{ENDED, Failure, Output, STAY, Session, local_status, show, unexpected};
+use crate::{
+    client::{
+        ClientError,
+        target::{TOKEN_VARIABLE, renew_token},
+    },
+    protocol::json::{accounts::OperatorToken, cluster::debt_warning},
+};
+
+#[derive(Debug, Subcommand)]
+pub enum ClusterCommand {
+    /// Nodes, cells, leaders, lag and outboxes. Before the first quorum: the node's own state, and exit code 1.
+    Status,
+    /// Make another token for the operator and print it, which is shown this once.
+    #[command(
+        after_help = "Example, when a token may have got into the wrong hands:\n  stakehold ctl cluster token --only"
+    )]
+    Token {
+        /// End all tokens that the operator has had so far, the one that this is asked with, too.
+        #[arg(long)]
+        only: bool,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub enum LedgerCommand {
+    /// Sum all accounts of all cells at one consistent cut, while bets flow. Fails unless it is zero.
+    Audit,
+}
+
+pub async fn run(session: &Session<'_>, command: ClusterCommand) -> Result<Output, ClientError> {
+    match command {
+        ClusterCommand::Status => status(session).await,
+        ClusterCommand::Token { only } => token(session, only).await,
+    }
+}
+
+/// The new token is told before the others end: then it may be the only one that is left.
+async fn token(session: &Session<'_>, only: bool) -> Result<Output, ClientError> {
+    let token = session.writer().issue_operator_token().await?;
+    let issued = OperatorToken { token: token.clone() };
+    if !only {
+        return Ok(Output::token("the operator", &issued, &token, STAY));
+    }
+    let new = Output::token("the operator", &issued, &token, "");
+    (session.tell)(&new).map_err(|sentence| ClientError::Setup(format!("{sentence} {STAY}")))?;
+    let data = session.data.display();
+    // Before the old one ends: `dev` does not start without one.
+    let kept = match renew_token(session.data, session.token, &token) {
+        Ok(true) => format!("{data} has the new one. Start `stakehold dev` again, or its demo stands still."),
+        Ok(false) => format!("Put the new one wherever the old one is kept, such as {TOKEN_VARIABLE}."),
+        Err(error) => format!("What {data} has could not be changed ({error}); put the new one there."),
+    };
+    let ended = session.client.with_token(Some(&token)).revoke_tokens(None).await;
+    let others = match &ended {
+        Ok(()) => ENDED.to_owned(),
+        Err(error) => format!(
+            "Others may still be valid: {}\nTo end them, run this again with {TOKEN_VARIABLE} set to the new one.",
+            Failure::advise(error, &session.writes(), None).text()
+        ),
+    };
+    Ok(Output { text: format!("\n{others}\n{kept}"), json: String::new(), failed: ended.is_err() })
+}
+
+async fn status(session: &Session<'_>) -> Result<Output, ClientError> {
+    match session.call(Request::Status).await {
+        Ok(Response::Status(status)) => Ok(Output::new(cluster(&status), Response::Status(status))),
+        Ok(other) => Err(unexpected(&other)),
+        Err(error @ ClientError::Api(ApiError::Unavailable)) => local_status::read(session).await.ok_or(error),
+        Err(error) => Err(error),
+    }
+}
+
+pub async fn audit(session: &Session<'_>, LedgerCommand::Audit: LedgerCommand) -> Result<Output, ClientError> {
+    match session.call(Request::Audit).await? {
+        Response::Audit(audit) => {
+            let failed = !audit.conserved || audit.sum != 0 || !audit.problems.is_empty();
+            Ok(Output { failed, ..Output::new(books(&audit), Response::Audit(audit)) })
+        }
+        other => Err(unexpected(&other)),
+    }
+}
+
+fn cluster(status: &ClusterStatus) -> String {
+    let header = ["Node", "Incarnation", "State", "Leads", "Fsyncs", "Log bytes", "Version", "Note"];
+    let mut nodes = show::table(&header, &["Incarnation", "Leads", "Fsyncs", "Log bytes"]);
+    for node in &status.nodes {
+        let state =
+            if node.reachable { Cell::new("up").fg(Color::Green) } else { Cell::new("unreachable").fg(Color::Red) };
+        nodes.add_row(vec![
+            node.node.into(),
+            node.incarnation.into(),
+            state,
+            node.leads.into(),
+            node.fsyncs.into(),
+            node.log_bytes.into(),
+            node.version.clone().into(),
+            node.note.clone().unwrap_or_default().into(),
+        ]);
+    }
+    let mut cells =
+        show::table(&["Cell", "Leader", "Term", "Committed", "Lag", "Outbox", "State"], &["Term", "Committed", "Lag"]);
+    for cell in &status.cells {
+        cells.add_row(row(cell));
+    }
+    format!("Cluster {}\n\n{nodes}\n\n{cells}", status.cluster)
+}
+
+fn row(cell: &CellView) -> Vec<Cell> {
+    let committed = cell.replicas.iter().map(|replica| replica.committed).max().unwrap_or(0);
+    let lag =
+        cell.replicas.iter().map(|replica| format!("n{} {}", replica.node, committed.saturating_sub(replica.applied)));
+    let halted: Vec<String> = cell
+        .replicas
+        .iter()
+        .filter_map(|replica| Some(format!("n{} halted: {}", replica.node, replica.halted.as_ref()?)))
+        .collect();
+    let leader = match cell.leader {
+        Some(node) => Cell::new(format!("n{node}")),
+        None => Cell::new("none").fg(Color::Red),
+    };
+    let state = match (halted.is_empty(), cell.leader) {
+        (false, _) => Cell::new(halted.join("\n")).fg(Color::Red),
+        (true, None) => Cell::new("no quorum, or none yet").fg(Color::Red),
+        (true, Some(_)) => Cell::new("ok").fg(Color::Green),
+    };
+    let join = |parts: Vec<String>| if parts.is_empty() { "-".to_owned() } else { parts.join(", ") };
+    vec![
+        cell.cell.clone().into(),
+        leader,
+        cell.term.into(),
+        committed.into(),
+        join(lag.collect()).into(),
+        join(outbox(&cell.outbox)).into(),
+        state,
+    ]
+}
+
+/// The most cells that an outbox is broken down by; of more there is only the sum.
+const OUTBOX_NAMED: usize = 3;
+
+fn outbox(messages: &[(String, u64)]) -> Vec<String> {
+    let waiting: Vec<_> = messages.iter().filter(|(_, count)| *count > 0).collect();
+    if waiting.len() <= OUTBOX_NAMED {
+        return waiting.iter().map(|(to, count)| format!("→{to}: {count}")).collect();
+    }
+    let all: u64 = waiting.iter().map(|(_, count)| count).sum();
+    vec![format!("{all} to {} cells", waiting.len())]
+}
+
+fn books(audit: &AuditView) -> String {
+    let lines = [
+        ("Available in wallets", audit.available),
+        ("Margin in markets", audit.margin),
+        ("Held for pending orders", audit.held),
+        ("In flight between cells", audit.in_flight),
+        ("Owed by accounts", audit.owed),
+        ("House: commission", audit.commission),
+        ("House: rounding", audit.rounding),
+        ("Clearing", audit.clearing),
+        ("External (deposits less withdrawals)", audit.external),
+    ];
+    let mut table = show::table(&["Account", "Sum"], &["Sum"]);
+    for (name, value) in lines {
+        table.add_row([name.to_owned(), units(value)]);
+    }
+    let mut ledgers = show::table(&["Ledger", "Postings", "Hash of all of them"], &["Postings"]);
+    for LedgerView { cell, postings, hash } in &audit.ledgers {
+        ledgers.add_row([cell.clone(), postings.to_string(), hash.clone()]);
+    }
+    let good = audit.conserved && audit.sum == 0 && audit.problems.is_empty();
+    let verdict = if good { "Every penny is accounted for." } else { "THE BOOKS DO NOT ADD UP." };
+    let problems: String = audit.problems.iter().map(|problem| format!("- {problem}\n")).collect();
+    let warning = debt_warning(audit.owed, &units(audit.owed.abs())).map(|text| format!("\nWarning: {text}"));
+    format!(
+        "{table}\n{ledgers}\n\nSum of all accounts of {} cells: {}\n{problems}{verdict}{}",
+        audit.cells,
+        units(audit.sum),
+        warning.unwrap_or_default()
+    )
+}
+
+/// Minor units as `12.34`, however many there are.
+fn units(minor: i128) -> String {
+    let (sign, minor) = (if minor < 0 { "-" } else { "" }, minor.unsigned_abs());
+    format!("{sign}{}.{:02}", minor / 100, minor % 100)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::outbox;
+
+    #[test]
+    fn an_outbox_to_many_cells_is_summed_up() {
+        let waiting = |cells: u64| -> Vec<_> { (0..=cells).map(|cell| (format!("c{cell}"), cell.min(2))).collect() };
+        assert!(outbox(&waiting(0)).is_empty());
+        assert_eq!(outbox(&waiting(3)), ["→c1: 1", "→c2: 2", "→c3: 2"]);
+        assert_eq!(outbox(&waiting(15)), ["29 to 15 cells"]);
+    }
+}

@@ -1,0 +1,144 @@
+//! What `ctl` reports when a command fails. The advice depends on what was sent: a read can be repeated as it is, and
+//! a write with an unknown outcome only under its reference.
+
+use serde::Serialize;
+use stakehold_actors::{
+    api::{ApiError, Request, Response},
+    domain::types::Reference,
+};
+
+use super::{Session, show};
+use crate::{
+    client::ClientError,
+    frontend::http::answer::reference_of,
+    protocol::{diagnosis, problem::code_of},
+};
+
+/// An error in the API's shape.
+#[derive(Debug, Serialize)]
+pub(super) struct Failure {
+    code: String,
+    message: String,
+    #[serde(flatten)]
+    retry: Option<Retry>,
+}
+
+/// How to repeat a write so that it takes effect at most once.
+#[derive(Debug, Serialize)]
+pub(super) struct Retry {
+    pub reference: Reference,
+    pub command: String,
+}
+
+/// The writes that a command has sent so far.
+#[derive(Debug, Default)]
+pub(super) struct Writes {
+    /// Includes calls that are no [`Request`], such as issuing a token.
+    pub any: bool,
+    /// Whether one has succeeded, as the first of `markets create --open` may have.
+    pub succeeded: bool,
+    pub reference: Option<Reference>,
+    last: Option<Request>,
+}
+
+impl Writes {
+    pub fn record(&mut self, request: &Request) {
+        self.any = true;
+        self.reference = reference_of(request).cloned().or(self.reference.take());
+        self.last = Some(request.clone());
+    }
+}
+
+impl Failure {
+    /// The error's own code and message.
+    pub fn plain(error: &ClientError) -> Self {
+        Self { code: code(error), message: error.to_string(), retry: None }
+    }
+
+    /// The error with advice that fits what the session has sent.
+    pub async fn diagnose(session: &Session<'_>, error: &ClientError) -> Self {
+        if let Some(message) = refusal_message(session, error).await {
+            return Self { message, ..Self::plain(error) };
+        }
+        let retry = session.retry();
+        Self::advise(error, &session.writes(), retry)
+    }
+
+    /// `retry` is kept if the write may have taken effect or is worth repeating.
+    pub fn advise(error: &ClientError, writes: &Writes, retry: Option<Retry>) -> Self {
+        let (cause, is_unknown) = match error {
+            ClientError::Api(ApiError::Unknown) => ("The cluster did not answer in time.".into(), true),
+            ClientError::Lost { address, reason } => {
+                (format!("The connection to {address} was lost ({reason})."), true)
+            }
+            ClientError::TimedOut { seconds } => (format!("No answer came within {seconds} s."), true),
+            // Such as the 502 or 504 of a proxy that has forwarded the request.
+            ClientError::Protocol(message) if writes.any => (message.clone(), true),
+            ClientError::Api(ApiError::Unavailable) => ("A cell that this needs has no leader.".into(), false),
+            ClientError::Api(
+                ApiError::Refused(_)
+                | ApiError::Invalid(_)
+                | ApiError::Forbidden
+                | ApiError::Busy { .. }
+                | ApiError::DiskFull { .. },
+            )
+            | ClientError::Unauthorized(_)
+            | ClientError::Unreachable { .. }
+            | ClientError::Untrusted { .. }
+            | ClientError::Protocol(_)
+            | ClientError::Setup(_) => return Self { retry: retry.filter(|_| writes.succeeded), ..Self::plain(error) },
+        };
+        let advice = match (is_unknown && writes.any, &retry) {
+            (true, Some(_)) => "The outcome is unknown.",
+            (true, None) => "The outcome is unknown; check whether the command took effect before you repeat it.",
+            (false, _) => "Try again.",
+        };
+        Self { code: code(error), message: format!("{cause} {advice}"), retry }
+    }
+
+    pub fn text(&self) -> String {
+        let message = show::name(&self.message);
+        match &self.retry {
+            Some(retry) => format!("{message}\n{}", retry.text()),
+            None => message,
+        }
+    }
+
+    pub fn json(&self) -> String {
+        serde_json::json!({"error": self}).to_string()
+    }
+}
+
+impl Retry {
+    pub fn text(&self) -> String {
+        let Self { reference, command } = self;
+        format!(
+            "The reference is {reference}. \
+             To retry without acting twice, run this in the same environment:\n  {command}"
+        )
+    }
+}
+
+async fn refusal_message(session: &Session<'_>, error: &ClientError) -> Option<String> {
+    let ClientError::Api(ApiError::Refused(refusal)) = *error else { return None };
+    let request = session.writes().last.clone()?;
+    let market = diagnosis::market_to_read(&request, refusal)?;
+    let Ok(Response::Market(view)) = session.call(Request::GetMarket { market }).await else { return None };
+    diagnosis::message(&request, refusal, &view)
+}
+
+fn code(error: &ClientError) -> String {
+    match error {
+        ClientError::Api(ApiError::Refused(refusal)) => code_of(*refusal),
+        ClientError::Api(ApiError::Invalid(_)) | ClientError::Setup(_) => "INVALID".into(),
+        ClientError::Api(ApiError::Forbidden) => "FORBIDDEN".into(),
+        ClientError::Api(ApiError::Busy { .. }) => "BUSY".into(),
+        ClientError::Api(ApiError::DiskFull { .. }) => "DISK_FULL".into(),
+        ClientError::Api(ApiError::Unavailable) | ClientError::Unreachable { .. } => "UNAVAILABLE".into(),
+        ClientError::Api(ApiError::Unknown) | ClientError::Lost { .. } | ClientError::TimedOut { .. } => {
+            "OUTCOME_UNKNOWN".into()
+        }
+        ClientError::Unauthorized(_) => "UNAUTHORIZED".into(),
+        ClientError::Untrusted { .. } | ClientError::Protocol(_) => "PROTOCOL".into(),
+    }
+}

@@ -1,0 +1,307 @@
+//! `stakehold ctl`: everything a person does with a running cluster.
+//!
+//! - [`accounts`], [`markets`], [`orders`], [`cluster`]: the commands. [`parse`]: amounts, prices
+//!   and percentages as people write them. [`show`]: tables and JSON.
+//! - [`mod@failure`], [`invocation`]: errors, and the command that retries. [`local_status`]: status without a quorum.
+//!
+//! A command makes its calls and gives an [`Output`]; only [`run`] writes to the terminal.
+
+mod accounts;
+mod cluster;
+mod failure;
+mod invocation;
+mod local_status;
+mod markets;
+mod orders;
+mod parse;
+mod show;
+
+use std::{
+    cell::{RefCell, RefMut},
+    ffi::OsString,
+    io::Write as _,
+    path::{Path, PathBuf},
+    pin::pin,
+    process::ExitCode,
+    time::Duration,
+};
+
+use clap::{Args, Subcommand};
+use stakehold_actors::{
+    api::{Details, Principal, Request, Response},
+    domain::types::{AccountId, Reference},
+};
+use stakehold_raft::seam::Entropy;
+
+use self::{
+    failure::{Failure, Retry, Writes},
+    invocation::Invocation,
+};
+use crate::{
+    cli,
+    client::{
+        ClientError, HttpClient, Target,
+        target::{KnownAccount, data_dir},
+        unexpected,
+    },
+    frontend::service::auth,
+    protocol::rule_texts::REFERENCE_SCOPE,
+};
+
+/// Act on a running cluster: accounts, markets, orders, status and audit.
+#[derive(Debug, Args)]
+#[command(after_help = format!("\
+The cluster is found by --target, else --data, else STAKEHOLD_URL, else what `stakehold dev` wrote into \
+STAKEHOLD_DATA or ./stakehold-data (info.json); STAKEHOLD_TOKEN and STAKEHOLD_CA (a PEM file) go before what that \
+file says.
+
+When the outcome of a write is unknown, ctl prints its reference and the command that retries it safely. \
+{REFERENCE_SCOPE}
+
+Examples:
+  stakehold ctl accounts create --name Ada
+  stakehold ctl accounts deposit 1000000001 100.00
+  stakehold ctl markets create --name 'Winner' --runner 'Bold Venture' --runner 'Omaha'
+  stakehold ctl orders place 100000001 --account 1000000001 --runner 1 --back 10.00 --price 3.50
+  stakehold ctl markets settle 100000001 --winner 1
+  stakehold ctl ledger audit --json"))]
+pub struct CtlArgs {
+    /// URL of any node, such as http://127.0.0.1:8081.
+    #[arg(long, global = true, value_name = "URL")]
+    pub target: Option<String>,
+    /// Data directory of the `stakehold dev` to act on.
+    #[arg(long, global = true, value_name = "DIR")]
+    pub data: Option<PathBuf>,
+    /// Print JSON instead of tables.
+    #[arg(long, global = true)]
+    pub json: bool,
+    #[command(subcommand)]
+    pub command: CtlCommand,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum CtlCommand {
+    /// Accounts and their wallets.
+    #[command(subcommand, visible_alias = "account")]
+    Accounts(accounts::AccountsCommand),
+    /// Markets: create, open, suspend, settle.
+    #[command(subcommand, visible_alias = "market")]
+    Markets(markets::MarketsCommand),
+    /// Orders: place, cancel, list.
+    #[command(subcommand, visible_alias = "order")]
+    Orders(orders::OrdersCommand),
+    /// The nodes and cells of the cluster.
+    #[command(subcommand)]
+    Cluster(cluster::ClusterCommand),
+    /// The books of the whole cluster.
+    #[command(subcommand)]
+    Ledger(cluster::LedgerCommand),
+}
+
+/// What there is to say of the tokens from before.
+const ENDED: &str = "No other one is valid any more.";
+const STAY: &str = "Those from before stay valid.";
+
+/// How long a command runs before its reference is printed, in case it is interrupted.
+const NOTICE_AFTER: Duration = Duration::from_secs(2);
+
+/// What a command found out.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Output {
+    /// For people.
+    pub text: String,
+    /// For machines, one line, or nothing where all of it was told before.
+    pub json: String,
+    /// Whether what was found should fail a script: a refused order, books that do not add up.
+    pub failed: bool,
+}
+
+impl Output {
+    fn new(text: String, response: Response) -> Self {
+        Self::detailed(text, response, Details::default())
+    }
+
+    fn detailed(text: String, response: Response, details: Details) -> Self {
+        let json = crate::protocol::json::encode_detailed(response, details);
+        Self { text, json: String::from_utf8_lossy(&json).into_owned(), failed: false }
+    }
+
+    fn shown(&self, json: bool) -> String {
+        if json { show::json(&self.json) } else { self.text.trim_end().to_owned() }
+    }
+
+    /// A new token, and what has become of those from before.
+    fn token(whose: &str, issued: &impl serde::Serialize, token: &str, others: &str) -> Self {
+        let json = String::from_utf8_lossy(&crate::protocol::json::bytes(issued)).into_owned();
+        Self { text: format!("A new token of {whose}, shown this once:\n  {token}\n\n{others}"), json, failed: false }
+    }
+}
+
+/// What commands work with.
+struct Session<'a> {
+    client: HttpClient,
+    url: &'a str,
+    token: &'a str,
+    /// Whose token it is, by its own word.
+    who: Option<Principal>,
+    /// The data directory of the `dev` that may be meant.
+    data: &'a Path,
+    /// The accounts whose tokens it keeps.
+    accounts: &'a [KnownAccount],
+    entropy: &'a dyn Entropy,
+    tell: &'a Tell<'a>,
+    invocation: Invocation,
+    writes: RefCell<Writes>,
+}
+
+/// Prints what must have arrived before a command goes on, or says why it has not.
+pub type Tell<'a> = dyn Fn(&Output) -> Result<(), String> + 'a;
+
+impl<'a> Session<'a> {
+    fn new(
+        target: &'a Target,
+        data: &'a Path,
+        entropy: &'a dyn Entropy,
+        tell: &'a Tell<'a>,
+        invocation: Invocation,
+    ) -> Result<Self, ClientError> {
+        let (client, token) = (HttpClient::new(target)?, target.token.as_deref().unwrap_or_default());
+        let (url, who, accounts) = (target.http.as_str(), auth::claimed(token), target.accounts.as_slice());
+        Ok(Self { client, url, token, who, data, accounts, entropy, tell, invocation, writes: RefCell::default() })
+    }
+
+    async fn execute(&self, command: CtlCommand) -> Result<Output, ClientError> {
+        match command {
+            CtlCommand::Accounts(command) => accounts::run(self, command).await,
+            CtlCommand::Markets(command) => markets::run(self, command).await,
+            CtlCommand::Orders(command) => orders::run(self, command).await,
+            CtlCommand::Cluster(command) => cluster::run(self, command).await,
+            CtlCommand::Ledger(command) => cluster::audit(self, command).await,
+        }
+    }
+
+    async fn call(&self, request: Request) -> Result<Response, ClientError> {
+        self.call_detailed(request).await.map(|(response, _)| response)
+    }
+
+    async fn call_detailed(&self, request: Request) -> Result<(Response, Details), ClientError> {
+        if request.is_read() {
+            return self.client.call_detailed(request).await;
+        }
+        self.writes().record(&request);
+        self.client.call_detailed(request).await.inspect(|_| self.writes().succeeded = true)
+    }
+
+    /// The client, for a write that repeating the command line does not retry safely.
+    fn writer(&self) -> &HttpClient {
+        self.writes().any = true;
+        &self.client
+    }
+
+    fn writes(&self) -> RefMut<'_, Writes> {
+        self.writes.borrow_mut()
+    }
+
+    /// How to repeat the command, once it has sent a write with a reference.
+    fn retry(&self) -> Option<Retry> {
+        self.writes().reference.clone().map(|reference| self.invocation.retry(self.url, reference))
+    }
+
+    /// The reference that was given, or a new one.
+    fn reference(&self, given: Option<Reference>) -> Reference {
+        given.unwrap_or_else(|| {
+            Reference::new(&format!("ctl-{:016x}", self.entropy.next_u64())).expect("visible ASCII, short")
+        })
+    }
+
+    /// The account that was given, or the token's; `usage` is how to give one.
+    fn account(&self, given: Option<AccountId>, usage: &str) -> Result<AccountId, ClientError> {
+        match (given, self.who) {
+            (Some(account), _) | (None, Some(Principal::Account(account))) => Ok(account),
+            _ => Err(ClientError::Setup(format!("Say which account with `{usage}`; the operator has none."))),
+        }
+    }
+}
+
+/// Runs a command and prints what it found. `entropy` makes references.
+pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
+    let json = args.json;
+    let tell = |output: &Output| cli::tell(output.shown(json));
+    let found = match Target::discover(args.target.as_deref(), args.data.as_deref()) {
+        Ok(target) => {
+            let notice = |retry: &Retry| {
+                let _ = writeln!(std::io::stderr(), "Still waiting for the answer. {}", retry.text());
+            };
+            attempt(&target, args, std::env::args_os().collect(), entropy, &tell, &notice).await
+        }
+        Err(error) => Err(Failure::plain(&error)),
+    };
+    let printed = match &found {
+        // All there is to read was told before; what has gone wrong since is for standard error.
+        Ok(output) if output.shown(json).is_empty() && output.failed => Err(output.text.trim().to_owned()),
+        Ok(output) if output.shown(json).is_empty() => Ok(()),
+        Ok(output) => cli::print(output.shown(json))
+            .map_err(|sentence| format!("{sentence} The cluster has answered; look before you ask for it again.")),
+        Err(failure) if json => cli::tell(show::json(&failure.json())).map_err(|_| failure.text()),
+        Err(failure) => Err(failure.text()),
+    };
+    if let Err(sentence) = &printed {
+        eprintln!("error: {sentence}");
+    }
+    match found {
+        Ok(output) if !output.failed && printed.is_ok() => ExitCode::SUCCESS,
+        _ => ExitCode::FAILURE,
+    }
+}
+
+/// Runs the command that was parsed from `words`, and explains its failure. Calls `notice` once if a write is slow.
+async fn attempt(
+    target: &Target,
+    args: CtlArgs,
+    words: Vec<OsString>,
+    entropy: &dyn Entropy,
+    tell: &Tell<'_>,
+    notice: &dyn Fn(&Retry),
+) -> Result<Output, Failure> {
+    let globals = args.data.iter().flat_map(|data| [OsString::from("--data"), data.into()]);
+    let invocation = Invocation { words, globals: globals.chain(args.json.then(|| "--json".into())).collect() };
+    let data = args.data.unwrap_or_else(data_dir);
+    let session = Session::new(target, &data, entropy, tell, invocation).map_err(|error| Failure::plain(&error))?;
+    let mut running = pin!(session.execute(args.command));
+    let outcome = loop {
+        if let Ok(outcome) = tokio::time::timeout(NOTICE_AFTER, &mut running).await {
+            break outcome;
+        }
+        if let Some(retry) = session.retry() {
+            notice(&retry);
+            break running.await;
+        }
+    };
+    match outcome {
+        Ok(output) => Ok(output),
+        Err(error) => Err(Failure::diagnose(&session, &target.explain(error, &data)).await),
+    }
+}
+
+/// Runs a command. `data` is the directory of the `dev` that the target may be.
+///
+/// # Errors
+/// When the cluster refused or could not be asked.
+pub async fn execute(
+    target: &Target,
+    data: &Path,
+    command: CtlCommand,
+    entropy: &dyn Entropy,
+    tell: &Tell<'_>,
+) -> Result<Output, ClientError> {
+    let invocation = Invocation { words: Vec::new(), globals: vec!["--data".into(), data.into()] };
+    Session::new(target, data, entropy, tell, invocation)?.execute(command).await
+}
+
+/// An error in the shape that the API gives it.
+pub fn failure(error: &ClientError) -> String {
+    Failure::plain(error).json()
+}
+
+#[cfg(test)]
+mod tests;

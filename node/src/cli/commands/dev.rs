@@ -1,0 +1,179 @@
+//! `stakehold dev`: a whole cluster on a laptop. Three real nodes over loopback QUIC and real files,
+//! demo accounts, demo markets with odds that move, and the command that places a first bet.
+
+mod demo;
+mod nodes;
+
+use std::{
+    io::IsTerminal as _,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use clap::Args;
+use stakehold_actors::domain::types::MarketStatus;
+use stakehold_raft::seam::Entropy;
+use tokio_util::sync::CancellationToken;
+
+use crate::{
+    cli::print,
+    client::{
+        Client,
+        cluster::Nodes,
+        target::{DATA_DIR, DATA_VARIABLE, INFO_FILE, Info, KnownAccount},
+    },
+    server::logging,
+    sys::{files, signals, world::SystemEntropy},
+    tools::bots::{Bot, Stage},
+};
+
+/// Start three nodes in one process, with demo markets to bet on.
+#[derive(Clone, Debug, Args)]
+#[command(after_help = "\
+Examples:
+  stakehold dev                               demo markets; started again, it goes on where it was
+  stakehold dev --replay match.bz2            a recording instead of the demo markets
+  stakehold dev --data /tmp/x --info x.json   elsewhere, and tell a script where and with which tokens")]
+pub struct DevArgs {
+    /// Where the nodes keep everything; made if it is not there.
+    #[arg(long, value_name = "DIR", env = DATA_VARIABLE, default_value = DATA_DIR)]
+    pub data: PathBuf,
+    /// Also write addresses, tokens and accounts as JSON to this file, once ready.
+    #[arg(long, value_name = "FILE")]
+    pub info: Option<PathBuf>,
+    /// Run a recording instead of the demo markets.
+    #[arg(long, value_name = "FILE")]
+    pub replay: Option<PathBuf>,
+    /// Serve HTTP with TLS (QUIC always has it).
+    #[arg(long)]
+    pub tls: bool,
+    /// HTTP port of the first node; the others' follow. 0 takes free ones.
+    #[arg(long, default_value_t = 8081)]
+    pub http_port: u16,
+    /// QUIC (UDP) port of the first node; the others' follow. 0 takes free ones.
+    #[arg(long, default_value_t = 9081)]
+    pub quic_port: u16,
+    /// Cells of a new cluster: a power of two. Without it few, which are right for one machine.
+    #[arg(long)]
+    pub cells: Option<u16>,
+    /// What to log: error, warn, info, debug, or a filter like `stakehold=debug`.
+    #[arg(long, default_value = "warn", env = "STAKEHOLD_LOG_LEVEL")]
+    pub log_level: String,
+}
+
+/// Runs until Ctrl-C.
+///
+/// # Errors
+/// A sentence saying why it did not start, or that a node could not go on.
+pub fn run(args: &DevArgs) -> Result<(), String> {
+    logging::start(&crate::config::Log { format: crate::config::LogFormat::Text, level: args.log_level.clone() })
+        .map_err(|e| e.to_string())?;
+    logging::queue_panics();
+    crate::sys::world::on_runtime(async {
+        let leave = signals::leave().map_err(|e| format!("Signals cannot be handled: {e}."))?;
+        // Before anything is founded, so that the next try with another recording or other ports is a first start as
+        // well.
+        if let Some(recording) = &args.replay {
+            super::replay::check(recording)?;
+        }
+        let ports = nodes::choose_ports(args)?;
+        let secrets = nodes::found_once(args)?;
+        let cluster = nodes::Running::start(args, &ports, &leave).await?;
+        let played = tokio::select! {
+            biased;
+            () = leave.clone().asked() => Ok(()),
+            played = show(args, &secrets, &cluster) => played,
+        };
+        // Nobody has told the nodes to stop: they end with the program, as in a power cut.
+        played?;
+        leave.asked().await;
+        cluster.end().await
+    })
+}
+
+/// Opens the demo, tells a person and a script where it is, and plays.
+async fn show(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Running) -> Result<(), String> {
+    let target = cluster.target(secrets, args)?;
+    let client = Client::http(&target).map_err(|e| e.to_string())?;
+    cluster.ready(&client, args).await?;
+    let exchange = Nodes::new(&target, true).map_err(|e| e.to_string())?;
+    let accounts = demo::accounts(&client, &args.data).await?;
+    let info = cluster.info(secrets, args, accounts.clone());
+    let text = serde_json::to_vec_pretty(&info).map_err(|e| e.to_string())?;
+    let own = args.data.join(INFO_FILE);
+    // Whoever waits for these files may bet at once.
+    let tell = || {
+        [Some(&own), args.info.as_ref()].into_iter().flatten().try_for_each(|path| {
+            files::replace(path, &text, files::SECRET)
+                .map_err(|e| format!("{} cannot be written: {e}.", path.display()))
+        })
+    };
+    if let Some(recording) = &args.replay {
+        tell()?;
+        print(greeting(args, &info, None))?;
+        return demo::replay(recording, &target).await;
+    }
+    let entropy: Arc<dyn Entropy> = Arc::new(SystemEntropy);
+    let markets = demo::markets(&client).await?;
+    let open = markets.iter().find(|market| market.status == MarketStatus::Open).map(|market| market.stage.clone());
+    let run = entropy.next_u64();
+    let new = |market: demo::Shown| Bot::new(exchange.clone(), market.stage, entropy.clone(), run);
+    let mut bots: Vec<Bot> = markets.into_iter().map(new).collect();
+    for bot in &mut bots {
+        // Before anybody is asked to place a bet. One that gets no answer tries again when it plays.
+        if let Err(error) = bot.open().await {
+            tracing::debug!(%error, "a bot has not offered anything yet");
+        }
+    }
+    tell()?;
+    print(greeting(args, &info, open.as_ref().zip(accounts.first())))?;
+    let stop = CancellationToken::new();
+    futures::future::join_all(bots.into_iter().map(|bot| bot.play(stop.clone()))).await;
+    Ok(())
+}
+
+/// What a person needs to place a first bet.
+fn greeting(args: &DevArgs, info: &Info, first: Option<(&Stage, &KnownAccount)>) -> String {
+    let bold = |text: &str| {
+        if std::io::stdout().is_terminal() { format!("\x1b[1m{text}\x1b[0m") } else { text.to_owned() }
+    };
+    let mut lines = vec![
+        bold("Stakehold is running: three nodes, one exchange."),
+        String::new(),
+        format!("  API       {}  (described at /openapi.json)", info.http),
+    ];
+    lines.extend(info.nodes.iter().map(|node| format!("  node n{}   {}   quic {}", node.id, node.http, node.quic)));
+    let own = args.data.join(INFO_FILE);
+    lines.push(format!("  data      {}  (tokens in {})", args.data.display(), own.display()));
+    lines.push(format!("  operator  {}", info.operator_token));
+    lines.extend(info.accounts.iter().map(|account| format!("  account {}  {}", account.id, account.token)));
+    if let Some((stage, account)) = first {
+        let (runner, price) = stage.runners[0];
+        let cacert =
+            if args.tls { format!(" --cacert {}", args.data.join("cluster/ca.pem").display()) } else { String::new() };
+        lines.extend([String::new(), bold("Place a bet, 5.00 that the first runner wins:"), String::new()]);
+        lines.push(format!(
+            "  curl{cacert} {}/v1/markets/{}/orders -H 'authorization: Bearer {}' \\\n    -H 'content-type: application/json' \
+             -d '{{\"runner\":{runner},\"side\":\"BACK\",\"price\":{},\"size\":500}}'",
+            info.http,
+            stage.market,
+            account.token,
+            demo::takeable(price),
+        ));
+        let data = match &args.data {
+            data if data == Path::new(DATA_DIR) => String::new(),
+            data => format!(" --data {}", data.display()),
+        };
+        let (program, account) = (program(), account.id);
+        lines.push(String::new());
+        lines.push(format!("Then: {program} ctl orders list --account {account}{data}   (or --help for the rest)"));
+    }
+    lines.push("Ctrl-C drains and stops; a second one ends at once.".into());
+    lines.join("\n")
+}
+
+/// How this program is called: by its path if it was, as by `cargo run`.
+fn program() -> String {
+    let called = std::env::args_os().next().and_then(|name| name.into_string().ok());
+    called.filter(|name| name.contains('/')).unwrap_or_else(|| "stakehold".into())
+}

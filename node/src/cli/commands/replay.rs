@@ -1,0 +1,410 @@
+//! `stakehold replay`: recorded markets against a cluster, and recordings to try it with.
+
+pub(super) mod safeguards;
+
+use std::{
+    collections::BTreeSet,
+    io::{self, BufWriter, IsTerminal as _, Write as _},
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
+
+use clap::Args;
+use futures::FutureExt as _;
+use indicatif::{ProgressBar, ProgressStyle};
+use stakehold_actors::api::{Request, Response};
+use stakehold_raft::{Cells, seam::Entropy as _};
+use tokio::time::timeout;
+
+use super::ctl;
+use crate::{
+    cli::print,
+    client::{
+        Client, ClientError, Target,
+        cluster::{Exchange, Nodes, is_transient},
+        target::data_dir,
+    },
+    sys::{files, signals, world::SystemEntropy},
+    tools::{
+        harness::Cluster,
+        recording::{
+            find::{Input, STDIN, find},
+            generate::{Shape, generate},
+        },
+        replay::{
+            play_money::{PlayMoney, Withdrawal},
+            report::{Notes, Report},
+            run::{Speed, run_inputs},
+        },
+    },
+};
+
+/// For three nodes that share a machine. The more cells, the fewer calls gather in each round, and the more
+/// bets are paid for from another cell: on two cores 64 clients place 1.1 to 1.4 times as many bets with 2 cells
+/// as with 4, and 1.4 times as many with 4 as with 16. With one, no money would ever cross.
+pub const FEW_CELLS: u16 = 2;
+/// Above what it takes to find that none of three nodes can be reached.
+const FIRST_ANSWER_TIME: Duration = Duration::from_secs(20);
+/// Of the messages that can be reproduced, a replay must reproduce this many percent.
+const ENOUGH_PERCENT: f64 = 99.0;
+
+/// Replay recorded markets, and check after every message that the cluster's book is the recorded one.
+#[derive(Clone, Debug, Args)]
+#[command(after_help = "\
+Recordings are files of the exchange-stream format: one JSON `mcm` message a line, or a JSON array \
+of them, with one market or several. They may be compressed (gzip, bzip2, xz), and in archives (tar, zip) \
+or directories, where other files are named and skipped. Each market is created anew, made by \
+accounts that the replay creates and funds, and settled with the recorded result. Where only the \
+best offers were recorded, they are the book. Markets of a kind that the exchange does not have are \
+named and skipped, and so are exact copies of a market.
+
+At the end, also after an error or Ctrl-C, the replay voids its unsettled markets and withdraws its play \
+money. Its accounts, its markets and the commission stay; use --embedded to leave nothing.
+
+Examples:
+  stakehold replay --embedded recording.bz2
+  stakehold replay --target http://127.0.0.1:8081 --speed 60 market-1 market-2
+  stakehold replay --generate 7 > recording
+  stakehold replay --generate 7 | stakehold replay --embedded -
+
+Exit codes: 0 all well, also where markets were skipped, or a damaged file was replayed up to the \
+damage; 1 less than 99 % of a file reproduced (of the messages that change a market, and the lines that \
+cannot be read), a file without any market that could be read, money not conserved, an incomplete \
+withdrawal, or failed; 2 wrong usage.")]
+pub struct ReplayArgs {
+    /// Recordings, archives or directories, replayed one after the other; `-` is standard input.
+    #[arg(value_name = "FILE", required_unless_present = "generate")]
+    pub files: Vec<PathBuf>,
+    /// The cluster: one node's URL. Without it, STAKEHOLD_URL or what `dev` left here. Give it again for each
+    /// further node: then a book is read back from one that does not lead it.
+    #[arg(long, value_name = "URL", conflicts_with = "embedded")]
+    pub target: Vec<String>,
+    /// The cluster of `dev --data DIR`. Without it, STAKEHOLD_DATA or ./stakehold-data.
+    #[arg(long, value_name = "DIR", conflicts_with = "embedded")]
+    pub data: Option<PathBuf>,
+    /// Start a cluster of three processes for this replay alone.
+    #[arg(long)]
+    pub embedded: bool,
+    /// How many recorded seconds pass in one, or as fast as the cluster answers.
+    #[arg(long, value_name = "N|max", default_value = "max")]
+    pub speed: Speed,
+    /// Print the result as one JSON object.
+    #[arg(long)]
+    pub json: bool,
+    /// Do not ask before using the cluster that STAKEHOLD_URL names.
+    #[arg(long, short)]
+    pub yes: bool,
+    /// Instead of replaying, write a recording made from this seed to standard output.
+    #[arg(long, value_name = "SEED", conflicts_with_all = ["files", "target", "data", "embedded", "json"])]
+    pub generate: Option<u64>,
+    /// Messages of the recording to generate.
+    #[arg(long, default_value_t = 1_000, requires = "generate")]
+    pub messages: u32,
+    /// Markets of the recording to generate.
+    #[arg(long, default_value_t = 2, requires = "generate")]
+    pub markets: u32,
+    /// Runners of each market to generate.
+    #[arg(long, default_value_t = 6, requires = "generate")]
+    pub runners: u32,
+    /// Of the recording to generate, only the best three offers of each side.
+    #[arg(long, requires = "generate")]
+    pub best_only: bool,
+}
+
+/// # Errors
+/// A sentence with the next step.
+pub async fn run(args: &ReplayArgs) -> Result<(), String> {
+    if let Some(seed) = args.generate {
+        let ReplayArgs { messages, markets, runners, best_only, .. } = *args;
+        let shape = Shape { seed, messages, markets, runners, best_only };
+        let mut output = BufWriter::new(std::io::stdout().lock());
+        return match generate(shape, &mut output).and_then(|()| output.flush()) {
+            // Whoever reads has seen enough of it.
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+            written => written.map_err(|error| format!("The recording cannot be written: {error}.")),
+        };
+    }
+    let (replayed, withdrawal) = match prepare(args).await {
+        Ok((nodes, inputs)) => replay_and_withdraw(nodes, inputs, args.speed).await?,
+        Err(error) => (Err(error), None),
+    };
+    let report = match replayed {
+        Ok(report) => report,
+        Err(error) => {
+            // Whoever reads the output is told as well, if that can be.
+            if args.json {
+                let _ = print(ctl::failure(&error));
+            }
+            return Err(error.to_string());
+        }
+    };
+    if args.json {
+        print(safeguards::json(&report, withdrawal.as_ref())?)?;
+    } else {
+        print(report.to_string().trim_end())?;
+    }
+    verdict(&report).and(safeguards::check_withdrawn(withdrawal.as_ref()))
+}
+
+/// Finds the cluster, unless it is embedded, and the recordings. This can block on a terminal or a pipe and changes
+/// nothing, so it runs while Ctrl-C still ends the process.
+async fn prepare(args: &ReplayArgs) -> Result<(Option<Arc<Nodes>>, Vec<Input>), ClientError> {
+    args.files.iter().try_for_each(|file| check(file)).map_err(ClientError::Setup)?;
+    let from_stdin = args.files.iter().filter(|file| *file == Path::new(STDIN)).count();
+    if from_stdin > 1 {
+        return Err(ClientError::Setup("Standard input can be read only once; give `-` once.".into()));
+    }
+    let nodes = if args.embedded {
+        None
+    } else if args.target.is_empty() && args.data.is_none() {
+        let target = find_cluster(None, None).await?;
+        safeguards::confirm(&target, args.yes, from_stdin > 0).map_err(ClientError::Setup)?;
+        Some(nodes_of(&target)?)
+    } else {
+        Some(find_nodes(&args.target, args.data.as_deref()).await?)
+    };
+    Ok((nodes, find(&args.files)))
+}
+
+/// Without `nodes` it starts an embedded cluster, which is deleted with its money. The outer error is an interruption.
+async fn replay_and_withdraw(
+    nodes: Option<Arc<Nodes>>,
+    inputs: Vec<Input>,
+    speed: Speed,
+) -> Result<(Result<Report, ClientError>, Option<Withdrawal>), String> {
+    let Some(nodes) = nodes else {
+        let replay = async {
+            let cluster = embedded(FEW_CELLS).await.map_err(ClientError::Setup)?;
+            let nodes = nodes_of(&cluster.target())?;
+            replay_with(&nodes, nodes.clone(), inputs, speed).await
+        };
+        return Ok((until_asked_to_leave(replay.map(Ok)).await?, None));
+    };
+    let money = PlayMoney::new(nodes.clone());
+    let replayed = until_asked_to_leave(replay_with(&nodes, money.clone(), inputs, speed).map(Ok)).await;
+    let withdrawal = safeguards::withdraw(&money).await;
+    Ok((replayed?, Some(withdrawal)))
+}
+
+/// HTTP carries feeds from any node; calls go where the native protocol is known.
+fn nodes_of(target: &Target) -> Result<Arc<Nodes>, ClientError> {
+    let native = target.ca_pem.is_some() && (target.quic.is_some() || !target.nodes.is_empty());
+    Nodes::new(target, native)
+}
+
+/// The nodes that are named; where there is at most one, the cluster that [`find_cluster`] finds with it.
+async fn find_nodes(urls: &[String], data: Option<&Path>) -> Result<Arc<Nodes>, ClientError> {
+    if urls.len() < 2 {
+        return nodes_of(&find_cluster(urls.first().map(String::as_str), data).await?);
+    }
+    let (mut found, mut clusters) = (Vec::new(), BTreeSet::new());
+    for url in urls {
+        let target = find_cluster(Some(url), data).await?;
+        if let Ok(Response::Status(status)) = Client::http(&target)?.call(Request::Status).await {
+            clusters.insert(status.cluster);
+        }
+        found.push(target);
+    }
+    if clusters.len() > 1 {
+        return Err(ClientError::Setup("These nodes belong to different clusters; name those of one.".into()));
+    }
+    // What `dev` left names them all.
+    match found.iter().find(|target| !target.nodes.is_empty()) {
+        Some(target) => nodes_of(target),
+        None => Nodes::by_url(&found),
+    }
+}
+
+/// Looks whether a recording can be read, before a cluster is started for it.
+///
+/// # Errors
+/// When it cannot.
+pub fn check(file: &Path) -> Result<(), String> {
+    if file == Path::new(STDIN) {
+        return Ok(());
+    }
+    // Opening and closing a named pipe would end its writer.
+    let readable = file
+        .metadata()
+        .and_then(|found| if found.is_file() || found.is_dir() { files::check_readable(file) } else { Ok(()) });
+    readable.map_err(|error| format!("{} cannot be read: {error}.", file.display()))
+}
+
+/// The cluster that [`Target::discover`] finds, if it is there: whoever asks again and again should know that.
+///
+/// # Errors
+/// When none is known, none of its nodes can be reached, or it does not accept the token.
+pub async fn find_cluster(target: Option<&str>, data: Option<&Path>) -> Result<Target, ClientError> {
+    let found = Target::discover(target, data)?;
+    // Over HTTP: where nobody listens, it is known at once.
+    let nodes = Nodes::new(&found, false)?;
+    match timeout(FIRST_ANSWER_TIME, nodes.call(Request::Status)).await {
+        Ok(Err(error)) if matches!(error, ClientError::Unreachable { .. }) || !is_transient(&error) => {
+            Err(found.explain(error, &data.map_or_else(data_dir, Path::to_owned)))
+        }
+        // Whoever is busy or slow is asked again.
+        _ => Ok(found),
+    }
+}
+
+/// Replays files at a cluster, with a progress bar where there is a terminal for one. `dev
+/// --replay` uses it as well.
+///
+/// # Errors
+/// When the cluster cannot be reached.
+pub async fn replay_at(target: &Target, files: &[PathBuf], speed: Speed) -> Result<Report, ClientError> {
+    let nodes = nodes_of(target)?;
+    // On a thread of its own: reading a pipe or unpacking an archive must not delay the caller's signal handling.
+    let ((found, inputs), files) = (tokio::sync::oneshot::channel(), files.to_vec());
+    std::thread::spawn(move || drop(found.send(find(&files))));
+    let inputs = inputs.await.map_err(|_| ClientError::Setup("The recordings could not be listed.".into()))?;
+    replay_with(&nodes, nodes.clone(), inputs, speed).await
+}
+
+/// Requests go through `exchange`, which is `nodes` or a wrapper around them.
+async fn replay_with(
+    nodes: &Nodes,
+    exchange: Arc<dyn Exchange>,
+    inputs: Vec<Input>,
+    speed: Speed,
+) -> Result<Report, ClientError> {
+    let bar = progress_bar();
+    let printer = bar.clone();
+    let notes = Arc::new(Notes::printing(move |line| match printer.is_hidden() {
+        true => safeguards::say(line),
+        false => printer.println(line),
+    }));
+    let progress = |file: &Path, permille: u64| {
+        bar.set_message(file.file_name().unwrap_or_default().to_string_lossy().into_owned());
+        bar.set_position(permille);
+    };
+    let mut report = run_inputs(exchange, run_number(), inputs, speed, notes.clone(), &progress).await;
+    let of_leaders = nodes.feeds_of_leaders();
+    if let Ok(report) = &mut report
+        && of_leaders > 0
+    {
+        notes.say(format!(
+            "{of_leaders} feeds came from the node that leads their market, because no other was to be had: \
+             name more nodes, each with a --target of its own"
+        ));
+        report.notes = notes.conclude();
+    }
+    bar.finish_and_clear();
+    report
+}
+
+/// Whether a replay went well.
+///
+/// # Errors
+/// A sentence about the first thing that did not.
+pub fn verdict(report: &Report) -> Result<(), String> {
+    if !report.conserved {
+        return Err("Money is not conserved; see the audit.".into());
+    }
+    // What was skipped was read, and is named: that is no failure.
+    if let Some(file) = report.files.iter().find(|file| file.markets == 0 && file.skipped.is_empty()) {
+        let unreadable = match (&file.error, file.lines_unreadable) {
+            (Some(error), _) => return Err(format!("{} cannot be read: {error}.", file.file)),
+            (None, 0) => String::new(),
+            (None, lines) => format!(", and {lines} of its lines could not be read"),
+        };
+        return Err(format!("{} holds no message of a market{unreadable}.", file.file));
+    }
+    match report.files.iter().find(|file| file.markets > 0 && file.percent() < ENOUGH_PERCENT) {
+        Some(file) => {
+            Err(format!("Less than {ENOUGH_PERCENT} % of {} was reproduced; see the reasons above.", file.file))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Works until it is done or a signal comes: then what was started is taken down again.
+///
+/// # Errors
+/// Those of the work, or that it was stopped.
+pub async fn until_asked_to_leave<T>(work: impl Future<Output = Result<T, String>>) -> Result<T, String> {
+    let leave = signals::leave().map_err(|error| format!("Signals cannot be handled: {error}."))?;
+    tokio::select! {
+        result = work => result,
+        () = leave.asked() => Err("Stopped before the end.".into()),
+    }
+}
+
+/// Three processes of this very program.
+///
+/// # Errors
+/// A sentence with the next step.
+pub async fn embedded(cells: u16) -> Result<Cluster, String> {
+    Cells::new(cells).map_err(|error| format!("--cells: {error}."))?;
+    let program = std::env::current_exe().map_err(|error| format!("This program's own file is not known: {error}."))?;
+    Cluster::start_with_cells(&program, 3, Some(cells), &[]).await.map_err(|error| error.to_string())
+}
+
+/// Names what a run creates. It is random, so that runs which start together do not share accounts, and below 2^42.
+pub fn run_number() -> u64 {
+    (1 << 41) + SystemEntropy.next_u64() % (1 << 41)
+}
+
+/// Shown only on a terminal; elsewhere it is hidden and costs nothing.
+pub fn progress_bar() -> ProgressBar {
+    if !std::io::stderr().is_terminal() {
+        return ProgressBar::hidden();
+    }
+    let bar = ProgressBar::new(1000);
+    if let Ok(style) = ProgressStyle::with_template("{msg:30!} {wide_bar} {percent:>3} % {elapsed}") {
+        bar.set_style(style);
+    }
+    bar
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tools::replay::report::FileReport;
+
+    #[test]
+    fn a_directory_and_standard_input_pass_the_check_and_a_missing_file_does_not() {
+        let directory = tempfile::tempdir().unwrap();
+        assert_eq!((check(directory.path()), check(Path::new("-"))), (Ok(()), Ok(())));
+        assert!(check(&directory.path().join("missing")).unwrap_err().contains("missing cannot be read"));
+    }
+
+    #[test]
+    fn a_file_with_nothing_to_replay_is_no_success() {
+        let of = |file| Report { conserved: true, files: vec![file], ..Report::default() };
+        let empty = FileReport { file: "f".into(), lines_unreadable: 2, ..FileReport::default() };
+        let says = "f holds no message of a market, and 2 of its lines could not be read.";
+        assert_eq!(verdict(&of(empty.clone())), Err(says.into()));
+        let told = of(empty.clone()).to_string();
+        assert!(!told.contains("orders") && !told.contains("audit"), "{told}");
+        let damaged = FileReport { error: Some("it is a directory".into()), ..empty };
+        assert_eq!(verdict(&of(damaged)), Err("f cannot be read: it is a directory.".into()));
+    }
+
+    #[test]
+    fn a_file_is_reproduced_when_nearly_all_changes_are() {
+        let of = |file| Report { conserved: true, files: vec![file], ..Report::default() };
+        let error = Some("damaged later".into());
+        let mut full = FileReport { file: "f".into(), markets: 1, error, ..FileReport::default() };
+        (full.counts.messages, full.counts.reproduced) = (300, 300);
+        assert_eq!(verdict(&of(full.clone())), Ok(()));
+        let too_little: Result<(), String> = Err("Less than 99 % of f was reproduced; see the reasons above.".into());
+        assert_eq!(verdict(&of(FileReport { lines_unreadable: 4, ..full.clone() })), too_little);
+        full.counts.messages = 302;
+        assert_eq!(verdict(&of(full.clone())), Ok(()));
+        // What changed nothing is no merit.
+        full.counts.heartbeats = 200;
+        assert_eq!(verdict(&of(full)), too_little);
+    }
+
+    #[test]
+    fn a_file_of_markets_that_are_not_supported_is_no_failure() {
+        let skipped = [("1.1".into(), "it is an each-way market".into())].into();
+        let file = FileReport { file: "f".into(), messages_skipped: 2, skipped, ..FileReport::default() };
+        let report = Report { conserved: true, files: vec![file], ..Report::default() };
+        assert_eq!(verdict(&report), Ok(()));
+        let told = report.to_string();
+        assert!(told.contains("1.1 was skipped: it is an each-way market") && !told.contains("0.00 %"), "{told}");
+    }
+}

@@ -1,0 +1,150 @@
+//! The command line. Exit codes: 0 done, 1 failed, 2 the command line itself was wrong.
+//! An error is one sentence on standard error. With `--json` a wrong command line is one object on
+//! standard output, as an error of `ctl` is.
+//!
+//! - [`run`]: parses the arguments and dispatches.
+//! - [`commands`]: one module per subcommand.
+//! - [`config_paths`]: resolves relative paths given in flags and environment variables.
+
+pub mod commands;
+mod config_paths;
+
+use std::{
+    fmt::Display,
+    io::{self, Write as _},
+    process::ExitCode,
+};
+
+use clap::{Parser, Subcommand};
+
+use self::commands::{
+    bench::{self, BenchArgs},
+    completions::{self, CompletionsArgs},
+    ctl::{self, CtlArgs},
+    dev::{self, DevArgs},
+    health::{self, HealthArgs},
+    init::{self, InitArgs},
+    replay::{self, ReplayArgs},
+    serve::{self, ServeArgs},
+};
+use crate::{
+    server::logging,
+    sys::world::{SystemEntropy, on_runtime},
+};
+
+/// Stakehold: a betting exchange that runs as a cluster of equal nodes. Any minority of them may
+/// die at any time; no acknowledged bet and no penny is lost.
+#[derive(Debug, Parser)]
+#[command(
+    name = "stakehold",
+    version,
+    max_term_width = 100,
+    after_help = "\
+A cluster of three nodes on one machine:
+  stakehold init --dir ./cluster --nodes 3
+  stakehold serve --config ./cluster/n1/node.toml   (n2, n3 in other terminals)
+  stakehold health --url http://127.0.0.1:8081
+
+Exit codes: 0 done, 1 failed, 2 wrong usage."
+)]
+pub struct Cli {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    Dev(DevArgs),
+    Init(InitArgs),
+    Serve(Box<ServeArgs>),
+    Ctl(Box<CtlArgs>),
+    Health(HealthArgs),
+    Replay(ReplayArgs),
+    Bench(BenchArgs),
+    Completions(CompletionsArgs),
+}
+
+/// Runs what the command line says.
+pub fn run() -> ExitCode {
+    let cli = match Cli::try_parse() {
+        Ok(cli) => cli,
+        // A help or a version is no error.
+        Err(error) if error.use_stderr() && std::env::args_os().any(|argument| argument == "--json") => {
+            // Whoever cannot read it has the exit code.
+            let _ = print(wrong_usage(&error));
+            return ExitCode::from(2);
+        }
+        Err(error) => error.exit(),
+    };
+    let done = match cli.command {
+        Command::Dev(args) => dev::run(&args),
+        Command::Init(args) => init::run(&args),
+        Command::Serve(args) => serve::run(&args),
+        Command::Ctl(args) => return on_runtime(ctl::run(*args, &SystemEntropy)),
+        Command::Health(args) => on_runtime(health::run(&args)),
+        Command::Replay(args) => on_runtime(replay::run(&args)),
+        Command::Bench(args) => on_runtime(bench::run(&args)),
+        Command::Completions(args) => completions::run(&args),
+    };
+    match done {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(sentence) => {
+            logging::print_error(&sentence);
+            ExitCode::FAILURE
+        }
+    }
+}
+
+/// Prints a line, or several. Whoever reads may have heard enough (`| head`): that is no failure.
+///
+/// # Errors
+/// A sentence when it cannot be written, such as to a full disk.
+pub fn print(text: impl Display) -> Result<(), String> {
+    match write(text) {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        written => written.map_err(unprinted),
+    }
+}
+
+/// Prints what is said only once, such as a token: somebody has to hear it.
+///
+/// # Errors
+/// A sentence when it has not arrived.
+pub fn tell(text: impl Display) -> Result<(), String> {
+    write(text).map_err(unprinted)
+}
+
+fn write(text: impl Display) -> io::Result<()> {
+    let mut output = io::stdout().lock();
+    writeln!(output, "{text}")?;
+    output.flush()
+}
+
+fn unprinted(error: io::Error) -> String {
+    format!("The result cannot be printed: {error}.")
+}
+
+/// A wrong command line, in the shape that the API gives its errors.
+fn wrong_usage(error: &clap::Error) -> serde_json::Value {
+    let text = error.render().to_string();
+    // What comes after it, how to call the program, is for people.
+    let message = text.split("\nUsage:").next().and_then(|text| text.split("\nFor more").next()).unwrap_or_default();
+    let message = message.trim_start_matches("error: ").split_whitespace().collect::<Vec<_>>().join(" ");
+    serde_json::json!({"error": {"code": "USAGE", "message": message}})
+}
+
+#[cfg(test)]
+#[path = "../../tests/support/help.rs"]
+mod help;
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+
+    use super::*;
+
+    #[test]
+    fn the_command_line_is_consistent_and_every_part_has_help() {
+        help::is_complete(Cli::command());
+    }
+}

@@ -1,0 +1,31 @@
+//! Aliases that keep earlier public paths compiling for dependent crates; `tests/public_paths.rs` checks them.
+//!
+//! Code in this workspace uses the real paths.
+
+pub use crate::{
+    cli::commands,
+    client::cluster as exchange,
+    frontend::{
+        http::openapi,
+        service::{auth, metrics},
+    },
+    identity::pki,
+    protocol::{book, order_pages},
+    server::{gateway, kernel, logging, mesh, node},
+    sys::{allocator, descriptors, files, signals, world},
+    tools::{bench, bots, harness, recording, replay},
+};
+
+pub mod bridge {
+    pub use crate::{frontend::quic::*, protocol::frames as protocol};
+}
+
+pub mod http {
+    pub use crate::{
+        frontend::{
+            http::{answer, body, input, request_id, routes, server},
+            service::{backend, feed, limits, unread},
+        },
+        protocol::{bounds, json, problem},
+    };
+}

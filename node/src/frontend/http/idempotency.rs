@@ -1,0 +1,76 @@
+//! The `Idempotency-Key` header, which is another way to give a call's reference.
+
+use hyper::header::{HeaderMap, HeaderName, HeaderValue};
+use stakehold_actors::{api::Request, domain::types::Reference};
+
+use super::input::Input;
+use crate::protocol::problem::Problem;
+
+const KEY: HeaderName = HeaderName::from_static("idempotency-key");
+
+/// Makes the key the request's reference. Requests that are safe to repeat without a reference ignore it.
+pub(super) fn apply(headers: &HeaderMap, input: &Input<'_>, request: &mut Request) -> Result<(), Problem> {
+    use Request as R;
+    let Some(value) = headers.get(KEY) else { return Ok(()) };
+    let reference = match request {
+        R::Deposit { reference, .. }
+        | R::Withdraw { reference, .. }
+        | R::SetAccountCap { reference, .. }
+        | R::SetAccountDiscount { reference, .. }
+        | R::CreateMarket { reference, .. }
+        | R::CreateMarketWith { reference, .. }
+        | R::Settle { reference, .. }
+        | R::Resettle { reference, .. }
+        | R::RemoveRunner { reference, .. }
+        | R::Place { reference, .. }
+        | R::Replace { reference, .. } => reference,
+        R::Cancel { orders, .. } if orders.iter().any(|order| order.reduction.is_some()) => {
+            return reject(headers, "a repeated `reduction` reduces the order again");
+        }
+        R::Cancel { .. }
+        | R::CancelAll { .. }
+        | R::CreateAccount { .. }
+        | R::Heartbeat { .. }
+        | R::OpenMarket { .. }
+        | R::SuspendMarket { .. }
+        | R::TurnInPlay { .. }
+        | R::Finalise { .. }
+        | R::SetPersistence { .. }
+        | R::GetAccount { .. }
+        | R::ListAccounts { .. }
+        | R::Statement { .. }
+        | R::ListMarkets
+        | R::GetMarket { .. }
+        | R::Book { .. }
+        | R::ListOrders { .. }
+        | R::PageOrders { .. }
+        | R::Status
+        | R::Audit => return Ok(()),
+    };
+    if headers.get_all(KEY).iter().any(|other| other != value) {
+        return Err(Problem::invalid("The request has different `Idempotency-Key` headers; send one."));
+    }
+    let key = parse(value).map_err(|why| Problem::invalid(format!("`Idempotency-Key` does not fit: {why}.")))?;
+    let is_generated = *reference == input.reference(None);
+    if !is_generated && *reference != key {
+        return Err(Problem::invalid(format!(
+            "`Idempotency-Key` is `{key}` and `reference` is `{reference}`; send one of them, or the same in both."
+        )));
+    }
+    *reference = key;
+    Ok(())
+}
+
+/// Rejects a key on a call that would take effect twice in spite of it.
+pub(super) fn reject(headers: &HeaderMap, why: &str) -> Result<(), Problem> {
+    if headers.contains_key(KEY) {
+        return Err(Problem::invalid(format!("This call takes no `Idempotency-Key`: {why}.")));
+    }
+    Ok(())
+}
+
+/// Clients send the key bare or as a quoted structured-field string, whose escapes are a subset of JSON's.
+fn parse(value: &HeaderValue) -> Result<Reference, String> {
+    let text = String::from_utf8_lossy(value.as_bytes());
+    Reference::new(serde_json::from_str::<String>(&text).as_deref().unwrap_or(&text))
+}

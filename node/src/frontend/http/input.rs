@@ -1,0 +1,145 @@
+//! What a route reads of a request: numbers in the path, the query, the body, and who asks. Every
+//! way a request can be malformed becomes one sentence that names the field.
+
+use serde::{Deserialize as _, de::DeserializeOwned};
+use serde_json::value::RawValue;
+use stakehold_actors::{
+    api::Principal,
+    domain::types::{AccountId, MarketId, OrderId, Reference},
+};
+
+use crate::protocol::{json::lenient::Lenient, problem::Problem};
+
+/// One request, ready for its route.
+#[derive(Debug)]
+pub struct Input<'a> {
+    pub who: Principal,
+    /// The path's parameters in order.
+    pub path: Vec<(&'static str, u64)>,
+    pub query: Query<'a>,
+    pub body: &'a [u8],
+    /// Names the call when the caller gave no reference.
+    pub fresh: u64,
+    /// Whether the caller placed one order rather than a batch, and so wants its refusal as the answer.
+    pub single: bool,
+}
+
+impl Input<'_> {
+    fn number(&self, name: &str) -> Result<u64, Problem> {
+        let found = self.path.iter().find(|(key, _)| *key == name);
+        found.map(|(_, value)| *value).ok_or_else(|| Problem::invalid(format!("The path names no {name}.")))
+    }
+
+    pub fn market(&self) -> Result<MarketId, Problem> {
+        self.number("market").map(MarketId)
+    }
+
+    pub fn account(&self) -> Result<AccountId, Problem> {
+        self.number("account").map(AccountId)
+    }
+
+    pub fn order(&self) -> Result<OrderId, Problem> {
+        self.number("order").map(OrderId)
+    }
+
+    /// The account a call is for: one's own, or the one the operator names.
+    pub fn acting(&self, named: Option<AccountId>) -> Result<AccountId, Problem> {
+        match (self.who, named) {
+            (_, Some(account)) => Ok(account),
+            (Principal::Account(own), None) => Ok(own),
+            (Principal::Operator, None) => {
+                Err(Problem::invalid("The operator must say for which account: give `account`."))
+            }
+        }
+    }
+
+    pub fn reference(&self, given: Option<Reference>) -> Reference {
+        given.unwrap_or_else(|| Reference::new(&format!("auto-{:016x}", self.fresh)).expect("visible ASCII, and short"))
+    }
+
+    /// The body as JSON; no body counts as an empty object.
+    pub fn json<T: DeserializeOwned>(&self) -> Result<T, Problem> {
+        let body = self.body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(self.body);
+        let body = if self.body.is_empty() { b"{}" } else { body };
+        // `serde_json` would also read a struct from an array, by position.
+        if body.trim_ascii_start().starts_with(b"{")
+            && let Ok(value) = serde_json::from_slice(body)
+        {
+            return Ok(value);
+        }
+        read_leniently(body).map_err(Problem::invalid)
+    }
+}
+
+/// The slow path: accepts other spellings, and tracks the path for its error message.
+fn read_leniently<T: DeserializeOwned>(body: &[u8]) -> Result<T, String> {
+    // UTF-16 without a byte order mark can be valid UTF-8, with a zero in its first character.
+    let text = str::from_utf8(body).ok().filter(|_| !body.iter().take(2).any(|byte| *byte == 0));
+    let mut reader = serde_json::Deserializer::from_str(text.ok_or("The body is not valid JSON: encode it as UTF-8.")?);
+    let value =
+        <&RawValue>::deserialize(&mut reader).map_err(|error| format!("The body is not valid JSON: {error}."))?;
+    reader.end().map_err(|_| "The body has something after its JSON object; send one object.")?;
+    serde_path_to_error::deserialize(Lenient(value)).map_err(|error| {
+        let (path, inner) = (error.path().to_string(), error.into_inner());
+        let (text, position) = (inner.to_string(), format!(" at line {} column {}", inner.line(), inner.column()));
+        let what = text.strip_suffix(&position).unwrap_or(&text);
+        match path.as_str() {
+            "." => format!("The body does not fit: {what}."),
+            _ => format!("`{path}` does not fit: {what}{}.", unit_hint(&path)),
+        }
+    })
+}
+
+fn unit_hint(path: &str) -> &'static str {
+    match path.rsplit('.').next().unwrap_or("") {
+        "price" => "; prices are whole hundredths, 350 is 3.50",
+        "size" | "amount" | "min_fill" | "reduction" | "cap" | "min_stake" | "max_stake" | "market_cap"
+        | "event_cap" => "; amounts are whole minor units, 1000 is 10.00",
+        "commission_bp" | "discount_bp" => "; it is in basis points, 250 is 2.5 %",
+        "factor" => "; it is in thousandths of a percent, 16200 is 16.2 %",
+        "start" => "; times are milliseconds since the Unix epoch, or RFC 3339 such as \"2030-06-01T15:00:00Z\"",
+        "timeout_ms" => "; it is in milliseconds",
+        "bet_delay_s" => "; it is in seconds",
+        _ => "",
+    }
+}
+
+/// The query parameters that also take `true` for 1 and `false` for 0.
+const FLAGS: [&str; 1] = ["open"];
+
+fn query_value(key: &str, value: &str) -> Option<u64> {
+    let flag = || value.to_ascii_lowercase().parse::<bool>().ok().filter(|_| FLAGS.contains(&key));
+    value.parse().ok().or_else(|| flag().map(u64::from))
+}
+
+/// A query string of plain numbers and flags.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Query<'a>(Option<&'a str>);
+
+impl<'a> Query<'a> {
+    /// # Errors
+    /// A sentence when a parameter is not one of `known`, or not a whole number.
+    pub fn new(text: Option<&'a str>, known: &[(&str, &str)]) -> Result<Self, Problem> {
+        for (key, value) in Self(text).pairs() {
+            if !known.iter().any(|(name, _)| *name == key) {
+                let names: Vec<&str> = known.iter().map(|(name, _)| *name).collect();
+                let takes = if names.is_empty() { "none".into() } else { format!("`{}`", names.join("`, `")) };
+                return Err(Problem::invalid(format!("There is no query parameter `{key}` here; it takes {takes}.")));
+            }
+            if query_value(key, value).is_none() {
+                let expected = if FLAGS.contains(&key) { "`true` or `false`" } else { "a whole number" };
+                return Err(Problem::invalid(format!("The query parameter `{key}` is {expected}, not `{value}`.")));
+            }
+        }
+        Ok(Self(text))
+    }
+
+    fn pairs(self) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let pairs = self.0.unwrap_or("").split('&').filter(|pair| !pair.is_empty());
+        pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")))
+    }
+
+    pub fn get(self, name: &str) -> Option<u64> {
+        self.pairs().find(|(key, _)| *key == name).and_then(|(key, value)| query_value(key, value))
+    }
+}

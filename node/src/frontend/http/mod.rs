@@ -1,0 +1,27 @@
+//! The HTTP front end: `/v1`, feeds as server-sent events, health, metrics, the OpenAPI document.
+//! Exchange rules, placement and storage do not belong here.
+//!
+//! - [`answer`]: the path from a request to its response. Start here.
+//! - [`server`]: sockets and connections.
+//! - [`routes`]: the route table; each route is a pure function.
+//! - [`special`]: the few routes that are not a single call.
+//! - [`openapi`]: the document generated from the route table.
+//! - [`input`]: parses the path, query and body.
+//! - [`idempotency`]: the `Idempotency-Key` header.
+//! - [`request_id`]: the `X-Request-Id` header, and the id in the log.
+//! - [`upload`]: reads request bodies within their limits.
+//! - [`body`]: response bodies.
+
+pub mod answer;
+pub mod body;
+mod idempotency;
+pub mod input;
+pub mod openapi;
+pub mod request_id;
+pub mod routes;
+pub mod server;
+mod special;
+mod upload;
+
+#[cfg(test)]
+pub(crate) mod tests;

@@ -1,0 +1,207 @@
+//! The OpenAPI 3.1 document, made from the table of routes and the schemas of the JSON types.
+//! Nothing here is written by hand that the code already knows.
+
+use std::collections::BTreeMap;
+
+use utoipa::{
+    ToSchema,
+    openapi::{
+        ComponentsBuilder, ContentBuilder, Header, HeaderBuilder, HttpMethod, InfoBuilder, KnownFormat, LicenseBuilder,
+        OpenApi, OpenApiBuilder, PathsBuilder, Ref, RefOr, Required, ResponseBuilder, SchemaFormat,
+        path::{OperationBuilder, Parameter, ParameterBuilder, ParameterIn, PathItem},
+        request_body::RequestBodyBuilder,
+        schema::{Object, ObjectBuilder, Schema, SchemaType, Type},
+        security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme},
+    },
+};
+
+use super::{
+    request_id::{GIVEN_MAX, REQUEST_ID},
+    routes::{Access, Act, Answer, ROUTES, Route, Special},
+};
+use crate::protocol::{
+    json::{ErrorBody, named},
+    rule_texts::{DISCOUNT, MINIMUM_STAKE, REFERENCE_SCOPE, REMOVAL, SELF_TRADE},
+};
+
+/// The named schemas that the document refers to.
+#[derive(Default)]
+pub struct Schemas(BTreeMap<String, RefOr<Schema>>);
+
+impl std::fmt::Debug for Schemas {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_set().entries(self.0.keys()).finish()
+    }
+}
+
+impl Schemas {
+    /// Adds a type with everything it refers to.
+    pub fn add<T: ToSchema>(&mut self) -> Ref {
+        let mut inner = Vec::new();
+        T::schemas(&mut inner);
+        self.0.extend(inner);
+        let name = T::name().into_owned();
+        self.0.insert(name.clone(), T::schema());
+        Ref::from_schema_name(name)
+    }
+
+    /// Whether an empty object is not one of these.
+    fn needs_fields(&self, named: &Ref) -> bool {
+        self.object(named).is_some_and(|object| !object.required.is_empty())
+    }
+
+    fn object(&self, named: &Ref) -> Option<&Object> {
+        match self.0.get(named.ref_location.rsplit('/').next()?)? {
+            RefOr::T(Schema::Object(object)) => Some(object),
+            _ => None,
+        }
+    }
+}
+
+const DESCRIPTION: &str = "Amounts are integers in minor units (1000 is 10.00), prices are decimal odds in \
+    hundredths (350 is 3.50), times are milliseconds since the Unix epoch. Calls that move money take a `reference`: \
+    the same reference gives the first call's answer again, however often it is sent and through whichever node, \
+    until its market is final; from then on orders there are refused with `MARKET_FINAL`.";
+
+const SPELLINGS: &str = "In a request, `null` for an optional field is the same as leaving it out, a time may be \
+    RFC 3339 text, and a path may end in a slash. Every `GET` route also answers `HEAD`.";
+
+/// The whole document.
+pub fn document() -> OpenApi {
+    let mut schemas = Schemas::default();
+    let error = schemas.add::<ErrorBody>();
+    let mut paths = PathsBuilder::new();
+    for route in ROUTES {
+        let method = match route.method.as_str() {
+            "GET" => HttpMethod::Get,
+            "PUT" => HttpMethod::Put,
+            "DELETE" => HttpMethod::Delete,
+            _ => HttpMethod::Post,
+        };
+        paths = paths.path(route.path, PathItem::new(method, operation(route, &mut schemas, &error)));
+    }
+    let mut components =
+        ComponentsBuilder::new().security_scheme("token", SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer)));
+    components = components.parameter(REQUEST_ID.as_str(), request_id()).header(REQUEST_ID.as_str(), answered_id());
+    for (name, schema) in schemas.0 {
+        components = components.schema(name, schema);
+    }
+    let info = InfoBuilder::new()
+        .title("Stakehold")
+        .version(env!("CARGO_PKG_VERSION"))
+        .description(Some([DESCRIPTION, REFERENCE_SCOPE, SPELLINGS].join("\n\n")))
+        .license(Some(LicenseBuilder::new().name("MIT OR Apache-2.0").build()))
+        .build();
+    OpenApiBuilder::new().info(info).paths(paths.build()).components(Some(components.build())).build()
+}
+
+fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuilder {
+    let mut operation = OperationBuilder::new().operation_id(Some(route.name)).summary(Some(route.summary));
+    operation = operation.tag(subject(route.path)).description(description(route));
+    for name in route.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}')) {
+        operation = operation.parameter(number(name, ParameterIn::Path, Required::True));
+    }
+    for (name, meaning) in route.query {
+        let parameter = number(name, ParameterIn::Query, Required::False);
+        operation = operation.parameter(parameter.description(Some(*meaning)));
+    }
+    for (name, meaning) in route.headers {
+        let parameter = number(name, ParameterIn::Header, Required::False);
+        operation = operation.parameter(parameter.description(Some(*meaning)));
+    }
+    operation = operation.parameter_ref(Ref::new(format!("#/components/parameters/{REQUEST_ID}")));
+    if let Some(body) = route.body {
+        let shape = body(schemas);
+        if schemas.object(&shape).is_some_and(|body| body.properties.contains_key("reference")) {
+            operation = operation.parameter(idempotency_key(schemas));
+        }
+        // No body counts as an empty object.
+        let needed = if schemas.needs_fields(&shape) { Required::True } else { Required::False };
+        let content = ContentBuilder::new().schema(Some(shape)).build();
+        let body = RequestBodyBuilder::new().required(Some(needed)).content("application/json", content);
+        operation = operation.request_body(Some(body.build()));
+    }
+    let (status, content, media) = match route.answer {
+        Answer::Json(status, shape) => (status, ContentBuilder::new().schema(Some(shape(schemas))), "application/json"),
+        Answer::Events(shape) => (200, ContentBuilder::new().schema(Some(shape(schemas))), "text/event-stream"),
+        Answer::Text(media) => (200, ContentBuilder::new(), media),
+    };
+    let named = |response: ResponseBuilder| {
+        response.header_ref(REQUEST_ID.as_str(), Ref::new(format!("#/components/headers/{REQUEST_ID}"))).build()
+    };
+    let mut success = ResponseBuilder::new().description("Done").content(media, content.build());
+    if matches!(route.act, Act::Special(Special::Metrics)) {
+        success = success.content("text/plain", ContentBuilder::new().build());
+    }
+    operation = operation.response(status.to_string(), named(success));
+    let content = ContentBuilder::new().schema(Some(error.clone())).build();
+    let failure = ResponseBuilder::new().description("Not done").content("application/json", content);
+    operation = operation.response("default", named(failure));
+    let scopes: [&str; 0] = [];
+    match route.access {
+        Access::Public => operation,
+        Access::Token | Access::Operator => operation.security(SecurityRequirement::new("token", scopes)),
+    }
+}
+
+fn description(route: &Route) -> Option<String> {
+    let mut paragraphs = match route.name {
+        "place" => vec![SELF_TRADE, MINIMUM_STAKE],
+        "replace" => vec![SELF_TRADE],
+        "create_market" => vec![MINIMUM_STAKE],
+        "remove_runner" => vec![REMOVAL],
+        "set_discount" => vec![DISCOUNT],
+        _ => Vec::new(),
+    };
+    if route.access == Access::Operator {
+        paragraphs.push("Needs the operator's token.");
+    }
+    (!paragraphs.is_empty()).then(|| paragraphs.join("\n\n"))
+}
+
+fn idempotency_key(schemas: &mut Schemas) -> ParameterBuilder {
+    let meaning = "The call's reference, bare or in double quotes. A different `reference` in the body is an error.";
+    ParameterBuilder::new()
+        .name("Idempotency-Key")
+        .parameter_in(ParameterIn::Header)
+        .required(Required::False)
+        .description(Some(meaning))
+        .schema(Some(schemas.add::<named::Reference>()))
+}
+
+/// What a route is about: documents list it there, and generated clients keep it there.
+fn subject(path: &str) -> &'static str {
+    // An order's path begins with its market.
+    ["orders", "markets", "accounts"].into_iter().find(|subject| path.contains(subject)).unwrap_or("cluster")
+}
+
+fn number(name: &str, place: ParameterIn, required: Required) -> ParameterBuilder {
+    // Whoever wants nothing need not ask.
+    let least = i32::from(name == "limit");
+    let schema = ObjectBuilder::new().schema_type(SchemaType::Type(Type::Integer)).minimum(Some(least));
+    let schema = schema.format(Some(SchemaFormat::KnownFormat(KnownFormat::Int64)));
+    ParameterBuilder::new().name(name).parameter_in(place).required(required).schema(Some(schema))
+}
+
+/// What a caller may call its request.
+fn request_id() -> Parameter {
+    let text = ObjectBuilder::new().schema_type(SchemaType::Type(Type::String));
+    let meaning = format!(
+        "Names the request, in at most {GIVEN_MAX} visible ASCII characters; the server names it if this is left out, \
+        or anything else. Sixteen hex digits are in the server's log as they are."
+    );
+    ParameterBuilder::new()
+        .name(REQUEST_ID.as_str())
+        .parameter_in(ParameterIn::Header)
+        .required(Required::False)
+        .description(Some(meaning))
+        .schema(Some(text))
+        .build()
+}
+
+/// What every answer says its request was called.
+fn answered_id() -> Header {
+    let text = ObjectBuilder::new().schema_type(SchemaType::Type(Type::String));
+    let meaning = "The request's name; say it when you report a problem.";
+    HeaderBuilder::new().schema(Some(text)).description(Some(meaning)).build()
+}

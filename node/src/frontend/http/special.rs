@@ -1,0 +1,290 @@
+//! The routes that need more than one call, or something else than a call.
+
+use std::collections::BTreeSet;
+
+use futures::{StreamExt as _, future::Either, stream};
+use hyper::{
+    StatusCode,
+    header::{ACCEPT, HeaderMap},
+};
+use stakehold_actors::{
+    api::{self, ApiError, Principal},
+    domain::types::{AccountId, MarketId, MarketResult, OrderId, Refusal, RunnerId},
+};
+
+use super::{
+    answer::{Api, Reply, bearer_hash},
+    body::Body,
+    idempotency,
+    input::Input,
+    request_id::Identity,
+    routes::{Answer, Special},
+};
+use crate::{
+    frontend::service::{
+        auth::{self, TokenHash},
+        feed::{Event, Subscription, sse},
+        metrics::Format,
+    },
+    protocol::{
+        bounds, diagnosis,
+        json::{self, Empty, accounts, books, markets},
+        order_pages::Orders,
+        problem::Problem,
+    },
+};
+
+/// Account numbers that the server chooses have ten digits.
+const ACCOUNTS: std::ops::Range<u64> = 1_000_000_000..10_000_000_000;
+/// Of nine thousand million numbers, one that is taken is rare, and several in a row are a bug.
+const TRIES: u32 = 8;
+/// So many events go out in one write.
+const EVENTS_AT_ONCE: usize = 64;
+
+impl Api {
+    pub(super) async fn special(
+        &self,
+        special: Special,
+        answer: Answer,
+        input: Input<'_>,
+        headers: &HeaderMap,
+        identity: &Identity,
+    ) -> Result<Reply, Problem> {
+        match special {
+            Special::ListOrders => self.list_orders(&input, identity.id).await,
+            Special::CreateAccount => {
+                let body: accounts::CreateAccount = input.json()?;
+                if body.account.is_none() {
+                    idempotency::reject(headers, "without `account`, a repeated call creates another account")?;
+                }
+                self.create_account(body, bearer_hash(headers)?, identity.id).await
+            }
+            Special::IssueToken => {
+                input.json::<Empty>()?;
+                let account = input.account()?;
+                self.call(Principal::Operator, identity.id, api::Request::GetAccount { account }).await?;
+                let token = self.issue_token(Principal::Account(account), bearer_hash(headers)?).await?;
+                Ok(Reply::json(201, &accounts::IssuedToken { account, token }))
+            }
+            Special::IssueOperatorToken => {
+                input.json::<Empty>()?;
+                let token = self.issue_token(Principal::Operator, bearer_hash(headers)?).await?;
+                Ok(Reply::json(201, &accounts::OperatorToken { token }))
+            }
+            Special::RevokeTokens => {
+                // Whoever ended them all could issue none again.
+                let own = Some(bearer_hash(headers)?);
+                let whose = match input.account() {
+                    Ok(account) => {
+                        self.call(Principal::Operator, identity.id, api::Request::GetAccount { account }).await?;
+                        Principal::Account(account)
+                    }
+                    Err(_) => Principal::Operator,
+                };
+                self.backend.revoke_tokens(whose, own).await?;
+                Ok(Reply::json(200, &Empty {}))
+            }
+            Special::Settle | Special::Resettle => {
+                let market = input.market()?;
+                let (named, reference) = input.json::<markets::Settle>()?.named().map_err(Problem::invalid)?;
+                let reference = input.reference(reference);
+                let result = match named {
+                    markets::Named::Result(result) => result,
+                    markets::Named::Winners(winners) => self.winners(market, &winners, identity.id).await?,
+                };
+                let mut request = match special {
+                    Special::Settle => api::Request::Settle { market, result, reference },
+                    _ => api::Request::Resettle { market, result, reference },
+                };
+                idempotency::apply(headers, &input, &mut request)?;
+                self.called(answer, input.who, identity.id, request, false).await
+            }
+            Special::TurnInPlay => {
+                let market = input.market()?;
+                let bet_delay_s = match input.json::<markets::TurnInPlay>()?.bet_delay_s {
+                    Some(given) => given,
+                    None => self.market(market, identity.id).await?.definition.bet_delay_s,
+                };
+                let request = api::Request::TurnInPlay { market, bet_delay_s };
+                self.called(answer, input.who, identity.id, request, false).await
+            }
+            Special::Feed => self.follow(input.who, input.market()?, headers).await,
+            Special::Live => Ok(health(if self.backend.live() {
+                Ok(())
+            } else {
+                Err("The node has stopped doing its work; restart it.".into())
+            })),
+            Special::Ready => Ok(health(self.backend.ready())),
+            Special::Metrics => {
+                let accept = headers.get(ACCEPT).and_then(|value| value.to_str().ok());
+                let format = Format::negotiate(accept.unwrap_or_default());
+                let now = self.clock.monotonic_ns();
+                let text = self.metrics.render(format, now, self.in_flight.now(), self.feeds.followed());
+                Ok(Reply::shared(format.media_type(), text))
+            }
+            Special::OpenApi => Ok(Reply::shared("application/json", self.openapi.clone())),
+        }
+    }
+
+    async fn list_orders(&self, input: &Input<'_>, request_id: u64) -> Result<Reply, Problem> {
+        let (query, wrong) = (input.query, |message: &str| Err(Problem::invalid(message.to_owned())));
+        let open = match query.get("open") {
+            None | Some(0) => false,
+            Some(1) => true,
+            Some(_) => return wrong("`open` is `true` or 1 (only open orders), or `false` or 0 (all)."),
+        };
+        let limit = match query.get("limit") {
+            Some(0) => return wrong("`limit` is at least 1."),
+            limit => limit.map_or(usize::MAX, |limit| usize::try_from(limit).unwrap_or(usize::MAX)),
+        };
+        let account = input.acting(query.get("account").map(AccountId))?;
+        let (market, after) = (query.get("market").map(MarketId), query.get("after").map(OrderId));
+        self.has_paid(input.who, &api::Request::ListOrders { account, market }).map_err(Problem::too_often)?;
+        let orders = Orders::of(account, market, open).from(after, limit);
+        Ok(Reply::encoded(200, json::encode(self.orders(input.who, request_id, orders).await?)))
+    }
+
+    async fn create_account(
+        &self,
+        body: accounts::CreateAccount,
+        by: [u8; 32],
+        request_id: u64,
+    ) -> Result<Reply, Problem> {
+        let account = match body.account {
+            Some(account) => account,
+            None => {
+                bounds::name("name", &body.name).map_err(Problem::invalid)?;
+                self.free_account(request_id).await?
+            }
+        };
+        let request = api::Request::CreateAccount { account, name: body.name };
+        let view = match self.call(Principal::Operator, request_id, request).await? {
+            api::Response::Account(view) => view,
+            other => return Err(unexpected(&other)),
+        };
+        let token = self.issue_token(Principal::Account(view.account), by).await?;
+        Ok(Reply::json(201, &accounts::CreatedAccount { account: view.account, name: view.name, token }))
+    }
+
+    /// A number that nobody has. To create an account again under its own name is no error, so whether there
+    /// is one must be asked before: a stranger of the same name would get a token for it.
+    async fn free_account(&self, request_id: u64) -> Result<AccountId, Problem> {
+        for _ in 0..TRIES {
+            let account = AccountId(ACCOUNTS.start + self.entropy.next_u64() % (ACCOUNTS.end - ACCOUNTS.start));
+            match self.call(Principal::Operator, request_id, api::Request::GetAccount { account }).await {
+                Err(ApiError::Refused(Refusal::UnknownAccount)) => return Ok(account),
+                Err(error) => return Err(error.into()),
+                Ok(_) => {}
+            }
+        }
+        Err(ApiError::Refused(Refusal::AccountExists).into())
+    }
+
+    /// Makes and records a token, for whoever has shown the one with the hash `by`. An account must exist.
+    ///
+    /// # Errors
+    /// What the backend says.
+    pub async fn issue_token(&self, principal: Principal, by: [u8; 32]) -> Result<String, ApiError> {
+        let token = auth::new_token(principal, &*self.entropy);
+        self.backend.issue_token(principal, TokenHash::of(&token).0, by).await?;
+        Ok(token)
+    }
+
+    async fn market(&self, market: MarketId, request_id: u64) -> Result<api::MarketView, Problem> {
+        match self.call(Principal::Operator, request_id, api::Request::GetMarket { market }).await? {
+            api::Response::Market(view) => Ok(*view),
+            other => Err(unexpected(&other)),
+        }
+    }
+
+    /// The refusal of a market operation, with the most specific message available.
+    pub(super) async fn diagnose(&self, request: &api::Request, refusal: Refusal, request_id: u64) -> Problem {
+        let mut problem = Problem::refused(refusal);
+        if let Some(market) = diagnosis::market_to_read(request, refusal)
+            && let Ok(view) = self.market(market, request_id).await
+            && let Some(message) = diagnosis::message(request, refusal, &view)
+        {
+            problem.message = message.into();
+        }
+        problem
+    }
+
+    async fn winners(&self, market: MarketId, winners: &[RunnerId], request_id: u64) -> Result<MarketResult, Problem> {
+        if let Some(twice) = named_twice(winners) {
+            let message = format!("`winners` names runner {twice} twice; name each winner once.").into();
+            return Err(Problem { message, ..Problem::refused(Refusal::InvalidResult) });
+        }
+        let view = self.market(market, request_id).await?;
+        markets::outright(&view, winners).map_err(|unknown| {
+            let message = format!("The market has no runner {unknown}.").into();
+            Problem { message, ..Problem::refused(Refusal::InvalidRunner) }
+        })
+    }
+
+    async fn follow(&self, who: Principal, market: MarketId, headers: &HeaderMap) -> Result<Reply, Problem> {
+        let place = self.enter_feed(who).map_err(|retry_after_ms| {
+            let message = format!("This account has {} feeds open here; close one first.", self.limits.account_feeds);
+            Problem { message: message.into(), ..Problem::too_often(retry_after_ms) }
+        })?;
+        let last = headers.get("last-event-id").and_then(|id| id.to_str().ok()?.parse().ok());
+        let subscription = self.feeds.subscribe(market, last).await?;
+        let heartbeat = self.limits.feed_heartbeat;
+        let stop = self.stop.clone();
+        let events = stream::unfold((subscription, stop, place), move |(mut subscription, stop, place)| async move {
+            let chunk = tokio::select! {
+                biased;
+                () = stop.cancelled() => return None,
+                event = subscription.next() => gather(event?, &mut subscription),
+                () = tokio::time::sleep(heartbeat) => bytes::Bytes::from_static(b": heartbeat\n\n"),
+            };
+            Some((chunk, (subscription, stop, place)))
+        });
+        // Proxies and browsers show the connection as open once something was written.
+        let greeting = stream::once(std::future::ready(bytes::Bytes::from_static(b"retry: 1000\n\n")));
+        let body = Body::stream(greeting.chain(events).boxed());
+        Ok(Reply { status: StatusCode::OK, media: "text/event-stream", body })
+    }
+}
+
+/// One write for whatever is there already.
+fn gather(first: Event, subscription: &mut Subscription) -> bytes::Bytes {
+    let encode = |event: &Event| match event {
+        Event::Image(book) => sse("image", book.sequence, &books::Book::from(book.clone())),
+        Event::Delta(change) => change.sse(),
+    };
+    let mut chunk = Either::Left(encode(&first));
+    for _ in 1..EVENTS_AT_ONCE {
+        let Some(event) = subscription.try_next() else { break };
+        let mut bytes = match chunk {
+            Either::Left(first) => first.to_vec(),
+            Either::Right(bytes) => bytes,
+        };
+        bytes.extend_from_slice(&encode(&event));
+        chunk = Either::Right(bytes);
+    }
+    match chunk {
+        Either::Left(bytes) => bytes,
+        Either::Right(bytes) => bytes.into(),
+    }
+}
+
+fn health(state: Result<(), String>) -> Reply {
+    match state {
+        Ok(()) => Reply::text(StatusCode::OK, "text/plain", "ok\n"),
+        Err(why) => Reply::text(StatusCode::SERVICE_UNAVAILABLE, "text/plain", format!("{why}\n")),
+    }
+}
+
+fn named_twice(runners: &[RunnerId]) -> Option<RunnerId> {
+    let mut seen = BTreeSet::new();
+    runners.iter().copied().find(|runner| !seen.insert(*runner))
+}
+
+fn unexpected(response: &api::Response) -> Problem {
+    tracing::error!(?response, "the backend answered another question");
+    Problem::new(
+        StatusCode::INTERNAL_SERVER_ERROR,
+        "INTERNAL",
+        "The node gave itself an unexpected answer; report this.",
+    )
+}

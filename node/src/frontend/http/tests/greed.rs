@@ -1,0 +1,130 @@
+//! What one client cannot take from the others: memory, places, and the time of a node.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body_util::Empty;
+use hyper_util::rt::{TokioExecutor, TokioIo};
+use stakehold_actors::{
+    api::{AccountView, ApiError, Request, Response},
+    domain::types::AccountId,
+};
+use tokio::{io::AsyncWriteExt as _, net::TcpStream};
+
+use super::{
+    feeds::Follower,
+    raw::{ask, read, request, send},
+    served, served_with,
+};
+use crate::frontend::{
+    fake::{ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN, account_view, new_account_token, order_view},
+    service::limits::Limits,
+};
+
+#[tokio::test]
+async fn a_refusal_is_short_whatever_it_quotes() {
+    let served = served().await;
+    for key in ["a", "🐎", "\\u0001"] {
+        let body = format!(r#"{{"{}":1}}"#, key.repeat(100_000));
+        let answer = ask(served.address, "POST", "/v1/heartbeat", ADA_TOKEN, &body).await;
+        assert_eq!(answer.code(), "INVALID");
+        assert!(answer.body.len() < 4_096 && answer.message().contains("`timeout_ms`"), "{}", answer.body.len());
+    }
+    let answer = send(served.address, &request("GET", &format!("/livez?{}", "a".repeat(15_000)), None, "")).await;
+    assert!(answer.code() == "INVALID" && answer.body.len() < 4_096);
+}
+
+#[tokio::test]
+async fn unfinished_bodies_leave_room_for_other_accounts_and_always_for_the_operator() {
+    let hour = Duration::from_secs(3_600);
+    let served = served_with(Limits { body_bytes_in_flight_max: 400, body_time: hour, ..Limits::default() }).await;
+    let heartbeat = format!("{:101}", r#"{"timeout_ms":0}"#);
+    let mut unfinished = Vec::new();
+    for account in 1..=4 {
+        let token = new_account_token(&served.fake, AccountId(account));
+        let whole = request("POST", "/v1/heartbeat", Some(&token), &heartbeat);
+        for is_first in [true, false] {
+            let mut stream = TcpStream::connect(served.address).await.unwrap();
+            stream.write_all(&whole[..whole.len() - 1]).await.unwrap();
+            if is_first {
+                while served.api.uploads.of_accounts() < account as usize * 100 {
+                    tokio::task::yield_now().await;
+                }
+                unfinished.push(stream);
+            } else {
+                assert_eq!(read(&mut stream).await.status, 503, "it has its quarter");
+            }
+        }
+    }
+    assert_eq!(ask(served.address, "POST", "/v1/heartbeat", ADA_TOKEN, "{}").await.status, 503);
+    let suspend = format!("/v1/markets/{MARKET}/suspend");
+    assert_eq!(ask(served.address, "POST", &suspend, OPERATOR_TOKEN, "{}").await.status, 200);
+    drop(unfinished);
+    while served.api.uploads.of_accounts() > 0 {
+        tokio::task::yield_now().await;
+    }
+}
+
+#[tokio::test]
+async fn an_account_follows_so_many_markets_and_no_more() {
+    let served = served_with(Limits { account_feeds: 2, ..Limits::default() }).await;
+    let feeds = [Follower::connect(&served, None).await, Follower::connect(&served, None).await];
+    let path = format!("/v1/markets/{MARKET}/feed");
+    let answer = ask(served.address, "GET", &path, ADA_TOKEN, "").await;
+    assert_eq!((answer.status, answer.code().as_str()), (429, "TOO_MANY_REQUESTS"));
+    let bob = new_account_token(&served.fake, AccountId(8));
+    assert_eq!(ask(served.address, "GET", &path, &bob, "").await.status, 200);
+    drop(feeds);
+    while served.api.feeds.followed() > 0 {
+        tokio::task::yield_now().await;
+    }
+    Follower::connect(&served, None).await;
+}
+
+#[tokio::test]
+async fn who_is_asked_to_leave_cannot_stay_by_not_reading() {
+    let (header_time, brief) = (Duration::from_secs(2), Duration::from_millis(10));
+    let limits =
+        Limits { connections_max: 4, header_time, body_time: brief, answer_time_max: brief, ..Limits::default() };
+    let (served, mut kept) = (served_with(limits).await, Vec::new());
+    for _ in 0..4 {
+        let stream = TokioIo::new(TcpStream::connect(served.address).await.unwrap());
+        let mut deaf = hyper::client::conn::http2::Builder::new(TokioExecutor::new());
+        let (mut client, connection) = deaf.initial_stream_window_size(0).handshake(stream).await.unwrap();
+        tokio::spawn(connection);
+        let health = hyper::Request::get("http://x/livez").body(Empty::<Bytes>::new()).unwrap();
+        kept.push((client.send_request(health).await.unwrap(), client));
+    }
+    let bodies = kept.iter_mut().map(|(answer, _)| http_body_util::BodyExt::frame(answer.body_mut()));
+    let first = tokio::time::timeout(Duration::from_secs(120), futures::future::select_all(bodies)).await;
+    assert!(matches!(first.expect("a place comes free").0, Some(Err(_))));
+}
+
+#[tokio::test]
+async fn what_is_much_work_is_done_and_owed_and_holds_up_only_its_kind() {
+    let wallet = Response::Account(AccountView { markets: vec![MARKET; 500], ..account_view(ADA, "Ada".into()) });
+    let (cancel, list) = (("POST", "/v1/orders/cancel-all"), ("GET", "/v1/orders"));
+    // A list that has begun goes on: here with a second page, for which it has to wait.
+    let long = (("GET", "/v1/orders?market=100000001"), Response::Orders(vec![order_view(); 5_000]), cancel);
+    for (call, first_answer, other_kind) in [(cancel, wallet.clone(), list), (list, wallet, cancel), long] {
+        let served = served_with(Limits { account_rate: 1_000, account_burst: 40, ..Limits::default() }).await;
+        let ask = async |(method, path)| ask(served.address, method, path, ADA_TOKEN, "").await;
+        served.fake.answer_next(Ok(first_answer));
+        assert_eq!((ask(call).await.status, served.fake.asked()), (200, 2), "{call:?}");
+        let again = ask(call).await;
+        assert_eq!((again.status, again.json()["error"]["retry_after_ms"].as_u64()), (429, Some(50 - 40)), "{call:?}");
+        for other in [other_kind, ("DELETE", "/v1/markets/100000001/orders/1")] {
+            assert_eq!(ask(other).await.status, 200, "{other:?} after {call:?}");
+        }
+        served.clock.passed_ms.fetch_add(10, std::sync::atomic::Ordering::Relaxed);
+        assert_eq!(ask(call).await.status, 200, "{call:?}");
+    }
+}
+
+#[tokio::test]
+async fn everything_is_cancelled_although_its_cost_cannot_be_found_out() {
+    let served = served().await;
+    served.fake.answer_next(Err(ApiError::Busy { retry_after_ms: 100 }));
+    assert_eq!(ask(served.address, "POST", "/v1/orders/cancel-all", ADA_TOKEN, "").await.status, 200);
+    assert_eq!(served.fake.last().request, Request::CancelAll { account: ADA, market: None });
+}

@@ -1,0 +1,32 @@
+//! What a node does for a token while it cannot know whether that was revoked.
+
+use stakehold_actors::api::Principal;
+
+use super::{raw::ask, served};
+use crate::frontend::fake::{ADA, ADA_TOKEN, Lease, MARKET, OPERATOR_TOKEN};
+
+const WITHDRAW: (&str, &str) = ("/v1/accounts/7/withdraw", r#"{"amount":100,"reference":"w"}"#);
+
+#[tokio::test]
+async fn without_a_lease_one_may_look_and_suspend_and_neither_move_money_nor_get_a_token() {
+    let served = served().await;
+    *served.fake.lease.lock().unwrap() = Lease::Lost;
+    let status =
+        async |method, (path, body): (&str, &str)| ask(served.address, method, path, OPERATOR_TOKEN, body).await.status;
+    assert_eq!(status("POST", WITHDRAW).await, 503);
+    assert_eq!(status("POST", ("/v1/operator/tokens", "{}")).await, 503);
+    assert_eq!(status("DELETE", ("/v1/operator/tokens", "")).await, 503);
+    assert_eq!(served.fake.asked(), 0);
+    assert_eq!(status("GET", ("/v1/accounts/7", "")).await, 200);
+    assert_eq!(status("POST", (&format!("/v1/markets/{MARKET}/suspend"), "{}")).await, 200);
+}
+
+#[tokio::test]
+async fn who_has_waited_for_the_lease_is_looked_at_again() {
+    let served = served().await;
+    *served.fake.lease.lock().unwrap() = Lease::BackWithout(Principal::Account(ADA));
+    let (path, body) = WITHDRAW;
+    assert_eq!(ask(served.address, "POST", path, ADA_TOKEN, body).await.status, 403);
+    assert_eq!(ask(served.address, "POST", path, OPERATOR_TOKEN, body).await.code(), "INSUFFICIENT_FUNDS");
+    assert_eq!(served.fake.asked(), 1);
+}

@@ -1,0 +1,121 @@
+//! The bodies of requests: how large and how slow one may be, and how much of the memory all of them may hold.
+
+use std::{sync::Arc, time::Duration};
+
+use bytes::Bytes;
+use http_body_util::BodyExt as _;
+use hyper::{
+    StatusCode,
+    body::{Body as _, Incoming},
+};
+use smallvec::SmallVec;
+use stakehold_actors::api::Principal;
+
+use crate::{
+    frontend::service::limits::{InFlight, Limits, Permit, Share, Shares},
+    protocol::problem::Problem,
+};
+
+/// The memory for bodies. The operator has his own: whatever accounts send, a market can be suspended.
+#[derive(Debug)]
+pub(super) struct Uploads {
+    accounts: InFlight,
+    shares: Arc<Shares>,
+    operator: InFlight,
+    bytes_max: usize,
+    time: Duration,
+}
+
+/// A request's body, and what it takes of that memory.
+#[derive(Default)]
+pub(super) struct Upload<'a> {
+    /// That of one bet needs no allocation.
+    pub bytes: SmallVec<[u8; 192]>,
+    room: Option<(Permit<'a>, Option<Share>)>,
+}
+
+impl Uploads {
+    pub fn new(limits: &Limits) -> Self {
+        let all = limits.body_bytes_in_flight_max;
+        Self {
+            accounts: InFlight::new(all),
+            shares: Shares::new(all / 4),
+            operator: InFlight::new(all),
+            bytes_max: limits.body_bytes_max,
+            time: limits.body_time,
+        }
+    }
+
+    /// The bytes that accounts hold now.
+    #[cfg(test)]
+    pub fn of_accounts(&self) -> usize {
+        self.accounts.now()
+    }
+
+    /// Reads a body to its end.
+    ///
+    /// # Errors
+    /// When it is too large or too slow, breaks off, or finds no room.
+    pub async fn read(&self, who: Principal, body: &mut Incoming) -> Result<Upload<'_>, Problem> {
+        let size = body.size_hint();
+        if size.exact() == Some(0) {
+            return Ok(Upload::default());
+        }
+        if size.lower() > self.bytes_max as u64 {
+            return Err(too_large(self.bytes_max));
+        }
+        tokio::time::timeout(self.time, self.gather(who, body)).await.unwrap_or_else(|_| {
+            let message = "The body did not arrive in time; send the request again.";
+            Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "BODY_TOO_SLOW", message))
+        })
+    }
+
+    /// Room is taken for what has come, not for what was announced: who sends nothing takes none from others.
+    async fn gather(&self, who: Principal, body: &mut Incoming) -> Result<Upload<'_>, Problem> {
+        let mut upload = Upload::default();
+        while let Some(frame) = body.frame().await {
+            let frame = frame.map_err(|_| Problem::invalid("The body broke off before its end."))?;
+            let Ok(part) = frame.into_data() else { continue };
+            let size = upload.bytes.len() + part.len();
+            if size > self.bytes_max {
+                return Err(too_large(self.bytes_max));
+            }
+            drop(upload.room.take());
+            upload.room = Some(self.room(who, size).ok_or_else(|| Problem::busy(100))?);
+            // Copied: a part of one byte would keep the whole buffer that it was read into.
+            upload.bytes.extend_from_slice(&part);
+        }
+        Ok(upload)
+    }
+
+    fn room(&self, who: Principal, bytes: usize) -> Option<(Permit<'_>, Option<Share>)> {
+        Some(match who {
+            Principal::Account(account) => (self.accounts.enter(bytes)?, Some(self.shares.enter(account, bytes)?)),
+            Principal::Operator => (self.operator.enter(bytes)?, None),
+        })
+    }
+}
+
+fn too_large(max: usize) -> Problem {
+    let message = format!("The body is larger than {max} bytes; send less in one request.");
+    Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "BODY_TOO_LARGE", message)
+}
+
+/// How long, and how much, to go on taking what a client still sends after its refusal. Closing at
+/// once would reset the connection, and many clients would never see the answer.
+const LINGER: Duration = Duration::from_secs(1);
+const LINGER_BYTES: usize = 128 << 20;
+
+pub(super) async fn discard(mut body: Incoming) {
+    let all = async {
+        let mut left = LINGER_BYTES;
+        while let Some(Ok(frame)) = body.frame().await {
+            let size = frame.data_ref().map_or(0, Bytes::len);
+            match left.checked_sub(size) {
+                Some(rest) => left = rest,
+                None => return,
+            }
+        }
+    };
+    let _ = tokio::time::timeout(LINGER, all).await;
+}

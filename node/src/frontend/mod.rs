@@ -1,0 +1,12 @@
+//! The client-facing side of a node. Front ends import the service, never each other; the service imports none.
+//!
+//! - [`http`]: JSON over HTTP, and feeds as server-sent events.
+//! - [`quic`]: the native protocol.
+//! - [`service`]: authentication, limits, feeds and metrics, shared by all front ends.
+
+pub mod http;
+pub mod quic;
+pub mod service;
+
+#[cfg(test)]
+pub(crate) mod fake;

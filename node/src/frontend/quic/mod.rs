@@ -1,0 +1,408 @@
+//! The native front end: clients that hold one QUIC connection with many calls in flight.
+//!
+//! - [`crate::protocol::frames`]: what is on the wire. Here: one task per connection, which reads frames, polls
+//!   all its calls and feeds, and gathers whatever is finished into one frame. A client that does
+//!   not read makes its writer wait, and with it what it asks next; what it has asked goes on, so that
+//!   it holds nobody else's place, and after a while it is let go.
+//!
+//! What never lives here: certificates and sockets (the mesh accepts connections), rules.
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    sync::Arc,
+    time::Duration,
+};
+
+use futures::{
+    FutureExt as _, Stream, StreamExt as _,
+    future::BoxFuture,
+    stream::{self, BoxStream, FuturesUnordered, SelectAll},
+};
+use quinn::{Connection, RecvStream, SendStream, VarInt};
+use stakehold_actors::{
+    api::{ApiError, Details, Principal, Request, Response},
+    domain::types::{AccountId, MarketId},
+    shell::is_harmless,
+};
+use tokio::sync::mpsc;
+use tokio_util::{
+    sync::{CancellationToken, DropGuard},
+    task::TaskTracker,
+};
+
+use crate::{
+    frontend::{
+        http::answer::Api,
+        service::{
+            auth::TokenHash,
+            feed::{Event, Subscription},
+            limits::{Share, cost},
+            unread::{PIECE, Room, UNREAD_TIME},
+        },
+    },
+    protocol::{
+        frames::{FRAME_MAX, FrameReader, FrameWriter, FromClient, FromServer, HELLO_MAX},
+        order_pages::Orders,
+    },
+};
+
+/// How long a new connection may take to say who it is.
+const HELLO_TIME: Duration = Duration::from_secs(10);
+/// Markets that one connection may follow at a time.
+const FOLLOWED_MAX: usize = 1_024;
+const READ_MAX: usize = 64 << 10;
+
+/// Serves the connections that come through the channel until it closes or `api.stop` is
+/// cancelled; then lets calls in flight finish.
+pub async fn serve(api: Arc<Api>, mut connections: mpsc::Receiver<Connection>) {
+    let open = TaskTracker::new();
+    loop {
+        let connection = tokio::select! {
+            biased;
+            () = api.stop.cancelled() => break,
+            connection = connections.recv() => connection,
+        };
+        let Some(connection) = connection else { break };
+        if open.len() >= api.limits.connections_max {
+            api.metrics.turned_away();
+            connection.close(VarInt::from_u32(1), b"Too many connections; try again in a second.");
+            continue;
+        }
+        let api = Arc::clone(&api);
+        open.spawn(async move {
+            let _counted = api.metrics.connection();
+            let ended = tokio::select! {
+                biased;
+                // Nobody would read it, and it would be kept as long as the connection.
+                Ok(_) = connection.accept_uni() => Err("Use the one stream that goes both ways.".to_owned()),
+                ended = client(&api, &connection) => ended,
+            };
+            if let Err(sentence) = ended {
+                tracing::debug!(client = %connection.remote_address(), sentence, "a client's connection ended");
+                connection.close(VarInt::from_u32(1), sentence.as_bytes());
+            }
+        });
+    }
+    open.close();
+    if tokio::time::timeout(api.limits.drain_time, open.wait()).await.is_err() {
+        tracing::warn!(left = open.len(), "clients did not finish in time");
+    }
+}
+
+/// One connection from hello to end. The error is the sentence to close with.
+async fn client(api: &Arc<Api>, connection: &Connection) -> Result<(), String> {
+    // Nothing is under way yet for whoever has not said who it is: a drain does not wait for it.
+    let greeted = api.stop.run_until_cancelled(greet(api, connection)).await;
+    let (mut link, who, token, messages) = greeted.ok_or("This node is stopping; connect to another one.")??;
+    let _share = match who {
+        Principal::Account(account) => {
+            let share = api.connections.enter(account, 1);
+            Some(share.ok_or("This account has too many connections; one is enough for many calls.")?)
+        }
+        Principal::Operator => None,
+    };
+    link.reader.allow(FRAME_MAX);
+    link.writer.push(&FromServer::Welcome { principal: who });
+    let mut session = Session {
+        api: Arc::clone(api),
+        who,
+        token: TokenHash::of(&token).0,
+        calls: FuturesUnordered::new(),
+        finished: VecDeque::new(),
+        rooms: Vec::new(),
+        feeds: SelectAll::new(),
+        followed: BTreeMap::new(),
+    };
+    for message in messages {
+        session.take(message, &mut link.writer);
+    }
+    session.run(&mut link).await?;
+    let _ = link.send.finish();
+    let _ = tokio::time::timeout(HELLO_TIME, link.send.stopped()).await;
+    Ok(())
+}
+
+/// Hears who the client is: by which token, and what it has said in the same breath.
+async fn greet(api: &Api, connection: &Connection) -> Result<(Link, Principal, String, Vec<FromClient>), String> {
+    let accepted = tokio::time::timeout(HELLO_TIME, connection.accept_bi()).await;
+    let Ok(Ok((send, recv))) = accepted else { return Err("No stream was opened in time.".into()) };
+    let mut link = Link { send, recv, reader: FrameReader::new(HELLO_MAX), writer: FrameWriter::default() };
+    let hello = tokio::time::timeout(HELLO_TIME, link.read()).await.map_err(|_| "No hello came in time.")??;
+    let mut messages = hello.unwrap_or_default().into_iter();
+    let Some(FromClient::Hello { token }) = messages.next() else { return Err("Say hello first.".into()) };
+    let Some(who) = api.principal(&token).await.map_err(|error| error.to_string())? else {
+        let sentence = "This token is not valid here; check it, or ask the operator for one.";
+        link.writer.push(&FromServer::Goodbye { sentence: sentence.into() });
+        tokio::time::timeout(HELLO_TIME, link.flush()).await.map_err(|_| sentence)??;
+        // Once the client has taken it, or is gone.
+        let _ = link.send.finish();
+        let _ = tokio::time::timeout(HELLO_TIME, link.send.stopped()).await;
+        return Err(sentence.into());
+    };
+    Ok((link, who, token, messages.collect()))
+}
+
+struct Link {
+    send: SendStream,
+    recv: RecvStream,
+    reader: FrameReader,
+    writer: FrameWriter,
+}
+
+impl Link {
+    /// The next frame's messages; `None` when the client is done. May be dropped while it waits.
+    async fn read(&mut self) -> Result<Option<Vec<FromClient>>, String> {
+        read(&mut self.recv, &mut self.reader).await
+    }
+
+    async fn flush(&mut self) -> Result<(), String> {
+        if self.writer.is_empty() {
+            return Ok(());
+        }
+        let mut frame = self.writer.finish();
+        while !frame.is_empty() {
+            let piece = frame.split_to(frame.len().min(PIECE));
+            let written = tokio::time::timeout(UNREAD_TIME, self.send.write_chunk(piece)).await;
+            written.map_err(|_| "Answers were not read in time.")?.map_err(|error| error.to_string())?;
+        }
+        Ok(())
+    }
+}
+
+async fn read(recv: &mut RecvStream, reader: &mut FrameReader) -> Result<Option<Vec<FromClient>>, String> {
+    loop {
+        if let Some(messages) = reader.next_frame().map_err(|error| error.to_string())? {
+            return Ok(Some(messages));
+        }
+        match recv.read_chunk(READ_MAX, true).await {
+            Ok(Some(chunk)) => reader.feed(&chunk.bytes),
+            Ok(None) => return Ok(None),
+            Err(error) => return Err(error.to_string()),
+        }
+    }
+}
+
+/// An answer, and the memory that is kept for it until it is sent.
+type Done = (FromServer, Option<Room>);
+
+struct Session {
+    api: Arc<Api>,
+    who: Principal,
+    /// Of the token that it began with: it may end.
+    token: [u8; 32],
+    calls: FuturesUnordered<BoxFuture<'static, Done>>,
+    /// Answers that came while the client had not yet read the ones before: at most as many as may be in flight.
+    finished: VecDeque<Done>,
+    /// What the answers that are being sent take of the memory for those that nobody reads.
+    rooms: Vec<Room>,
+    feeds: SelectAll<BoxStream<'static, FromServer>>,
+    /// A feed ends, and gives its place back, when it is taken out of here.
+    followed: BTreeMap<u64, (DropGuard, Option<Share>)>,
+}
+
+impl Session {
+    async fn run(&mut self, link: &mut Link) -> Result<(), String> {
+        let stop = self.api.stop.clone();
+        let (mut reading, mut leaving) = (true, false);
+        loop {
+            // Whatever is finished goes into the same frame.
+            while !link.writer.is_full() {
+                if let Some(done) = self.finished.pop_front() {
+                    self.write(done, &mut link.writer);
+                } else if let Some(Some(done)) = self.calls.next().now_or_never() {
+                    self.write(done, &mut link.writer);
+                } else if let Some(Some(event)) = self.feeds.next().now_or_never() {
+                    self.event(&event, &mut link.writer);
+                } else {
+                    break;
+                }
+            }
+            self.flush(link).await?;
+            self.rooms.clear();
+            if (leaving || !reading) && self.calls.is_empty() && self.finished.is_empty() {
+                return Ok(());
+            }
+            tokio::select! {
+                biased;
+                // What is asked from now on is refused, in words: its client knows that nothing was done.
+                () = stop.cancelled(), if !leaving => {
+                    leaving = true;
+                    self.feeds = SelectAll::new();
+                    for id in std::mem::take(&mut self.followed).into_keys() {
+                        link.writer.push(&FromServer::Ended { id, error: ApiError::Unavailable });
+                    }
+                }
+                () = std::future::ready(()), if !self.finished.is_empty() => {}
+                Some(done) = self.calls.next(), if !self.calls.is_empty() => self.write(done, &mut link.writer),
+                messages = read(&mut link.recv, &mut link.reader), if reading => match messages? {
+                    Some(messages) => {
+                        for message in messages {
+                            self.take(message, &mut link.writer);
+                        }
+                    }
+                    None => reading = false,
+                },
+                Some(event) = self.feeds.next(), if !self.feeds.is_empty() => self.event(&event, &mut link.writer),
+            }
+        }
+    }
+
+    /// Sends what is written. Calls go on meanwhile: each holds a place that others need, too.
+    async fn flush(&mut self, link: &mut Link) -> Result<(), String> {
+        let mut written = std::pin::pin!(link.flush());
+        loop {
+            tokio::select! {
+                biased;
+                written = written.as_mut() => return written,
+                Some(done) = self.calls.next(), if !self.calls.is_empty() => self.finished.push_back(done),
+            }
+        }
+    }
+
+    /// Writes an answer. Of one that no frame can hold only its own call is told.
+    fn write(&mut self, (answer, room): Done, writer: &mut FrameWriter) {
+        if !writer.push_if_it_fits(&answer)
+            && let FromServer::Answer { id, .. } | FromServer::Detailed { id, .. } = answer
+        {
+            let sentence = "The answer is too large for one frame; ask for less at once, such as one market's orders.";
+            writer.push(&FromServer::Answer { id, outcome: Err(ApiError::Invalid(sentence.into())) });
+        }
+        self.rooms.extend(room);
+    }
+
+    fn event(&mut self, event: &FromServer, writer: &mut FrameWriter) {
+        if let FromServer::Ended { id, .. } = event {
+            self.followed.remove(id);
+        }
+        writer.push(event);
+    }
+
+    fn take(&mut self, message: FromClient, writer: &mut FrameWriter) {
+        let detailed = matches!(message, FromClient::CallDetailed { .. });
+        match message {
+            FromClient::Call { id, request } | FromClient::CallDetailed { id, request } => match self
+                .admit(cost(&request))
+            {
+                Ok(()) => {
+                    self.calls.push(call(Arc::clone(&self.api), self.who, self.token, id, request, detailed).boxed());
+                }
+                Err(error) => writer.push(&FromServer::Answer { id, outcome: Err(error) }),
+            },
+            FromClient::IssueToken { id, account } => match self.admit(1) {
+                Ok(()) => {
+                    let (api, who, by) = (Arc::clone(&self.api), self.who, self.token);
+                    let issued =
+                        async move { (FromServer::Token { id, outcome: issue(&api, who, by, account).await }, None) };
+                    self.calls.push(issued.boxed());
+                }
+                Err(error) => writer.push(&FromServer::Token { id, outcome: Err(error) }),
+            },
+            FromClient::Follow { id, market } => match self.allow(1).and_then(|()| self.follow(id, market)) {
+                Ok(()) => {}
+                Err(error) => writer.push(&FromServer::Ended { id, error }),
+            },
+            FromClient::Unfollow { id } => {
+                self.followed.remove(&id);
+            }
+            FromClient::Hello { .. } => {}
+        }
+    }
+
+    /// Whether there is room for another call, and it is allowed.
+    fn admit(&self, cost: u32) -> Result<(), ApiError> {
+        if self.calls.len() >= self.api.limits.per_connection_max as usize {
+            return Err(ApiError::Busy { retry_after_ms: 100 });
+        }
+        self.allow(cost)
+    }
+
+    /// Whether the client may still ask, and so often.
+    fn allow(&self, cost: u32) -> Result<(), ApiError> {
+        if self.api.stop.is_cancelled() {
+            return Err(ApiError::Unavailable);
+        }
+        if self.api.backend.principal(&self.token) != Some(self.who) {
+            return Err(ApiError::Invalid("This token has ended; ask the operator for another one.".into()));
+        }
+        self.api.pay(self.who, cost).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })
+    }
+
+    fn follow(&mut self, id: u64, market: MarketId) -> Result<(), ApiError> {
+        self.followed.remove(&id);
+        if self.followed.len() >= FOLLOWED_MAX {
+            return Err(ApiError::Invalid(format!("Follow at most {FOLLOWED_MAX} markets on one connection.")));
+        }
+        let place = self.api.enter_feed(self.who).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })?;
+        let (api, end) = (Arc::clone(&self.api), CancellationToken::new());
+        // In a task of its own: feeds stand still while the client does not read, and to find out whether there is
+        // such a market holds memory until it is done.
+        let subscribe = async move { api.feeds.subscribe(market, None).await };
+        let subscribed = tokio::spawn(end.clone().run_until_cancelled_owned(subscribe));
+        let feed = subscribed.map(move |found| feed(id, found.ok().flatten().unwrap_or(Err(ApiError::Unavailable))));
+        self.feeds.push(feed.flatten_stream().take_until(end.clone().cancelled_owned()).boxed());
+        self.followed.insert(id, (end.drop_guard(), place));
+        Ok(())
+    }
+}
+
+/// The events of a subscription, and last why there are no more.
+fn feed(id: u64, subscription: Result<Subscription, ApiError>) -> impl Stream<Item = FromServer> {
+    let error = subscription.as_ref().err().cloned().unwrap_or(ApiError::Unavailable);
+    let events = stream::unfold(subscription.ok(), move |mut subscription| async move {
+        let message = match subscription.as_mut()?.next().await? {
+            Event::Image(book) => FromServer::Image { id, book },
+            Event::Delta(change) => FromServer::Delta { id, delta: change.delta.clone() },
+        };
+        Some((message, subscription))
+    });
+    events.chain(stream::iter([FromServer::Ended { id, error }]))
+}
+
+async fn call(api: Arc<Api>, who: Principal, token: [u8; 32], id: u64, request: Request, detailed: bool) -> Done {
+    let outcome = async {
+        api.has_paid(who, &request).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })?;
+        let _place = api.enter(who)?;
+        if !is_harmless(&request) {
+            api.confirm_token(token).await?;
+        }
+        match request {
+            Request::ListOrders { account, market } if who != Principal::Operator => {
+                // In a box, or every bet would take the room for it.
+                let orders = Box::pin(api.orders(who, api.new_id(), Orders::of(account, market, false))).await?;
+                Ok((orders, Details::default()))
+            }
+            request => api.call_detailed(who, api.new_id(), request).await,
+        }
+    };
+    let outcome = outcome.await.and_then(|answer| Ok((api.unread.room(who, bytes_of_list(&answer.0))?, answer)));
+    api.metrics.called(outcome.is_ok());
+    match outcome {
+        Ok((room, (response, details))) if detailed => (FromServer::Detailed { id, response, details }, room),
+        Ok((room, (response, _))) => (FromServer::Answer { id, outcome: Ok(response) }, room),
+        Err(error) => (FromServer::Answer { id, outcome: Err(error) }, None),
+    }
+}
+
+/// The memory that an answer takes until it is read, if it is one of those that can be of any length. All of them only
+/// read.
+fn bytes_of_list(response: &Response) -> usize {
+    match response {
+        Response::Orders(orders) => size_of_val(&orders[..]),
+        Response::Markets(markets) => size_of_val(&markets[..]),
+        Response::Statement { lines } => size_of_val(&lines[..]),
+        Response::Accounts(accounts) => size_of_val(&accounts[..]),
+        _ => 0,
+    }
+}
+
+async fn issue(api: &Api, who: Principal, by: [u8; 32], account: AccountId) -> Result<String, ApiError> {
+    if who != Principal::Operator {
+        return Err(ApiError::Forbidden);
+    }
+    api.confirm_token(by).await?;
+    api.call(who, api.new_id(), Request::GetAccount { account }).await?;
+    api.issue_token(Principal::Account(account), by).await
+}
+
+#[cfg(test)]
+pub(crate) mod tests;

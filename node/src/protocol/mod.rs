@@ -1,0 +1,19 @@
+//! What clients and servers agree on.
+//!
+//! - [`json`]: request and response bodies of the HTTP API.
+//! - [`problem`]: errors as HTTP status, code and message.
+//! - [`frames`]: messages and framing of the native QUIC protocol.
+//! - [`bounds`]: size limits on a single request.
+//! - [`book`]: rebuilds a market's book from a feed.
+//! - [`order_pages`]: pages through an account's orders.
+//! - [`diagnosis`]: specific messages for refused market operations.
+//! - [`rule_texts`]: wording shared by the OpenAPI document and `ctl`.
+
+pub mod book;
+pub mod bounds;
+pub(crate) mod diagnosis;
+pub mod frames;
+pub mod json;
+pub mod order_pages;
+pub mod problem;
+pub(crate) mod rule_texts;

@@ -1,0 +1,108 @@
+//! An account's orders, asked for a page at a time: who has had very many would hold up the node that leads their
+//! market, and fill a frame.
+
+use stakehold_actors::{
+    api::{OrdersPage, Request, Response},
+    domain::types::{AccountId, MarketId, OrderId, OrderView},
+};
+
+/// Orders in one answer.
+const PAGE: u32 = 1_000;
+
+/// Which orders, and those that have come.
+///
+/// ```
+/// # use stakehold::protocol::order_pages::Orders;
+/// # use stakehold_actors::{api::Response, domain::types::AccountId};
+/// # let call = |_| Response::Orders(Vec::new());
+/// let mut orders = Orders::of(AccountId(7), None, false);
+/// while let Some(request) = orders.next() {
+///     orders.came(call(request))?;
+/// }
+/// assert_eq!(orders.all(), []);
+/// # Ok::<_, Box<Response>>(())
+/// ```
+#[derive(Clone, Debug)]
+pub struct Orders {
+    account: AccountId,
+    market: Option<MarketId>,
+    open: bool,
+    after: Option<OrderId>,
+    limit: usize,
+    came: Vec<OrderView>,
+    done: bool,
+}
+
+impl Orders {
+    /// Those in one market, or in all that the account has not left; all, or those of which something is unmatched
+    /// and in the market.
+    pub fn of(account: AccountId, market: Option<MarketId>, open: bool) -> Self {
+        Self { account, market, open, after: None, limit: usize::MAX, came: Vec::new(), done: false }
+    }
+
+    /// Only greater numbers than this, and at most so many.
+    #[must_use]
+    pub fn from(self, after: Option<OrderId>, limit: usize) -> Self {
+        Self { after, limit, ..self }
+    }
+
+    fn next_limit(&self) -> u32 {
+        u32::try_from(self.limit - self.came.len()).unwrap_or(PAGE).min(PAGE)
+    }
+
+    /// What to ask next, unless all are there.
+    pub fn next(&self) -> Option<Request> {
+        let Self { account, market, open, .. } = *self;
+        let after = self.came.last().map(|order| order.order).or(self.after);
+        let page = OrdersPage { open, after, limit: self.next_limit() };
+        (!self.done && page.limit > 0).then_some(Request::PageOrders { account, market, page })
+    }
+
+    /// The answer to that.
+    ///
+    /// # Errors
+    /// Gives it back when it is none.
+    pub fn came(&mut self, answer: Response) -> Result<(), Box<Response>> {
+        let Response::Orders(page) = answer else { return Err(Box::new(answer)) };
+        self.done = page.len() < self.next_limit() as usize;
+        self.came.extend(page);
+        Ok(())
+    }
+
+    /// Whether some have come.
+    pub fn has_begun(&self) -> bool {
+        !self.came.is_empty()
+    }
+
+    /// By their numbers.
+    pub fn all(self) -> Vec<OrderView> {
+        self.came
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::frontend::fake::order_view;
+
+    #[test]
+    fn all_pages_make_the_list() {
+        let view = |number: u64| OrderView { order: OrderId(number), ..order_view() };
+        let all = usize::MAX;
+        for (there, limit) in [(0, all), (999, all), (1_000, all), (2_500, all), (2_500, 1_700), (2_500, 1_000), (5, 3)]
+        {
+            let mut orders = Orders::of(AccountId(1), None, true).from(Some(OrderId(2)), limit);
+            let mut asked = 0;
+            while let Some(request) = orders.next() {
+                let Request::PageOrders { page, .. } = request else { panic!("{request:?}") };
+                let first = page.after.expect("a number").0 + 1;
+                let came = (first..=there).take(page.limit as usize).map(view).collect();
+                orders.came(Response::Orders(came)).unwrap();
+                asked += 1;
+            }
+            let numbers: Vec<u64> = orders.all().iter().map(|order| order.order.0).collect();
+            assert_eq!(numbers, (3..=there).take(limit).collect::<Vec<_>>());
+            assert!(asked <= 1 + there / u64::from(PAGE), "{there} orders in {asked} pages");
+        }
+    }
+}

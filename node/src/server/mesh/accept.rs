@@ -1,0 +1,123 @@
+//! Lets peers and clients in, and nobody else.
+
+use std::{
+    collections::VecDeque,
+    convert::Infallible,
+    sync::{Arc, PoisonError},
+    time::Duration,
+};
+
+use quinn::{Connection, Incoming, VarInt, crypto::rustls::HandshakeData};
+use rustls_pki_types::CertificateDer;
+use stakehold_raft::{NodeId, seam::Inbound};
+use tokio::sync::{mpsc::error::TrySendError, oneshot};
+use tracing::{debug, warn};
+
+use super::{
+    ALPN_BULK, ALPN_CLIENT, ALPN_MESH, Mesh,
+    lane::{CloseCode, LaneKind, close, greet},
+    tls,
+};
+use crate::identity::pki;
+
+/// Handshakes at a time; beyond it the oldest ends, or whoever never ends his would keep nodes out.
+const HANDSHAKES: usize = 256;
+/// Beyond so many, who begins one must first show that the address is its own: forged ones cost nothing.
+const UNPROVEN: usize = 64;
+/// Two round trips and a signature; who takes longer would keep others out.
+const HANDSHAKE_TIME: Duration = Duration::from_secs(10);
+
+pub(super) async fn run(mesh: Arc<Mesh>, inbound: Arc<dyn Inbound>) {
+    // Oldest first. Dropped, one ends its handshake; and it is closed when that is over.
+    let mut under_way: VecDeque<oneshot::Sender<Infallible>> = VecDeque::new();
+    while let Some(incoming) = mesh.endpoint.accept().await {
+        under_way.retain(|place| !place.is_closed());
+        if under_way.len() > UNPROVEN && !incoming.remote_address_validated() {
+            // Which fails only where that was shown before.
+            let _ = incoming.retry();
+            continue;
+        }
+        if under_way.len() >= HANDSHAKES {
+            under_way.pop_front();
+        }
+        let (place, gives_way) = oneshot::channel();
+        under_way.push_back(place);
+        let (mesh, inbound) = (mesh.clone(), inbound.clone());
+        tokio::spawn(async move {
+            let handshake = tokio::select! {
+                done = shake(incoming) => done,
+                _ = gives_way => None,
+            };
+            if let Some((connection, alpn)) = handshake {
+                match alpn.as_slice() {
+                    ALPN_MESH => peer(&mesh, connection, LaneKind::Main, &inbound).await,
+                    ALPN_BULK => peer(&mesh, connection, LaneKind::Bulk, &inbound).await,
+                    ALPN_CLIENT => client(&mesh, connection),
+                    _ => close(&connection, CloseCode::Protocol, "unknown protocol"),
+                }
+            }
+        });
+    }
+}
+
+async fn shake(incoming: Incoming) -> Option<(Connection, Vec<u8>)> {
+    let address = incoming.remote_address();
+    let connection = match tokio::time::timeout(HANDSHAKE_TIME, incoming.into_future()).await {
+        Ok(Ok(connection)) => connection,
+        Ok(Err(error)) => {
+            // Certificates of another CA end here.
+            debug!(%address, %error, "a handshake failed");
+            return None;
+        }
+        Err(_) => {
+            debug!(%address, "a handshake took too long");
+            return None;
+        }
+    };
+    let data = connection.handshake_data()?.downcast::<HandshakeData>().ok()?;
+    Some((connection, data.protocol?))
+}
+
+/// Whom the certificate names, among those this node knows.
+fn identify(mesh: &Mesh, connection: &Connection) -> Option<NodeId> {
+    let chain = connection.peer_identity()?.downcast::<Vec<CertificateDer<'static>>>().ok()?;
+    let cert = chain.first()?;
+    let known = mesh.lanes.get()?.keys().map(|(peer, _)| *peer);
+    known.into_iter().find(|peer| pki::certifies(cert, *peer, mesh.config.cluster))
+}
+
+async fn peer(mesh: &Mesh, connection: Connection, kind: LaneKind, inbound: &Arc<dyn Inbound>) {
+    let address = connection.remote_address();
+    let Some(peer) = identify(mesh, &connection) else {
+        if connection.peer_identity().is_some() {
+            warn!(%address, "refused a connection: its certificate does not name a member of this cluster");
+        }
+        return close(&connection, CloseCode::NotAMember, "no certificate of a member of this cluster");
+    };
+    if peer > mesh.config.node {
+        warn!(%address, %peer, "refused a connection: the node with the lower id dials");
+        return close(&connection, CloseCode::WrongDirection, "the node with the lower id dials");
+    }
+    let Some(lane) = mesh.lane(peer, kind) else { return };
+    connection.set_receive_window(VarInt::from_u32(tls::PEER_WINDOW));
+    match greet(connection.clone(), kind, mesh.config.life).await {
+        Ok(greeted) => lane.run(greeted, inbound).await,
+        Err(error) if error.is_shutdown() => debug!(%address, %peer, %error, "a connection closed during its greeting"),
+        Err(error) => {
+            warn!(%address, %peer, %error, "a peer's connection came to nothing");
+            close(&connection, CloseCode::Protocol, &error.to_string());
+        }
+    }
+}
+
+fn client(mesh: &Mesh, connection: Connection) {
+    connection.set_send_window(tls::CLIENT_SEND_WINDOW);
+    connection.set_max_concurrent_uni_streams(VarInt::from_u32(0));
+    let clients = mesh.clients.lock().unwrap_or_else(PoisonError::into_inner);
+    let Some(sender) = clients.as_ref() else {
+        return close(&connection, CloseCode::Busy, "this node does not serve clients now");
+    };
+    if let Err(TrySendError::Full(connection) | TrySendError::Closed(connection)) = sender.try_send(connection) {
+        close(&connection, CloseCode::Busy, "too many clients are connecting; try again");
+    }
+}

@@ -1,0 +1,13 @@
+//! One running node.
+//!
+//! - [`node`]: assembles the data directory, mesh, kernel and front ends. Start here.
+//! - [`kernel`]: the cells and the exchange, without front ends; the simulator runs it too.
+//! - [`gateway`]: adapts the exchange to the front ends' `Backend` trait.
+//! - [`mesh`]: the QUIC transport between nodes.
+//! - [`logging`]: the process's log output.
+
+pub mod gateway;
+pub mod kernel;
+pub mod logging;
+pub mod mesh;
+pub mod node;

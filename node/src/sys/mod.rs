@@ -1,0 +1,13 @@
+//! Operating system and process facilities.
+//!
+//! - [`allocator`]: the global allocator.
+//! - [`descriptors`]: the file descriptor limit, and the clients' share of it.
+//! - [`files`]: durable writes of keys, configuration and records.
+//! - [`signals`]: shutdown signals.
+//! - [`world`]: the real clock, entropy, runtime and process exit behind the seam.
+
+pub mod allocator;
+pub mod descriptors;
+pub mod files;
+pub mod signals;
+pub mod world;

@@ -1,0 +1,103 @@
+//! Counters of the cluster at one moment: two of them tell what a bet has cost.
+
+use std::time::Duration;
+
+use stakehold_actors::api::{CellView, ClusterStatus, NodeView, Request, Response};
+use stakehold_raft::ids::CellId;
+
+use super::{run::Target, setup::insist};
+use crate::{
+    client::{ClientError, cluster::Exchange},
+    tools::harness::Usage,
+};
+
+/// How often they are asked for until every node has given its own.
+const ATTEMPTS: u32 = 5;
+const PAUSE: Duration = Duration::from_millis(100);
+
+pub(super) struct Counters {
+    pub status: ClusterStatus,
+    pub usage: Option<Vec<Usage>>,
+    pub own: Usage,
+}
+
+impl Counters {
+    pub async fn take(target: &Target) -> Result<Self, ClientError> {
+        let (usage, own) = ((target.usage)(), Usage::of(std::process::id()).unwrap_or_default());
+        let mut status = ask(&*target.exchange).await?;
+        for _ in 1..ATTEMPTS {
+            if status.nodes.iter().all(|node| node.reachable) {
+                break;
+            }
+            tokio::time::sleep(PAUSE).await;
+            status = ask(&*target.exchange).await?;
+        }
+        Ok(Self { status, usage, own })
+    }
+
+    /// How far a counter has risen since `before`, in the nodes that answered both times.
+    pub fn risen(&self, before: &Self, counter: fn(&NodeView) -> u64) -> u64 {
+        let nodes = before.status.nodes.iter().zip(&self.status.nodes);
+        let known = nodes.filter(|(then, now)| then.reachable && now.reachable);
+        known.map(|(then, now)| counter(now).saturating_sub(counter(then))).sum()
+    }
+
+    /// A sentence about the nodes that did not answer both times.
+    pub fn missing(&self, before: &Self) -> Option<String> {
+        let nodes = before.status.nodes.iter().zip(&self.status.nodes);
+        let missing = nodes.filter(|(then, now)| !then.reachable || !now.reachable);
+        let missing: Vec<String> = missing.map(|(_, now)| format!("n{}", now.node)).collect();
+        let sentence = || format!("fsyncs and bytes of log are without those of {}: no answer", missing.join(", "));
+        (!missing.is_empty()).then(sentence)
+    }
+
+    pub fn commits(&self) -> u64 {
+        let committed = |cell: &CellView| cell.replicas.iter().map(|r| r.committed).max();
+        self.status.cells.iter().filter_map(committed).sum()
+    }
+
+    /// Cells with wallets and markets.
+    pub fn cells(&self) -> u16 {
+        let meta = CellId::META.to_string();
+        self.status.cells.iter().filter(|cell| cell.cell != meta).count() as u16
+    }
+
+    pub fn cpu_us(&self) -> Option<u64> {
+        Some(self.usage.as_ref()?.iter().map(|usage| usage.cpu_us).sum())
+    }
+}
+
+async fn ask(exchange: &dyn Exchange) -> Result<ClusterStatus, ClientError> {
+    match insist(exchange, Request::Status).await? {
+        Response::Status(status) => Ok(*status),
+        _ => Err(ClientError::Protocol("The cluster answered a question for its status with something else.".into())),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn counters(nodes: [(bool, u64); 2]) -> Counters {
+        let node = |(node, (reachable, fsyncs))| NodeView {
+            node,
+            incarnation: 0,
+            reachable,
+            leads: 0,
+            fsyncs,
+            log_bytes: 0,
+            version: String::new(),
+            note: None,
+        };
+        let nodes = (1..).zip(nodes).map(node).collect();
+        let status = ClusterStatus { cluster: String::new(), nodes, cells: Vec::new() };
+        Counters { status, usage: None, own: Usage::default() }
+    }
+
+    #[test]
+    fn a_node_that_does_not_answer_has_not_written_less() {
+        let (before, after) = (counters([(true, 5), (true, 7)]), counters([(true, 9), (false, 0)]));
+        assert_eq!((after.risen(&before, |node| node.fsyncs), before.missing(&before)), (4, None));
+        assert!(after.missing(&before).is_some_and(|sentence| sentence.contains("n2")));
+    }
+}

@@ -1,0 +1,16 @@
+//! Tools that drive a cluster from outside, through [`crate::client`].
+//!
+//! - [`mod@bench`]: the load generator.
+//! - [`recording`]: reads and generates recorded market streams.
+//! - [`replay`]: plays recordings against a cluster and checks the books.
+//! - [`bots`]: the demo's traders.
+//! - [`harness`]: a local cluster of real processes, for tools and integration tests.
+
+pub mod bench;
+pub mod bots;
+pub mod harness;
+pub mod recording;
+pub mod replay;
+
+#[cfg(test)]
+pub(crate) mod model;
