@@ -23,9 +23,17 @@ pub mod bridge {
 pub mod http {
     pub use crate::{
         frontend::{
-            http::{answer, body, input, request_id, routes, server},
+            http::{body, input, routes, server},
             service::{backend, feed, limits, unread},
         },
         protocol::{bounds, json, problem},
     };
+
+    pub mod answer {
+        pub use crate::frontend::{http::answer::*, service::Api};
+    }
+
+    pub mod request_id {
+        pub use crate::frontend::{http::request_id::*, service::request_id::Ids};
+    }
 }

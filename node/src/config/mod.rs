@@ -4,6 +4,7 @@
 //! to agree on (members, cells, replicas); that is in the founding record.
 
 pub mod keys;
+pub mod mesh;
 
 use std::{
     collections::BTreeMap,
@@ -18,7 +19,7 @@ use stakehold_raft::NodeId;
 use toml::{Table, Value};
 
 use self::keys::{KEYS, Key, Kind, PEERS, nearest, variable};
-use crate::{server::mesh, sys::files};
+use crate::sys::files;
 
 /// Beside the largest request of a client, a message between nodes holds others, or entries of a log.
 const BESIDE_A_BODY: usize = 3 << 20;

@@ -3,10 +3,12 @@
 //! - [`http`]: JSON over HTTP, and feeds as server-sent events.
 //! - [`quic`]: the native protocol.
 //! - [`service`]: authentication, limits, feeds and metrics, shared by all front ends.
+//! - [`wiring`]: the service's constructors, which need the HTTP route table.
 
 pub mod http;
 pub mod quic;
 pub mod service;
+mod wiring;
 
 #[cfg(test)]
 pub(crate) mod fake;

@@ -27,9 +27,8 @@ pub(crate) use self::check::check;
 use crate::{
     config::Config,
     frontend::{
-        http::{self, answer::Api},
-        quic,
-        service::limits,
+        http, quic,
+        service::{Api, limits},
     },
     identity::{
         DataDir, IdentityError, Standing,

@@ -43,7 +43,7 @@ impl Body {
     }
 
     /// One after the other, none of them empty.
-    pub(in crate::frontend) fn pieces(pieces: VecDeque<Bytes>) -> Self {
+    pub(super) fn pieces(pieces: VecDeque<Bytes>) -> Self {
         Self { inner: Inner::Pieces(pieces), shared: false }
     }
 
@@ -52,7 +52,7 @@ impl Body {
     }
 
     /// All of it, if it is there, and whether it takes memory of its own.
-    pub(in crate::frontend) fn whole(&self) -> Option<(&Bytes, bool)> {
+    pub(super) fn whole(&self) -> Option<(&Bytes, bool)> {
         match &self.inner {
             Inner::Full(bytes) => bytes.as_ref().map(|bytes| (bytes, !self.shared)),
             Inner::Pieces(_) | Inner::Stream(_) => None,

@@ -11,6 +11,7 @@
 //! - [`request_id`]: the `X-Request-Id` header, and the id in the log.
 //! - [`upload`]: reads request bodies within their limits.
 //! - [`body`]: response bodies.
+//! - [`unread`]: tracks a large response until the client has read it.
 
 pub mod answer;
 pub mod body;
@@ -21,6 +22,7 @@ pub mod request_id;
 pub mod routes;
 pub mod server;
 mod special;
+mod unread;
 mod upload;
 
 #[cfg(test)]

@@ -1,8 +1,6 @@
 //! How a request is named. Whatever the caller called it, the log of every node says it as sixteen
 //! hex digits ([`RequestId`]), so that one search finds all that was done for it.
 
-use std::sync::atomic::{AtomicU64, Ordering};
-
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use stakehold_actors::api::RequestId;
 
@@ -10,28 +8,6 @@ pub const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
 /// The longest id that is taken from a caller; of a longer one nothing is kept.
 pub const GIVEN_MAX: usize = 64;
-
-/// Request ids: a random start, then a bijection of a counter. Unique here, and different from
-/// another node's with all probability; no draw of randomness per request.
-#[derive(Debug)]
-pub struct Ids {
-    start: u64,
-    count: AtomicU64,
-}
-
-impl Ids {
-    pub fn new(start: u64) -> Self {
-        Self { start, count: AtomicU64::new(0) }
-    }
-
-    pub fn next(&self) -> u64 {
-        let n = self.start.wrapping_add(self.count.fetch_add(1, Ordering::Relaxed));
-        // The finaliser of splitmix64, which is a bijection.
-        let n = (n ^ (n >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let n = (n ^ (n >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        n ^ (n >> 31)
-    }
-}
 
 /// How a request is named: inside by a number, outside by what the caller sent, if anything.
 #[derive(Debug)]
@@ -107,12 +83,5 @@ mod tests {
             assert_ne!(identity.id, 0xff, "{given}");
         }
         assert_eq!(named(Some("FEED0000DEADBEEF")).logged().to_string(), "feed0000deadbeef", "digits are digits");
-    }
-
-    #[test]
-    fn ids_are_not_given_twice() {
-        let ids = Ids::new(7);
-        let given: std::collections::BTreeSet<u64> = (0..1_000).map(|_| ids.next()).collect();
-        assert_eq!(given.len(), 1_000);
     }
 }

@@ -25,7 +25,7 @@ use tokio::{
 use tokio_rustls::TlsAcceptor;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-use super::answer::Api;
+use crate::frontend::service::Api;
 
 const FULL: &str =
     r#"{"error":{"code":"BUSY","message":"Too many connections; try again in a second.","request_id":"none"}}"#;

@@ -13,7 +13,7 @@ use stakehold_actors::{
 };
 
 use super::{
-    answer::{Api, Reply, bearer_hash},
+    answer::{Reply, bearer_hash},
     body::Body,
     idempotency,
     input::Input,
@@ -22,6 +22,7 @@ use super::{
 };
 use crate::{
     frontend::service::{
+        Api,
         auth::{self, TokenHash},
         feed::{Event, Subscription, sse},
         metrics::Format,

@@ -1,6 +1,6 @@
 //! The bodies of requests: how large and how slow one may be, and how much of the memory all of them may hold.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::BodyExt as _;
@@ -12,21 +12,14 @@ use smallvec::SmallVec;
 use stakehold_actors::api::Principal;
 
 use crate::{
-    frontend::service::limits::{InFlight, Limits, Permit, Share, Shares},
+    frontend::service::{
+        limits::{Permit, Share},
+        upload::Uploads,
+    },
     protocol::problem::Problem,
 };
 
-/// The memory for bodies. The operator has his own: whatever accounts send, a market can be suspended.
-#[derive(Debug)]
-pub(super) struct Uploads {
-    accounts: InFlight,
-    shares: Arc<Shares>,
-    operator: InFlight,
-    bytes_max: usize,
-    time: Duration,
-}
-
-/// A request's body, and what it takes of that memory.
+/// A request's body, and what it takes of the [`Uploads`] budget.
 #[derive(Default)]
 pub(super) struct Upload<'a> {
     /// That of one bet needs no allocation.
@@ -35,28 +28,11 @@ pub(super) struct Upload<'a> {
 }
 
 impl Uploads {
-    pub fn new(limits: &Limits) -> Self {
-        let all = limits.body_bytes_in_flight_max;
-        Self {
-            accounts: InFlight::new(all),
-            shares: Shares::new(all / 4),
-            operator: InFlight::new(all),
-            bytes_max: limits.body_bytes_max,
-            time: limits.body_time,
-        }
-    }
-
-    /// The bytes that accounts hold now.
-    #[cfg(test)]
-    pub fn of_accounts(&self) -> usize {
-        self.accounts.now()
-    }
-
     /// Reads a body to its end.
     ///
     /// # Errors
     /// When it is too large or too slow, breaks off, or finds no room.
-    pub async fn read(&self, who: Principal, body: &mut Incoming) -> Result<Upload<'_>, Problem> {
+    pub(super) async fn read(&self, who: Principal, body: &mut Incoming) -> Result<Upload<'_>, Problem> {
         let size = body.size_hint();
         if size.exact() == Some(0) {
             return Ok(Upload::default());
@@ -86,13 +62,6 @@ impl Uploads {
             upload.bytes.extend_from_slice(&part);
         }
         Ok(upload)
-    }
-
-    fn room(&self, who: Principal, bytes: usize) -> Option<(Permit<'_>, Option<Share>)> {
-        Some(match who {
-            Principal::Account(account) => (self.accounts.enter(bytes)?, Some(self.shares.enter(account, bytes)?)),
-            Principal::Operator => (self.operator.enter(bytes)?, None),
-        })
     }
 }
 

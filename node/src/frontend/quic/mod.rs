@@ -31,14 +31,12 @@ use tokio_util::{
 };
 
 use crate::{
-    frontend::{
-        http::answer::Api,
-        service::{
-            auth::TokenHash,
-            feed::{Event, Subscription},
-            limits::{Share, cost},
-            unread::{PIECE, Room, UNREAD_TIME},
-        },
+    frontend::service::{
+        Api,
+        auth::TokenHash,
+        feed::{Event, Subscription},
+        limits::{Share, cost},
+        unread::{PIECE, Room, UNREAD_TIME},
     },
     protocol::{
         frames::{FRAME_MAX, FrameReader, FrameWriter, FromClient, FromServer, HELLO_MAX},

@@ -11,8 +11,11 @@ use stakehold_actors::{
     domain::types::AccountId,
 };
 
-use super::limits::{Buckets, Limits, Shares};
-use crate::{frontend::http::answer::Api, protocol::order_pages::Orders};
+use super::{
+    Api,
+    limits::{Buckets, Limits, Shares},
+};
+use crate::protocol::order_pages::Orders;
 
 /// So many markets that a call goes to, and so many lines of a list, count as one request.
 const MARKETS_A_REQUEST: usize = 10;
@@ -26,7 +29,7 @@ const BUSY: ApiError = ApiError::Busy { retry_after_ms: 100 };
 type Outcome = Result<Response, ApiError>;
 
 #[derive(Debug)]
-pub(in crate::frontend) struct Efforts {
+pub(super) struct Efforts {
     lists: Effort,
     cancels: Effort,
     long_lists: Arc<Shares>,
@@ -34,7 +37,7 @@ pub(in crate::frontend) struct Efforts {
 
 /// What accounts owe, and have under way, of one kind.
 #[derive(Debug)]
-pub(in crate::frontend) struct Effort {
+pub(super) struct Effort {
     buckets: Arc<Buckets>,
     everywhere: Arc<Shares>,
 }
@@ -73,7 +76,7 @@ impl Api {
     }
 
     /// Asks, and notes what that has cost.
-    pub(in crate::frontend) async fn on_credit(
+    pub(super) async fn on_credit(
         &self,
         (account, effort): (AccountId, &Effort),
         request: Request,

@@ -22,7 +22,6 @@ use prometheus_client::{
 
 pub(crate) use self::format::Format;
 use super::backend::{Backend, Distribution, Gauges};
-use crate::frontend::http::routes::ROUTES;
 
 /// Upper bounds in seconds: fine where answers should be, coarse where they should not.
 const BUCKETS: [f64; 14] =
@@ -47,6 +46,8 @@ impl fmt::Debug for Metrics {
 
 struct Counts {
     backend: Arc<dyn Backend>,
+    /// Route names, in the order of the route table.
+    routes: Vec<&'static str>,
     /// By route, the last one for what is no route; by hundreds of the status.
     answers: Vec<[AtomicU64; 6]>,
     times: Vec<Times>,
@@ -77,11 +78,12 @@ impl Drop for Connection<'_> {
 }
 
 impl Metrics {
-    pub fn new(backend: Arc<dyn Backend>) -> Self {
+    pub(in crate::frontend) fn with_routes(backend: Arc<dyn Backend>, routes: Vec<&'static str>) -> Self {
         let counts = Arc::new(Counts {
             backend,
-            answers: (0..=ROUTES.len()).map(|_| Default::default()).collect(),
-            times: ROUTES.iter().map(|_| Times::default()).collect(),
+            answers: (0..=routes.len()).map(|_| Default::default()).collect(),
+            times: routes.iter().map(|_| Times::default()).collect(),
+            routes,
             connections: AtomicI64::new(0),
             turned_away: AtomicU64::new(0),
             native: Default::default(),
@@ -97,7 +99,7 @@ impl Metrics {
     /// One request was answered; `route` is its place in the table.
     pub fn answered(&self, route: Option<usize>, status: u16, took: Duration) {
         let class = usize::from(status / 100).min(5);
-        self.counts.answers[route.unwrap_or(ROUTES.len())][class].fetch_add(1, Ordering::Relaxed);
+        self.counts.answers[route.unwrap_or(self.counts.routes.len())][class].fetch_add(1, Ordering::Relaxed);
         if let Some(times) = route.and_then(|at| self.counts.times.get(at)) {
             let seconds = took.as_secs_f64();
             let bucket = BUCKETS.iter().position(|bound| seconds <= *bound).unwrap_or(BUCKETS.len());
@@ -222,7 +224,7 @@ impl Counts {
     fn front(&self, to: &mut Encoder<'_>) -> fmt::Result {
         to.family("http_requests", "Requests answered", MetricType::Counter, None, &|encoder| {
             for (at, classes) in self.answers.iter().enumerate() {
-                let route = ROUTES.get(at).map_or("none", |route| route.name);
+                let route = self.routes.get(at).copied().unwrap_or("none");
                 for (class, count) in classes.iter().enumerate() {
                     let count = count.load(Ordering::Relaxed);
                     if count > 0 {
@@ -235,14 +237,14 @@ impl Counts {
         })?;
         let help = "From a request's head to its answer";
         to.family("http_request", help, MetricType::Histogram, Some(&Unit::Seconds), &|encoder| {
-            for (route, times) in ROUTES.iter().zip(&self.times) {
+            for (route, times) in self.routes.iter().zip(&self.times) {
                 let counts = times.buckets.iter().map(|count| count.load(Ordering::Relaxed));
                 let bounds = BUCKETS.iter().copied().chain([f64::INFINITY]);
                 let buckets: Vec<(f64, u64)> = bounds.zip(counts).collect();
                 let count: u64 = buckets.iter().map(|(_, count)| count).sum();
                 if count > 0 {
                     let sum = Duration::from_nanos(times.nanoseconds.load(Ordering::Relaxed)).as_secs_f64();
-                    let labels = [("route", route.name)];
+                    let labels = [("route", *route)];
                     let mut encoder = encoder.encode_family(&labels)?;
                     encoder.encode_histogram::<NoLabelSet>(sum, count, &buckets, None)?;
                 }

@@ -1,17 +1,25 @@
 //! The transport-neutral core of the front ends.
 //!
+//! - [`Api`]: authenticates, charges and admits a call, and passes it on. Start here.
 //! - [`backend`]: what the front ends need from the node.
 //! - [`auth`]: bearer tokens.
 //! - [`limits`]: rate and concurrency limits.
 //! - [`effort`]: charges for calls whose cost is known only afterwards.
+//! - [`request_id`]: generates request ids.
+//! - [`upload`]: the memory budget for request bodies.
 //! - [`unread`]: the memory budget for responses that clients have not read.
 //! - [`feed`]: fans a market's feed out to its subscribers.
 //! - [`metrics`]: the counters and gauges behind `/metrics`.
 
+mod api;
 pub mod auth;
 pub mod backend;
-pub(super) mod effort;
+mod effort;
 pub mod feed;
 pub mod limits;
 pub mod metrics;
+pub mod request_id;
 pub mod unread;
+pub(super) mod upload;
+
+pub use self::api::Api;

@@ -40,6 +40,7 @@ pub use self::{
     lane::CloseCode,
     tls::{ALPN_BULK, ALPN_CLIENT, ALPN_MESH},
 };
+pub use crate::config::mesh::Limits;
 use crate::identity::{
     ClusterId,
     pki::{Credentials, PkiError},
@@ -70,39 +71,6 @@ impl MeshError {
         match error.kind() {
             io::ErrorKind::AddrInUse => Self::Taken { address },
             _ => Self::Bind { address, error },
-        }
-    }
-}
-
-/// What bounds the mesh's memory. Bytes.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Limits {
-    pub frame_bytes: usize,
-    /// Per peer.
-    pub raft_queue_bytes: usize,
-    /// Per peer.
-    pub request_queue_bytes: usize,
-    /// Per peer.
-    pub bulk_queue_bytes: usize,
-}
-
-impl Limits {
-    fn queue_bytes(&self, class: Class) -> usize {
-        match class {
-            Class::Raft => self.raft_queue_bytes,
-            Class::Request => self.request_queue_bytes,
-            Class::Bulk => self.bulk_queue_bytes,
-        }
-    }
-}
-
-impl Default for Limits {
-    fn default() -> Self {
-        Self {
-            frame_bytes: 16 << 20,
-            raft_queue_bytes: 64 << 20,
-            request_queue_bytes: 16 << 20,
-            bulk_queue_bytes: 32 << 20,
         }
     }
 }

@@ -19,10 +19,10 @@ use std::{sync::Arc, time::Duration};
 
 use tokio_util::sync::CancellationToken;
 
-use super::{answer::Api, server};
+use super::server;
 use crate::frontend::{
     fake::{Counting, Fake, Hand},
-    service::limits::Limits,
+    service::{Api, limits::Limits},
 };
 
 /// A server on a free port.

@@ -1,0 +1,209 @@
+//! [`Api`]: authenticates, charges and admits a call, and passes it to the backend.
+
+use std::{sync::Arc, time::Duration};
+
+use bytes::Bytes;
+use futures::{TryFutureExt as _, future::BoxFuture};
+use stakehold_actors::{
+    api::{self, ApiError, Call, Details, Principal},
+    shell::permitted,
+};
+use stakehold_raft::seam::{Clock, Entropy};
+use tokio_util::sync::CancellationToken;
+
+use super::{
+    auth::{self, TokenHash},
+    backend::Backend,
+    effort::Efforts,
+    feed::Feeds,
+    limits::{Buckets, InFlight, Limits, Permit, Share, Shares},
+    metrics::Metrics,
+    request_id::Ids,
+    unread::Unread,
+    upload::Uploads,
+};
+use crate::protocol::bounds;
+
+/// How long a token may be in doubt after a node has come back.
+const TOKEN_WAIT: Duration = Duration::from_secs(2);
+const TOKEN_POLL: Duration = Duration::from_millis(10);
+
+/// Everything the front ends of one node share. See [`Api::new`].
+pub struct Api {
+    pub backend: Arc<dyn Backend>,
+    pub clock: Arc<dyn Clock>,
+    pub entropy: Arc<dyn Entropy>,
+    pub limits: Limits,
+    pub feeds: Feeds,
+    pub metrics: Metrics,
+    pub in_flight: InFlight,
+    /// What each account has of that.
+    shares: Arc<Shares>,
+    /// What each account has of the native clients' connections.
+    pub connections: Arc<Shares>,
+    /// The feeds that each account has open.
+    following: Arc<Shares>,
+    pub(in crate::frontend) uploads: Uploads,
+    pub unread: Unread,
+    buckets: Buckets,
+    pub(super) efforts: Efforts,
+    /// Ends feeds when the node drains.
+    pub stop: CancellationToken,
+    pub(in crate::frontend) openapi: Bytes,
+    ids: Ids,
+}
+
+impl std::fmt::Debug for Api {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Api").field("limits", &self.limits).finish_non_exhaustive()
+    }
+}
+
+impl Api {
+    /// As [`Api::new`], given the parts that derive from the HTTP route table.
+    pub(in crate::frontend) fn from_parts(
+        backend: Arc<dyn Backend>,
+        clock: Arc<dyn Clock>,
+        entropy: Arc<dyn Entropy>,
+        limits: Limits,
+        stop: CancellationToken,
+        metrics: Metrics,
+        openapi: Bytes,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            feeds: Feeds::new(Arc::clone(&backend)),
+            metrics,
+            in_flight: InFlight::new(limits.in_flight_max),
+            shares: Shares::new(limits.in_flight_max * 3 / 4),
+            connections: Shares::new(limits.connections_max / 4),
+            following: Shares::new(limits.account_feeds),
+            uploads: Uploads::new(&limits),
+            unread: Unread::new(limits.unread_bytes_max),
+            buckets: Buckets::new(limits.account_rate, limits.account_burst),
+            efforts: Efforts::new(&limits),
+            ids: Ids::new(entropy.next_u64()),
+            openapi,
+            stop,
+            limits,
+            backend,
+            clock,
+            entropy,
+        })
+    }
+
+    /// A number for a request that brought none.
+    pub fn new_id(&self) -> u64 {
+        self.ids.next()
+    }
+
+    /// A place among what is in flight, until it is dropped.
+    ///
+    /// # Errors
+    /// Busy, when there is none, or none for this account.
+    pub fn enter(&self, who: Principal) -> Result<(Permit<'_>, Option<Share>), ApiError> {
+        let busy = ApiError::Busy { retry_after_ms: 100 };
+        let share = match who {
+            Principal::Account(account) => Some(self.shares.enter(account, 1).ok_or(busy.clone())?),
+            Principal::Operator => None,
+        };
+        Ok((self.in_flight.enter(1).ok_or(busy)?, share))
+    }
+
+    /// A place among an account's feeds, until it is dropped. The operator's are not counted.
+    ///
+    /// # Errors
+    /// The milliseconds after which to try again, when it has as many as it may.
+    pub fn enter_feed(&self, who: Principal) -> Result<Option<Share>, u64> {
+        match who {
+            Principal::Account(account) => self.following.enter(account, 1).map(Some).ok_or(1_000),
+            Principal::Operator => Ok(None),
+        }
+    }
+
+    /// Makes a call, within what a backend may take at most.
+    ///
+    /// # Errors
+    /// What the backend says, or that this principal may not ask.
+    pub async fn call(
+        &self,
+        who: Principal,
+        request_id: u64,
+        request: api::Request,
+    ) -> Result<api::Response, ApiError> {
+        self.call_detailed(who, request_id, request).await.map(|(response, _)| response)
+    }
+
+    /// As [`Api::call`], with the response's details.
+    pub(crate) async fn call_detailed(
+        &self,
+        who: Principal,
+        request_id: u64,
+        request: api::Request,
+    ) -> Result<(api::Response, Details), ApiError> {
+        permitted(who, &request)?;
+        bounds::check(&request).map_err(ApiError::Invalid)?;
+        let good_until = self.clock.now_ms() + u64::try_from(self.limits.deadline.as_millis()).unwrap_or(10_000);
+        let call_of = move |request| Call { principal: who, request_id, good_until, request };
+        let call: BoxFuture<'_, _> = match self.efforts.of(who, &request) {
+            Some(effort) => {
+                let ask = move |request| self.backend.call(call_of(request));
+                Box::pin(self.on_credit(effort, request, ask).map_ok(|response| (response, Details::default())))
+            }
+            None => self.backend.call_detailed(call_of(request)),
+        };
+        tokio::time::timeout(self.limits.answer_time_max, call).await.unwrap_or(Err(ApiError::Unknown))
+    }
+
+    /// Takes so many of the requests that an account has.
+    ///
+    /// # Errors
+    /// The milliseconds until it has enough.
+    pub fn pay(&self, who: Principal, cost: u32) -> Result<(), u64> {
+        match who {
+            Principal::Account(account) if cost > 0 => self.buckets.take(account, cost, self.steady_ms()),
+            _ => Ok(()),
+        }
+    }
+
+    /// The time that fills buckets. Not that of the day: set back an hour, it would fill none for an hour.
+    pub(super) fn steady_ms(&self) -> u64 {
+        self.clock.monotonic_ns() / 1_000_000
+    }
+
+    /// Whom a token speaks for, if anybody. A node that has just come back waits until it can tell.
+    ///
+    /// # Errors
+    /// Unavailable, when it cannot tell for too long.
+    pub async fn principal(&self, token: &str) -> Result<Option<Principal>, ApiError> {
+        let Some(claimed) = auth::claimed(token) else { return Ok(None) };
+        let hash = TokenHash::of(token).0;
+        let look = || self.backend.principal(&hash).filter(|principal| *principal == claimed);
+        let mut deadline = None;
+        loop {
+            if let Some(principal) = look() {
+                return Ok(Some(principal));
+            }
+            if self.backend.knows_tokens() {
+                // It may have become known between the two.
+                return Ok(look());
+            }
+            let now = tokio::time::Instant::now();
+            if now >= *deadline.get_or_insert(now + TOKEN_WAIT) {
+                return Err(ApiError::Unavailable);
+            }
+            tokio::time::sleep(TOKEN_POLL).await;
+        }
+    }
+
+    /// Makes sure that a token which this node has taken was not revoked long ago. Needed before all that is not
+    /// [harmless](stakehold_actors::shell::is_harmless).
+    ///
+    /// # Errors
+    /// Unavailable, when this node cannot find out; Forbidden, when it was.
+    pub async fn confirm_token(&self, token_hash: [u8; 32]) -> Result<(), ApiError> {
+        if !self.backend.has_token_lease() {
+            self.backend.wait_for_token_lease().await?;
+        }
+        self.backend.principal(&token_hash).map(|_| ()).ok_or(ApiError::Forbidden)
+    }
+}
