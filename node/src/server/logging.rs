@@ -29,6 +29,20 @@ const EXIT_WAIT: Duration = Duration::from_secs(2);
 /// How long a panicking thread waits for its message, in case the process aborts next.
 const PANIC_WAIT: Duration = Duration::from_millis(100);
 
+/// Targets that deployed `log.level` filters may name, and the modules that they stand for.
+const TARGET_ALIASES: [(&str, &str); 10] = [
+    ("bots", "tools::bots"),
+    ("bridge", "frontend::quic"),
+    ("commands", "cli::commands"),
+    ("descriptors", "sys::descriptors"),
+    ("http", "frontend::http"),
+    ("kernel", "server::kernel"),
+    ("mesh", "server::mesh"),
+    ("node", "server::node"),
+    ("signals", "sys::signals"),
+    ("world", "sys::world"),
+];
+
 /// Holds `None` if the writer thread could not be started; lines are then written directly.
 static QUEUE: OnceLock<Option<Arc<Queue>>> = OnceLock::new();
 
@@ -132,6 +146,9 @@ fn filter(level: &str) -> Result<EnvFilter, LogError> {
     // all they do, which cost more than that. And consensus calls it an error to be asked for something after its end,
     // as peers do of every node that stops; why it ended is said elsewhere. Whoever wants them asks for them by name.
     let mut filter = level.to_string();
+    for directive in level.split(',').filter_map(resolve_alias) {
+        filter.push_str(&format!(",{directive}"));
+    }
     for (library, quiet) in [("openraft", "openraft=error,openraft::raft::raft_inner=off"), ("ractor", "ractor=error")]
     {
         if !level.contains(library) && level != "off" {
@@ -139,6 +156,14 @@ fn filter(level: &str) -> Result<EnvFilter, LogError> {
         }
     }
     EnvFilter::try_new(filter).map_err(|e| wrong(e.to_string()))
+}
+
+/// Rewrites a filter directive that uses one of [`TARGET_ALIASES`].
+fn resolve_alias(directive: &str) -> Option<String> {
+    let target = directive.trim().strip_prefix("stakehold::")?;
+    TARGET_ALIASES
+        .iter()
+        .find_map(|(alias, module)| Some(format!("stakehold::{module}{}", target.strip_prefix(alias)?)))
 }
 
 #[cfg(test)]
@@ -164,6 +189,17 @@ mod tests {
             assert!(filter(level).unwrap().to_string().contains(shown), "{level}");
         }
         assert_eq!(filter("off").unwrap().to_string(), "off");
+    }
+
+    #[test]
+    fn a_target_alias_selects_its_module() {
+        for (level, shown) in [
+            ("info,stakehold::mesh=debug", "stakehold::server::mesh=debug"),
+            ("stakehold::http::server=off", "stakehold::frontend::http::server=off"),
+        ] {
+            assert!(filter(level).unwrap().to_string().contains(shown), "{level}");
+        }
+        assert_eq!(resolve_alias("stakehold::server::mesh=debug"), None);
     }
 
     #[test]
