@@ -12,6 +12,7 @@ mod episodes;
 mod explain;
 mod meta;
 mod museum;
+mod overlay;
 mod plan_of;
 mod point;
 mod pool;
@@ -29,7 +30,11 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
-use crate::{cluster::run::Outcome, oracles::Violation};
+use crate::{
+    cluster::run::Outcome,
+    oracles::Violation,
+    overlay::{NeedsOverlay, Overlay},
+};
 
 /// Nothing went wrong.
 pub const OK: u8 = 0;
@@ -97,6 +102,8 @@ enum Command {
     Museum(museum::MuseumArgs),
     /// Check what clients of a real cluster were told: is there an order that explains it?
     Check(check::CheckArgs),
+    /// Build the simulator that contains the mutants, and print its path.
+    Overlay(overlay::OverlayArgs),
 }
 
 /// What a shell says of a program that a closed pipe has ended.
@@ -141,6 +148,11 @@ pub fn main() -> ExitCode {
         Command::Meta(args) => meta::meta(&args),
         Command::Museum(args) => museum::museum(&args),
         Command::Check(args) => check::check(&args),
+        Command::Overlay(args) => overlay::overlay(&args),
+    };
+    let done = match done {
+        Err(error) if error.is::<NeedsOverlay>() => Overlay::prepare().and_then(|overlay| match overlay.exec()? {}),
+        done => done,
     };
     match done {
         Ok(code) => ExitCode::from(code),

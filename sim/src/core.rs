@@ -88,6 +88,9 @@ pub struct Failure {
 ///
 /// # Errors
 /// The first violation: there should be one, in some episode.
+///
+/// # Panics
+/// Unless this is the [overlay build](crate::overlay).
 pub fn mistaken(seed: u64, steps: u64, watch: Watch, mistake: &'static str) -> Result<Episode, Failure> {
     hooks::with(seed, Some(mistake), 0, Rng::new(seed), || watched(seed, steps, watch))
 }

@@ -71,6 +71,9 @@ pub fn episode(seed: u64) -> Result<Episode, Failure> {
 ///
 /// # Errors
 /// The first violation: there should be one, in some episode.
+///
+/// # Panics
+/// Unless this is the [overlay build](crate::overlay).
 pub fn mistaken(seed: u64, mistake: &'static str) -> Result<Episode, Failure> {
     told(seed, Some(mistake))
 }

@@ -13,7 +13,7 @@ use stakehold_raft::{
 };
 use tokio::time::Instant;
 
-use crate::rng::Rng;
+use crate::{overlay, rng::Rng};
 
 /// Of so many episodes one is in [miniature](stakehold_raft::limit).
 const MINIATURE_EVERY: u64 = 4;
@@ -31,6 +31,7 @@ struct Alone {
 /// Does the episode of a seed with a known mistake in the code, if one is named, and so much of what happens seldom, in
 /// percent.
 pub fn with<R>(seed: u64, mistake: Option<&'static str>, seldom: u64, dice: Rng, it: impl FnOnce() -> R) -> R {
+    overlay::assert_available(mistake);
     let miniature = seed.is_multiple_of(MINIATURE_EVERY);
     points::attach(Rc::new(Alone { mistake, seldom, miniature, dice: RefCell::new(dice), clock: Cell::new(0) }));
     let done = it();

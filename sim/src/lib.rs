@@ -24,6 +24,7 @@ pub mod linear;
 pub mod marks;
 pub mod museum;
 pub mod oracles;
+mod overlay;
 pub mod plan;
 pub mod rng;
 pub mod shrink;

@@ -1,32 +1,33 @@
-//! Which points the node's sources name, so that the lists of them are never out of step.
+//! Finds the names passed to the macros of `stakehold_raft::points`, for the tests that compare them with the lists
+//! of marks and mutants.
 
 use std::{collections::BTreeSet, fs, path::Path};
 
-/// The names that the sources of `raft/` and `actors/` give to a macro of `stakehold_raft::points`.
-///
-/// # Panics
-/// When the sources cannot be read: this is for tests.
+use walkdir::WalkDir;
+
+use crate::overlay::pairs;
+
+const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+
+/// The names that the sources of `raft/` and `actors/` pass to this macro.
 pub fn names(of: &str) -> BTreeSet<String> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let mut names = BTreeSet::new();
-    for sources in ["raft/src", "actors/src"] {
-        collect(&root.join(sources), &format!("{of}!("), &mut names);
-    }
-    assert!(!names.is_empty(), "no {of} in the sources");
-    names
+    ["raft/src", "actors/src"]
+        .into_iter()
+        .flat_map(|dir| WalkDir::new(Path::new(ROOT).join(dir)))
+        .map(|entry| entry.expect("the sources are beside this crate").into_path())
+        .filter(|path| path.extension().is_some_and(|extension| extension == "rs"))
+        .flat_map(|path| names_in(&fs::read_to_string(path).expect("a source is text"), of))
+        .collect()
 }
 
-fn collect(dir: &Path, opening: &str, names: &mut BTreeSet<String>) {
-    for entry in fs::read_dir(dir).expect("the sources are beside this crate") {
-        let path = entry.expect("a directory can be listed").path();
-        if path.is_dir() {
-            collect(&path, opening, names);
-        } else if path.extension().is_some_and(|extension| extension == "rs") {
-            let text = fs::read_to_string(&path).expect("a source is text");
-            for after in text.split(opening).skip(1) {
-                let literal = after.trim_start().strip_prefix('"').and_then(|rest| rest.split_once('"'));
-                names.extend(literal.map(|(name, _)| name.to_owned()));
-            }
-        }
-    }
+/// The mutants that the overlay adds.
+pub fn mutants() -> BTreeSet<String> {
+    let files = pairs::load(Path::new(ROOT)).expect("the pair files parse");
+    files.iter().flat_map(|file| &file.pairs).flat_map(|pair| names_in(&pair.replace.join("\n"), "mistake")).collect()
+}
+
+fn names_in(text: &str, of: &str) -> Vec<String> {
+    let code: String = text.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
+    let name = |after: &str| Some(after.trim_start().strip_prefix('"')?.split_once('"')?.0.to_owned());
+    code.split(&format!("{of}!(")).skip(1).filter_map(name).collect()
 }

@@ -90,6 +90,8 @@ fn judge(tree: &Path, plan: &Path) -> Result<Verdict> {
     let ran = Command::new(tree.join("target/sim/sim"))
         .arg("replay")
         .arg(plan)
+        // A plan with a mutant builds that commit's overlay, which belongs in the work tree too.
+        .env_remove("CARGO_TARGET_DIR")
         .stdin(Stdio::null())
         .output()
         .context("the simulator cannot be started")?;

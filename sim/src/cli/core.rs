@@ -10,7 +10,10 @@ use super::{
     episodes::{self, Failed},
     museum::exhibit,
 };
-use crate::core::{episode, mistaken};
+use crate::{
+    core::{episode, mistaken},
+    overlay,
+};
 
 /// Steps of an episode; each begins with an empty world, so that a failure is found again quickly.
 pub const EPISODE: u64 = 5_000;
@@ -35,6 +38,7 @@ pub fn core(args: &CoreArgs) -> Result<u8> {
     let (mut commands, mut entries) = (0, 0);
     let again = args.bug.as_ref().map(|bug| format!(" --bug {bug}")).unwrap_or_default();
     let bug = args.bug.as_deref().map(exhibit).transpose()?;
+    overlay::require_for(args.bug.as_deref())?;
     let code = episodes::run(args.seed, episodes, |seed| {
         let steps = EPISODE.min(args.steps);
         let done = match bug {

@@ -16,6 +16,7 @@ use super::{CRASH, LIVENESS, OK, SAFETY, museum::exhibit, pool::Pool, replay::re
 use crate::{
     cluster::run,
     corpus::{DIR, Reach, dispensable, plans},
+    overlay,
     plan::Plan,
     trace::Trace,
 };
@@ -124,6 +125,7 @@ struct Try {
 
 fn run_all(jobs: Option<usize>) -> Result<u8> {
     let plans = plans(dir()?)?;
+    overlay::require()?;
     let mut tries = Vec::new();
     for (name, path) in plans {
         let guards = read(&path)?.setup.guards;
@@ -199,6 +201,7 @@ fn prune(yes: bool) -> Result<u8> {
     let line = ProgressBar::new(plans.len() as u64).with_style(style);
     for (name, path) in &plans {
         let plan = read(path)?;
+        overlay::require_for(plan.setup.mistake.as_deref())?;
         let outcome = run::run(&plan, Trace::default());
         let marks = outcome.seen.marks.into_keys().collect();
         reaches.push(Reach { name: name.clone(), size: fs::metadata(path)?.len(), marks, guards: plan.setup.guards });

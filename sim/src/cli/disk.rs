@@ -10,7 +10,10 @@ use super::{
     episodes::{self, Failed},
     museum::exhibit,
 };
-use crate::disk::{episode, mistaken};
+use crate::{
+    disk::{episode, mistaken},
+    overlay,
+};
 
 #[derive(Debug, Args)]
 pub struct DiskArgs {
@@ -33,6 +36,7 @@ pub fn disk(args: &DiskArgs) -> Result<u8> {
     let began = Instant::now();
     let again = args.bug.as_ref().map(|bug| format!(" --bug {bug}")).unwrap_or_default();
     let bug = args.bug.as_deref().map(exhibit).transpose()?.map(|exhibit| exhibit.name);
+    overlay::require_for(args.bug.as_deref())?;
     let (mut answered, mut found) = (0, 0);
     let code = episodes::run(args.seed, args.episodes, |seed| {
         let done = match bug {

@@ -4,7 +4,7 @@ use anyhow::Result;
 use clap::Args;
 
 use super::{code_of, plan_of::WhichPlan, progress, summary};
-use crate::explain;
+use crate::{explain, overlay};
 
 #[derive(Debug, Args)]
 pub struct ExplainArgs {
@@ -14,6 +14,7 @@ pub struct ExplainArgs {
 
 pub fn explain(args: &ExplainArgs) -> Result<u8> {
     let (plan, again) = args.which.plan()?;
+    overlay::require_for(plan.setup.mistake.as_deref())?;
     let (outcome, events) = progress::kept(&plan);
     let Some(violation) = &outcome.violation else {
         println!("nothing went wrong: {}", summary(&outcome));

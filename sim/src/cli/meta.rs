@@ -15,6 +15,7 @@ use super::{
     pool::{Done, Pool},
     run::What,
 };
+use crate::overlay;
 
 #[derive(Debug, Args)]
 pub struct MetaArgs {
@@ -33,6 +34,7 @@ pub struct MetaArgs {
 
 pub fn meta(args: &MetaArgs) -> Result<u8> {
     let last = args.from.checked_add(args.seeds).context("there are not so many seeds: choose a smaller --from")?;
+    overlay::require_for(args.what.bug()?)?;
     let mut waiting = (args.from..last).flat_map(|seed| [seed; 2]);
     let mut pool = Pool::new(args.jobs);
     let mut digests = BTreeMap::new();

@@ -16,10 +16,13 @@ use super::{
     pool::Pool,
     values::{FAILURES, keep},
 };
-use crate::museum::{
-    catalogue::{self, EXHIBITS},
-    exhibit::{Exhibit, Level},
-    run::{self, Finding, SEEDS},
+use crate::{
+    museum::{
+        catalogue::{self, EXHIBITS},
+        exhibit::{Exhibit, Level},
+        run::{self, Finding, SEEDS},
+    },
+    overlay,
 };
 
 const NOT_RIGHT: &str = "NOT RIGHT";
@@ -74,6 +77,7 @@ pub fn museum(args: &MuseumArgs) -> Result<u8> {
         Some(name) => vec![exhibit(name)?],
         None => EXHIBITS.iter().filter(|exhibit| !args.quick || exhibit.level <= Level::Core).collect(),
     };
+    overlay::require()?;
     if !args.seek && args.without.is_none() {
         return all(&exhibits, args);
     }

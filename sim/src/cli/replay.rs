@@ -19,7 +19,7 @@ use super::{
     summary,
     values::TraceFile,
 };
-use crate::{cluster::run::Run, plan::Plan, trace::Trace};
+use crate::{cluster::run::Run, overlay, plan::Plan, trace::Trace};
 
 #[derive(Debug, Args)]
 pub struct ReplayArgs {
@@ -66,6 +66,7 @@ pub fn replay(args: &ReplayArgs) -> Result<u8> {
         plan = plan.with_mistake(exhibit(bug)?.name);
         again += &format!(" --bug {bug}");
     }
+    overlay::require_for(plan.setup.mistake.as_deref())?;
     if let Some(choices) = args.choices {
         plan.setup.choices = choices;
         again += &format!(" --choices {choices}");

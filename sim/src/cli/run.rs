@@ -15,6 +15,7 @@ use super::{OK, code_of, museum::exhibit, progress, summary, values::TraceFile};
 use crate::{
     cluster::{run::Outcome, watch},
     generate::{self, KINDS, Kind, SCENARIOS, Scenario, Wish},
+    overlay,
     plan::{NODES_MAX, Plan},
 };
 
@@ -211,6 +212,7 @@ pub fn run(args: &RunArgs) -> Result<u8> {
         println!("{} steps in {}", plan.steps.len(), path.display());
         return Ok(OK);
     }
+    overlay::require_for(plan.setup.mistake.as_deref())?;
     let again = format!("sim run --seed {} {}", args.seed, args.what.arguments());
     if args.json {
         let (file, trace) = TraceFile::open(args.trace.as_ref())?;

@@ -17,6 +17,7 @@ use super::{
     values::{minutes, writable},
 };
 use crate::{
+    overlay,
     plan::Plan,
     shrink::{self, Smaller},
 };
@@ -51,6 +52,7 @@ pub fn shrink(args: &ShrinkArgs) -> Result<u8> {
     if args.test {
         corpus::place(&name)?;
     }
+    overlay::require_for(plan.setup.mistake.as_deref())?;
     let began = Instant::now();
     let limit = Duration::from_secs_f64(args.minutes * 60.0);
     let bar = ProgressBar::new(plan.steps.len() as u64).with_style(ProgressStyle::with_template("{bar:30} {msg}")?);

@@ -18,7 +18,7 @@ use super::{
     run::{Told, What},
     values::{FAILURES, keep, minutes},
 };
-use crate::{cluster::coverage, marks::MARKS};
+use crate::{cluster::coverage, marks::MARKS, overlay};
 
 /// How often whoever has no terminal hears how far it is.
 const TELL_EVERY: Duration = Duration::from_secs(30);
@@ -96,6 +96,7 @@ pub fn swarm(args: &SwarmArgs) -> Result<u8> {
     let mut seeds = range(args)?;
     // What cannot be meant is said once.
     args.what.plan(*seeds.start())?;
+    overlay::require_for(args.what.bug()?)?;
     let deadline = args.minutes.map(|minutes| began + Duration::from_secs_f64(minutes * 60.0));
     let line = ProgressBar::new_spinner().with_style(ProgressStyle::with_template("{spinner} {msg}")?);
     let mut totals = Totals::default();

@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use clap::Args;
 
 use super::{code_of, plan_of::WhichPlan, progress, summary, values::writable};
-use crate::timeline;
+use crate::{overlay, timeline};
 
 #[derive(Debug, Args)]
 pub struct TimelineArgs {
@@ -20,6 +20,7 @@ pub struct TimelineArgs {
 pub fn timeline(args: &TimelineArgs) -> Result<u8> {
     let (plan, again) = args.which.plan()?;
     writable(&args.out)?;
+    overlay::require_for(plan.setup.mistake.as_deref())?;
     let (outcome, events) = progress::kept(&plan);
     let page = timeline::page(&plan, &outcome, &events, &again);
     fs::write(&args.out, &page).with_context(|| format!("{} cannot be written", args.out.display()))?;

@@ -17,6 +17,7 @@ use super::{
 };
 use crate::{
     cluster::run::Run,
+    overlay,
     trace::{Event, Trace},
 };
 
@@ -55,6 +56,7 @@ fn line(event: &Event) -> String {
 #[expect(clippy::disallowed_methods, reason = "how fast a person sees it: no run depends on it")]
 pub fn watch(args: &WatchArgs) -> Result<u8> {
     let plan = args.what.plan(args.seed)?;
+    overlay::require_for(plan.setup.mistake.as_deref())?;
     let mut run = Run::new(&plan, Trace::kept());
     let mut out = io::stdout().lock();
     let terminal = out.is_terminal();

@@ -200,6 +200,8 @@ pub fn kept(plan: &Plan) -> (Outcome, Vec<Event>) {
 }
 
 impl Run {
+    /// # Panics
+    /// If the plan names a mutant and this is not the [overlay build](crate::overlay).
     pub fn new(plan: &Plan, trace: Trace) -> Self {
         let setup = plan.setup.clone();
         let cells = Cells::new(setup.cells).expect("the plan was checked");

@@ -44,6 +44,7 @@ use super::{
 use crate::{
     books::{Books, Entry},
     oracles::{Oracles, Violation},
+    overlay,
     plan::Setup,
     table::Table,
     trace::Trace,
@@ -197,6 +198,7 @@ impl std::fmt::Debug for Watch {
 impl Watch {
     /// Attaches a watch to this thread.
     pub fn attach(cells: Cells, setup: &Setup, trace: Trace) -> Rc<Self> {
+        overlay::assert_available(setup.mistake.as_deref());
         hear_panics();
         let watch = Rc::new(Self {
             now_us: StdCell::new(0),

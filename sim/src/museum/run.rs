@@ -327,21 +327,13 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::museum::catalogue::{EXHIBITS, find};
+    use crate::museum::catalogue::EXHIBITS;
 
     #[test]
     fn seeds_are_noted_for_mistakes_that_there_are() {
         for (mistake, seed) in noted() {
             assert!(EXHIBITS.iter().any(|exhibit| exhibit.name == mistake), "there is no mistake {mistake}");
             assert!(seed > 1, "{mistake} is looked for with seed 1 anyway");
-        }
-    }
-
-    #[test]
-    fn what_a_cell_would_assert_itself_is_seen_from_outside() {
-        for mistake in ["fund.refused_and_kept", "wallet.pays_what_is_in_markets", "snapshot.outbox_dropped"] {
-            let finding = look_for(find(mistake).expect("it is an exhibit"), 4).expect("somebody sees it");
-            assert!(finding.named, "{mistake} was seen by {}", finding.violation);
         }
     }
 

@@ -6,16 +6,14 @@ use crate::{
     plan::Fault,
 };
 
-fn plan(mistake: Option<&str>) -> Plan {
+fn plan() -> Plan {
     let wish = Wish { nodes: Some(5), cells: Some(2), until_ms: Some(4_000), rate: Some(60), ..Wish::default() };
-    let mut plan = generate::plan(Scenario::named("swarm").expect("it is one"), 1, &wish);
-    plan.setup.mistake = mistake.map(str::to_owned);
-    plan
+    generate::plan(Scenario::named("swarm").expect("it is one"), 1, &wish)
 }
 
 /// A plan with a slow link in the middle, and nothing else that goes wrong.
 fn with_a_slow_link() -> Plan {
-    let mut plan = plan(None);
+    let mut plan = plan();
     plan.steps.retain(|step| matches!(step.what, What::Call(_)));
     let fault = Fault::Slow { a: 1, b: 2, more_ms: 400 };
     plan.steps.push(Step { at: 2_500_000, what: What::Fault(fault) });
@@ -73,7 +71,7 @@ fn the_way_there_is_the_same_however_many_run_at_once() {
 fn what_comes_too_late_goes_at_once_even_if_the_day_cannot_be_shorter() {
     const AT: u64 = 2_000_000;
     let whole_day = |plan: &Plan, _| (plan.setup.until_ms == 4_000).then(|| (Violation::new("I1", "early"), AT));
-    let small = shrink_by(&plan(None), 1, &whole_day, &mut |best| best.runs < 3).expect("it fails").plan;
+    let small = shrink_by(&plan(), 1, &whole_day, &mut |best| best.runs < 3).expect("it fails").plan;
     assert!(small.steps.iter().all(|step| step.at <= AT));
 }
 
@@ -83,7 +81,7 @@ fn only_what_never_comes_to_rest_is_waited_for_less() {
         let after = (plan.setup.until_ms + plan.setup.rest_ms) * 1_000;
         plan.calls().next().map(|_| (Violation::new("L1", "a call has no answer"), after))
     };
-    let large = plan(None);
+    let large = plan();
     let small = shrink_by(&large, 2, &never, &mut |_| true).expect("it fails");
     assert_eq!(small.plan.steps.len(), 1);
     assert!(small.plan.setup.rest_ms < large.setup.rest_ms && small.plan.setup.until_ms < large.setup.until_ms);
@@ -117,18 +115,8 @@ fn what_was_gained_before_a_plan_only_was_too_slow_is_kept_when_time_is_over() {
 }
 
 #[test]
-fn whoever_asked_may_end_it_and_has_what_stands_so_far() {
-    let large = plan(Some("pump.receipt_before_commit"));
-    let (first, _) = fails(&large, u64::MAX).expect("it fails");
-    let small = shrink(&large, 2, &mut |smaller| smaller.runs < 8).expect("it fails");
-    assert_eq!((small.runs, small.violation.oracle), (8, first.oracle));
-    assert!(small.plan.steps.len() < large.steps.len());
-    assert_eq!(fails(&small.plan, u64::MAX), Some((small.violation, small.at)));
-}
-
-#[test]
 fn a_plan_that_does_not_fail_is_refused() {
-    assert!(shrink_by(&plan(None), 2, &|_, _| None, &mut |_| true).is_err());
+    assert!(shrink_by(&plan(), 2, &|_, _| None, &mut |_| true).is_err());
 }
 
 #[test]

@@ -10,7 +10,7 @@ use super::{
     super::{OK, SAFETY, pool::Pool, replay::read},
     by_whom, dir,
 };
-use crate::corpus::plans;
+use crate::{corpus::plans, overlay};
 
 /// Which choices are tried, and whether the code makes the mistake.
 #[derive(Clone, Copy, Debug)]
@@ -21,8 +21,10 @@ struct Try {
 
 /// Looks at all of them, and gives new choices to those that need them, if there are any among so many.
 pub fn refit(tries: u64, jobs: Option<usize>) -> Result<u8> {
+    let dir = dir()?;
+    overlay::require()?;
     let mut worst = OK;
-    for (name, path) in plans(dir()?)? {
+    for (name, path) in plans(dir)? {
         let mut plan = read(&path)?;
         let Some(mistake) = plan.setup.guards.clone() else { continue };
         let own = plan.setup.choices;

@@ -292,7 +292,6 @@ mod tests {
     use crate::{
         cluster::run::run,
         generate::{self, Scenario, Wish},
-        oracles::Violation,
         plan::Plan,
         trace::Trace,
     };
@@ -305,10 +304,6 @@ mod tests {
         plan
     }
 
-    fn seen(plan: &Plan) -> Option<Violation> {
-        run(plan, Trace::default()).violation
-    }
-
     #[test]
     fn it_is_done_by_clusters_of_every_size_and_counts_as_nothing_of_the_plan() {
         for cells in [1, 2, 4, 32] {
@@ -316,12 +311,5 @@ mod tests {
             assert_eq!(outcome.violation, None, "{cells} cells");
             assert_eq!((outcome.accepted, outcome.seen.funded_across), (0, 0));
         }
-    }
-
-    #[test]
-    fn whatever_does_not_come_of_it_is_said() {
-        let violation = seen(&idle(4).with_mistake("heartbeat.never_fires")).expect("nobody's orders are cancelled");
-        assert_eq!(violation.oracle, "L1");
-        assert!(violation.message.starts_with("all was at rest, and then ListOrders"), "{}", violation.message);
     }
 }

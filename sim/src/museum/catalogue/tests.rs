@@ -7,10 +7,17 @@ use crate::{
 };
 
 #[test]
-fn every_mistake_in_the_code_is_an_exhibit_and_every_exhibit_is_in_the_code() {
+fn the_catalogue_lists_exactly_the_mutants_of_the_overlay() {
     let listed: BTreeSet<String> = EXHIBITS.iter().map(|exhibit| exhibit.name.to_owned()).collect();
     assert_eq!(listed.len(), EXHIBITS.len(), "a name is listed twice");
-    assert_eq!(sources::names("mistake"), listed);
+    let in_overlay = sources::mutants();
+    let (unlisted, missing) = (&in_overlay - &listed, &listed - &in_overlay);
+    assert!(in_overlay == listed, "not in the catalogue: {unlisted:?}; not in sim/mutants/: {missing:?}");
+}
+
+#[test]
+fn the_checked_in_sources_contain_no_mutant() {
+    assert_eq!(sources::names("mistake"), BTreeSet::new(), "mutants belong in sim/mutants/");
 }
 
 #[test]
