@@ -3,6 +3,7 @@
 
 mod bench;
 mod bisect;
+mod breakpoint;
 mod check;
 mod core;
 mod corpus;
@@ -13,8 +14,7 @@ mod explain;
 mod meta;
 mod museum;
 mod overlay;
-mod plan_of;
-mod point;
+mod plan_source;
 mod pool;
 mod progress;
 mod replay;

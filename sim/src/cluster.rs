@@ -8,29 +8,16 @@
 //!   `feeds`: what answers, feeds and leaders are; `memory`: what logs find again.
 //! - [`coverage`]: what was tried.
 
-mod alarms;
-mod answers;
-mod asked;
-mod backlog;
-mod cancels;
+mod checks;
 pub mod clients;
 pub mod coverage;
-mod delays;
-mod feeds;
-pub mod history;
-mod i6_calls;
-mod i8_reads;
-mod i8_verdicts;
-mod memory;
+mod entry_text;
 pub mod node;
-mod outages;
-mod overdue;
-mod room;
 pub mod run;
 mod seam;
-mod served;
-mod told;
+mod timers;
 pub mod watch;
 pub mod wires;
 
+pub use checks::history;
 pub use seam::{EPOCH_MS, EVEN_PACE, Plug, SimClock, SimEntropy, SimFate};

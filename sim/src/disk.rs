@@ -4,7 +4,7 @@
 //!
 //! What never lives here: Raft, which decides what is to be kept; time that passes by itself.
 
-pub(crate) mod harm;
+pub(crate) mod damage;
 mod log;
 mod model;
 mod snapshots;

@@ -4,15 +4,15 @@
 //! It reads the trace only, and decides nothing: which lines are shown is a matter of taste, that they
 //! are true is not. `tell`: an event as a sentence. `subject`: what the violation is about.
 
+mod sentences;
 mod subject;
-mod tell;
 
 use std::collections::BTreeSet;
 
 use stakehold_raft::{Cells, NodeId};
 
+pub use self::sentences::Teller;
 use self::subject::Subject;
-pub use self::tell::Teller;
 use crate::{oracles::Violation, plan::Plan, trace::Event, words::names::Name};
 
 /// Lines of a story, at most.

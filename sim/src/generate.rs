@@ -9,38 +9,24 @@
 //!   after a goal. `ladders`: who quotes many prices in one call. `lemons`: who loses his data again and again.
 //!   `bookmakers`: who stakes all he has. `waverers`: who changes his mind.
 
-mod absences;
-mod bookmakers;
-mod decay;
-mod echoes;
 mod faults;
-mod fixed;
-mod herds;
-mod ladders;
-mod lemons;
-mod oddities;
-mod onlookers;
-mod pollers;
 mod profile;
-mod programs;
-mod relapses;
-mod rushes;
 pub mod scenarios;
-mod stalls;
-mod waverers;
-mod workload;
+mod workloads;
 
 use std::num::NonZeroU32;
 
-pub use faults::{KINDS, Kind};
-pub use fixed::Promise;
+pub use faults::{KINDS, Kind, fixed::Promise, upgrades::Upgrade};
 pub use profile::Profile;
-pub use programs::Upgrade;
-pub use rushes::Rush;
 pub use scenarios::{SCENARIOS, Scenario};
+pub use workloads::rushes::Rush;
 
 use stakehold_actors::{api::Request, domain::market::BET_DELAY_MAX_S};
 
+use self::{
+    faults::{absences, crash_loops, decay, fixed, slow_reads},
+    workloads::{base, bookmakers, delay_changes, duplicates, herds, ladders, pollers, rushes, stale_reads},
+};
 use crate::{
     plan::{Net, Plan, PlannedCall, Setup, Step, What},
     rng::{self, Rng},
@@ -123,7 +109,7 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     let mut stall = Rng::new(rng::of(seed, &[0x57A1]));
     let stalls = profile.faults.contains(&Kind::SlowReads) || stall.percent(profile.reads_stall);
     profile.faults.retain(|kind| !kind.lasts_all_day());
-    let workload::Work { mut steps, surge } = workload::work(&profile, &mut Rng::new(rng.draw()));
+    let base::Work { mut steps, surge } = base::work(&profile, &mut Rng::new(rng.draw()));
     let random = faults::steps(&profile, &mut Rng::new(rng.draw()));
     let fixed = fixed::steps(&profile, &surge, &random, &mut Rng::new(rng::of(seed, &[0xF1D0])));
     let fixed = match short_handed {
@@ -142,11 +128,11 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     steps.extend(random);
     let mut relapse = Rng::new(rng::of(seed, &[0x2E1A]));
     if relapse.percent(profile.relapsing) {
-        steps.extend(relapses::steps(&profile, &steps, &mut relapse));
+        steps.extend(crash_loops::steps(&profile, &steps, &mut relapse));
     }
-    let looks = onlookers::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x0B5E])));
+    let looks = stale_reads::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x0B5E])));
     steps.extend(looks);
-    let twice = echoes::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0xEC40])));
+    let twice = duplicates::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0xEC40])));
     steps.extend(twice);
     let mut herd = Rng::new(rng::of(seed, &[0x4E2D]));
     if herd.percent(profile.herding) {
@@ -161,13 +147,13 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     }
     steps.extend(ladders::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x1ADD]))));
     steps.extend(bookmakers::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0xB00C]))));
-    steps.extend(waverers::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x3A7E]))));
+    steps.extend(delay_changes::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x3A7E]))));
     if decays {
         profile.tuning.scrub_ms = Some(*rot.pick(&decay::SCRUB_MS));
         steps.extend(decay::steps(&profile, &steps, &mut rot));
     }
     if stalls {
-        steps.extend(stalls::steps(&profile, &steps, &mut stall));
+        steps.extend(slow_reads::steps(&profile, &steps, &mut stall));
     }
     steps.sort_by_key(|step| step.at);
     let mut setup = Setup { knows: upgrade.knows(), ..profile.setup(scenario.name, seed, rng.draw()) };

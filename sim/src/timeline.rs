@@ -1,6 +1,6 @@
 //! A run as a picture: one HTML file that needs nothing but a browser. What is drawn is collected here
 //! from the trace; how it is drawn is in `timeline/page.js` and `page.css`,
-//! and what a person can do with it in `hands.js`.
+//! and what a person can do with it in `controls.js`.
 //!
 //! - `history`: lives of nodes, leaders of cells, faults, as intervals. `frames`: what went over wires.
 //!
@@ -21,7 +21,7 @@ use crate::{
 
 const PAGE: &str = include_str!("timeline/page.html");
 const STYLE: &str = include_str!("timeline/page.css");
-const SCRIPT: &str = concat!(include_str!("timeline/page.js"), "\n", include_str!("timeline/hands.js"));
+const SCRIPT: &str = concat!(include_str!("timeline/page.js"), "\n", include_str!("timeline/controls.js"));
 
 /// Entries whose contents can be read in the page, at most: the last ones.
 const TOLD_ENTRIES: usize = 6_000;

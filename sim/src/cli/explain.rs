@@ -3,7 +3,7 @@
 use anyhow::Result;
 use clap::Args;
 
-use super::{code_of, plan_of::WhichPlan, progress, summary};
+use super::{code_of, plan_source::WhichPlan, progress, summary};
 use crate::{explain, overlay};
 
 #[derive(Debug, Args)]

@@ -214,7 +214,7 @@ fn seed(line: &str) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::{super::plan_of::read, *};
+    use super::{super::plan_source::read, *};
 
     #[test]
     fn what_is_not_right_is_run_again_by_the_command_that_is_named() {

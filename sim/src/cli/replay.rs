@@ -10,9 +10,9 @@ use anyhow::{Context, Result};
 use clap::Args;
 
 use super::{
+    breakpoint::Point,
     code_of,
     museum::exhibit,
-    point::Point,
     progress::go,
     run::{self, report},
     step::Stepped,

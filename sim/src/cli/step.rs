@@ -9,7 +9,7 @@ use anyhow::Result;
 use stakehold_actors::domain::types::{AccountId, MarketId};
 use stakehold_raft::NodeId;
 
-use super::{point::Point, progress::go, run::reported, summary};
+use super::{breakpoint::Point, progress::go, run::reported, summary};
 use crate::{
     cluster::{
         run::{Outcome, Run, entity::Entity},

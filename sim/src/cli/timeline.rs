@@ -5,7 +5,7 @@ use std::{fs, path::PathBuf};
 use anyhow::{Context, Result};
 use clap::Args;
 
-use super::{code_of, plan_of::WhichPlan, progress, summary, values::writable};
+use super::{code_of, plan_source::WhichPlan, progress, summary, values::writable};
 use crate::{overlay, timeline};
 
 #[derive(Debug, Args)]

@@ -21,11 +21,15 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use self::names::resolve;
 use super::{
-    answers, asked, cancels,
-    history::{Asked, History},
+    checks::{
+        answers,
+        availability::{self, Service, Try},
+        cancels,
+        capacity::{Room, is_order},
+        history::{Asked, History},
+        requests,
+    },
     node::Answer,
-    room::{Room, is_order},
-    served::{self, Service, Try},
     watch::Watch,
 };
 use crate::{
@@ -348,7 +352,7 @@ impl Clients {
     fn intrude(&self, id: u64) -> Option<Ask> {
         let call = &self.calls[&id];
         let request = call.request.clone()?;
-        let principal = asked::stranger(&request)?;
+        let principal = requests::stranger(&request)?;
         let (attempt, node) = (INTRUDER | id, NodeId(call.planned.node));
         Some(Ask { attempt, node, principal, request, patience_ms: call.patience_ms() })
     }
@@ -358,10 +362,10 @@ impl Clients {
         let call = &self.calls[&call];
         let request = call.request.clone()?;
         self.room.enter(attempt, node, &request);
-        let principal = match asked::owner(&request) {
+        let principal = match requests::owner(&request) {
             _ if call.planned.operator => Principal::Operator,
             Some(account) => Principal::Account(account),
-            None if asked::stranger(&request).is_none() => ANYBODY,
+            None if requests::stranger(&request).is_none() => ANYBODY,
             None => Principal::Operator,
         };
         Some(Ask { attempt, node, principal, request, patience_ms: call.patience_ms() })
@@ -468,7 +472,7 @@ impl Clients {
         let served = self.service.answered(tried, &answer, now, no_room);
         // By whose clock a call has no time left, nobody can say when clocks are wrong.
         let early = match &answer {
-            Err(ApiError::Unknown) if !self.clocks_wrong => served::is_open(tried, now, no_room),
+            Err(ApiError::Unknown) if !self.clocks_wrong => availability::is_open(tried, now, no_room),
             Err(ApiError::Unavailable) if !self.clocks_wrong => self.service.refused(tried, led, now),
             _ => Ok(()),
         };

@@ -39,9 +39,9 @@ use tokio::{
 };
 
 use super::{
-    alarms::{self, Alarms},
     clients::Ask,
     seam::{Plug, SimClock, SimEntropy, SimFate, TracedDisk, lock},
+    timers::{self, Alarms},
     watch,
 };
 use crate::rng;
@@ -484,7 +484,7 @@ impl Life {
         }
         let (until, hear) = (self.clock.tick(now_us), self.hear());
         // What it does here is collected at the end of a window: the next must not be skipped.
-        alarms::set(until);
+        timers::set(until);
         self.block_on(async move {
             hear();
             tokio::time::advance(until.saturating_duration_since(Instant::now())).await;

@@ -14,35 +14,35 @@
 //!   `excuses`: when a node may refuse to start. `subscribers`: who follows markets, and that he is kept up to date.
 //! - `state`: where it all stands, for people; `entity`: one market or wallet.
 
-mod alone;
+mod allowed_exits;
+mod archives;
 mod arrivals;
 mod backups;
-mod board;
+mod dashboard;
 mod decay;
+mod drain;
 mod elections;
 pub mod entity;
-mod excuses;
 mod faults;
-mod files;
 mod followers;
-mod histories;
 pub(super) mod i7_replicas;
+mod isolation;
 mod l1_rest;
 mod l1_work;
-mod leave;
-mod looks;
-mod newcomers;
+mod learners;
+mod majority_loss;
+mod missing_files;
 mod only_replica;
-mod programs;
-mod ruin;
+mod sampling;
 mod service;
 mod state;
 mod statuses;
 mod stragglers;
 mod subscribers;
-mod thief;
 mod throttled;
+mod token_theft;
 mod tokens;
+mod versions;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -56,13 +56,12 @@ use stakehold_raft::{CellId, Cells, HostConfig, NodeId, disk::Faults, placement:
 use xxhash_rust::xxh3::xxh3_64;
 
 use self::{
-    alone::Founded, elections::Elections, followers::Stalls, l1_work::Work, leave::Leaving, newcomers::Voting,
-    programs::Programs, ruin::Ruin, service::Standing, throttled::Throttled, tokens::Tokens,
+    drain::Leaving, elections::Elections, followers::Stalls, isolation::Founded, l1_work::Work, learners::Voting,
+    majority_loss::Ruin, service::Standing, throttled::Throttled, tokens::Tokens, versions::Programs,
 };
 use super::{
-    asked::FINAL_AFTER_MS,
+    checks::{feeds::Feeds, requests::FINAL_AFTER_MS},
     clients::{Clients, Counts},
-    feeds::Feeds,
     node::{End, SimNode},
     seam::EVEN_PACE,
     watch::{Seen, Watch, violation_of},
@@ -153,7 +152,7 @@ pub struct Run {
     leaving: Leaving,
     throttled: Throttled,
     tokens: Tokens,
-    theft: thief::Theft,
+    theft: token_theft::Theft,
     resting: bool,
     /// By then all must be at rest, in virtual microseconds.
     rest_until: u64,
@@ -168,14 +167,14 @@ pub struct Run {
     voting: Voting,
     /// Some disk has lost something that was synced.
     damaged: bool,
-    rotten: histories::Rotten,
+    rotten: archives::Rotten,
     /// Some volume has decayed on all of its replicas but one.
     last_copies: bool,
     /// What has rotted on the only node's disk and was not put back, the oldest first.
     flips: Vec<only_replica::Flip>,
     decayed: decay::Decayed,
-    unmounted: files::Unmounted,
-    harms: BTreeMap<NodeId, excuses::Harms>,
+    unmounted: missing_files::Unmounted,
+    harms: BTreeMap<NodeId, allowed_exits::Harms>,
     backups: backups::Backups,
 }
 
@@ -240,7 +239,7 @@ impl Run {
             leaving: Leaving::default(),
             throttled: Throttled::default(),
             tokens: Tokens::new(&setup),
-            theft: thief::Theft::default(),
+            theft: token_theft::Theft::default(),
             resting: false,
             rest_until: 0,
             work: Work::default(),

@@ -30,16 +30,18 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use self::clocks::Clocks;
 use super::{
-    answers::Answers,
-    asked::{Asked, commands_of, once},
+    checks::{
+        answers::Answers,
+        durability::Memory,
+        i8_reads::Reads,
+        i8_verdicts::{Verdicts, funded_across},
+        overdue::Overdue,
+        requests::{Asked, commands_of, once},
+    },
     coverage::Coverage,
-    i8_reads::Reads,
-    i8_verdicts::{Verdicts, funded_across},
-    memory::Memory,
+    entry_text,
     node::empty_cell,
-    overdue::Overdue,
     run::i7_replicas::same,
-    told,
 };
 use crate::{
     books::{Books, Entry},
@@ -421,7 +423,7 @@ impl Watch {
         self.note("apply", Some(node), &numbers, || format!("{cell} {term}.{index}, which does not end"));
         let known = self.committed.borrow().logs.get(&cell).is_some_and(|log| log.entries.len() as u64 > index);
         if let (false, Some(batch)) = (known || cell == CellId::META, readable(batch)) {
-            self.note("entry", Some(node), &numbers, || told::entry(cell, term, index, &batch.items));
+            self.note("entry", Some(node), &numbers, || entry_text::entry(cell, term, index, &batch.items));
         }
     }
 
@@ -481,12 +483,12 @@ impl Watch {
         }
         // Before it is applied: if that panics, this is what was applied.
         let numbers = [u64::from(cell.0), term, index, hash];
-        self.note("entry", Some(node), &numbers, || told::entry(cell, term, index, &batch.items));
+        self.note("entry", Some(node), &numbers, || entry_text::entry(cell, term, index, &batch.items));
         let books = &mut committed.books;
         let did = catch_unwind(AssertUnwindSafe(|| books.apply(cell, batch.clone())))
             .map_err(|_| violation_of(&last_panic().unwrap_or_default()))?;
         let numbers = [u64::from(cell.0), index, did.outcomes.len() as u64, did.effects.len() as u64];
-        self.note("did", Some(node), &numbers, || told::did(cell, index, &did));
+        self.note("did", Some(node), &numbers, || entry_text::did(cell, index, &did));
         if let Some(applied) = applied_by(witness) {
             same(node, cell, index, &did, applied)?;
         }

@@ -2,11 +2,11 @@
 //! syncs fail, space runs out, a write goes to another place, a byte rots while nobody looks; and each
 //! time what is found is held against what was answered.
 
-mod asks;
 mod checks;
+mod faults;
 pub mod forks;
-mod strangers;
-mod trouble;
+mod ownership;
+mod workload;
 
 use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
 
@@ -17,11 +17,11 @@ use stakehold_raft::{
 use tokio::{sync::oneshot, time};
 
 use self::{
-    asks::fact,
-    trouble::{Health, Trouble},
+    faults::{Health, Trouble},
+    workload::fact,
 };
 use super::{
-    harm,
+    damage,
     model::{GROUPS, State, is_lost},
     runtime, world,
 };
@@ -114,7 +114,7 @@ struct Story<'a> {
     harmed_through: Option<String>,
     health: Health,
     lives: Lives,
-    flipped: BTreeSet<harm::Flip>,
+    flipped: BTreeSet<damage::Flip>,
     /// One of those has flipped once more since the last life.
     flipped_back: bool,
     label_harmed: bool,
@@ -385,7 +385,7 @@ impl<'a> Story<'a> {
     fn judge(&mut self, found: &Recovered) -> Result<(), Violation> {
         let files = contents(&self.disk)
             .into_iter()
-            .map(|(name, data)| format!("{name} {}/{}", harm::written_bytes(&data), data.len()));
+            .map(|(name, data)| format!("{name} {}/{}", damage::written_bytes(&data), data.len()));
         let files = files.collect::<Vec<_>>().join(", ");
         self.tell(format!("it is open: {} bytes cut; there are {files}", found.cut_bytes));
         for group in GROUPS.into_iter().filter(|group| is_lost(found, *group)) {

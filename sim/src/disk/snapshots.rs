@@ -11,7 +11,7 @@ use stakehold_raft::{
 };
 use tokio::time;
 
-use super::{harm, model::GROUPS, runtime};
+use super::{damage, model::GROUPS, runtime};
 use crate::{
     oracles::{Counts, Violation},
     rng::Rng,
@@ -260,9 +260,9 @@ impl Story<'_> {
         let prefix = format!("{DIR}/{group}-");
         let which = |name: &str| name.starts_with(&prefix) && name.ends_with(".snap");
         let rotted = match self.rng.below(5) {
-            0 => harm::cut(&self.disk, &mut self.rng, which),
-            1 => harm::spoil(&self.disk, &mut self.rng, which),
-            _ => harm::rot(&self.disk, &mut self.rng, true, which).map(|flip| flip.to_string()),
+            0 => damage::cut(&self.disk, &mut self.rng, which),
+            1 => damage::spoil(&self.disk, &mut self.rng, which),
+            _ => damage::rot(&self.disk, &mut self.rng, true, which).map(|flip| flip.to_string()),
         };
         if rotted.is_some() {
             self.newest.entry(group).or_default().rotted = true;

@@ -2,7 +2,15 @@
 //! destroys data that was synced (rot, a misdirected write, lost files, a wiped disk) hits one node of a plan only,
 //! and gives it time to be rebuilt in between; if it is nothing but disks that are replaced, that may be one after
 //! the other. Everything else may hit any number of nodes at once: it costs time, not data.
-//! Losses with no time in between are in [`lemons`](super::lemons).
+//! Losses with no time in between are in [`lemons`](super::faults::repeated_data_loss).
+
+pub mod absences;
+pub mod crash_loops;
+pub mod decay;
+pub mod fixed;
+pub mod repeated_data_loss;
+pub mod slow_reads;
+pub mod upgrades;
 
 use stakehold_raft::CellId;
 

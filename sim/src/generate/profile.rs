@@ -2,7 +2,10 @@
 
 use stakehold_actors::api::Request;
 
-use super::{faults::Kind, fixed::Promise, programs::Upgrade, rushes::Rush};
+use super::{
+    faults::{Kind, fixed::Promise, upgrades::Upgrade},
+    workloads::rushes::Rush,
+};
 use crate::{
     plan::{Disk, FORMAT, Net, PlannedCall, Setup, Step, Tuning, What},
     rng::Rng,

@@ -5,10 +5,8 @@ mod narrow;
 mod network;
 
 use super::{
-    faults::{KINDS, Kind},
-    fixed::Promise,
+    faults::{KINDS, Kind, fixed::Promise, upgrades::Upgrade},
     profile::Profile,
-    programs::Upgrade,
 };
 use crate::{
     plan::{Disk, Net, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},

@@ -7,7 +7,7 @@
 //! now and then, and at rest, everywhere. Its violations are named `Reference`.
 
 mod cell;
-mod life;
+mod lifecycle;
 mod market;
 mod matching;
 mod protocol;

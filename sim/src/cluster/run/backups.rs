@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use stakehold_raft::{NodeId, disk::MemDisk};
 
 use super::Run;
-use crate::{cluster::memory::Promises, rng};
+use crate::{cluster::checks::durability::Promises, rng};
 
 /// The last copy of each node's disk, and what its replicas had said by then.
 pub(super) type Backups = BTreeMap<NodeId, (MemDisk, Promises)>;

@@ -1,7 +1,7 @@
 //! L1, of elections: there is one when it is needed, and none when it is not.
 //!
 //! Clients show neither well. They wait for longer than an election takes, and while leaders change nobody owes them
-//! an answer ([`served`](crate::cluster::served)): a cluster that elects late, or all the time, would have its excuse.
+//! an answer ([`served`](crate::cluster::checks::availability)): a cluster that elects late, or all the time, would have its excuse.
 //!
 //! How long it takes until somebody has *won* is a matter of chance, and no bound of it is both sure and of use. When
 //! somebody *stands* is not.

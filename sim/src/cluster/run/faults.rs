@@ -10,7 +10,7 @@ use stakehold_raft::{
 use super::{Run, only_replica::Flip, usual};
 use crate::{
     cluster::node::{End, Life},
-    disk::harm,
+    disk::damage,
     plan::{Fault, Tuning, What},
     rng,
 };
@@ -231,7 +231,7 @@ impl Run {
             if let Some(at) = set(from + at as usize % (written - from)) {
                 let mut bit = ((place >> 8) % 8) as u8;
                 if dir == "wal/" {
-                    bit = harm::bit_to_flip(&contents, at, bit);
+                    bit = damage::bit_to_flip(&contents, at, bit);
                 }
                 node.disk.flip(name, at, 1 << bit);
                 if self.is_one_node()

@@ -20,9 +20,9 @@ use stakehold_raft::{
     ids::RaftId,
 };
 
-use super::{Run, TOKEN_HASH, l1_work::STAGE_US, ruin};
+use super::{Run, TOKEN_HASH, l1_work::STAGE_US, majority_loss};
 use crate::{
-    cluster::{EPOCH_MS, asked::FINAL_AFTER_MS, node::SimNode},
+    cluster::{EPOCH_MS, checks::requests::FINAL_AFTER_MS, node::SimNode},
     generate::SHORT_STATEMENT,
     oracles::Violation,
     plan::{Fault, PlannedCall},
@@ -233,7 +233,7 @@ impl Run {
     /// Where most is lost there is no rest: the cells that are whole must go on. True when that was looked
     /// at for long enough.
     fn refused(&mut self) -> bool {
-        let over = self.now >= (self.setup.until_ms + self.setup.rest_ms.min(ruin::LOOK_MS)) * 1_000;
+        let over = self.now >= (self.setup.until_ms + self.setup.rest_ms.min(majority_loss::LOOK_MS)) * 1_000;
         if over && let Some(why) = self.beside_the_ruins() {
             self.watch.violated(Violation::new("L1", format!("some cells have lost most replicas, and {why}")));
         }

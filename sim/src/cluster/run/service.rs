@@ -1,6 +1,6 @@
 //! Who has to serve: as long as nothing happens, the nodes that are well and see each other, with each cell that has a
 //! quorum of them. So do two that do not see each other, with each cell that has a replica that sees all. They have to
-//! say that they can; what clients are told then is judged in [`served`](crate::cluster::served).
+//! say that they can; what clients are told then is judged in [`served`](crate::cluster::checks::availability).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use stakehold_raft::{CellId, NodeId};
 
 use super::{Run, SERVICE_US, stragglers::Stragglers};
 use crate::{
-    cluster::{node::SimNode, outages::Down, wires::RESENT_WITHIN_US},
+    cluster::{checks::outages::Down, node::SimNode, wires::RESENT_WITHIN_US},
     oracles::Violation,
 };
 

@@ -1,6 +1,6 @@
 //! Those who follow markets, on every node. A node keeps them up to date or sends them away, so that they can go
 //! elsewhere: whoever hears nothing takes the odds he has for the present ones. What they are told is judged in
-//! [`feeds`](crate::cluster::feeds).
+//! [`feeds`](crate::cluster::checks::feeds).
 
 use stakehold_actors::domain::types::MarketId;
 use stakehold_raft::{CellId, NodeId};

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{ReplicaEntry, Watch, in_its_crate};
-use crate::{cluster::alarms, rng};
+use crate::{cluster::timers, rng};
 
 impl Hooks for Watch {
     fn mistake(&self) -> Option<&str> {
@@ -100,7 +100,7 @@ impl Hooks for Watch {
     }
 
     fn waits(&self, until: Instant) {
-        alarms::set(until);
+        timers::set(until);
     }
 
     fn timer(&self, set: &'static Location<'static>) {

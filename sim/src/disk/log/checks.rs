@@ -8,10 +8,10 @@ use stakehold_raft::{
 };
 use tokio::{sync::oneshot, time};
 
-use super::{BLOCK, Health, PATIENCE, REST, SEALED_KEPT, SEGMENTS_KEPT, Story, asks::fact, contents, is_segment};
+use super::{BLOCK, Health, PATIENCE, REST, SEALED_KEPT, SEGMENTS_KEPT, Story, contents, is_segment, workload::fact};
 use crate::{
     cluster::SimFate,
-    disk::{harm::written_bytes, model::GROUPS},
+    disk::{damage::written_bytes, model::GROUPS},
     oracles::{Violation, ensure},
 };
 

@@ -11,7 +11,7 @@ use tokio::time;
 
 use super::{Health, Lives, REST, SEALED_KEPT, Story, is_segment};
 use crate::{
-    disk::{harm, model::GROUPS},
+    disk::{damage, model::GROUPS},
     oracles::{Counts, Violation},
     rng::Rng,
 };
@@ -59,7 +59,7 @@ impl Story<'_> {
             self.what_if(later, |story| story.ages(true))?;
             self.what_if(&[], |story| story.ravage())?;
         }
-        for (segment, _) in harm::written(&self.disk, is_segment) {
+        for (segment, _) in damage::written(&self.disk, is_segment) {
             self.what_if(later, |story| story.lose(&segment))?;
         }
         Ok(())
@@ -134,10 +134,10 @@ impl Story<'_> {
     /// Waits until a batch is on its way to the disk, unless the log has failed or has no room.
     pub(super) async fn until_it_writes(&mut self) {
         self.tell("waits until that is being written");
-        let before = harm::written(&self.disk, is_segment);
+        let before = damage::written(&self.disk, is_segment);
         for _ in 0..WRITES_WITHIN {
             time::sleep(TICK).await;
-            if harm::written(&self.disk, is_segment) != before {
+            if damage::written(&self.disk, is_segment) != before {
                 return;
             }
         }

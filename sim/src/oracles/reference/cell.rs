@@ -15,7 +15,7 @@ use stakehold_actors::{
 use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp};
 
 use super::{
-    life::Moves,
+    lifecycle::Moves,
     market::Market,
     wallet::{MAX_BALANCE, Wallet},
 };

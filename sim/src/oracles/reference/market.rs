@@ -1,5 +1,5 @@
 //! A market, naively: lists of orders and fills, and the worst case by going through the outcomes. Its
-//! orders meet in [`super::matching`]; its life and its result are in [`super::life`].
+//! orders meet in [`super::matching`]; its life and its result are in [`super::lifecycle`].
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -18,7 +18,7 @@ use super::{
         ASKS_FOR_LESS, CANCELS_EVERYWHERE, Cell, Due, FUNDED_UNTIL_IT_FITS, FUNDING_OF_NOTHING, Outcome,
         STAYS_POST_ONLY, Sent, Told, WALLET_TELLS_ITS_MEANS,
     },
-    life::Moves,
+    lifecycle::Moves,
     market::{Held, Market},
     matching::{No, With},
     wallet::MAX_BALANCE,

@@ -1,0 +1,70 @@
+//! What somebody wants done is done soon or never: whoever was told that nobody knows may have said otherwise
+//! since, and a market that he has suspended must not be opened by a word that was stuck until now. Orders
+//! carry their deadline with them; everything else has only the leader's word for it that it took nothing in too late.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use stakehold_actors::{
+    api::Request,
+    domain::command::{Command, Verdict},
+};
+use stakehold_raft::{
+    CellId,
+    replica::{Item, Outcome},
+};
+
+use super::requests::{GRAIN_MS, commands_of, words};
+use crate::{books::Entry, oracles::Violation, table::Table};
+
+/// So long after a deadline a leader may still take in what it has brought about, in virtual microseconds.
+const GRACE_US: u64 = (600 + GRAIN_MS) * 1_000;
+/// Whatever a leader has taken in is in its next entry, unless several are under way, or it takes less than
+/// there is because something seldom happens.
+const ENTRIES: usize = 10;
+
+#[derive(Debug, Default)]
+pub struct Overdue {
+    /// Until when whoever said it last waited for an answer, in virtual microseconds.
+    until: Table<Vec<u8>, u64>,
+    /// When the last entries of each cell were first applied, and in which term.
+    applied: BTreeMap<CellId, (u64, VecDeque<u64>)>,
+}
+
+impl Overdue {
+    /// A call has reached a node, and its client waits until then.
+    pub fn hear(&mut self, request: &Request, until_us: u64) {
+        for command in commands_of(request) {
+            let until = self.until.entry(words(&command)).or_default();
+            *until = until_us.max(*until);
+        }
+    }
+
+    /// An entry was applied for the first time, at `now_us`.
+    ///
+    /// # Errors
+    /// When its leader has taken in something of it long after nobody waited for that any more.
+    pub fn committed(&mut self, entry: &Entry<'_>, now_us: u64) -> Result<(), Violation> {
+        let (term, applied) = self.applied.entry(entry.cell).or_default();
+        if *term != entry.term {
+            (*term, *applied) = (entry.term, VecDeque::new());
+        }
+        // It came to this leader after that moment.
+        let after = if applied.len() < ENTRIES { None } else { applied.pop_front() };
+        applied.push_back(now_us);
+        let Some(after) = after else { return Ok(()) };
+        for (item, outcome) in entry.items.iter().zip(entry.outcomes) {
+            let (Item::Command(command), Outcome::Verdict(verdict)) = (item, outcome) else { continue };
+            // That a result is final, nodes say themselves, too.
+            let without = matches!(command, Command::Execute { .. } | Command::Fund(_) | Command::Finalise { .. });
+            if *verdict == Verdict::Busy || without {
+                continue;
+            }
+            if let Some(until) = self.until.get(&words(command)).filter(|until| after > **until + GRACE_US) {
+                let message =
+                    format!("{command:?} was taken in after {after} us, and whoever said it waited until {until} us");
+                return Err(Violation::new("Gateway", message));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,12 @@
+//! Workloads.
+
+pub mod base;
+pub mod bookmakers;
+pub mod delay_changes;
+pub mod duplicates;
+pub mod edge_cases;
+pub mod herds;
+pub mod ladders;
+pub mod pollers;
+pub mod rushes;
+pub mod stale_reads;
