@@ -1,5 +1,5 @@
-//! What the cluster has committed, cell by cell: a copy of each cell that is fed with every entry the
-//! first time any replica applies it. Oracles read it; no node does.
+//! The committed state of the cluster: a shadow copy of each cell, which applies each entry when the first replica
+//! does. Only oracles read it.
 
 use std::{collections::BTreeMap, ops::Range};
 

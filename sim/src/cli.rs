@@ -1,5 +1,4 @@
-//! The command line: what a developer at a terminal does with a simulation. What each command prints is
-//! here; what it does is in the modules it calls.
+//! The command line. These modules parse arguments and print results; the simulation logic lives elsewhere.
 
 mod bench;
 mod bisect;
@@ -59,7 +58,8 @@ pub const NONDETERMINISM: u8 = 13;
     name = "sim",
     version,
     about,
-    after_help = "Exit codes: 0 nothing went wrong, 1 `diff` found a difference, 2 usage, 10 safety, 11 liveness, 12 crash, \
+    after_help = "Exit codes: 0 passed, 1 `diff` found a difference or `overlay --test` failed, \
+                  2 usage or build error, 10 safety violation, 11 liveness violation, 12 crash, \
                   13 not deterministic, 14 a mark was not reached.\n\n\
                   Start with:  sim run --seed 1\n                sim swarm --minutes 1"
 )]
@@ -74,33 +74,33 @@ enum Command {
     Run(run::RunArgs),
     /// Run a plan from a file.
     Replay(replay::ReplayArgs),
-    /// Tell what the violation of a plan depends on, as a story.
+    /// Print the events that led to a plan's violation.
     Explain(explain::ExplainArgs),
-    /// See a run as it goes on: who leads what, who is down, what was done to them.
+    /// Show a run live: leaders, stopped nodes and faults.
     Watch(watch::WatchArgs),
     /// Draw a run as one HTML page: nodes, leaders, messages, faults, money, and the violation.
     Timeline(timeline::TimelineArgs),
-    /// Show where two plans, or two traces, part.
+    /// Show where two plans or two traces diverge.
     Diff(diff::DiffArgs),
-    /// Make a plan that fails smaller, as long as it fails in the same way.
+    /// Minimise a failing plan while it keeps failing in the same way.
     Shrink(shrink::ShrinkArgs),
     /// Find the commit that made a plan fail.
     Bisect(bisect::BisectArgs),
-    /// The plans that once failed, and must pass.
+    /// Manage and run the regression plans.
     Corpus(corpus::CorpusArgs),
-    /// Run cells alone with an ideal log: the protocol between them, and the exchange's rules.
+    /// Test the exchange rules and the protocol between cells on an ideal log.
     Core(core::CoreArgs),
-    /// Run what a node keeps on its disk, its log and its snapshots, alone on a disk that fails.
+    /// Test one node's log and snapshots on a faulty disk.
     Disk(disk::DiskArgs),
     /// Run many seeds, on all cores.
     Swarm(swarm::SwarmArgs),
-    /// Measure how fast simulations are, on one core.
+    /// Measure simulation speed on one core.
     Bench(bench::BenchArgs),
-    /// Prove that the same seed gives the same trace in another process, and another seed another.
+    /// Check that a seed gives the same trace in two processes, and that different seeds differ.
     Meta(meta::MetaArgs),
-    /// Put known mistakes back into the code, and show that each is found.
+    /// Enable each mutant in turn and check that an oracle catches it.
     Museum(museum::MuseumArgs),
-    /// Check what clients of a real cluster were told: is there an order that explains it?
+    /// Check that a history recorded from a real cluster is linearizable.
     Check(check::CheckArgs),
     /// Build the simulator that contains the mutants, and print its path.
     Overlay(overlay::OverlayArgs),

@@ -1,12 +1,11 @@
-//! Whole clusters: the real node code on a runtime per node, over simulated wires, disks and clocks.
+//! The cluster level: the real node code, on one runtime per node, with a simulated network, disks and clocks.
 //!
-//! - [`run`]: the driver, window by window. Start here.
-//! - [`node`]: a node's disk and its lives. `seam`: the world it sees. [`wires`]: what is between nodes.
-//! - `alarms`: when a node has something to do by itself. `told`: what an entry is, as the trace says it.
-//! - [`clients`]: who asks. [`watch`]: who looks. `asked`, `delays`, `overdue`, `cancels`, `i6_calls`: what commands
-//!   are held against; `answers`, `room`, `backlog`, `served`, `outages`, `i8_verdicts`, `i8_reads`, `history`,
-//!   `feeds`: what answers, feeds and leaders are; `memory`: what logs find again.
-//! - [`coverage`]: what was tried.
+//! - [`run`]: the driver. Start here.
+//! - [`node`]: a node's disk and process. `seam` implements its environment, and `timers` tracks when it must run.
+//! - [`wires`]: the network. [`clients`]: the clients that send the plan's requests.
+//! - [`watch`]: observes the nodes, and feeds the trace (`entry_text`) and the oracles.
+//! - `checks`: the oracles for requests, responses, feeds and durability.
+//! - [`coverage`]: which interleavings of the money protocol a run exercised.
 
 mod checks;
 pub mod clients;

@@ -1,9 +1,9 @@
-//! The core level: cells alone with an ideal log each, and random interleavings of everything that can
-//! happen: clients that retry and repeat themselves, market actors that forget, a network that loses,
-//! repeats, delays and reorders, cells that crash and replay, clocks that disagree, entries that hold
-//! several items; and after every entry the oracles.
+//! The core level: cells on ideal logs, with the oracles run after every entry.
 //!
-//! What never lives here: Raft, disks, actors, time that passes by itself. Those are the cluster's.
+//! An episode randomly interleaves client retries and duplicates, market actors that lose their state, lost,
+//! duplicated, delayed and reordered messages, crashes with replay, clock skew and batched entries.
+//!
+//! Raft, disks, real actors and timers exist only at the cluster level.
 
 mod clients;
 mod operator;

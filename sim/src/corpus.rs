@@ -1,5 +1,5 @@
-//! The corpus: plans that once failed and must pass, a file each, and what each of them reaches. A few
-//! seconds for all of them, so that every build runs them.
+//! The regression corpus: plan files that once failed and must now pass, and the marks that each reaches. It is quick
+//! enough to be part of every test run.
 
 use std::{
     collections::BTreeSet,

@@ -1,8 +1,7 @@
-//! The disk level: what a node keeps on its disk, the log of its groups ([`log`]) and their snapshots
-//! ([`snapshots`]), alone on a disk that fails in every way it can, life after life. A cluster meets a
-//! stopped write or a flipped bit now and then; here hundreds of them go by in a second.
+//! The disk level: one node's [`log`] and [`snapshots`], restarted repeatedly on a faulty disk.
 //!
-//! What never lives here: Raft, which decides what is to be kept; time that passes by itself.
+//! A cluster run sees an occasional torn write or bit flip; this level tests hundreds per second. It has no Raft and no
+//! timers.
 
 pub(crate) mod damage;
 mod log;

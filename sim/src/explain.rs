@@ -1,8 +1,8 @@
-//! What a violation depends on, as a story: from what it names (accounts, markets, orders, references,
-//! cells, nodes, entries) back to the calls, entries, leaders, lives and faults behind it.
+//! Explains a violation. From the accounts, markets, orders, references, cells, nodes and entries that it names
+//! (`subject`), this selects the related requests, entries, leader changes, restarts and faults, and formats them
+//! (`sentences`).
 //!
-//! It reads the trace only, and decides nothing: which lines are shown is a matter of taste, that they
-//! are true is not. `tell`: an event as a sentence. `subject`: what the violation is about.
+//! It reads only the trace. The selection is heuristic, but every line shown must be accurate.
 
 mod sentences;
 mod subject;

@@ -1,7 +1,6 @@
-//! What nobody in his right mind would send, and somebody will: numbers at the edges of their types and of
-//! the rules, names too long or empty, lists with something twice or missing, in every place where a client
-//! or an operator may put one. Whatever it is, it is refused or carried out like anything else; nothing
-//! stops because of it.
+//! Extreme inputs for every field that a client or operator controls: numbers at the limits of their types and of the
+//! rules, empty or overlong names, and lists with duplicate or missing items. Each must be refused or executed
+//! normally, and must never halt anything.
 
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};

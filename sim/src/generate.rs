@@ -1,13 +1,8 @@
-//! A plan from a seed: the only place where a run is random.
+//! Generates a plan from a seed. This is a run's only source of randomness.
 //!
-//! - [`scenarios`]: what kind of day it is. `workload`: what clients and operators do, and `oddities`: what
-//!   they do seldom. `faults`: what goes wrong, and `fixed`: what does so in every plan of a scenario.
-//!   `programs`: which program nodes run, and when they get another. `absences`: who is missing on a day on which
-//!   nothing else is wrong. `onlookers`: who looks where something is wrong, and `echoes`: who says it twice.
-//!   `relapses`: who dies again while he starts. `decay`: what rots under nodes that run. `stalls`: who reads slowly.
-//!   `herds`: many who ask for the same at once, and `pollers`: who asks for it all day. `rushes`: who bets
-//!   after a goal. `ladders`: who quotes many prices in one call. `lemons`: who loses his data again and again.
-//!   `bookmakers`: who stakes all he has. `waverers`: who changes his mind.
+//! - [`scenarios`]: the named kinds of run, each of which yields a [`Profile`].
+//! - `workloads`: the requests of clients and operators.
+//! - `faults`: the faults and their repairs.
 
 mod faults;
 mod profile;

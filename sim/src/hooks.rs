@@ -1,5 +1,5 @@
-//! What the smaller levels attach to their thread: the code makes one known mistake, and what happens seldom
-//! as often as they say. Whole clusters have [`crate::cluster::watch`], which also listens.
+//! The thread-local hooks of the disk and core levels, which select the mutant and the rate of `seldom!` branches.
+//! Clusters use [`crate::cluster::watch`], which also records events.
 
 use std::{
     cell::{Cell, RefCell},

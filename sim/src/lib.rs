@@ -1,8 +1,12 @@
-//! Whole clusters of the real node code in one process, over a simulated world: find the bug before
-//! the cluster does.
+//! A deterministic simulator that runs whole clusters of the real node code in one process.
 //!
-//! What never lives here: anything the node needs. Nothing in the node knows that it is simulated;
-//! what a simulation needs inside the code is in [`stakehold_raft::points`], and compiled out.
+//! - Levels: [`disk`], [`core`] and [`cluster`]. Start reading at [`cluster::run`].
+//! - Input: [`generate`] turns a seed into a [`plan`]; the [`corpus`] holds regression plans.
+//! - Checks: [`oracles`], [`linear`] and [`marks`]. The [`museum`] tests them with the mutants of the [`overlay`].
+//! - Debugging: [`trace`], [`shrink`], [`explain`] and [`timeline`].
+//!
+//! The node does not depend on this crate. The simulator's hooks in the node are in [`stakehold_raft::points`], and are
+//! compiled out of production builds.
 
 #[cfg(not(any(tokio_unstable, doc, doctest)))]
 compile_error!(

@@ -1,17 +1,14 @@
-//! Whether what clients saw of each wallet and each market is what one copy of it, asked by one
-//! client at a time, could have said (I8): each call takes effect at one instant between its
-//! invocation and its return, and the answers fit that order.
+//! The linearizability checker for wallets and markets (I8). Each request must appear to take effect at one instant
+//! between its invocation and its return.
 //!
-//! Objects are independent, so each is searched on its own: Wing and Gong's search in Lowe's form, which
-//! remembers every set of calls and state it has been at (`search`), on calls of which those with one
-//! reference are one (`attempts`). What a wallet and a market can say is in `wallet` and `market`.
+//! Objects are independent and are checked separately. `search` is Wing and Gong's algorithm with Lowe's memoisation.
+//! `attempts` merges requests that share a reference. `wallet` and `market` are the sequential models.
 //!
-//! What clients see of a wallet is not all that happens to it: markets take its money and give it
-//! back. So a wallet is checked as what its statement is: a list of numbered lines that only grows.
-//! Deposits and withdrawals put one line there, markets put any number, at any time, and a balance is
-//! that after some line. Of a market clients see all that changes it, but for its own start.
+//! Markets debit and credit a wallet without a client seeing it, so a wallet is modelled as its statement: an
+//! append-only list of numbered lines. A deposit or withdrawal appends one line, markets append any number at any time,
+//! and a balance is the one after some line. Clients see every change to a market except its scheduled start.
 //!
-//! What never lives here: committed entries, and what a node thinks. Clients' calls only.
+//! The checker uses only the clients' history, never committed entries or node state.
 
 mod attempts;
 mod market;

@@ -1,6 +1,6 @@
-//! The places that simulations must reach, and the things that happen seldom and that they make happen
-//! often. No behaviour: a test keeps the lists and the code in step. A mark that no run of the corpus
-//! reaches is a failure: whatever is behind it was not tried.
+//! The lists of coverage marks (`reached!`) and of rare branches that the simulator forces (`seldom!`). A test keeps
+//! them in step with the code. `sim swarm --all-marks` fails if no run reaches a mark, since the code behind it went
+//! untested.
 
 /// A place in the code that says when it was reached, or asks whether something seldom is to happen.
 #[derive(Clone, Copy, Debug)]

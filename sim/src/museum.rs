@@ -1,6 +1,6 @@
-//! Known mistakes, put back into the real code one at a time, so that the simulator shows what it
-//! catches. Where each is made the code says `mistake!("its name")`; a node that is built alone has
-//! none of them.
+//! Mutation testing: enables deliberate bugs one at a time and checks that the oracles catch them.
+//!
+//! Each mutant is a `mistake!("name")` branch that exists only in the [overlay build](crate::overlay).
 
 pub mod catalogue;
 pub mod exhibit;

@@ -1,9 +1,8 @@
-//! What must be true, one file per invariant. An oracle reads what the cluster committed
-//! ([`crate::books`]) and what clients saw, never a node's own opinion of itself.
+//! The invariant checks, one file per invariant. An oracle reads the committed state ([`crate::books`]) and the
+//! clients' observations. It never trusts a node's own reports and never influences the run.
 //!
-//! [`Oracles`] puts those together that look at committed entries. After each entry they look at
-//! what it touched; now and then at the whole of its cell; and at all there is when the cluster is
-//! at rest. What never lives here: anything that decides what the cluster does next.
+//! [`Oracles`] combines those that check committed entries. They check what each entry touched, periodically the whole
+//! cell, and everything once the cluster has quiesced.
 
 mod bets;
 mod facts;

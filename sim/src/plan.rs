@@ -1,11 +1,9 @@
-//! A plan is data: a text file that says everything about a run. The first line is the setup, every
-//! other line one step, a client's call or a fault, with its time: take lines out, change them, and
-//! run it again. A seed only generates one ([`crate::generate`]).
+//! A plan is an editable text file that fully determines a run. The first line is the setup, and each further line is a
+//! timed request or fault. [`crate::generate`] makes one from a seed.
 //!
-//! What the plan does not list line by line are the small choices (how long this frame takes, what
-//! a crash leaves of that sector): each is a function of [`Setup::choices`] and of what it is about
-//! ([`crate::rng::of`]), not of what was chosen before it. So a step that is taken out changes nothing
-//! for the others.
+//! Small choices, such as a frame's latency or the sectors that survive a crash, are not listed. Each is a function of
+//! [`Setup::choices`] and of its subject ([`crate::rng::of`]), not of earlier choices, so removing a step does not
+//! change them for other steps.
 
 mod fault;
 mod tuning;

@@ -1,5 +1,5 @@
-//! splitmix64: the same on every machine, for ever. One stream of numbers ([`Rng`]), and numbers that
-//! belong to a thing ([`of`]), so that what is taken out of a plan changes nothing for the rest.
+//! splitmix64, whose output is stable across platforms and versions. [`Rng`] is a sequential stream. [`of`] derives a
+//! number from a key, so that removing part of a plan does not affect the rest.
 
 /// A number that belongs to `parts`, whatever else happens.
 pub fn of(seed: u64, parts: &[u64]) -> u64 {

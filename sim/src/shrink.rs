@@ -1,7 +1,8 @@
-//! Makes a plan that fails smaller, as long as it fails in the same way: steps are taken out first, in
-//! halving chunks, then values are made simpler, and so on until nothing can go any more. A run costs as much as
-//! its plan is large, so large chunks of everything come before small ones of anything. What is kept depends on the
-//! plan alone, and not on how many run at once: only whoever asked may end it earlier, and has what stands so far.
+//! Minimises a failing plan while it keeps failing in the same way.
+//!
+//! The shrinker removes steps in chunks of halving size, then simplifies values, and repeats until nothing changes. A
+//! run's cost grows with its plan, so all large chunks are tried before any small ones. The result depends only on the
+//! plan, not on the number of jobs. The caller may stop early and take the best plan so far.
 
 mod values;
 

@@ -1,7 +1,7 @@
-//! Maps and sets for what grows with every call of a run, and is only ever looked up by its key.
+//! Insertion-ordered hash maps and sets, for keyed data that grows with every request.
 //!
-//! In a tree each look is several waits for the memory. These keep their entries in the order of their coming, so
-//! what is under way lies together, and whoever goes through one meets the same order in every process.
+//! A tree lookup costs several cache misses. Insertion order keeps in-flight entries close together in memory, and
+//! makes iteration deterministic across processes.
 
 use indexmap::{IndexMap, IndexSet};
 use rustc_hash::FxBuildHasher;

@@ -1,10 +1,7 @@
-//! A run as a picture: one HTML file that needs nothing but a browser. What is drawn is collected here
-//! from the trace; how it is drawn is in `timeline/page.js` and `page.css`,
-//! and what a person can do with it in `controls.js`.
+//! Renders a trace as a self-contained HTML page. The same trace gives the same page, byte for byte.
 //!
-//! - `history`: lives of nodes, leaders of cells, faults, as intervals. `frames`: what went over wires.
-//!
-//! Nothing here decides anything, and the same trace gives the same page, byte for byte.
+//! `history` and `frames` collect the data. In `timeline/`, `page.js` and `page.css` draw it, and `controls.js` handles
+//! user input.
 
 mod frames;
 mod history;

@@ -1,5 +1,5 @@
-//! Everything that happens in a run, in order: a running hash of it always, the lines themselves
-//! when somebody wants to read them. The same plan gives the same trace, byte for byte, in every process.
+//! The ordered events of a run. The digest is always computed, and the text only on request. The same plan gives the
+//! same trace, byte for byte, in every process.
 
 use std::{fmt::Write as _, io};
 

@@ -1,8 +1,7 @@
-//! What the trace says, in words for people. The texts of events are the code's own debug output: here
-//! they are read back as a [`Tree`], and told in plain words. Nothing but what a person reads depends
-//! on it, so what it does not know is told as it stands.
+//! Turns the `Debug` output in trace events into readable text, by parsing it as a [`Tree`]. This is for display only,
+//! so unrecognised text passes through unchanged.
 //!
-//! - [`names`]: what a text is about. `plain`: the sentences.
+//! [`names`] extracts the entities that a text mentions, and `plain` forms the sentences.
 
 pub mod names;
 mod plain;

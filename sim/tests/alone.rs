@@ -1,6 +1,7 @@
-//! A node that is built alone holds nothing of a simulation: no known mistake, no mark, no point at
-//! which something could be made to happen. Together with the simulator it is built with all of that, so
-//! this builds it by itself, which takes a minute.
+//! Checks that the node binary contains no name of a mutant, a mark or a `seldom!` branch.
+//!
+//! A workspace build enables the `simulation` feature for the node too, so this test builds the node by itself, which
+//! takes a minute.
 
 #[path = "../../node/tests/support/cargo.rs"]
 mod cargo;

@@ -1,7 +1,7 @@
-//! The core level, long enough that everything happens in it that must.
+//! Runs the core level for long enough to produce every expected kind of event.
 //!
-//! `STAKEHOLD_STEPS` sets how many random steps are taken, `STAKEHOLD_SEED` with which seed they
-//! begin; a failure names the seed of its episode.
+//! `STAKEHOLD_STEPS` sets the number of random steps and `STAKEHOLD_SEED` the first seed. A failure names its episode's
+//! seed.
 
 use std::collections::BTreeMap;
 

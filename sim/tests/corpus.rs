@@ -1,5 +1,5 @@
-//! The plans that once failed pass. That they still fail where the code makes the mistake that they guard against is
-//! shown by `sim corpus run`, in a build that is made for it.
+//! Checks that every corpus plan passes. `sim corpus run` also checks, in the overlay build, that each fails with the
+//! mutant that it guards.
 
 use std::{
     path::Path,

@@ -1,25 +1,21 @@
-//! Nothing in a simulated run reads the real clock or draws real randomness past the seam.
+//! Checks that no simulated run bypasses the seam to read the real clock or real randomness.
 //!
-//! In this program libc's clocks and its randomness are replaced by functions that note who called them,
-//! while a run is under way on the thread. Whoever is not in [`ALLOWED`] is a leak.
+//! This binary interposes libc's clock and randomness functions (`interposed`), forwards to the originals (`libc_own`)
+//! and records the callers during a run (`calls`). Any caller not in [`ALLOWED`] is a leak. A caller may be allowed
+//! only if it cannot affect a run at all.
 //!
-//! - `interposed`: what stands in front of libc, and `libc_own` what is behind. `calls`: who called, by the stack.
-//!
-//! What never lives here: a reason that begins with "it hardly matters". What is allowed cannot change a run.
-//!
-//! What this cannot see:
-//! - What asks the processor or the kernel without libc: assembly, or a crate like rustix.
-//! - What a process makes once, except in the run that comes first.
-//! - Other threads. Nodes start none here: the test of the structure looks for that in the sources.
-//! - Of two hash maps made with no allocation between them, the second. The first is told, and it stands
-//!   in the same function or beside it. std draws the keys once for a thread and counts from there; here
-//!   it is made to forget them with every allocation.
-//! - Of generators that a thread keeps, like `rand::rng()`, what they draw after they were seeded. That they
-//!   were is told. tokio's own is allowed, for the reason given below: what drew from it between two windows,
-//!   when no runtime has put its seed there, would not be found.
-//! - Chance from elsewhere: addresses as keys or as an order, counters of the whole process.
-//! - What the compiler took into its caller, in dependencies without lines: the caller is named for it.
-//! - What these plans do not reach.
+//! The test cannot detect:
+//! - Calls that bypass libc, from assembly or a crate such as rustix.
+//! - Once-per-process initialisation, except in the first run.
+//! - Calls on other threads. Simulated nodes start none, which the structure test checks in the sources.
+//! - The second of two hash maps created with no allocation in between. The first is reported, and is in the same
+//!   function or nearby. std draws its keys once per thread; this test resets them on every allocation.
+//! - Draws from thread-local generators such as `rand::rng()`; only their seeding is reported. tokio's generator is
+//!   allowed for the reason given below, so a draw from it between windows, when no runtime has seeded it, would be
+//!   missed.
+//! - Other nondeterminism, such as addresses used as keys or for ordering, and process-wide counters.
+//! - The identity of an inlined function in a dependency without line tables; its caller is reported instead.
+//! - Code that these plans do not reach.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 

@@ -1,10 +1,10 @@
-//! The node's real mesh (QUIC, TLS, its queues and streams) over a simulated network that loses, repeats
-//! and reorders packets and is cut for seconds: it keeps the contract that the simulator's wires are
-//! built on. Frames of one class arrive in order, once and whole; only what a broken connection had under
-//! way is lost; and when the network is right again, frames flow again.
+//! Checks that the real mesh (QUIC, TLS, queues and streams) keeps the contract that the simulated network assumes,
+//! while packets are lost, duplicated and reordered and links are cut for seconds.
 //!
-//! Time is virtual. What is in a packet is not the same from run to run (keys are drawn), so nothing here
-//! depends on it.
+//! Frames of one class must arrive whole, once and in order. Only frames in flight on a broken connection may be lost,
+//! and traffic must resume when the network heals.
+//!
+//! Time is virtual. TLS keys are random, so nothing here depends on packet contents.
 
 use std::{
     collections::{BTreeMap, VecDeque},

@@ -1,7 +1,7 @@
-//! `sim bench`: how fast simulations are on one core, beside how fast they are meant to be.
+//! `sim bench`: measures simulation speed on one core and compares it with the targets.
 //!
-//! What must hold here: no figure is of a lighter run than its name says. Bets are counted and not all calls, and the
-//! time that a cluster takes to come to rest, with nobody betting, counts for nothing.
+//! Each figure must reflect the load that its name states. Only bets are counted, not all requests, and the idle
+//! recovery phase at the end of a run is excluded.
 
 use std::time::Instant;
 
@@ -20,10 +20,10 @@ use crate::{
 
 #[derive(Debug, Args)]
 pub struct BenchArgs {
-    /// Runs of each kind, each with another seed; the median counts.
+    /// Runs per benchmark, each with a different seed; the median is reported.
     #[arg(long, default_value_t = 3)]
     runs: u64,
-    /// JSON instead of a table.
+    /// Print JSON instead of a table.
     #[arg(long)]
     json: bool,
 }

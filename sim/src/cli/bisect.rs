@@ -1,5 +1,5 @@
-//! `sim bisect`: the commit that made a plan fail, or pass. Builds commits in a work tree of its own,
-//! and leaves the one it was started in alone.
+//! `sim bisect`: finds the commit that changed a plan's result. It builds in a temporary Git work tree and leaves the
+//! current one untouched.
 
 use std::{
     fmt,
@@ -16,10 +16,10 @@ use super::{CRASH, LIVENESS, NONDETERMINISM, OK, SAFETY, replay};
 pub struct BisectArgs {
     /// A plan that fails with one commit and passes with the other.
     plan: PathBuf,
-    /// A commit with which it passes.
+    /// A commit at which the plan passes.
     #[arg(long)]
     good: String,
-    /// A later one with which it fails.
+    /// A later commit at which the plan fails.
     #[arg(long)]
     bad: String,
 }

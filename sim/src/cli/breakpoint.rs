@@ -1,4 +1,4 @@
-//! A moment of a run that somebody wants to see: an event, a violation, an entry.
+//! Breakpoints in a run: an event number, a violation or a log entry.
 
 use std::str::FromStr;
 

@@ -1,4 +1,4 @@
-//! `sim check`: the history of a real cluster, against the checker that simulated ones are held against.
+//! `sim check`: runs the linearizability checker on a history recorded from a real cluster.
 
 use std::{
     fs::File,
@@ -18,8 +18,8 @@ use crate::cluster::history::History;
 
 #[derive(Debug, Args)]
 pub struct CheckArgs {
-    /// A call a line: `[invoked, returned, request, answer]`, times in microseconds; the answer is null when nobody
-    /// heard one. `CRASH_HISTORY=FILE cargo test -p stakehold --test crash` writes one.
+    /// The history file. Each line is `[invoked, returned, request, answer]`, with times in microseconds and a null
+    /// answer if none arrived. `CRASH_HISTORY=FILE cargo test -p stakehold --test crash` writes one.
     history: PathBuf,
 }
 

@@ -1,4 +1,4 @@
-//! `sim core`: the core level, cells alone with an ideal log, episode by episode.
+//! `sim core`: runs episodes of the [core level](crate::core).
 
 use std::time::Instant;
 
@@ -20,13 +20,13 @@ pub const EPISODE: u64 = 5_000;
 
 #[derive(Debug, Args)]
 pub struct CoreArgs {
-    /// Random steps to take.
+    /// Number of random steps.
     #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..))]
     steps: u64,
     /// The first episode's seed.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// The known mistake that the code is to make (see `museum --list`).
+    /// Enable this mutant (see `museum --list`); builds the mutant overlay if needed.
     #[arg(long)]
     bug: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! `sim corpus`: the plans that once failed and must pass, from the repository's root.
+//! `sim corpus`: manages and runs the regression plans. It must be started in the repository's root.
 
 mod refit;
 
@@ -29,32 +29,32 @@ pub struct CorpusArgs {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Puts a plan into the corpus.
+    /// Add a plan to the corpus.
     Add {
-        /// The file of the plan.
+        /// The plan file.
         plan: PathBuf,
-        /// What it is about: `leader-spins-without-quorum`.
+        /// The plan's name in the corpus, such as `leader-spins-without-quorum`.
         #[arg(long)]
         name: String,
     },
-    /// Runs all of them, a process each: they pass, and those that guard against a known mistake fail with it.
+    /// Check that every plan passes, and fails with the mutant that it guards.
     Run {
-        /// Processes at once; as many as there are cores if it is left out.
+        /// Number of parallel processes; defaults to the number of cores.
         #[arg(long)]
         jobs: Option<usize>,
     },
-    /// Names those that reach nothing that others do not reach, and guard against nothing that others do not.
+    /// List the plans whose marks and mutants are all covered by other plans.
     Prune {
-        /// Removes them.
+        /// Delete the listed plans.
         #[arg(long)]
         yes: bool,
     },
-    /// Gives other choices to those that show the mistake they guard against no more, where some show it.
+    /// Search for new choices for the plans that no longer catch their mutant.
     Refit {
-        /// How many choices are tried for each of them.
+        /// Number of choices to try per plan.
         #[arg(long, default_value_t = 1_000)]
         tries: u64,
-        /// Processes at once; as many as there are cores if it is left out.
+        /// Number of parallel processes; defaults to the number of cores.
         #[arg(long)]
         jobs: Option<usize>,
     },

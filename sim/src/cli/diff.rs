@@ -1,4 +1,4 @@
-//! `sim diff`: where two plans, or two traces, part.
+//! `sim diff`: shows where two plans or two traces diverge.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,9 +21,9 @@ const STEPS: usize = 40;
 
 #[derive(Debug, Args)]
 pub struct DiffArgs {
-    /// A plan, or a trace.
+    /// A plan or trace file.
     a: PathBuf,
-    /// Another of the same kind.
+    /// A second file of the same kind.
     b: PathBuf,
 }
 

@@ -1,4 +1,4 @@
-//! `sim disk`: the disk level, what a node keeps on its disk, episode by episode.
+//! `sim disk`: runs episodes of the [disk level](crate::disk).
 
 use std::time::Instant;
 
@@ -17,16 +17,16 @@ use crate::{
 
 #[derive(Debug, Args)]
 pub struct DiskArgs {
-    /// How many disks' stories to tell.
+    /// Number of episodes.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..))]
     episodes: u64,
     /// The first episode's seed.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// The known mistake that the code is to make (see `museum --list`).
+    /// Enable this mutant (see `museum --list`); builds the mutant overlay if needed.
     #[arg(long)]
     bug: Option<String>,
-    /// Tells what was done to the log before an episode failed.
+    /// Print the log operations and faults that preceded a failure.
     #[arg(long)]
     tell: bool,
 }

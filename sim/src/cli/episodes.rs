@@ -1,4 +1,4 @@
-//! Episodes of the smaller levels, one after the other, until one fails.
+//! Runs disk or core episodes in sequence until one fails.
 
 use anyhow::{Context, Result};
 use indicatif::{ProgressBar, ProgressStyle};

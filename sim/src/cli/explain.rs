@@ -1,4 +1,4 @@
-//! `sim explain`: what the violation of a plan depends on, as a story.
+//! `sim explain`: prints the events that led to a plan's violation.
 
 use anyhow::Result;
 use clap::Args;

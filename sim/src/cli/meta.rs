@@ -1,4 +1,4 @@
-//! `sim meta`: proves that a run depends on its plan and on nothing else.
+//! `sim meta`: checks that a run depends only on its plan.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,13 +19,13 @@ use crate::overlay;
 
 #[derive(Debug, Args)]
 pub struct MetaArgs {
-    /// How many seeds, each run twice in processes of their own.
+    /// Number of seeds; each runs twice, in separate processes.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
-    /// The first of them.
+    /// The first seed.
     #[arg(long, default_value_t = 1)]
     from: u64,
-    /// Processes at once; as many as there are cores if it is left out.
+    /// Number of parallel processes; defaults to the number of cores.
     #[arg(long)]
     jobs: Option<usize>,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `sim museum`: puts known mistakes back, and shows that they are found.
+//! `sim museum`: enables each mutant in turn and checks that it is caught.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -29,28 +29,28 @@ const NOT_RIGHT: &str = "NOT RIGHT";
 
 #[derive(Debug, Args)]
 pub struct MuseumArgs {
-    /// Only this mistake.
+    /// Test only this mutant.
     #[arg(long)]
     bug: Option<String>,
-    /// Only the mistakes that show without a cluster: those of the disk and core levels.
+    /// Test only the mutants of the disk and core levels.
     #[arg(long, conflicts_with_all = ["bug", "note"])]
     quick: bool,
-    /// Lists the mistakes and who must find them.
+    /// List the mutants and the oracle that must catch each.
     #[arg(long)]
     list: bool,
-    /// Within so many seeds each must be found.
+    /// Maximum number of seeds to try per mutant.
     #[arg(long, default_value_t = 40)]
     seeds: u64,
-    /// Notes in the corpus which seed showed each, to begin with it next time.
+    /// Record in the corpus the seed that caught each mutant, to try it first next time.
     #[arg(long, conflicts_with = "bug")]
     note: bool,
-    /// Processes at once; as many as there are cores if it is left out.
+    /// Number of parallel processes; defaults to the number of cores.
     #[arg(long)]
     jobs: Option<usize>,
-    /// One of these processes: looks for the mistake, and for nothing else.
+    /// Worker process: search for a seed that catches the mutant.
     #[arg(long, hide = true, requires = "bug")]
     seek: bool,
-    /// Another one: runs this seed without the mistake.
+    /// Worker process: run this seed without the mutant.
     #[arg(long, hide = true, requires = "bug")]
     without: Option<u64>,
 }

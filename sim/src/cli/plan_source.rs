@@ -1,4 +1,4 @@
-//! A plan from a file, or from a seed: for commands that take either.
+//! Arguments for commands that take either a plan file or a seed.
 
 use std::{fs, path::Path, path::PathBuf};
 
@@ -10,10 +10,10 @@ use crate::plan::Plan;
 
 #[derive(Debug, Args)]
 pub struct WhichPlan {
-    /// The plan's file.
+    /// The plan file.
     #[arg(required_unless_present = "seed", conflicts_with = "seed")]
     plan: Option<PathBuf>,
-    /// The plan of this seed, in place of a file.
+    /// Generate the plan from this seed instead of reading a file.
     #[arg(long)]
     seed: Option<u64>,
     #[command(flatten)]

@@ -1,5 +1,4 @@
-//! Processes of this same program, so many at a time: a run that panics, or takes the whole process with
-//! it, takes no other along. What never lives here: what any of them is for.
+//! A bounded pool of child processes of this program, so that a run that panics or aborts affects no other run.
 
 use std::{
     env,

@@ -1,4 +1,4 @@
-//! A run on its way. How far it is stands on one line of a terminal; where there is none, nothing is said.
+//! Runs a plan with a progress line, which is shown only on a terminal.
 
 use indicatif::{ProgressBar, ProgressStyle};
 use tracing_subscriber::filter::LevelFilter;

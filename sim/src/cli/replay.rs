@@ -1,4 +1,4 @@
-//! `sim replay`: a plan from a file, to its end or to the point that somebody wants to look at.
+//! `sim replay`: runs a plan file to its end or to a breakpoint.
 
 use std::{
     fs,
@@ -23,28 +23,27 @@ use crate::{cluster::run::Run, overlay, plan::Plan, trace::Trace};
 
 #[derive(Debug, Args)]
 pub struct ReplayArgs {
-    /// The plan's file.
+    /// The plan file.
     plan: PathBuf,
-    /// Writes every event, a line each.
+    /// Write the trace to this file, one event per line.
     #[arg(long)]
     trace: Option<PathBuf>,
-    /// The known mistake that the code is to make (see `museum --list`).
+    /// Enable this mutant (see `museum --list`); builds the mutant overlay if needed.
     #[arg(long)]
     bug: Option<String>,
-    /// Makes all that is left to chance fall otherwise than the plan says.
+    /// Override the plan's `choices`, the seed for latencies and other small random decisions.
     #[arg(long, value_name = "NUMBER")]
     choices: Option<u64>,
-    /// What the nodes log, on standard error: `debug`, or a filter like `stakehold_raft=info`.
+    /// Print the nodes' logs to standard error: a level such as `debug`, or a filter such as `stakehold_raft=info`.
     #[arg(long)]
     log: Option<String>,
-    /// Stops after the window with this event (the line of the trace), and prints the state.
+    /// Stop after the window that contains this event (a line number of the trace) and print the state.
     #[arg(long, value_name = "EVENT-NUMBER", conflicts_with = "break_at")]
     until: Option<u64>,
-    /// Stops where this comes about, and prints the state: an oracle's violation (`I1`), or a committed
-    /// entry (`cell=7 index=991`).
+    /// Stop at an oracle's violation (`I1`) or a committed entry (`cell=7 index=991`) and print the state.
     #[arg(long = "break", value_name = "POINT")]
     break_at: Option<Point>,
-    /// Goes on from there (or from the start) as you say, a word a line: `help` tells which.
+    /// Step interactively from the breakpoint or the start; type `help` for the commands.
     #[arg(long, conflicts_with = "trace")]
     step: bool,
 }

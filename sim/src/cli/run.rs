@@ -1,4 +1,4 @@
-//! `sim run`: the plan of one seed; and what is printed of any run.
+//! `sim run`: generates and runs the plan of one seed. Also formats run results for the other commands.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -27,27 +27,27 @@ const UNTIL_MAX: u64 = 86_400;
 /// What a plan is made from.
 #[derive(Debug, Args, Clone)]
 pub struct What {
-    /// What kind of day it is.
+    /// The scenario that generates the plan.
     #[arg(long, default_value = "swarm", value_parser = scenario_names())]
     pub scenario: String,
-    /// Nodes of the cluster: 1, or 3 to 63; the scenario decides if it is left out.
+    /// Number of nodes: 1, or 3 to 63; by default the scenario decides.
     #[arg(long)]
     pub nodes: Option<u16>,
-    /// Cells, a power of two up to 64.
+    /// Number of cells: a power of two up to 64.
     #[arg(long)]
     pub cells: Option<u16>,
-    /// Clients.
+    /// Number of clients.
     #[arg(long)]
     pub clients: Option<u16>,
-    /// Client calls in a virtual second.
+    /// Client requests per virtual second.
     #[arg(long, value_parser = clap::value_parser!(u64).range(..=RATE_MAX))]
     pub rate: Option<u64>,
-    /// When faults stop and everything must come to rest, in virtual seconds.
+    /// Time at which faults stop and recovery begins, in virtual seconds.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=UNTIL_MAX))]
     pub until: Option<u64>,
     #[arg(long, help = faults_help())]
     pub faults: Option<String>,
-    /// The known mistake that the code is to make (see `museum --list`).
+    /// Enable this mutant (see `museum --list`); builds the mutant overlay if needed.
     #[arg(long)]
     pub bug: Option<String>,
 }
@@ -60,21 +60,21 @@ fn scenario_names() -> clap::builder::PossibleValuesParser {
 
 #[derive(Debug, Args)]
 pub struct RunArgs {
-    /// The seed: the same seed is the same plan.
+    /// The seed from which the plan is generated.
     #[arg(long)]
     seed: u64,
     #[command(flatten)]
     what: What,
-    /// Writes every event, a line each.
+    /// Write the trace to this file, one event per line.
     #[arg(long)]
     trace: Option<PathBuf>,
-    /// What the nodes log, on standard error: `debug`, or a filter like `stakehold_raft=info`.
+    /// Print the nodes' logs to standard error: a level such as `debug`, or a filter such as `stakehold_raft=info`.
     #[arg(long)]
     log: Option<String>,
-    /// Prints one JSON object: what the run did, and the violation.
+    /// Print the run's statistics and any violation as one JSON object.
     #[arg(long)]
     json: bool,
-    /// Writes the plan, and does not run it.
+    /// Write the plan to this file instead of running it.
     #[arg(long, conflicts_with_all = ["json", "trace"])]
     plan: Option<PathBuf>,
 }
@@ -187,7 +187,7 @@ fn kind_names() -> String {
 }
 
 fn faults_help() -> String {
-    format!("Which faults: names joined by commas, `all` (without `wipe-most`) or `none`. There are {}", kind_names())
+    format!("Faults to inject: `all` (except `wipe-most`), `none`, or a comma-separated list of: {}", kind_names())
 }
 
 fn kinds(text: &str) -> Result<Vec<Kind>> {

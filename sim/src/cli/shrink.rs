@@ -1,4 +1,4 @@
-//! `sim shrink`: makes a plan that fails smaller, and says what is left of it.
+//! `sim shrink`: minimises a failing plan and reports the result.
 
 use std::{
     fs,
@@ -24,18 +24,18 @@ use crate::{
 
 #[derive(Debug, Args)]
 pub struct ShrinkArgs {
-    /// The file of a plan that fails.
+    /// The file of a failing plan.
     plan: PathBuf,
-    /// Where the small plan goes; beside the plan, with `.small.plan`, if it is left out.
+    /// The output file; defaults to the plan's path with the extension `.small.plan`.
     #[arg(short, long)]
     out: Option<PathBuf>,
-    /// For so long at most.
+    /// Time limit in minutes.
     #[arg(long, default_value_t = 2.0, value_parser = minutes, allow_negative_numbers = true)]
     minutes: f64,
-    /// Runs at once; as many as there are cores if it is left out. Given time, any number comes to the same plan.
+    /// Number of parallel runs; defaults to the number of cores. Given enough time, it does not affect the result.
     #[arg(long)]
     jobs: Option<usize>,
-    /// Puts the small plan into the corpus too, under the plan's name: from then on it must pass.
+    /// Also add the result to the corpus under the plan's name, as a regression test.
     #[arg(long)]
     test: bool,
 }

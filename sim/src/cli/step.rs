@@ -1,4 +1,4 @@
-//! `sim replay --step`: a run under the hand of whoever reads it. One line is one word of theirs.
+//! `sim replay --step`: an interactive debugger that reads one command per line.
 
 use std::{
     io::{BufRead, Write},
@@ -19,14 +19,14 @@ use crate::{
 };
 
 const HELP: &str = "\
-  Enter, next [N]   goes on until N events (one) have happened, and shows them
-  ms N              goes on for N virtual milliseconds, and shows what happened
-  to POINT          goes on to an entry (cell=7 index=991) or a violation (I8), and shows nothing on the way
-  state             shows nodes, cells and calls as they are now
-  market ID [nK]    shows a market: its book, who is in it, their open orders; as committed, or as node K has it
-  account ID [nK]   shows a wallet and its statement in the same way
-  end               goes on to the end, and says how it ended: `state` shows what is there then
-  quit              leaves";
+  Enter, next [N]   run until N more events (default 1) have occurred, and print them
+  ms N              run for N virtual milliseconds and print the events
+  to POINT          run silently to an entry (cell=7 index=991) or a violation (I8)
+  state             print the nodes, cells and pending requests
+  market ID [nK]    print a market's book, accounts and open orders, as committed or as node K has them
+  account ID [nK]   print a wallet and its statement in the same way
+  end               run to the end and print the result; `state` still works afterwards
+  quit              exit";
 
 #[derive(Debug, PartialEq, Eq)]
 enum Word {

@@ -1,5 +1,6 @@
-//! `sim swarm`: many seeds, on all cores: for each a process with a cluster, and before that, unless the
-//! wish is for something special, one with its episode of each smaller level. Every failing plan is kept.
+//! `sim swarm`: runs many seeds on all cores, one process per run, and saves every failing plan.
+//!
+//! Each seed runs at the disk, core and cluster levels, unless the arguments ask for a specific kind of cluster.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -25,22 +26,22 @@ const TELL_EVERY: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Args)]
 pub struct SwarmArgs {
-    /// For so long.
+    /// Run fresh seeds for this many minutes.
     #[arg(long, conflicts_with = "seeds", value_parser = minutes)]
     minutes: Option<f64>,
-    /// These seeds: `1..100`.
+    /// Run this range of seeds, such as `1..100`.
     #[arg(long)]
     seeds: Option<String>,
-    /// Processes at once; as many as there are cores if it is left out.
+    /// Number of parallel processes; defaults to the number of cores.
     #[arg(long)]
     jobs: Option<usize>,
-    /// Where plans that failed are kept.
+    /// The directory in which failing plans are saved.
     #[arg(long, default_value = FAILURES)]
     keep: PathBuf,
-    /// Fails if a mark was reached by no run: what was never tried was not tested.
+    /// Fail unless every coverage mark is reached by some run.
     #[arg(long)]
     all_marks: bool,
-    /// Stops at the first failure.
+    /// Stop at the first failure.
     #[arg(long)]
     first: bool,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `sim timeline`: a run as a picture, in one HTML file.
+//! `sim timeline`: renders a run as one HTML file.
 
 use std::{fs, path::PathBuf};
 

@@ -1,4 +1,4 @@
-//! Values that several commands take, and files that they write: what cannot be meant, or written, is said
+//! Argument parsers and output files shared by several commands. Invalid values and unwritable paths are reported
 //! before the work begins.
 
 use std::{

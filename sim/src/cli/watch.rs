@@ -1,4 +1,4 @@
-//! `sim watch`: a run as it goes on, on one screen.
+//! `sim watch`: a live dashboard of a run.
 
 use std::{
     collections::VecDeque,
@@ -29,12 +29,12 @@ const LONG: usize = 90;
 
 #[derive(Debug, Args)]
 pub struct WatchArgs {
-    /// The seed: the same seed is the same plan.
+    /// The seed from which the plan is generated.
     #[arg(long)]
     seed: u64,
     #[command(flatten)]
     what: What,
-    /// Virtual seconds a second, at most.
+    /// Maximum speed, in virtual seconds per second.
     #[arg(long, default_value_t = 2.0, value_parser = speed)]
     speed: f64,
 }

@@ -1,4 +1,12 @@
-//! Cluster oracles.
+//! Oracles that apply only to whole clusters.
+//!
+//! - Committed commands: [`requests`], [`bet_delays`], [`overdue`], [`cancels`], [`i6_calls`].
+//! - Responses and feeds: [`answers`], [`i8_verdicts`], [`i8_reads`], [`history`], [`feeds`].
+//! - Service: [`availability`], [`capacity`], [`backlog`], [`outages`].
+//! - Raft's persistent state: [`durability`].
+//!
+//! The invariants shared with the core level are in [`crate::oracles`]. Checks that probe or control live nodes are
+//! part of the [driver](super::run).
 
 pub mod answers;
 pub mod availability;

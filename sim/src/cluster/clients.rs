@@ -1,10 +1,8 @@
-//! The clients of a run: they ask as the plan says, wait as long as their patience lasts, and ask the
-//! next node with the same reference until they have an answer.
+//! Simulated clients. Each sends the plan's requests and, after a timeout, retries at the next node with the same
+//! reference until it has a response.
 //!
-//! In a plan a market is named by the number of the call that creates it, and an order by the call
-//! that places it: a call whose market is not there yet waits for it.
-//!
-//! - `hang_ups`: those that go away in the middle of a call. `names`: which market a call means.
+//! A plan identifies a market or an order by the number of the request that creates it (`names`). A request waits until
+//! its market exists. `hang_ups` disconnects clients mid-request.
 
 mod hang_ups;
 mod names;

@@ -1,5 +1,5 @@
-//! What a run has tried of the money protocol: in which of its steps leaders died, and in which orders the
-//! steps of an instruction came. It counts, and judges nothing.
+//! Coverage statistics for the money protocol: the steps in which leaders died, and the interleavings of each
+//! instruction's steps. This is not an oracle.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! An entry's contents and what it did, as text for the trace. Made only when somebody reads the trace;
-//! no decision is made from it.
+//! Formats an entry and its effects for the trace. The text is produced only if the trace is recorded, and never
+//! affects the run.
 
 use std::fmt::Write as _;
 

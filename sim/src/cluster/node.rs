@@ -1,5 +1,5 @@
-//! One simulated node: its disk, which outlives it, and its life, which is a runtime of its own with
-//! virtual time. A crash is dropping that runtime, and every task of the node with it.
+//! One simulated node: a persistent disk, and a runtime with virtual time for each process lifetime ("life"). A crash
+//! drops the runtime and all its tasks.
 
 use std::{
     any::Any,

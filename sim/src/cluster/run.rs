@@ -1,18 +1,15 @@
-//! The driver: virtual time in windows as long as the shortest latency between nodes. In each, what has
-//! arrived is delivered, every node runs to the window's end on its own virtual clock, and what it sent
-//! is put on the wires. So no node can hear of what has not happened yet, and the plan alone decides.
+//! The driver, which advances virtual time in windows as long as the shortest latency between nodes.
 //!
-//! - `arrivals`: what reaches the nodes. `faults`: what the plan does to them. `looks`: what is looked at between windows.
-//! - `i7_replicas`: whether replicas agree. `newcomers`: when those vote that have lost everything.
-//! - `l1_rest`: after the last fault, until nothing is under way. `l1_work`: that it all works then as if
-//!   nothing had happened.
-//! - `service`: who has to serve meanwhile. `alone`: what a node says that hears nobody. `throttled`: who is slow.
-//!   `tokens`: who is given some, and loses them again. `elections`: that they come when they are needed, and only then.
-//!   `followers`: that they catch up. `only_replica`: what becomes of a damaged disk where there is no other.
-//!   `decay`: and of one that rots under a node that runs. `backups`: and of an old copy that comes back.
-//!   `histories`: that every replica keeps all of them. `thief`: what a stolen token is good for.
-//!   `excuses`: when a node may refuse to start. `subscribers`: who follows markets, and that he is kept up to date.
-//! - `state`: where it all stands, for people; `entity`: one market or wallet.
+//! In each window it delivers the frames that are due, runs every node to the window's end on the node's own clock, and
+//! schedules the frames sent. No node can observe the future, and the plan alone determines the run.
+//!
+//! - Each window: `arrivals`, `faults`, `sampling`.
+//! - Faults with their own checks: `archives`, `backups`, `decay`, `drain`, `majority_loss`, `missing_files`,
+//!   `only_replica`, `throttled`, `versions`.
+//! - Checks on live nodes: `allowed_exits`, `elections`, `followers`, `i7_replicas`, `isolation`, `learners`,
+//!   `service`, `stragglers`, `subscribers`, `token_theft`, `tokens`.
+//! - After the last fault: `l1_rest`, `statuses`, `l1_work`.
+//! - Display: `dashboard`, `state`, [`entity`].
 
 mod allowed_exits;
 mod archives;

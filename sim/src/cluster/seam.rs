@@ -1,5 +1,5 @@
-//! One node's simulated world: its clock, its randomness, its disk with a trace, its plug in the
-//! wires. What the node sees of the seam is here, and nothing that decides what happens.
+//! One node's simulated seam: clock, randomness, traced disk and network endpoint. These adapters do not decide which
+//! faults occur.
 
 use std::{
     io,

@@ -1,7 +1,7 @@
-//! When the timers of a node are due. tokio does not tell, so the timers do ([`stakehold_raft::timer`]); through a
-//! window in which none is due and nothing arrives, the node need not be run.
+//! Tracks when a node's timers are due, so that the driver can skip the node in a window with no timer and no input.
+//! tokio does not expose its deadlines, so [`stakehold_raft::timer`] reports them.
 //!
-//! What must hold here: no timer is missed. One that was dropped is still waited for, and costs an empty window.
+//! No timer may be missed. A dropped timer stays registered and costs one empty window.
 
 use std::{cell::RefCell, collections::BTreeSet};
 

@@ -1,7 +1,7 @@
-//! What watches a run from outside the nodes: the trace, the marks, the points in the code, every
-//! entry as it is applied, and through that the committed books and their oracles.
+//! Observes a run from outside the nodes. It records the trace and the marks, and passes each applied entry to the
+//! shadow cells and their oracles.
 //!
-//! It belongs to the thread: one run at a time on each.
+//! The observer is thread-local, so a thread can have only one run at a time.
 
 mod clocks;
 mod hooks;

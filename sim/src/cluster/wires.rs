@@ -1,10 +1,11 @@
-//! The wires between nodes, as QUIC behaves: on one connection frames of a class arrive in order or not
-//! at all. A lost packet is a late frame; a cut is silence, until the connection is given up and
-//! everything under way on it is gone; then it is made anew. Who hears nothing gives it up first: when
-//! only one direction is cut, the other side goes on believing in it for a while. A process that dies takes along
-//! what had not left it yet, or had to be sent again.
+//! The network between nodes, modelled on QUIC.
 //!
-//! `tests/quic.rs` holds the real mesh to the same. Only where a plan asks for [`disorder`] they are worse than that.
+//! On one connection, frames of a class arrive in order or not at all. Packet loss delays a frame. A cut link is silent
+//! until the connection times out, loses its frames in flight and is re-established. With a one-way cut, the side that
+//! receives nothing times out first. A crash loses the frames that were unsent or awaiting retransmission.
+//!
+//! `tests/quic.rs` checks the real mesh against this contract. The network is worse only if a plan asks for
+//! [`disorder`].
 
 mod bottleneck;
 mod disorder;

@@ -1,4 +1,4 @@
-//! Clients that repeat themselves, and market actors that forget.
+//! Clients that retry and duplicate requests, and market actors that lose their state.
 
 use std::mem::discriminant;
 

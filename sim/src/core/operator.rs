@@ -1,4 +1,4 @@
-//! The operator: markets come, live, and are settled again and again.
+//! The operator's workload: creates markets, changes their state, and settles and resettles them.
 
 use stakehold_actors::{
     api::MarketView,

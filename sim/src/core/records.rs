@@ -1,8 +1,7 @@
-//! The meta cell's part of an episode: foundings, members, placement and small records, in any order and over
-//! and over, against a model that is a plain list. It has two replicas, and one of them is now and then made
-//! anew of a snapshot of the other.
+//! Checks the meta cell against a plain list, with foundings, members, placements and small records repeated in random
+//! order. One of its two replicas is occasionally rebuilt from the other's snapshot.
 //!
-//! Dice of its own: nothing else in an episode moves by it.
+//! It has its own random stream, so it does not affect the rest of the episode.
 
 use stakehold_actors::domain::cell::Cell;
 use stakehold_raft::{

@@ -1,4 +1,4 @@
-//! The cells of the core level, each with an ideal log, and what each would be rebuilt from.
+//! The core level's cells, each with an ideal log and the data to rebuild it after a crash.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

@@ -1,4 +1,4 @@
-//! What becomes of a disk while nobody runs on it.
+//! Damages a disk while its node is down.
 
 use std::fmt;
 

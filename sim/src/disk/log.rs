@@ -1,6 +1,7 @@
-//! The log's story: opened, written by several groups, stopped at any moment, opened again. Writes fail,
-//! syncs fail, space runs out, a write goes to another place, a byte rots while nobody looks; and each
-//! time what is found is held against what was answered.
+//! The write-ahead log's episode: open it, write from several groups, crash at a random point and reopen.
+//!
+//! Faults include failed writes and syncs, a full disk, misdirected writes and silent corruption. Each recovery is
+//! compared with what the log acknowledged.
 
 mod checks;
 mod faults;

@@ -1,4 +1,4 @@
-//! What a log must look like: the records applied one after the other, as simply as can be.
+//! The reference model of a log, which applies the records one by one.
 
 use std::collections::{BTreeMap, BTreeSet};
 

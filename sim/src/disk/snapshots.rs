@@ -1,5 +1,5 @@
-//! The snapshots' story: written chunk by chunk, finished, given up, stopped at any moment, read back; and
-//! what is read is what was finished last, or it is said to be damaged.
+//! The snapshot store's episode: snapshots are written in chunks, then finished, abandoned or interrupted by a crash. A
+//! read must return the last finished snapshot or report damage.
 
 use std::{cell::Cell, collections::BTreeMap, iter, sync::Arc, time::Duration};
 

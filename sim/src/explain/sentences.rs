@@ -1,4 +1,4 @@
-//! An event of the trace as a sentence.
+//! Formats a trace event as a sentence.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! What a violation is about: what its message names, and what that leads to.
+//! The entities that a violation's message names, and those related to them.
 
 use std::collections::{BTreeMap, BTreeSet};
 

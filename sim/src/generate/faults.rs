@@ -1,8 +1,9 @@
-//! What goes wrong, and when it is mended. Never more damage than the replication must survive: what
-//! destroys data that was synced (rot, a misdirected write, lost files, a wiped disk) hits one node of a plan only,
-//! and gives it time to be rebuilt in between; if it is nothing but disks that are replaced, that may be one after
-//! the other. Everything else may hit any number of nodes at once: it costs time, not data.
-//! Losses with no time in between are in [`lemons`](super::faults::repeated_data_loss).
+//! Generates random faults and their repairs. Each submodule adds one targeted fault pattern.
+//!
+//! The damage never exceeds what replication must survive. Faults that destroy synced data (corruption, misdirected
+//! writes, lost files, wipes) hit only one node per plan, with time to rebuild in between. If disks are only replaced,
+//! nodes may be hit in turn. Other faults cost time but no data, and may hit any number of nodes at once.
+//! [`repeated_data_loss`] leaves no time to rebuild.
 
 pub mod absences;
 pub mod crash_loops;

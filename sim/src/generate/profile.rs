@@ -1,4 +1,4 @@
-//! What a [scenario](super::scenarios) says of its days, before the dice make a plan of one.
+//! The parameters of a [scenario](super::scenarios), from which a seed generates a plan.
 
 use stakehold_actors::api::Request;
 

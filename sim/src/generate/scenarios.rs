@@ -1,4 +1,4 @@
-//! Days with a name: how large the cluster is, how much is asked of it, what goes wrong.
+//! The named scenarios. Each sets the cluster's size, the load and the faults.
 
 mod load;
 mod narrow;
@@ -22,16 +22,20 @@ pub struct Scenario {
 }
 
 pub const SCENARIOS: [Scenario; 41] = [
-    Scenario { name: "swarm", what: "a random subset of everything; another one with every seed", make: swarm },
-    Scenario { name: "quiet-day", what: "some bets, nothing goes wrong", make: quiet_day },
-    Scenario { name: "busy-day", what: "thousands of bets a second, nothing goes wrong", make: busy_day },
+    Scenario { name: "swarm", what: "a random subset of all workloads and faults, chosen by the seed", make: swarm },
+    Scenario { name: "quiet-day", what: "a few bets and no faults", make: quiet_day },
+    Scenario { name: "busy-day", what: "thousands of bets per second and no faults", make: busy_day },
     Scenario {
         name: "cup-final",
-        what: "one market, a surge of twenty times in which a node dies, goals and in-play turns",
+        what: "one market with goals, in-play turns and a twentyfold surge during which a node dies",
         make: cup_final,
     },
     Scenario { name: "bad-network", what: "cuts, flaps, resets, slow links, lost packets", make: network::bad_network },
-    Scenario { name: "bad-disks", what: "failed, slow, full, rotten, misdirected and missing", make: bad_disks },
+    Scenario {
+        name: "bad-disks",
+        what: "failed, slow and full disks, corruption, misdirected writes and missing files",
+        make: bad_disks,
+    },
     Scenario {
         name: "rolling-upgrade",
         what: "every node in turn drains, stops and comes back with a newer program while bets flow",
@@ -44,47 +48,43 @@ pub const SCENARIOS: [Scenario; 41] = [
     },
     Scenario {
         name: "thundering-retry",
-        what: "the whole cluster loses power, twice at least, and every client comes back at once, again and again",
+        what: "the whole cluster loses power at least twice, and all clients keep retrying at once",
         make: thundering_retry,
     },
-    Scenario {
-        name: "herds",
-        what: "a swarm in which many ask for the same at the same moment, through all nodes",
-        make: herds,
-    },
+    Scenario { name: "herds", what: "a swarm with many identical requests at once through all nodes", make: herds },
     Scenario {
         name: "pollers",
-        what: "a swarm in which audits, statuses and lists of accounts are asked for all day",
+        what: "a swarm with continuous audits, status requests and account lists",
         make: pollers,
     },
     Scenario {
         name: "beyond-repair",
-        what: "most nodes lose their disks at once: whoever has lost most replicas must refuse from then on",
+        what: "most nodes lose their disks at once; cells that lost a majority must refuse to serve",
         make: beyond_repair,
     },
     Scenario {
         name: "short-handed",
-        what: "a node is missing for most of the day, or never came, and everybody is served all the same",
+        what: "one node is down for most of the run or never joins; service must continue",
         make: short_handed,
     },
     Scenario {
         name: "broken-link",
-        what: "for most of the day links of one node are broken or far too slow, and all who can be are served",
+        what: "one node's links are broken or very slow for most of the run; service must continue where possible",
         make: network::broken_link,
     },
     Scenario {
         name: "ailing-node",
-        what: "for most of the day a node's disk is full or hangs, it is starved or halts replicas, and all are served",
+        what: "one node has a full or hung disk, too little CPU or halted replicas; service must continue",
         make: ailing_node,
     },
     Scenario {
         name: "cells-down",
-        what: "for most of the day some cells have no quorum or have halted, and all others serve",
+        what: "some cells are halted or lack a quorum for most of the run; the others must serve",
         make: cells_down,
     },
     Scenario {
         name: "crash-loop",
-        what: "a swarm in which nodes die again while they start, from the founding on",
+        what: "a swarm in which nodes crash during start-up, including the founding",
         make: crash_loop,
     },
     Scenario { name: "lemon", what: "a swarm in which a node loses data again before it is rebuilt", make: lemon },
@@ -105,29 +105,25 @@ pub const SCENARIOS: [Scenario; 41] = [
     },
     Scenario {
         name: "narrow-pipes",
-        what: "a swarm in which so little may be under way that rounds, streams and links are often full",
+        what: "a swarm with small in-flight limits, so that entries, streams and links are often full",
         make: narrow::narrow_pipes,
     },
-    Scenario { name: "miniature", what: "a swarm in which all that can come in pieces does", make: narrow::miniature },
     Scenario {
-        name: "thin-links",
-        what: "a node has more to catch up on than its links carry in seconds",
-        make: narrow::thin_links,
+        name: "miniature",
+        what: "a swarm with small size limits, so that data is split wherever it can be",
+        make: narrow::miniature,
     },
-    Scenario { name: "torn-network", what: "many links are broken for most of the day", make: network::torn_network },
-    Scenario {
-        name: "disorder",
-        what: "a swarm in which frames come twice, and pass each other",
-        make: network::disorder,
-    },
+    Scenario { name: "thin-links", what: "a node catches up over low-bandwidth links", make: narrow::thin_links },
+    Scenario { name: "torn-network", what: "many links are broken for most of the run", make: network::torn_network },
+    Scenario { name: "disorder", what: "a swarm with duplicated and reordered frames", make: network::disorder },
     Scenario {
         name: "overload",
-        what: "far more calls than the cells have room for, and no fault that would excuse anything",
+        what: "far more requests than the cells have capacity for, without faults",
         make: load::overload,
     },
     Scenario {
         name: "in-play-rush",
-        what: "more orders than may wait out a bet delay, and no fault that would excuse anything",
+        what: "more orders than may wait in a bet delay, without faults",
         make: load::in_play_rush,
     },
     Scenario {
@@ -137,12 +133,12 @@ pub const SCENARIOS: [Scenario; 41] = [
     },
     Scenario {
         name: "little-room",
-        what: "a swarm with a surge or a rush, and cells that take in few calls",
+        what: "a swarm with a surge of requests and cells of low capacity",
         make: load::little_room,
     },
     Scenario {
         name: "ladders",
-        what: "calls of up to 200 orders, which are repeated and cancelled while they are under way",
+        what: "batches of up to 200 orders, retried and cancelled in flight",
         make: load::ladders,
     },
     Scenario {
@@ -152,32 +148,32 @@ pub const SCENARIOS: [Scenario; 41] = [
     },
     Scenario {
         name: "second-thoughts",
-        what: "bets are repeated, repriced and cancelled on their way, while the bet delay keeps changing",
+        what: "orders are retried, repriced and cancelled in flight while the bet delay keeps changing",
         make: load::second_thoughts,
     },
     Scenario {
         name: "short-logs",
-        what: "a swarm in which logs keep next to nothing: whoever misses a moment is sent a snapshot",
+        what: "a swarm in which logs are purged early, so that a briefly absent follower needs a snapshot",
         make: short_logs,
     },
     Scenario {
         name: "old-copies",
-        what: "a swarm in which nodes are started on older copies of their disks, when the others can make up for it",
+        what: "a swarm in which nodes restart on old copies of their disks, when their peers have the lost entries",
         make: old_copies,
     },
     Scenario {
         name: "long-histories",
-        what: "a swarm in which statements fill many volumes, on disks that rot and take their time to read",
+        what: "a swarm in which statements fill many archive volumes, with corruption and slow reads",
         make: long_histories,
     },
     Scenario {
         name: "catching-up",
-        what: "a node comes back far behind, or with nothing, to peers whose disks read slowly, and all are served",
+        what: "a node returns far behind or empty to peers with slow disks; service must continue",
         make: catching_up,
     },
-    Scenario { name: "held-format", what: "a swarm whose logs stay fit for an older program", make: held_format },
+    Scenario { name: "held-format", what: "a swarm whose logs stay readable by an older version", make: held_format },
     Scenario { name: "five-replicas", what: "a swarm whose cells have five replicas each", make: five_replicas },
-    Scenario { name: "one-node", what: "a swarm of one node: no replica makes up for what it loses", make: one_node },
+    Scenario { name: "one-node", what: "a swarm of one node, with no peer to restore lost data", make: one_node },
     Scenario {
         name: "many-nodes",
         what: "a swarm of 8 to 16 nodes, of which most have no cell in common, and some have none",

@@ -1,4 +1,4 @@
-//! Workloads.
+//! Generates a plan's requests. [`base`] is the workload of every plan, and each other module adds one traffic pattern.
 
 pub mod base;
 pub mod bookmakers;

@@ -1,8 +1,8 @@
-//! Attempts with one reference are one call: the first that takes effect decides, and the others change
-//! nothing and are told what the first was.
+//! Merges attempts that share a reference into one operation. The first to take effect decides, and the others return
+//! its result.
 //!
-//! When all attempts ask for the same, that is exact: the effect may come at any time from the first
-//! invocation (an attempt that nobody heard of may be as late as it likes) to the first return.
+//! The merge is exact if all attempts have the same content. The effect may occur at any time from the first invocation
+//! to the first return, since an unanswered attempt may be arbitrarily late.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! A market as clients see it: its state, its epoch, and which orders it took. Books and prices are for
-//! the reference exchange.
+//! The sequential model of a market: its state, its epoch and the orders that it accepted. The reference exchange
+//! checks books and prices.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,10 +1,9 @@
-//! The search for an order of calls that explains their answers.
+//! Searches for a linearization of a history.
 //!
-//! A call may come next if no call that is still to come returned before it was invoked. The search
-//! takes those in turn, deepest first and those first that take the object least far, and never looks
-//! twice at the same calls done with the same state. Two things keep it short: a call that may come next
-//! and cannot be in anybody's way comes next, and nothing else is tried; and of several calls that ask for
-//! the same and were told the same, or nothing, only the most urgent is tried.
+//! An operation is eligible if no remaining operation returned before its invocation. The search is depth-first,
+//! prefers operations that advance the object least, and memoises each pair of completed set and state. Two rules prune
+//! it. An eligible operation that cannot obstruct another is taken without trying alternatives. Among identical
+//! operations with the same response, or none, only the most urgent is tried.
 
 use std::collections::{BTreeMap, BTreeSet};
 

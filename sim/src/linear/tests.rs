@@ -1,5 +1,4 @@
-//! Histories that are known to be good, histories that are known to be bad, and random ones that are good
-//! until one answer is changed.
+//! Tests with known valid and invalid histories, and with random valid ones in which one response is then altered.
 
 use proptest::prelude::*;
 

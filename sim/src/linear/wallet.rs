@@ -1,8 +1,8 @@
-//! A wallet as its statement: numbered lines that only grow. All that any client was shown of it must
-//! be of one list; where in that list the calls come is then searched for.
+//! The sequential model of a wallet: an append-only statement of numbered lines. All observations must fit one
+//! statement, and the search places the operations in it.
 //!
-//! Lines that nobody was shown may be anybody's. So a move whose line was not shown takes the first such
-//! number that is free, which leaves the most to those that follow.
+//! An unobserved line may belong to any operation. A transfer whose line was not observed takes the first free such
+//! number, which leaves the most choices for later ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! The exhibits: which mistake, where, what it does, who must see it, and what a run must contain for
-//! it to show. No behaviour: a test keeps the list and the code in step.
+//! The catalogue of mutants, with each one's layer, description, oracle and required conditions. A test keeps it in
+//! step with `sim/mutants/`.
 
 mod clients;
 mod exchange;

@@ -1,5 +1,5 @@
-//! What an exhibit is: a known mistake, which simulation shows it, who must see it, and what a run must
-//! contain for it to show. Which there are is in [`catalogue`](super::catalogue).
+//! An entry of the [`catalogue`](super::catalogue): a mutant, its simulation level, the oracle that must catch it and
+//! the conditions that a run needs to trigger it.
 
 use crate::core::Watch;
 

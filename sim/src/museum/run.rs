@@ -1,5 +1,6 @@
-//! Shows that the mistakes of the museum are found: each by an oracle that is named for it, within so
-//! many seeds, and that the same run without the mistake is right.
+//! Checks that a designated oracle catches a mutant within a number of seeds, and that the same run passes without it.
+//!
+//! The functions that enable a mutant panic outside the [overlay build](crate::overlay).
 
 use super::exhibit::{Exhibit, Level, Need};
 use crate::{

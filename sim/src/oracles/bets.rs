@@ -1,7 +1,5 @@
-//! A market as its cell told it: every order, every fill with the two orders it joins, the queues,
-//! and what each account stands to win and lose. Written down from effects, in lists and maps, with
-//! nothing of the market's own code. Its own rules are the rules of matching alone: who is next in
-//! the queue, and at which price.
+//! A model of a market rebuilt from its effects: orders, fills, queues and each account's position. It shares no code
+//! with the real market, and knows only the matching rules: which order is next, and at what price.
 
 use std::collections::BTreeMap;
 

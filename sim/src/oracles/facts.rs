@@ -1,5 +1,5 @@
-//! What an entry did, put in order once for all oracles: the messages it took in and sent, and whose
-//! money and which markets it may have touched. Judges nothing.
+//! Summarises an entry once for all oracles: the messages that it received and sent, and the accounts and markets that
+//! it may have touched.
 
 use stakehold_actors::domain::{
     command::{Admission, Command, Effect, Instruction, Message, OrderKey, Verdict},

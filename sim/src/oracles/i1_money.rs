@@ -1,10 +1,9 @@
-//! I1: Σ available + Σ margin + Σ held + house + in flight between cells (signed: a collection carries
-//! −x) − Σ owed = deposits − withdrawals (architecture, invariants; exchange rules, section 5).
+//! I1: Σ available + Σ margin + Σ held + house + in transit − Σ owed = deposits − withdrawals (architecture, section 3;
+//! exchange rules, section 5). A collection in transit counts as negative.
 //!
-//! Counted one by one from wallets, margins and messages, at every entry: what the entry names is
-//! counted anew, and the cell's own totals say at once if anything else has changed. The outside
-//! world is what was answered to deposits and withdrawals. Only the house accounts are taken from
-//! the cell, because they exist nowhere else.
+//! The sums come from individual wallets, margins and messages. After each entry, the oracle recounts what the entry
+//! names, and the cell's totals reveal any other change. Deposits and withdrawals are taken from their verdicts. Only
+//! the house accounts are read from the cell, because they exist nowhere else.
 
 use std::collections::BTreeMap;
 

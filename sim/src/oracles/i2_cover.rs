@@ -1,8 +1,8 @@
-//! I2: available ≥ 0; margin + being collected + owed ≥ worst-case exposure, per account and market
-//! (architecture, invariants; exchange rules, sections 4 and 5).
+//! I2: available ≥ 0, and margin + being collected + owed ≥ worst-case exposure, per account and market (architecture,
+//! section 3; exchange rules, sections 4 and 5).
 //!
-//! The worst case is counted from the bets as they were told ([`super::bets`]). What a removal
-//! collects is in the margin from the moment it is asked for, so the margin alone must do.
+//! The exposure is computed from [`super::bets`]. A collection after a non-runner counts as margin as soon as it is
+//! requested, so the margin alone must cover the exposure.
 
 use stakehold_actors::domain::{
     cell::Cell,

@@ -1,8 +1,9 @@
-//! I2, the other way round: nobody is refused for want of money who has it (exchange rules, sections 4 and 5).
+//! The converse of I2: an affordable order is not refused for insufficient funds (exchange rules, sections 4 and 5).
 //!
-//! Judged are accounts that have bet in one market only and withdrawn nothing: all that they paid in before their first
-//! bet is there for that market, wherever it is at the moment. No fill and no cancel raises an exposure, so they need
-//! no more than if all their orders were still unmatched. Of how orders are funded it knows only when that is given up.
+//! The check covers accounts that bet in one market and have withdrawn nothing. All that they deposited before their
+//! first bet is available to that market, wherever it currently is. Fills and cancels never raise exposure, so they
+//! need no more than if all their orders were unmatched. Of the funding protocol, the oracle knows only when it gives
+//! up.
 
 use std::collections::BTreeMap;
 

@@ -1,9 +1,8 @@
-//! I3: for each pair of cells: acknowledged ≤ receiver's watermark ≤ sender's last number; the same
-//! rolling hash at the same number (architecture, section 2, 6).
+//! I3: for each pair of cells, acknowledged ≤ receiver's watermark ≤ last sent, and both ends have the same rolling
+//! hash at the same number (architecture, section 2, step 6).
 //!
-//! Every message is kept from the entry that sent it until the entry that acknowledged it, so that
-//! what was taken in can be compared with what was sent, byte by byte: nothing is taken in twice,
-//! before its turn, or changed, and nothing is acknowledged that was not taken in.
+//! The oracle keeps each message until it is acknowledged and compares it byte for byte on receipt. No message may be
+//! applied twice, out of order or altered, or acknowledged without being applied.
 
 use std::collections::{BTreeMap, VecDeque};
 

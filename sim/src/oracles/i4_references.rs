@@ -1,9 +1,8 @@
-//! I4: one reference → one effect, one answer, however often it is sent and through whichever node
-//! (architecture, section 2, 8; exchange rules, section 5).
+//! I4: a reference has one effect and one answer, across all retries and nodes (architecture, section 2, step 8;
+//! exchange rules, section 5).
 //!
-//! Every first answer is kept with the content it was given to. The effects of an entry come in the
-//! order in which they happened, so each is held against what was known right before it. A market that is
-//! final may have forgotten what it answered, and says so.
+//! The oracle stores each first answer with its request's content. An entry's effects are ordered, so each is checked
+//! against the state just before it. A final market may have dropped its verdicts, and must then report that.
 
 use std::collections::BTreeSet;
 

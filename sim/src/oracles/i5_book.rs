@@ -1,10 +1,9 @@
-//! I5: a book at rest is never crossed; price-time priority; backed stake = laid stake; per outcome,
-//! profits and losses and commission sum to zero (architecture, invariants; exchange rules,
-//! section 2).
+//! I5: a resting book is never crossed and keeps price-time priority; backed stake = laid stake; for each outcome,
+//! profits, losses and commission sum to zero (architecture, section 3; exchange rules, section 2).
 //!
-//! Each step of a market is written down as it was told, after it was held against the queue as it
-//! stood: a new order must meet exactly those that are next, at their prices. What feeds were told
-//! (levels, trades, numbers) must be what the orders say; and of each order its account was told as it is.
+//! Each effect is checked against the model's queue and then applied to it: a new order must match exactly the next
+//! orders, at their prices. Feed updates (levels, trades, sequence numbers) and order updates to accounts must agree
+//! with the orders.
 
 use std::collections::BTreeMap;
 

@@ -1,11 +1,9 @@
-//! I6: an order taken in before a suspension or an in-play turn is never accepted after it; none is
-//! accepted between suspension and reopening, past its deadline, or after a cancel-all that came
-//! after it; one payout per (market, account, settlement version) (architecture, section 2, 1 and 4;
-//! exchange rules, section 6).
+//! I6: an order admitted before a suspension or an in-play turn is never accepted after it. No order is accepted while
+//! its market is suspended, past its deadline or after a later cancel-all. There is one payout per market, account and
+//! settlement version (architecture, section 2, steps 1 and 4; exchange rules, section 6).
 //!
-//! A market's life is followed item by item, as the rules have it, so that each order of a batch is
-//! held against the state that it met. When it was taken in is what its command says: in clusters,
-//! `i6_calls` checks that.
+//! The oracle follows a market item by item, so each order in a batch is checked against the state that it met. It
+//! trusts a command's account of when it was admitted; at the cluster level, `i6_calls` verifies that.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
-//! I9: every ledger checkpoint is a consistent extension of the one before. What was posted stays as it
-//! was posted: a cell's checkpoint, whoever tells it, is that of the first so many postings that the
-//! cell has committed, so of any two the longer begins with the shorter. The rule is in the actors'
-//! crate ([`Checkpoint`]), and is carried out here once more, from all postings there ever were.
+//! I9: each ledger checkpoint is a consistent extension of the previous one.
+//!
+//! Every reported checkpoint must be that of a prefix of the cell's committed postings. The oracle recomputes each
+//! [`Checkpoint`] independently from the full list of postings.
 
 use std::collections::BTreeMap;
 

@@ -1,10 +1,10 @@
-//! The reference exchange: naive, and written from the text of the exchange rules. It takes in the
-//! committed entries and must agree with the cells on every verdict, fill, message, balance and line of a
-//! statement, on what an instruction is said to need, and on all that is shown of a market.
+//! The reference exchange: a naive implementation written from the exchange rules. It applies the committed entries and
+//! must agree with the cells on every verdict, fill, message, balance, statement line, margin requirement and market
+//! view.
 //!
-//! It uses the exchange's words (commands, views, refusals) and none of its code for matching,
-//! exposure, settlement or money. After each entry it is compared where the entry touched something;
-//! now and then, and at rest, everywhere. Its violations are named `Reference`.
+//! It shares the exchange's types (commands, views, refusals) but none of its code for matching, exposure, settlement
+//! or money. The comparison covers what each entry touched, and everything periodically and at the end. Its violations
+//! are named `Reference`.
 
 mod cell;
 mod lifecycle;

@@ -1,5 +1,5 @@
-//! Each oracle is shown something that must not be, and says so. The cells themselves do right: what
-//! is shown of their entries is altered, or a cell is exchanged for one with another past.
+//! Tests that each oracle reports a violation. The cells are correct, so the tests alter what the oracles see of an
+//! entry, or substitute a cell with a different history.
 
 mod doctored;
 mod parts;

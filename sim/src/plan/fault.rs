@@ -1,4 +1,4 @@
-//! The faults that a plan can name. How each is carried out is the [cluster](crate::cluster)'s business.
+//! The faults that a plan can contain. The [cluster](crate::cluster) injects them.
 
 use serde::{Deserialize, Serialize};
 

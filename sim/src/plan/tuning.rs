@@ -1,4 +1,4 @@
-//! What the nodes of a plan are set to. What never lives here: what is done to them.
+//! The node settings of a plan.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Which values of a plan can be simpler, and in what order that is tried. Every change brings the plan
-//! nearer to an end, so that there is one. What never lives here: whether the plan still fails.
+//! The simplifications of a plan's values, in the order in which they are tried. Each makes the plan strictly simpler,
+//! so shrinking terminates. The parent module checks whether the plan still fails.
 
 use stakehold_actors::api::{NewOrder, Request};
 

@@ -1,5 +1,5 @@
-//! What went over the wires. Every frame as long as there are not too many; else those of one pair, one
-//! class and one short while together.
+//! Collects network frames for the timeline. If there are too many, it groups them by node pair, class and time
+//! interval.
 
 use std::collections::{BTreeMap, VecDeque};
 

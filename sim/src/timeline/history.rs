@@ -1,4 +1,4 @@
-//! Lives of nodes, leaders of cells and faults, from events to intervals.
+//! Converts trace events into intervals: node lifetimes, cell leaderships and faults.
 
 use std::collections::BTreeMap;
 

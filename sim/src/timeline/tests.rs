@@ -1,4 +1,4 @@
-//! Whole runs of small plans, one of which must fail: the page and the story must show why.
+//! Tests the timeline on small passing runs. `tests/mutants.rs` covers failing ones.
 
 use super::*;
 use crate::{

@@ -1,5 +1,5 @@
-//! The names in a text: the accounts, markets, orders, references, cells, nodes and entries that it is
-//! about, however it writes them.
+//! Extracts the accounts, markets, orders, references, cells, nodes and entries that a text mentions, in any of their
+//! notations.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,5 @@
-//! A tree as a sentence. Most of it is general (a name's words, its market, its account, its other
-//! fields); orders, bets and money have their own.
+//! Formats a parsed tree as a sentence. Orders, bets and money have their own wording; other values are shown as name,
+//! market, account and remaining fields.
 
 use stakehold_raft::CellId;
 

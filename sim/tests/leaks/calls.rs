@@ -1,7 +1,5 @@
-//! Who reads the real clock and draws real randomness while something runs: every call, told apart by the
-//! stack it came with.
-//!
-//! What never lives here: who may. And nothing here may use a hash map or a clock.
+//! Records every use of the real clock and real randomness, keyed by call stack. The parent module decides which are
+//! allowed. This module must not use a hash map or a clock itself.
 
 use std::{
     backtrace::Backtrace,

@@ -1,7 +1,5 @@
-//! What stands in front of libc in this test's program: its clocks, its randomness, and the allocator.
-//! Everything is handed on, and [`calls`](super::calls) is told.
-//!
-//! What never lives here: what may call, and what is said of it. All that is unsafe is here.
+//! Interposes libc's clocks and randomness, and the allocator. Each call is forwarded and reported to
+//! [`calls`](super::calls). The test's unsafe code is confined to this module.
 
 #![expect(unsafe_code, reason = "libc's functions can be replaced in no other way")]
 

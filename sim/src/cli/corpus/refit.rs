@@ -1,6 +1,7 @@
-//! `sim corpus refit`: other choices for the plans that show their mistake no more. Whoever changes what a
-//! node waits for moves every run, and a plan of a rare moment may miss it then, though the plan is as
-//! good as it was. What never changes here: the workload and the faults.
+//! `sim corpus refit`: searches for new `choices` for plans that no longer catch their mutant.
+//!
+//! Any change to what a node awaits shifts the schedule of every run, so a plan may miss the rare interleaving that it
+//! depends on. A refit never changes the workload or the faults.
 
 use std::{fs, path::Path};
 

@@ -1,8 +1,7 @@
-//! What clients were told of what they wanted done, by the log's own order: an answer is the verdict that
-//! was committed while the call was under way, and what it shows is how that left things.
+//! Checks responses to writes against the log. A response must carry a verdict committed while the request was in
+//! flight, and show the state that resulted from it.
 //!
-//! What was asked only to be looked at is in `reads`, orders and receipts under a reference are in
-//! `verdicts` too.
+//! `i8_reads` checks reads. `i8_verdicts` also checks orders and receipts by reference.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,8 @@
-//! Whether clients are served. While nothing happens to a cluster, every call has its answer in time, also with a
-//! minority of the nodes away: that is what there are several for; and it has it as soon as it can be there, not when
-//! some timer goes off. At any time, nobody hears that the outcome of his call is open while there is time to ask
-//! again, nor that nobody leads while an election may be under way.
+//! Checks that clients are served.
+//!
+//! While no new fault occurs, every request must be answered on time, even with a minority of nodes down, and without
+//! waiting for an unrelated timer. A client must never get "outcome unknown" while there is time to retry, or "no
+//! leader" while an election may be in progress.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,8 @@
-//! How long an order may queue when its bet delay is over. More may wait out a delay than their cell has room for, and
-//! they get it in turn. The only excuse is that others were served meanwhile: room that is just taken is none.
-//! A simulated stream may take fewer than a cell has room for, as no real one does: then they queue for that.
+//! Bounds how long an order may queue after its bet delay.
+//!
+//! More orders may wait in a delay than their cell has capacity for, and they are then admitted in turn. Waiting is
+//! allowed only while other orders are being served, not while capacity is merely held. Unlike a real stream, a
+//! simulated one may hold fewer orders than its cell admits; orders then queue for the stream.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,5 @@
-//! The bet delays that markets have had, and since when: an order is admitted as its market and its account's cancels
-//! were a whole delay before it is committed, and is good for just so much longer than its client said (architecture,
-//! section 2, 1).
+//! Tracks each market's bet delays over time. An order must carry the market and cancel epochs from a full delay before
+//! its commit, and its deadline is extended by exactly that delay (architecture, section 2, step 1).
 
 use std::collections::BTreeMap;
 

@@ -1,9 +1,9 @@
-//! "A cancel by reference of an order still in funding leaves a tombstone verdict" (architecture, section 2, 4), and
-//! in its bet delay an order "can be cancelled" (exchange rules). Who is told that there is no such order believes
-//! that he has nothing at stake, so nobody may be told that of an order that is on its way.
+//! Checks that a cancel never answers "no such order" for an order in flight, since the client would conclude that it
+//! has nothing at stake. Orders can be cancelled during their bet delay and their funding (architecture, section 2,
+//! step 4).
 //!
-//! The rule is judged twice. [`ByLogs`] holds under faults too, and whether or not a client hears of it. [`ByAnswers`]
-//! needs calm, and also sees orders that had not reached their market's leader.
+//! There are two checks. [`ByLogs`] holds under faults, and whether or not the client receives the response.
+//! [`ByAnswers`] needs a fault-free period, but also covers orders that have not reached their market's leader.
 
 mod by_answers;
 mod by_logs;

@@ -1,4 +1,4 @@
-//! What may be under way in a cell, as clients can tell: nobody is told that one is busy that has room.
+//! Bounds each cell's load from the clients' side, to check that a cell with free capacity never answers "busy".
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -1,7 +1,7 @@
-//! Raft's memory: a replica never forgets a vote, nor an entry, that it has said is on its disk. What
-//! its log finds when it is opened again is at least that; whoever cannot say so for its disk comes back
-//! as another incarnation, which has said nothing yet. And none comes back so unless something happened
-//! to its disk that it had no part in: a cell must not be rebuilt after a mere crash.
+//! Checks that a replica never loses a vote or an entry that it acknowledged as durable.
+//!
+//! A reopened log must contain all of them, or the replica must rejoin as a new incarnation. A new incarnation is
+//! allowed only after injected disk damage: a mere crash must not cause a rebuild.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! Followers of markets, on every node: whoever applies a feed's changes in order has exactly the book
-//! that the cluster committed, and has it soon.
+//! Checks market feeds on every node. Applying a feed's changes in order must yield exactly the committed book, within
+//! a bounded time.
 
 use std::collections::BTreeMap;
 

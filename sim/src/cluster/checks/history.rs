@@ -1,7 +1,6 @@
-//! What clients saw, attempt by attempt, as the linearizability checker wants it: every try of a call is
-//! a call of its own, which may take effect however late if nobody heard what became of it.
+//! Records the client-side history for the [linearizability checker](crate::linear), without using committed state.
 //!
-//! What never lives here: what the cluster committed. See [`crate::linear`].
+//! Each attempt is a separate operation. An attempt with an unknown outcome may take effect at any later time.
 
 use std::{collections::BTreeSet, ops::Range};
 

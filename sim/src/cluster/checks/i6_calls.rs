@@ -1,8 +1,9 @@
-//! I6, of calls: "an order taken in before a suspension or an in-play turn is never accepted after it" (architecture),
-//! nor after a cancel-all, however many leaders its gateway has to ask. And none is ended by what came before it.
+//! I6 for requests: an order admitted before a suspension, an in-play turn or a cancel-all is never accepted after it,
+//! however many leaders its gateway tries. Conversely, none of these may end an order admitted later.
 //!
-//! The I6 of all levels believes what a command says that its order has seen. This one goes by when a leader took the
-//! call in. A client who asks again makes a new call. Nodes tell by their clocks, so it holds while those are right.
+//! The I6 oracle of all levels trusts the epochs in a command; this one uses the time at which a leader admitted the
+//! request. A client's retry counts as a new request. Nodes decide by their clocks, so the check applies only while
+//! those are right.
 
 use stakehold_actors::{
     api::Request,

@@ -1,8 +1,7 @@
-//! Linearizable reads, by the log's own order: what a client was told of a wallet or a market must
-//! have been true at some moment between its question and its answer. While a read is under way, every
-//! value that the committed books take on is noted.
+//! I8 for reads: a wallet or market view must match the committed state at some instant between request and response.
+//! The oracle records every committed value while a read is in flight.
 //!
-//! What is gathered from several cells is not of one moment: each cell's part is of one, and lists are whole.
+//! A read that spans cells is not atomic. Each cell's part must be from one instant, and lists must be complete.
 
 use std::collections::BTreeMap;
 

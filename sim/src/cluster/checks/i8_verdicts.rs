@@ -1,5 +1,5 @@
-//! What the cluster has committed under each reference, to hold an answer against: I8, acknowledged is
-//! committed, and I4, whoever asks is told the same.
+//! Checks responses against the verdict committed under each reference: an acknowledged write is committed (I8), and
+//! every retry gets the same answer (I4).
 
 use std::collections::{BTreeMap, BTreeSet};
 

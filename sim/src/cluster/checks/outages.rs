@@ -1,5 +1,5 @@
-//! Whom it concerns that some cells have no quorum. All others are [served](super::availability) as on any day. And those
-//! whom it does concern are soon told so: while they wait, they take the room of the others.
+//! Determines which requests depend on a cell without a quorum. These must fail fast, because they hold capacity while
+//! they wait. All others must be [served](super::availability) as usual.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,7 @@
-//! What somebody wants done is done soon or never: whoever was told that nobody knows may have said otherwise
-//! since, and a market that he has suspended must not be opened by a word that was stuck until now. Orders
-//! carry their deadline with them; everything else has only the leader's word for it that it took nothing in too late.
+//! Checks that a request takes effect promptly or never.
+//!
+//! After an unknown outcome, a client may have sent a contrary request: a stuck "open" must not undo a later "suspend".
+//! Orders carry their deadline into the log. For other commands, only the leader's admission check prevents this.
 
 use std::collections::{BTreeMap, VecDeque};
 

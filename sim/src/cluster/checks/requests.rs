@@ -1,9 +1,10 @@
-//! What clients have asked, to hold what the cluster commits against: nothing may be committed that nobody
-//! asked for, in another cell than its own, past the deadline that came with it, or more often than it
-//! was said; and no second funding brings anything but what was short. And whoever has no right to ask is told so, and
-//! nobody that a reference is taken which he alone has used.
+//! Checks committed commands against the clients' requests.
 //!
-//! The words of a call are put into commands here once more, from what the API says they mean.
+//! A command must have been requested, and be committed in the right cell, within its deadline and no more often than
+//! it was sent. A second funding may carry only the shortfall. Unauthorised requests must be refused, and a reference
+//! used for only one request must never be reported as taken.
+//!
+//! This module deliberately has its own translation of requests into commands, written from the API's definition.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
-//! Clients that go away in the middle of a call, as whoever closes an app or drives into a tunnel does. The node drops
-//! what it was doing for them, wherever that stood; what cells and other nodes do already goes on. Most are soon back,
-//! and ask for the same at the next node: there they are told what came of it. Some never ask.
+//! Clients that disconnect mid-request. The node drops the request's future at an arbitrary point, while work already
+//! started in cells and on other nodes continues. Most clients soon retry at the next node and learn the outcome; some
+//! never do.
 
 use stakehold_actors::api::ApiError;
 use tokio::task::AbortHandle;

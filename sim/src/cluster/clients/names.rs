@@ -1,4 +1,4 @@
-//! What a plan's calls name: markets and orders have their numbers only when they are there.
+//! Resolves a plan's symbolic market and order names to the ids assigned during the run.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,9 @@
-//! When a node may refuse to start, or end itself. That its disk was harmed is no reason: where there are peers, it has
-//! to throw away what is damaged and come back by itself, however often it dies on the way. It may call for its operator
-//! only where a harm has left it unable to tell a loss from a volume that is not mounted, or from another node's disk,
-//! or without room to make the files of its log anew. It may end with a disk that fails, if it names that disk's error.
+//! Decides when a node may exit or refuse to start.
+//!
+//! Disk damage alone is no reason: a node with peers must discard damaged data and recover unaided, however often it
+//! crashes meanwhile. It may require an operator only if it cannot tell data loss from an unmounted volume or another
+//! node's disk, or has no space to recreate its log files. It may exit on a failing disk if it reports the disk's
+//! error.
 
 use std::collections::BTreeSet;
 

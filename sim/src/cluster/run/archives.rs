@@ -1,8 +1,8 @@
-//! L1, of histories: every replica keeps all of its cell's, though they rot under all nodes that run.
+//! L1 for archives: every replica keeps its cell's whole archive, although volumes are corrupted on all running nodes.
 //!
-//! Mostly a volume decays on one replica at a time, so every quorum has it, and that is an excuse for nothing. Where
-//! nothing else destroys data it may decay on all but one: from then on a history may be out of reach while a node or a
-//! link is away. Unlike [other decay](super::decay) it stays when its node ends.
+//! Usually a volume decays on one replica at a time, so every quorum has it and no check is relaxed. If no other fault
+//! destroys data, it may decay on all replicas but one, and may then be unavailable while a node or link is down.
+//! Unlike [other decay](super::decay), this damage persists across restarts.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! What reaches the nodes between two windows: frames, news of their connections, and clients' calls.
+//! Delivers frames, connection events and client requests to the nodes between windows.
 
 use stakehold_raft::seam::Class;
 use xxhash_rust::xxh3::xxh3_64;

@@ -1,8 +1,8 @@
-//! A node that is started on an old copy of its disk while the others have gone on. Operators are told never to do that,
-//! for it votes without what it has acknowledged since, and some will all the same.
+//! Restarts a node on an old copy of its disk. Operators must not do this, because the node then votes without entries
+//! that it acknowledged, but some will.
 //!
-//! Here it is done only when nothing rests on that node's memory any more. Then nothing may come of it: its leaders,
-//! who believe that it has entries, must send them again, and the oracles excuse no more than a restart.
+//! The fault is injected only when nothing depends on that node's lost state. It must then be harmless: leaders must
+//! resend the missing entries, and the oracles allow no more than for a restart.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! A run on one screen, for people: a line a node, a column a cell, and the sums. Changes nothing.
+//! A read-only, one-screen view of a run: a row per node, a column per cell, and totals.
 
 use std::{fmt, sync::atomic::Ordering};
 

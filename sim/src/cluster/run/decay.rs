@@ -1,8 +1,9 @@
-//! Disks that rot under nodes that run. Such a node has everything in memory, so this is an excuse for nothing: it may
-//! not end, must serve and rebuild its peers, and at rest could start on its disk and miss nothing (L1).
+//! Corrupts the disks of running nodes. Such a node has its state in memory, so no check is relaxed. It must stay up,
+//! serve and rebuild its peers, and after recovery its disk must be complete (L1).
 //!
-//! What a node has not mended when something else ends it is put back, as if it had never rotted: that it would find at
-//! its start is [`Fault::Rot`](crate::plan::Fault::Rot)'s story. So all disks can decay at once, beside any other fault.
+//! Corruption that is still unrepaired when another fault stops the node is undone;
+//! [`Fault::Rot`](crate::plan::Fault::Rot) covers corruption found at start-up. All disks can therefore decay at once,
+//! alongside any other fault.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! A node that drains hands over what it leads, where nothing gets in its way: its clients are to wait for
-//! nobody.
+//! Checks that a draining node hands over its leaderships unless another fault interferes, so that clients need not
+//! wait for an election.
 
 use std::collections::BTreeMap;
 

@@ -1,10 +1,10 @@
-//! L1, of elections: there is one when it is needed, and none when it is not.
+//! L1 for elections: one starts when it is needed, and only then.
 //!
-//! Clients show neither well. They wait for longer than an election takes, and while leaders change nobody owes them
-//! an answer ([`served`](crate::cluster::checks::availability)): a cluster that elects late, or all the time, would have its excuse.
+//! Client checks would miss late or constant elections. Clients wait longer than an election takes, and
+//! [`availability`](crate::cluster::checks::availability) requires no response while leaders change.
 //!
-//! How long it takes until somebody has *won* is a matter of chance, and no bound of it is both sure and of use. When
-//! somebody *stands* is not.
+//! The time until a candidate *wins* is random and has no useful bound, so the check bounds the time until one
+//! *stands*.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,4 @@
-//! One market or one wallet, in words for people: as the cluster has committed it, or as the replica of
-//! one node has it. Changes nothing.
+//! Formats one market or wallet, either as committed or as one node's replica has it. Read-only.
 
 use std::fmt::{self, Write as _};
 

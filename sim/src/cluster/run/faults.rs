@@ -1,4 +1,4 @@
-//! What a plan does to its cluster: each fault, as it is carried out.
+//! Injects the plan's faults into the cluster.
 
 use std::{sync::atomic::Ordering, time::Duration};
 

@@ -1,6 +1,6 @@
-//! L1, of followers: whoever is well, and in reach of his leader, catches up, whatever is wrong elsewhere.
+//! L1 for followers: a healthy follower that can reach its leader catches up, regardless of faults elsewhere.
 //!
-//! No client shows it: the others are a quorum without him. But until he has caught up, one more fault stops the cell.
+//! Clients cannot observe this while the other replicas form a quorum, but one more fault would stop the cell.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
-//! I7: the state is what the log makes it. The same entry does the same on every replica, and replicas
-//! that stand at the same entry have the same state, to the bit: nothing in an apply may depend
-//! on a clock, a draw, or the order of a hash map. The rule is in the actors' crate: the core is pure.
+//! I7: the log determines the state. An entry has the same effects on every replica, and replicas at the same entry are
+//! bit-identical. `apply` must not depend on clocks, randomness or hash order.
 //!
-//! What a cell says its hash is, operators compare. Here it is not relied on: it is held against the state.
+//! Operators compare the hashes that cells report. This check verifies those hashes against the state instead of
+//! trusting them.
 
 use stakehold_actors::domain::cell::Cell;
 use stakehold_raft::{

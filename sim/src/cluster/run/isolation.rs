@@ -1,5 +1,5 @@
-//! What a node says of itself that hears nobody: that it cannot serve or lead, that its messages wait, and that there
-//! may be tokens which it does not know. And what it knows all the same: what its cluster was founded with.
+//! Checks what an isolated node reports: that it cannot serve or lead, that its messages are pending, and that its
+//! tokens may be out of date. It must still know the cluster's founding settings.
 
 use std::collections::BTreeMap;
 

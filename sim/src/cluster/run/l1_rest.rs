@@ -1,4 +1,4 @@
-//! The end of a run (L1): faults stop, and then everything must come to rest, in virtual time.
+//! L1 at the end of a run: once faults stop, the cluster must quiesce ("come to rest") within a bounded virtual time.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

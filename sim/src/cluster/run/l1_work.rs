@@ -1,6 +1,5 @@
-//! A cluster at rest still works (L1): markets in its cells are made, bet on from other cells, turned in play and
-//! settled, through every node, as if nothing had ever happened. Whatever a fault left behind that only
-//! stops what comes later shows here.
+//! L1 after recovery: through every node, markets can be created, bet on from other cells, turned in play and settled.
+//! This reveals leftover state that blocks only later requests.
 
 use stakehold_actors::{
     api::{NewOrder, Request, Response},

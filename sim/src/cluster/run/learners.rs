@@ -1,5 +1,5 @@
-//! Replicas that come back with nothing: they learn first, and vote when they have caught up. One that votes at once
-//! counts for quorums that it cannot help to form.
+//! Checks that a replica that lost its data rejoins as a learner and votes only after catching up. Otherwise it would
+//! count towards quorums that it cannot help to form.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,6 @@
-//! What a plan destroys for good. When most replicas of a cell have lost their disks at once, nobody can
-//! know what was acknowledged: the cell must refuse from then on, and the nodes must go on for the others.
-//! What never lives here: what one lost disk does, which every cell must survive.
+//! Tracks cells in which a majority of replicas lost their disks at once. Acknowledged writes may be gone, so such a
+//! cell must refuse all requests while the nodes keep serving the other cells. The loss of a single disk, which every
+//! cell must survive, is checked elsewhere.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,8 @@
-//! Files that are not there when a node starts.
+//! Files that are missing when a node starts.
 //!
-//! A folder that is not mounted is no loss, and may be so on all nodes at once: a node that needs it must refuse to start
-//! and throw nothing away. Its operator mounts it then, and the other oracles excuse nothing. What is lost for good (to a
-//! check of the file system, or to somebody who makes room) must be missed, and come back from the peers.
+//! An unmounted directory loses no data and may affect all nodes at once. A node that needs it must refuse to start and
+//! delete nothing; the directory is then mounted, and no oracle is relaxed. Files lost permanently, as to `fsck` or a
+//! manual clean-up, must be detected and restored from peers.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,8 @@
-//! A cluster of one node, whose disk rots. Nobody can rebuild it, so it must refuse to start, and throw nothing away.
+//! Corrupts the disk of a single-node cluster. No peer can rebuild the node, so it must refuse to start and delete
+//! nothing.
 //!
-//! Its operator then puts back the very bits that have changed, and nothing else. If the node has made anything worse
-//! meanwhile, the other oracles find that something acknowledged is gone.
+//! Exactly the flipped bits are then restored. If the node did further damage, the other oracles find acknowledged data
+//! missing.
 
 use stakehold_raft::NodeId;
 

@@ -1,5 +1,4 @@
-//! What the driver looks at between windows: above all, who leads. What is only for
-//! whoever reads the trace is here too.
+//! Samples node state between windows, mainly leadership. Some samples serve only the trace.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,8 @@
-//! Who has to serve: as long as nothing happens, the nodes that are well and see each other, with each cell that has a
-//! quorum of them. So do two that do not see each other, with each cell that has a replica that sees all. They have to
-//! say that they can; what clients are told then is judged in [`served`](crate::cluster::checks::availability).
+//! Determines which nodes must serve which cells, and checks that they report ready.
+//!
+//! While no new fault occurs, healthy connected nodes must serve every cell that has a quorum among them. Two nodes
+//! that cannot reach each other must still serve every cell with a replica that reaches all nodes.
+//! [`availability`](crate::cluster::checks::availability) checks the responses.
 
 use std::collections::{BTreeMap, BTreeSet};
 

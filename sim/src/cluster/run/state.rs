@@ -1,5 +1,4 @@
-//! The state of a run between two windows, for people: what each node is doing, what each cell has
-//! committed, and who waits for an answer. Changes nothing.
+//! Formats the state of a run between windows: nodes, each cell's commits and pending requests. Read-only.
 
 use std::{fmt, sync::atomic::Ordering};
 

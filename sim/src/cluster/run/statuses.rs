@@ -1,4 +1,4 @@
-//! At rest (L1), what an operator is told of the cluster through each node is so.
+//! L1 after recovery: every node reports an accurate cluster status.
 
 use std::collections::{BTreeMap, BTreeSet};
 

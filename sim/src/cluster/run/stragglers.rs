@@ -1,6 +1,7 @@
-//! Replicas that have halted, are being rebuilt, or wait for a snapshot from a slow disk. That may last, and meanwhile
-//! they count for no quorum, and their node may say that it cannot serve. It is no excuse for anybody else, nor for a
-//! node that says that it can ([`service`](super::service)).
+//! Tracks replicas that are halted, being rebuilt, or waiting for a snapshot from a slow disk.
+//!
+//! They count towards no quorum for as long as that lasts, and their node may report not ready. The
+//! [`service`](super::service) checks still apply to all other nodes, and to that node if it reports ready.
 
 use std::{collections::BTreeSet, time::Duration};
 

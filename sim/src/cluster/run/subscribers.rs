@@ -1,6 +1,5 @@
-//! Those who follow markets, on every node. A node keeps them up to date or sends them away, so that they can go
-//! elsewhere: whoever hears nothing takes the odds he has for the present ones. What they are told is judged in
-//! [`feeds`](crate::cluster::checks::feeds).
+//! Subscribes to market feeds on every node. A node must keep a subscriber up to date or disconnect it, because a
+//! silent feed makes stale odds look current. [`feeds`](crate::cluster::checks::feeds) checks the contents.
 
 use stakehold_actors::domain::types::MarketId;
 use stakehold_raft::{CellId, NodeId};

@@ -1,6 +1,5 @@
-//! A node that gets a part of its processor's time only, as at the limit of its container: in every tenth of a
-//! second it runs for so many milliseconds, and hears nothing for the others. What it leads is as slow as it is, so
-//! it must hand that over, where nothing else gets in the way.
+//! CPU throttling, as under a container quota: the node runs for part of every 100 ms and receives nothing in the
+//! remainder. This slows the cells that it leads, so it must hand them over unless another fault interferes.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
-//! A token is stolen, and its owner revokes it. The thief has others made with it through all nodes, just then and
-//! afterwards, and tries to end the owner's. A lease later no node goes by any of his, whatever it is cut off from; the
-//! owner keeps his own.
+//! Races the revocation of a stolen token. During and after the revocation, the thief uses it on all nodes to issue
+//! more tokens and to revoke the owner's. One lease later, no node may accept the thief's tokens, however it is
+//! partitioned, and the owner's token must still work.
 
 use std::{
     sync::{Arc, Mutex},

@@ -1,5 +1,5 @@
-//! Accounts are given tokens while all else goes on, and lose some of them again, through whichever node there is. At
-//! rest every node takes those that are good, and no others. Where nobody heard what came of it, either is right.
+//! Issues and revokes account tokens through arbitrary nodes during a run. After recovery, every node must accept
+//! exactly the valid ones. If an operation's outcome is unknown, either result is allowed.
 
 use stakehold_actors::{api::Principal, domain::types::AccountId};
 use stakehold_raft::NodeId;

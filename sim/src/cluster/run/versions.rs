@@ -1,6 +1,7 @@
-//! Which program each node runs: they differ in the formats they know. An operator may install an older one
-//! again, but not once all nodes have run a newer one at the same time: what they have written then, no older
-//! one reads. A node that is down counts for nothing: who knows what it comes back with.
+//! Tracks each node's program version, which determines the formats that it knows.
+//!
+//! A rollback is allowed until all nodes have run a newer version at the same time, after which they may write data
+//! that older versions cannot read. A stopped node does not count as upgraded, since it may return with any version.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,4 @@
-//! A leader whose clock is ahead leads nothing: it would take the cell's time with it. Here is when that can be asked
-//! of it.
+//! Decides when a node whose clock is ahead can be required not to lead. As leader it would advance the cell's time.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! What the watch hears of the points in the nodes' code.
+//! The observer's implementation of the hooks in [`stakehold_raft::points`].
 
 use std::panic::Location;
 

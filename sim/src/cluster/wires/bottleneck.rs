@@ -1,8 +1,7 @@
-//! One direction of a link that carries only so many bytes a second. Frames wait before it, and none is taken back
-//! because its sender has lost patience. As in the real mesh, Raft goes before requests, and bulk has a connection of
-//! its own, which gets half when both have something to send.
+//! One direction of a bandwidth-limited link. Frames queue for it, and stay queued even if their sender times out.
 //!
-//! What never lives here: how long the way behind it takes, and what is lost there.
+//! As in the real mesh, Raft has priority over requests, and bulk data has its own connection, which gets half of the
+//! bandwidth under contention. The parent module adds latency and loss.
 
 use std::{collections::VecDeque, num::NonZeroU32};
 

@@ -1,7 +1,7 @@
-//! Frames that come twice, or out of their order. QUIC does neither; but Raft and the streams between cells claim to be
-//! safe on any network, and nothing else in a cluster's run holds them to that.
+//! Duplicates and reorders frames. QUIC does neither, but Raft and the streams between cells must be safe on any
+//! network, and nothing else tests that at the cluster level.
 //!
-//! What must hold here: a plan that asks for none of it has the run that it would have without this file.
+//! This module must not affect plans that ask for neither.
 
 use stakehold_raft::seam::Class;
 

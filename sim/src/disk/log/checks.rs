@@ -1,4 +1,4 @@
-//! What must be true of a log while it runs: when it has failed, when it has come to rest, when it is closed.
+//! Checks an open log after a failure, when it is idle and when it closes.
 
 use std::{io, sync::Arc};
 

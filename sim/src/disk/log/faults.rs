@@ -1,4 +1,4 @@
-//! What goes wrong with a log's disk: while the log runs, and while nobody runs on it.
+//! Injects disk faults, both while the log is open and between restarts.
 
 use stakehold_raft::disk::Faults;
 

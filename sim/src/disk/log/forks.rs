@@ -1,8 +1,8 @@
-//! A story that forks: a few brief lives, and from there on many futures, each on a copy of the disk and with another
-//! harm.
+//! Forks an episode: after a few short process lifetimes, it applies different damage to many copies of the disk.
 //!
-//! Recovery errs where little tells of a batch: in a segment of one or two, beside what a stopped write has left, under
-//! a mark that is old. Long lives bury such places under what they write next, and one harm seldom hits them.
+//! Recovery is most fragile where there is little evidence of a batch: in a segment of one or two batches, next to a
+//! torn write, or under an old durability mark. Long lifetimes bury such states under later writes, and a single fault
+//! rarely hits them.
 
 use std::time::Duration;
 

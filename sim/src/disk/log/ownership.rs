@@ -1,5 +1,4 @@
-//! Whoever opens a log that is not its own, or of which nobody can say whose it is, is told so, and changes
-//! nothing.
+//! Checks that opening a log of another or an unknown owner fails and changes nothing.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! What groups ask a log to keep: what consensus would, and in that order; never what makes no sense.
+//! Generates log operations, only in sequences that Raft could issue.
 
 use bytes::Bytes;
 use stakehold_raft::wal::{Done, Group, LogEntry, Record, Wal};

@@ -1,6 +1,7 @@
-//! Days on which one node is missing, or a cell, and nothing else is wrong: all others have to be served as ever.
-//! The node may never have come when the cluster was founded, or be missing only for some; and it may go while the
-//! others still elect and hand back after a power loss.
+//! Runs in which one node or cell is unavailable and nothing else fails, so everything else must be served normally.
+//!
+//! The node may have missed the founding or be unreachable from only some peers. It may also leave while the others are
+//! still electing and rebalancing leaders after a power loss.
 
 use super::{QUIET_MS, halts};
 use crate::{

@@ -1,5 +1,5 @@
-//! Nodes that die again while they start: as they found their cells, read their log, or are taken in after they have
-//! lost everything. A start takes a few hundredths of a second, and a fault at a random moment hardly ever meets one.
+//! Crashes during start-up: while a node founds its cells, replays its log or rejoins after data loss. Start-up takes
+//! tens of milliseconds, so randomly timed faults rarely hit it.
 
 use crate::{
     generate::profile::Profile,

@@ -1,5 +1,5 @@
-//! Disks that rot under nodes that run: all of them, all day long, and most of all when a peer comes back and may need
-//! a snapshot.
+//! Schedules disk corruption on all running nodes throughout the run, especially when a returning peer may need a
+//! snapshot.
 
 use crate::{
     generate::profile::Profile,

@@ -1,5 +1,5 @@
-//! What goes wrong in every plan of a scenario that is named for it, whatever the dice say of the rest. It
-//! has dice of its own: nothing that it draws shifts anything else.
+//! The faults that a scenario guarantees in every plan. They use their own random stream, so they do not shift the rest
+//! of the plan.
 
 use std::ops::Range;
 

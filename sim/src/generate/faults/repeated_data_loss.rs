@@ -1,6 +1,7 @@
-//! A machine that is a lemon: what is on its disk is destroyed again and again, with no time to be rebuilt in between,
-//! and it dies while it clears up. Elsewhere a plan has a loss or two, each of which finds a whole replica; here most
-//! find what the last one has left. A majority of each cell keeps its data, so every cell has to survive it.
+//! A node that loses data repeatedly, with no time to rebuild, and crashes during clean-up (the `lemon` scenario).
+//!
+//! Other plans have one or two losses, each on an intact replica; here most hit the remains of the previous loss. A
+//! majority of each cell keeps its data, so every cell must survive.
 
 use super::QUIET_MS;
 use crate::{

@@ -1,5 +1,5 @@
-//! Disks that take seconds for a read, most of all when a peer comes back and may need a snapshot. A plan's snapshots
-//! are a few kilobytes: so they take as long as real ones do on a disk that is well.
+//! Disk reads that take seconds, especially when a returning peer may need a snapshot. Simulated snapshots have only a
+//! few kilobytes, so this makes them take as long as real ones on a healthy disk.
 
 use crate::{
     generate::profile::Profile,

@@ -1,5 +1,5 @@
-//! Which programs nodes run: in many a run the cluster is upgraded under way, node by node, and now and then
-//! somebody thinks better of it. It has dice of its own: nothing that it draws shifts anything else.
+//! Rolling upgrades and occasional rollbacks. They use their own random stream, so they do not shift the rest of the
+//! plan.
 
 use stakehold_actors::domain::format;
 

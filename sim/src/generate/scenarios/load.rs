@@ -1,4 +1,4 @@
-//! Days on which much is asked at once.
+//! Scenarios with high load.
 
 use stakehold_actors::shell::Limits;
 

@@ -1,4 +1,4 @@
-//! Days on which little goes through at once, so that what otherwise takes a great load happens under a small one.
+//! Scenarios with small limits, in which a light load reaches code that normally needs a heavy one.
 
 use std::num::NonZeroU32;
 

@@ -1,4 +1,4 @@
-//! Days on which it is the wires between nodes that fail.
+//! Scenarios with network faults.
 
 use super::{quiet_day, short_handed, swarm};
 use crate::{

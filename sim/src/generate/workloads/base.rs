@@ -1,5 +1,5 @@
-//! What clients and operators do: bets around each runner's price, cancels, reads, repeats, money in
-//! and out, abuse; and a life for every market, from its creation to its last correction.
+//! The base workload: bets around each runner's price, cancels, reads, retries, deposits, withdrawals and invalid
+//! requests, and each market's lifecycle from creation to its last correction.
 
 use std::ops::Range;
 

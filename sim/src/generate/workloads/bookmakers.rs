@@ -1,5 +1,5 @@
-//! Bookmakers who quote a whole field at once, with just enough money for its worst case, or less. Only one runner
-//! wins, so their orders need far less together than each asks of the wallet for itself.
+//! Bookmakers that quote a whole field at once, with just enough money for the worst case, or less. Only one runner
+//! wins, so the orders need far less margin together than the sum of their separate fundings.
 
 use stakehold::http::bounds::ORDERS_MAX;
 use stakehold_actors::{

@@ -1,6 +1,5 @@
-//! Second thoughts: an operator who changes a market's bet delay again and again, up to the longest there is, and
-//! bettors who repeat, reprice or take back what they have ordered, at any moment of its way. On some days there are
-//! short suspensions, too.
+//! An operator keeps changing a market's bet delay, up to the maximum, while clients retry, reprice or cancel orders at
+//! any stage (the `second-thoughts` scenario). Some runs add brief suspensions.
 
 use stakehold_actors::{
     api::{CancelOrder, Request, WhichOrder},

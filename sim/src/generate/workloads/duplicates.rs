@@ -1,6 +1,6 @@
-//! Who says the same thing twice at the same moment, or two things under one reference: a client that pressed
-//! twice, a bot with two connections. One effect and one answer for each content, whichever comes first.
-//! And who says it again under a reference that is another one by its capitals alone: that is two effects.
+//! Concurrent requests under one reference, with equal or different content, as from a double click or a bot with two
+//! connections. There must be one effect, and one answer per content, whichever arrives first. References that differ
+//! only in case are distinct and have two effects.
 
 use stakehold_actors::{
     api::Request,

@@ -1,6 +1,6 @@
-//! What is rare and must be refused or remembered all the same: calls that come again with other words,
-//! orders of somebody else, results that fit no market, corrections too late or too early, bounds that are
-//! just met and just missed. It comes after everything else of a plan is drawn, and shifts none of that.
+//! Rare requests that must still be refused or recorded: retries with different content, other accounts' orders,
+//! results that do not fit their market, early or late corrections, and values on either side of a limit. They are
+//! drawn last, so they do not shift the rest of the workload.
 
 use stakehold_actors::{
     api::{CancelOrder, NewOrder, Request, WhichOrder},

@@ -1,6 +1,5 @@
-//! Many who ask for the same at the same moment, through all nodes: jobs that run on the minute, back offices that
-//! come back together. Each kind of call is as likely as any other, however seldom it is made otherwise: what is rare is
-//! written as if it came alone.
+//! Thundering herds: many identical requests at once through all nodes, as from scheduled jobs or reconnecting back
+//! offices. All request types are equally likely, because the code for rare ones tends to overlook concurrency.
 
 use std::mem::discriminant;
 

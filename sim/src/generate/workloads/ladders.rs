@@ -1,5 +1,5 @@
-//! Market makers: calls with as many orders as a call may have, which fill several entries and a stream. While they
-//! are under way, or soon after, they are asked for again through another node, or taken back.
+//! Market makers that send batches of up to the maximum size, which fill several entries and a stream. In flight or
+//! soon after, a batch is retried through another node or cancelled.
 
 use stakehold::http::bounds::ORDERS_MAX;
 use stakehold_actors::{

@@ -1,5 +1,5 @@
-//! Who asks for the same again and again, all day, through one node: dashboards, probes, reconciliation. What is asked
-//! of all cells or all nodes is rare otherwise, and so hardly ever under way at the moment when something goes wrong.
+//! Clients that poll one node throughout the run, like dashboards, probes and reconciliation jobs. Without them,
+//! requests that span all cells or nodes would rarely be in flight during a fault.
 
 use super::herds::of_the_whole;
 use crate::{

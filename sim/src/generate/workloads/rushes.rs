@@ -1,5 +1,4 @@
-//! A rush on a market in play, as after a goal: on some days the orders come as ladders, many in a call, and are
-//! reduced in the same way.
+//! A surge of orders on an in-play market, as after a goal. In some runs the orders are placed and reduced in batches.
 
 use stakehold_actors::{
     api::{CancelOrder, NewOrder, Request, WhichOrder},

@@ -1,5 +1,5 @@
-//! Who looks where others should not believe what they are told: at a node that was just cut off or has slept,
-//! and may not know yet that it leads no longer. Lists above all, which few clients ask for.
+//! Reads at a node that was just partitioned or paused and may not know that it was deposed. Most are list requests,
+//! which are otherwise rare.
 
 use stakehold_actors::{
     api::Request,

@@ -1,4 +1,4 @@
-//! Mistakes in what clients deal with: actors, gateways and feeds.
+//! Mutants in the client-facing code: actors, gateways and feeds.
 
 use crate::museum::exhibit::{
     Exhibit,

@@ -1,4 +1,4 @@
-//! Mistakes in what is replicated: references, wallets, markets, and the money between them.
+//! Mutants in the replicated state machine: references, wallets, markets and the money protocol.
 
 use crate::museum::exhibit::{
     Exhibit,

@@ -1,4 +1,4 @@
-//! Mistakes in what replicates: the log, consensus, snapshots, histories, and the streams between cells.
+//! Mutants in replication: the log, consensus, snapshots, archives and the streams between cells.
 
 use crate::museum::exhibit::{
     Exhibit,

@@ -1,6 +1,6 @@
-//! A cell, naively: carries out what an entry says, in its order, and says what must come of it. Time,
-//! calls with a reference and money going to wallets are here; instructions and the messages between
-//! cells are in [`super::protocol`].
+//! The reference cell, which applies an entry's items in order and returns the expected results. This file handles
+//! time, requests with a reference and credits to wallets; [`super::protocol`] handles instructions and messages
+//! between cells.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,5 @@
-//! A market's life, naively: opened, suspended, turned in play, a runner removed, settled, corrected
-//! and made final (exchange rules, sections 3 and 6).
+//! The reference market's lifecycle: opening, suspension, in-play turn, non-runners, settlement, correction and
+//! finalisation (exchange rules, sections 3 and 6).
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! A market, naively: lists of orders and fills, and the worst case by going through the outcomes. Its
-//! orders meet in [`super::matching`]; its life and its result are in [`super::lifecycle`].
+//! The reference market: lists of orders and fills, with exposure found by enumerating the outcomes. See also
+//! [`super::matching`] and [`super::lifecycle`].
 
 use std::collections::{BTreeMap, BTreeSet};
 

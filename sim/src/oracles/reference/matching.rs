@@ -1,5 +1,5 @@
-//! Orders, naively (exchange rules, section 2): the rules each must pass, in their order, and a linear
-//! scan for whoever is next.
+//! Reference order validation and matching (exchange rules, section 2). It applies the rules in order and finds the
+//! next counterparty by a linear scan.
 
 use stakehold_actors::{
     api::Trade,

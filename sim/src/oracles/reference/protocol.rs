@@ -1,5 +1,5 @@
-//! The money protocol, naively (architecture, section 2): an instruction goes to its market with money,
-//! gets one verdict there, and what is not needed comes back; and the ways to cancel.
+//! The reference money protocol and cancels (architecture, section 2). An instruction travels to its market with its
+//! funding and gets one verdict, and unused money returns.
 
 use std::collections::BTreeMap;
 

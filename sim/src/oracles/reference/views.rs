@@ -1,5 +1,5 @@
-//! What the exchange shows of wallets, markets and orders, against what the reference would show. Prices
-//! and sizes that are on offer are the book's oracle's ([`super::super::i5_book`]).
+//! Compares the exchange's views of wallets, markets and orders with the reference's. [`super::super::i5_book`] checks
+//! the prices and sizes on offer.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,5 +1,4 @@
-//! Wallets, naively (exchange rules, section 5): what is available, what is owed, what is in which
-//! market.
+//! The reference wallet: available balance, debt and the amount in each market (exchange rules, section 5).
 
 use std::collections::{BTreeMap, VecDeque};
 

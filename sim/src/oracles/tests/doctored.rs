@@ -1,4 +1,4 @@
-//! Histories that must not be, one alteration each.
+//! Invalid histories, each made by one alteration.
 
 use stakehold_actors::domain::types::Refusal;
 use stakehold_raft::replica::Replica;

@@ -1,4 +1,4 @@
-//! What the oracles stand on: the words of a panic, exposures, and that they say nothing when all is right.
+//! Tests of the oracles' helpers (panic messages, exposure), and that a correct history passes.
 
 use std::panic::catch_unwind;
 

@@ -1,5 +1,4 @@
-//! Once a client has heard that there is no such order, one that was on its way must not be accepted, not even if
-//! another node has begun to lead its market meanwhile.
+//! Once a client has received "no such order", the order in flight must not be accepted, even by a new leader.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! No cell may say that there is no such order, if that was taken in before anybody asked for the cancel, and has time
-//! left to be accepted.
+//! A cell must not commit "no such order" for an order that was admitted before the cancel was sent and has not
+//! expired.
 
 use smallvec::SmallVec;
 use stakehold_actors::{
