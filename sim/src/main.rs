@@ -1,9 +1,9 @@
 //! The simulator's command line.
 
 #[global_allocator]
-static ALLOCATOR: stakehold::allocator::Allocator = stakehold::allocator::Allocator;
+static ALLOCATOR: stakehold::sys::allocator::Allocator = stakehold::sys::allocator::Allocator;
 
 fn main() -> std::process::ExitCode {
-    stakehold::allocator::keep_free_memory();
+    stakehold::sys::allocator::keep_free_memory();
     stakehold_sim::cli::main()
 }

@@ -23,9 +23,11 @@ use quinn::{
     udp::{RecvMeta, Transmit},
 };
 use stakehold::{
-    identity::ClusterId,
-    mesh::{Limits, Mesh, MeshConfig},
-    pki::{Authority, Credentials},
+    identity::{
+        ClusterId,
+        pki::{Authority, Credentials},
+    },
+    server::mesh::{Limits, Mesh, MeshConfig},
 };
 use stakehold_raft::{
     NodeId,

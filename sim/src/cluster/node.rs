@@ -15,7 +15,7 @@ use std::{
 
 use bytes::Bytes;
 use futures::FutureExt;
-use stakehold::kernel::{Kernel, Record};
+use stakehold::server::kernel::{Kernel, Record};
 use stakehold_actors::{
     api::{ApiError, Call, Principal, Request, Response},
     domain::{

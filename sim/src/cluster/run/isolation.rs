@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use stakehold::kernel::Kernel;
+use stakehold::server::kernel::Kernel;
 use stakehold_actors::api::Principal;
 use stakehold_raft::{CellId, NodeId};
 

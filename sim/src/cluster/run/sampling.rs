@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use stakehold::kernel::Kernel;
+use stakehold::server::kernel::Kernel;
 use stakehold_actors::domain::types::Minor;
 use stakehold_raft::{CellId, Machine, NodeId};
 

@@ -1,7 +1,7 @@
 //! Bookmakers that quote a whole field at once, with just enough money for the worst case, or less. Only one runner
 //! wins, so the orders need far less margin together than the sum of their separate fundings.
 
-use stakehold::http::bounds::ORDERS_MAX;
+use stakehold::protocol::bounds::ORDERS_MAX;
 use stakehold_actors::{
     api::{NewOrder, Request},
     domain::types::{AccountId, EventId, MarketDefinition, MarketId, Minor, Reference, RunnerId, Side},
