@@ -294,6 +294,11 @@ impl Exchange {
         self.leaders.local.iter().map(|leader| (leader.replica.id, leader.admission.in_flight()))
     }
 
+    /// Actors restarted after a panic since this node started, by kind.
+    pub fn actor_restarts(&self) -> [(&'static str, u64); 2] {
+        self.leaders.actor_restarts()
+    }
+
     pub fn load(&self) -> Load {
         gauges::load(&self.router.host, &self.leaders.local)
     }

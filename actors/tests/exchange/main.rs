@@ -11,6 +11,7 @@ mod final_markets;
 mod leaders;
 mod outages;
 mod statements;
+mod supervision;
 mod support;
 mod tokens;
 

@@ -1,6 +1,6 @@
 //! Cancels. Their responses wait briefly for the other cells involved, so that the client can bet again at once.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use futures::future::join_all;
 
@@ -20,7 +20,7 @@ const EVERYWHERE_WAIT: Duration = Duration::from_secs(1);
 
 pub async fn orders(
     leaders: &Leaders,
-    leader: &Arc<CellLeader>,
+    leader: &CellLeader,
     account: AccountId,
     market: MarketId,
     orders: Vec<CancelOrder>,
@@ -34,8 +34,7 @@ pub async fn orders(
         reduction,
         in_funding: false,
     });
-    let results =
-        join_all(commands.zip(permits).map(|(command, permit)| leader.ask_market(market, command, permit))).await;
+    let results = join_all(leader.ask_market(market, commands.zip(permits))).await;
     let mut reports = Vec::with_capacity(results.len());
     let mut total = Minor::ZERO;
     for verdict in verdicts::all_or_unknown(results)? {
@@ -54,7 +53,7 @@ pub async fn orders(
 
 pub async fn in_market(
     leaders: &Leaders,
-    leader: &Arc<CellLeader>,
+    leader: &CellLeader,
     account: AccountId,
     market: MarketId,
 ) -> Result<Response, Failure> {
@@ -71,7 +70,7 @@ pub async fn in_market(
     }
 }
 
-pub async fn everywhere(leaders: &Leaders, leader: &Arc<CellLeader>, account: AccountId) -> Result<Response, Failure> {
+pub async fn everywhere(leaders: &Leaders, leader: &CellLeader, account: AccountId) -> Result<Response, Failure> {
     verdicts::plain(leader.wallet_command(account, Command::CancelEverywhere { account }).await?)?;
     // Each market cancels when the message arrives. Without this wait it could cancel a bet placed after the response.
     let replica = &leader.replica;
@@ -82,6 +81,5 @@ pub async fn everywhere(leaders: &Leaders, leader: &Arc<CellLeader>, account: Ac
 
 /// Waits briefly for the wallet's cell to credit the released money.
 async fn is_refunded(leaders: &Leaders, leader: &CellLeader, account: AccountId, released: Minor) -> bool {
-    let wallet = leaders.router.wallet_cell(account);
-    released == Minor::ZERO || leader.wait_for_releases(wallet).await
+    released == Minor::ZERO || leaders.wait_for_releases(&leader.replica, account).await
 }

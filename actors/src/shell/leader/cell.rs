@@ -1,233 +1,124 @@
-//! The state that this node needs to lead one cell.
+//! The state that this node needs to lead one cell: its supervised actors, and what no single actor can own.
+//!
+//! It outlives a term. When the node is deposed, its actors finish the orders that they have accepted, so a hand-over
+//! does not restart a bet delay. Those orders keep their permits if the node is elected again.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex},
-    time::Duration,
-};
+use std::sync::{Arc, Mutex};
 
-use stakehold_raft::{CellId, host::Leadership, reached, seldom};
+use stakehold_raft::{reached, seldom};
 use tokio::sync::oneshot;
 
 use super::{
     MostlyOne,
-    activation::{Activations, Busy},
     admission::{AdmissionControl, Permit, Priority},
-    funding::VERDICT_GRACE_MS,
-    in_flight::InFlightOrders,
+    command::CommandMessage,
+    in_flight::Decision,
     lock,
     market::{MarketActor, MarketMessage},
-    rejected_fundings::{RejectedFundings, first_funding_of},
-    wallet::{WalletActor, WalletMessage},
+    orphans::Orphans,
+    rejected_fundings::RejectedFundings,
+    reply::Receiver,
+    supervisor::ActorPool,
+    wallet::WalletActor,
 };
 use crate::{
     domain::{
-        command::{Command, Effect, Fund, Instruction, OrderKey, Verdict},
+        cell::Cell,
+        command::{Command, Effect, OrderKey, Verdict},
         market::Market,
-        types::{AccountId, MarketId, Minor, OrderView, Refusal},
+        types::{AccountId, MarketId},
     },
     shell::{
-        failure::{BUSY, Failure},
+        failure::Failure,
         limits::Limits,
-        replica::{CellReplica, EffectObserver, Proposal},
-        router::call::BET_DELAY_MAX_MS,
+        replica::{CellReplica, EffectObserver},
     },
 };
-
-/// What became of an instruction that was sent to be funded.
-#[derive(Clone, Debug)]
-pub enum Decision {
-    Decided(Result<OrderView, Refusal>),
-    Pending { short: Minor, attempt: u8 },
-}
-
-type Waiting = (u64, oneshot::Sender<Decision>);
 
 pub struct CellLeader {
     pub replica: Arc<CellReplica>,
     pub limits: Limits,
     pub admission: AdmissionControl,
-    pub rejected_fundings: Mutex<RejectedFundings>,
-    pub in_flight: InFlightOrders,
-    waiting: Mutex<BTreeMap<OrderKey, MostlyOne<Waiting>>>,
-    term: Mutex<Option<Term>>,
-    markets: Mutex<Activations<MarketId, MarketActor>>,
-    wallets: Mutex<Activations<AccountId, WalletActor>>,
-}
-
-/// The term in which this node leads.
-#[derive(Clone, Copy)]
-struct Term {
-    number: u64,
-    /// Monotonic clock.
-    began_ms: u64,
-    /// Number of markets in the cell when this term began.
-    markets: u64,
+    pub markets: Arc<ActorPool<MarketId, MarketActor>>,
+    pub wallets: Arc<ActorPool<AccountId, WalletActor>>,
+    /// Kept here because a funding that admission control rejects never reaches a wallet's mailbox.
+    pub rejected_fundings: Arc<Mutex<RejectedFundings>>,
+    orphans: Arc<Orphans>,
 }
 
 impl CellLeader {
-    pub fn new(replica: Arc<CellReplica>, limits: Limits) -> Arc<Self> {
-        Arc::new(Self {
+    pub fn new(replica: Arc<CellReplica>, limits: Limits) -> Self {
+        let orphans = Arc::new(Orphans::new(replica.clone(), limits.deadline_ms));
+        let markets = ActorPool::start(replica.id, {
+            let (replica, orphans) = (replica.clone(), orphans.clone());
+            move || MarketActor::new(replica.clone(), orphans.clone())
+        });
+        let rejected_fundings = Arc::new(Mutex::default());
+        let wallets = ActorPool::start(replica.id, {
+            let (replica, rejected_fundings) = (replica.clone(), rejected_fundings.clone());
+            move || WalletActor::new(replica.clone(), rejected_fundings.clone())
+        });
+        Self {
             replica,
             admission: AdmissionControl::new(&limits),
             limits,
-            rejected_fundings: Mutex::default(),
-            in_flight: InFlightOrders::default(),
-            waiting: Mutex::default(),
-            term: Mutex::default(),
-            markets: Mutex::default(),
-            wallets: Mutex::default(),
-        })
+            markets,
+            wallets,
+            rejected_fundings,
+            orphans,
+        }
     }
 
-    pub async fn market_command(self: &Arc<Self>, market: MarketId, command: Command) -> Result<Verdict, Failure> {
+    /// Admits a command and has the market's actor propose it.
+    pub async fn market_command(&self, market: MarketId, command: Command) -> Result<Verdict, Failure> {
         let permit = self.admission.admit(Priority::of(&command))?;
-        self.ask_market(market, command, permit).await
+        self.ask_market(market, [(command, permit)]).remove(0).await
     }
 
-    pub async fn wallet_command(self: &Arc<Self>, account: AccountId, command: Command) -> Result<Verdict, Failure> {
+    /// Admits a command and has the wallet's actor propose it.
+    pub async fn wallet_command(&self, account: AccountId, command: Command) -> Result<Verdict, Failure> {
         let permit = self.admission.admit(Priority::of(&command))?;
-        self.ask_wallet(account, command, permit)?.await
+        self.ask_wallet(account, command, permit).await
     }
 
-    pub async fn ask_market(
-        self: &Arc<Self>,
+    pub fn ask_market(
+        &self,
         market: MarketId,
-        command: Command,
-        permit: Permit,
-    ) -> Result<Verdict, Failure> {
-        let (reply, receiver) = oneshot::channel();
-        self.to_market(market, |busy| MarketMessage::Command { command, reply, permit, busy })?;
-        receiver.await.map_err(|_| Failure::NotLeader(None))?
+        commands: impl IntoIterator<Item = (Command, Permit)>,
+    ) -> MostlyOne<Receiver<Verdict>> {
+        let (commands, verdicts) =
+            commands.into_iter().map(|(command, permit)| CommandMessage::new(command, permit)).unzip();
+        self.markets.send(market, MarketMessage::Commands(commands));
+        verdicts
     }
 
-    /// Hands a command to the wallet's actor at once; what is returned waits for its verdict.
-    pub fn ask_wallet(
-        self: &Arc<Self>,
-        account: AccountId,
-        command: Command,
-        permit: Permit,
-    ) -> Result<impl Future<Output = Result<Verdict, Failure>> + use<>, Failure> {
-        let (reply, receiver) = oneshot::channel();
-        self.to_wallet(account, |busy| WalletMessage { command, reply, permit, busy })?;
-        Ok(async { receiver.await.map_err(|_| Failure::NotLeader(None))? })
+    pub fn ask_wallet(&self, account: AccountId, command: Command, permit: Permit) -> Receiver<Verdict> {
+        let (message, verdict) = CommandMessage::new(command, permit);
+        self.wallets.send(account, message);
+        verdict
     }
 
-    pub fn wait_for(&self, instruction: &Instruction) -> oneshot::Receiver<Decision> {
-        let (sender, receiver) = oneshot::channel();
-        let mut waiting = lock(&self.waiting);
-        let queue = waiting.entry(instruction.key()).or_default();
-        queue.retain(|(_, sender)| !sender.is_closed());
-        queue.push((instruction.content(), sender));
-        receiver
+    /// The longest bet delay among the in-flight orders of the call that begins with `first`.
+    pub async fn longest_delay_ms(&self, first: OrderKey) -> u64 {
+        let (market, (reply, delay_ms)) = (first.market, oneshot::channel());
+        self.markets.notify(&market, || MarketMessage::LongestDelay { first, reply });
+        delay_ms.await.unwrap_or(0)
     }
 
-    /// A verdict for `content` (0: for whatever was sent) under a reference.
-    fn decide(&self, key: &OrderKey, content: u64, decision: impl Fn() -> Decision) {
-        let mut waiting = lock(&self.waiting);
-        let Some(queue) = waiting.remove(key) else { return };
-        let (told, others): (MostlyOne<_>, _) =
-            queue.into_iter().partition(|(sent, _)| content == 0 || *sent == content);
-        for (_, sender) in told {
-            // Whoever stopped waiting asks again with the same reference.
-            let _ = sender.send(decision());
-        }
-        if !others.is_empty() {
-            waiting.insert(key.clone(), others);
-        }
-    }
-
-    /// Forgets those who wait no longer: what was not funded is never decided.
-    fn forget_who_left(&self) {
-        lock(&self.waiting).retain(|_, queue| {
-            queue.retain(|(_, sender)| !sender.is_closed());
-            !queue.is_empty()
-        });
-    }
-
-    // -- instructions in flight --
-
-    pub fn in_flight(&self, key: &OrderKey) -> bool {
-        self.in_flight.may_arrive(key)
-    }
-
-    /// Sends to the market's actor, waking it if need be. Take a permit first.
-    pub fn to_market(
-        self: &Arc<Self>,
-        market: MarketId,
-        make: impl FnOnce(Busy) -> MarketMessage,
-    ) -> Result<(), Failure> {
-        lock(&self.markets).send(market, || (MarketActor, self.clone()), |busy| Box::new(make(busy)))
-    }
-
-    /// Sends to the wallet's actor, waking it if need be. Take a permit first.
-    pub fn to_wallet(
-        self: &Arc<Self>,
-        account: AccountId,
-        make: impl FnOnce(Busy) -> WalletMessage,
-    ) -> Result<(), Failure> {
-        lock(&self.wallets).send(account, || (WalletActor, self.clone()), |busy| Box::new(make(busy)))
-    }
-
-    /// Passivates the actors that have had nothing to do for a while.
-    fn passivate(&self) {
-        let at_once = seldom!("actor.passivated_at_once");
-        lock(&self.markets).passivate(at_once);
-        lock(&self.wallets).passivate(at_once);
-    }
-
-    pub fn actors(&self) -> (usize, usize) {
-        (lock(&self.markets).len(), lock(&self.wallets).len())
-    }
-
-    /// Enqueues a funding, unless it would overtake a rejected funding of its batch.
-    pub fn enqueue_funding(&self, fund: Fund) -> Result<Proposal, Failure> {
-        let Some(order) = first_funding_of(&fund) else { return self.replica.enqueue(Command::Fund(fund)) };
-        let is_admitted = lock(&self.rejected_fundings).admit(&order);
-        let proposal = if is_admitted { self.replica.enqueue(Command::Fund(fund)) } else { Err(BUSY.into()) };
-        if proposal.as_ref().is_err_and(|failure| *failure == BUSY.into()) {
-            lock(&self.rejected_fundings).reject(order, self.replica.monotonic_ms());
-        }
-        proposal
-    }
-
-    /// Waits briefly for a wallet's cell to credit the money released so far. False on timeout.
-    pub async fn wait_for_releases(&self, wallet: CellId) -> bool {
-        self.replica.flush_outbox(wallet, Duration::from_millis(self.limits.cancel_wait_ms)).await
-    }
-
-    /// Whether orders that a previous leader accepted may still reach the market, with their funding or as retries.
-    pub fn may_have_inherited_orders(&self, market: MarketId) -> bool {
-        let current = self.replica.group.leadership().term;
-        let Some(term) = lock(&self.term).filter(|term| term.number == current) else { return true };
-        // They wait out the bet delay of their own time, which the cell does not remember.
-        let in_play = self.replica.read(|cell| cell.market(market).is_some_and(Market::in_play));
-        let delay_ms = if in_play { BET_DELAY_MAX_MS } else { self.replica.bet_delay_ms(market) };
-        let until_ms = term.began_ms + self.limits.deadline_ms + delay_ms + VERDICT_GRACE_MS;
-        self.replica.monotonic_ms() < until_ms && market.number().is_some_and(|number| number <= term.markets)
-    }
-
-    /// Records the start and end of each term, until the cell stops.
+    /// Handles the start and end of each term, until the cell stops.
     pub async fn follow_leadership(self: Arc<Self>) {
-        let replica = &self.replica;
-        let mut leadership = replica.group.on_leadership();
+        let mut changes = self.replica.group.on_leadership();
         loop {
-            let Leadership { leading, term: number } = *leadership.borrow_and_update();
-            let markets = replica.read(|cell| cell.market_ids().len() as u64);
-            *lock(&self.term) = leading.then(|| Term { number, began_ms: replica.monotonic_ms(), markets });
-            reached!(
-                "settle.resumed",
-                leading
-                    && replica.read(|cell| {
-                        cell.market_ids().any(|id| cell.market(id).is_some_and(|market| market.settling()))
-                    })
-            );
-            if !leading {
-                lock(&self.waiting).clear();
-                lock(&self.markets).stop();
-                lock(&self.wallets).stop();
+            let leadership = *changes.borrow_and_update();
+            self.orphans.leadership_changed(leadership);
+            if leadership.leading {
+                reached!("settle.resumed", self.replica.read(is_settling));
+            } else {
+                self.markets.notify_all(|| MarketMessage::DecisionsInterrupted);
+                self.markets.stop_idle();
+                self.wallets.stop_idle();
             }
-            if leadership.changed().await.is_err() {
+            if changes.changed().await.is_err() {
                 return;
             }
         }
@@ -235,10 +126,19 @@ impl CellLeader {
 
     /// Passivates idle actors and drops expired records.
     pub fn sweep(&self) {
-        self.passivate();
-        self.forget_who_left();
-        self.in_flight.forget_old(self.replica.monotonic_ms());
+        let all = seldom!("actor.passivated_at_once");
+        self.markets.sweep(all);
+        self.wallets.sweep(all);
+        self.orphans.expire();
         lock(&self.rejected_fundings).expire(self.replica.monotonic_ms());
+    }
+
+    fn decide(&self, key: &OrderKey, content: u64, decision: impl FnOnce() -> Decision) {
+        self.markets.notify(&key.market, || MarketMessage::Decision {
+            key: key.clone(),
+            content,
+            decision: decision(),
+        });
     }
 }
 
@@ -256,7 +156,7 @@ impl EffectObserver for CellLeader {
     }
 
     fn skipped_to(&self, _applied: u64) {
-        lock(&self.waiting).clear();
+        self.markets.notify_all(|| MarketMessage::DecisionsInterrupted);
     }
 }
 
@@ -264,4 +164,8 @@ impl AsRef<CellReplica> for CellLeader {
     fn as_ref(&self) -> &CellReplica {
         &self.replica
     }
+}
+
+fn is_settling(cell: &Cell) -> bool {
+    cell.market_ids().any(|id| cell.market(id).is_some_and(Market::settling))
 }

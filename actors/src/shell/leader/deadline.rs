@@ -36,7 +36,7 @@ pub async fn enforce<T>(
     let (Ok(leader), Some(first)) = (leaders.local.live(cell), call.request.first_order()) else {
         return Err(Failure::UNKNOWN);
     };
-    let extra_ms = leader.in_flight.longest_delay_ms(first).saturating_sub(delay_ms);
+    let extra_ms = leader.longest_delay_ms(first).await.saturating_sub(delay_ms);
     if extra_ms == 0 {
         return Err(Failure::UNKNOWN);
     }

@@ -4,7 +4,7 @@ use std::{pin::pin, time::Duration};
 
 use stakehold_raft::{CellId, NodeId, seldom};
 
-use super::{Leaders, lock, rejected_fundings::first_funding_of};
+use super::{Leaders, lock, orphans::VERDICT_GRACE_MS, rejected_fundings::first_funding_of};
 use crate::{
     api::{ApiError, RequestId},
     domain::{
@@ -21,9 +21,6 @@ use crate::{
         },
     },
 };
-
-/// Time past an order's deadline in which its verdict, most likely `Expired`, may still arrive.
-pub const VERDICT_GRACE_MS: u64 = 500;
 
 /// The market's side. Succeeds once the wallet's cell has committed the funding.
 pub fn request<'a>(leaders: &'a Leaders, fund: &'a Fund, request_id: u64) -> impl Future<Output = Result<(), Failure>> {
@@ -45,7 +42,7 @@ pub async fn serve(leaders: &Leaders, cell: CellId, fund: &Fund, request_id: u64
     // Older formats refuse a funding of zero, and the market's cell may have been raised first. Any excess returns.
     let amount = if fund.amount.is_positive() { fund.amount } else { leader.replica.read(Cell::least_funding) };
     let command = Command::Fund(Fund { amount, ..fund.clone() });
-    let verdict = leader.ask_wallet(fund.instruction.account(), command, permit)?;
+    let verdict = leader.ask_wallet(fund.instruction.account(), command, permit);
     match verdict.await? {
         Verdict::Funding => {
             let OrderKey { account, market, reference, index } = fund.instruction.key();

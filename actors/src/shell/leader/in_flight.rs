@@ -1,111 +1,131 @@
-//! The instructions that a market's leader has taken in and that have no verdict yet. A repeat joins them, and a cancel
-//! by reference has to find them although the cell knows nothing of them. Nothing here outlives the process.
+//! The orders that a market actor has accepted and that have no verdict yet. A retry joins them, and a cancel by
+//! reference must find them before the cell knows them.
 
 use std::{
-    collections::BTreeMap,
-    sync::{Mutex, MutexGuard},
+    collections::{BTreeMap, btree_map::Entry},
+    sync::{Arc, Mutex},
 };
 
 use smallvec::smallvec;
-use stakehold_raft::{mistake, reached};
+use stakehold_raft::{machine::Stamp, reached};
 use tokio::sync::oneshot;
 
-use super::{MostlyOne, order::OrderResult};
-use crate::domain::{
-    command::{Instruction, OrderKey},
-    types::Refusal,
+use super::{MostlyOne, lock, reply::Accepted};
+use crate::{
+    domain::{
+        command::{Instruction, OrderKey},
+        types::{Minor, OrderView, Refusal},
+    },
+    shell::failure::Failure,
 };
 
-pub type OrderReply = oneshot::Sender<OrderResult>;
-
-/// An instruction between its arrival and its verdict.
-struct Flight {
-    instruction: Instruction,
-    /// The bet delay that its market had when it arrived.
-    delay_ms: u64,
-    /// The first caller and everyone who repeated the reference meanwhile.
-    replies: MostlyOne<OrderReply>,
-}
+pub type OrderVerdict = Result<OrderView, Refusal>;
+/// An order's verdict, or the reason that there is none.
+pub type OrderResult = Result<OrderVerdict, Failure>;
 
 #[derive(Default)]
-struct Board {
-    flying: BTreeMap<OrderKey, Flight>,
-    /// Given up with the outcome open: their money may still bring them, until then by the clock that only goes on.
-    abandoned: BTreeMap<OrderKey, u64>,
+pub struct InFlightOrders(BTreeMap<OrderKey, Registration>);
+
+struct Registration {
+    order: Arc<InFlightOrder>,
+    /// The first caller and the retries that joined it.
+    replies: MostlyOne<Accepted<OrderVerdict>>,
 }
 
-#[derive(Default)]
-pub struct InFlightOrders(Mutex<Board>);
+/// What the market actor and an order's task share.
+pub struct InFlightOrder {
+    pub instruction: Instruction,
+    /// The market's bet delay when the order arrived.
+    pub delay_ms: u64,
+    pub good_until: Stamp,
+    /// While the task waits for the result of a funding: the order's content hash, and the channel to the task.
+    waiter: Mutex<Option<(u64, oneshot::Sender<Decision>)>>,
+}
+
+/// What the market's cell made of a funded order.
+pub enum Decision {
+    Decided(OrderVerdict),
+    /// The cell holds the money and needs `short` more.
+    Pending {
+        short: Minor,
+        attempt: u8,
+    },
+}
 
 impl InFlightOrders {
-    fn board(&self) -> MutexGuard<'_, Board> {
-        self.0.lock().expect("nothing panics while it holds the flights")
+    /// Returns whether the order is new. If not, the reply joins the order in flight, or is refused at once if that
+    /// has different content.
+    pub fn register(&mut self, order: &Arc<InFlightOrder>, reply: Accepted<OrderVerdict>) -> bool {
+        let first = match self.0.entry(order.instruction.key()) {
+            Entry::Vacant(entry) => {
+                entry.insert(Registration { order: order.clone(), replies: smallvec![reply] });
+                return true;
+            }
+            Entry::Occupied(entry) => entry.into_mut(),
+        };
+        if first.order.instruction == order.instruction {
+            reached!("retry.joined");
+            // A cell without a quorum holds the order indefinitely, so callers that have gone must not pile up.
+            if first.replies.len() == first.replies.capacity() {
+                first.replies.retain(|reply| !reply.is_closed());
+            }
+            first.replies.push(reply);
+        } else {
+            reached!("retry.with_another_content");
+            let _ = reply.send(Ok(Err(Refusal::ReferenceReused)));
+        }
+        false
     }
 
-    /// Takes in an instruction. True if it is new; else the reply is kept for the one in flight,
-    /// or answered at once when the same reference carries another content.
-    pub fn register(&self, instruction: &Instruction, delay_ms: u64, reply: OrderReply) -> bool {
-        let flying = &mut self.board().flying;
-        match flying.get_mut(&instruction.key()) {
-            Some(flight)
-                if (flight.instruction == *instruction && !mistake!("retry.refused_while_under_way"))
-                    || mistake!("retry.joins_another_content") =>
-            {
-                reached!("retry.joined");
-                flight.replies.push(reply);
-                false
-            }
-            Some(_) => {
-                reached!("retry.with_another_content");
-                let _ = reply.send(Ok(Err(Refusal::ReferenceReused)));
-                false
-            }
-            None => {
-                let flight = Flight { instruction: instruction.clone(), delay_ms, replies: smallvec![reply] };
-                flying.insert(instruction.key(), flight);
-                true
-            }
-        }
-    }
-
-    /// Tells all who wait for the instruction.
-    pub fn complete(&self, key: &OrderKey, result: &OrderResult) {
-        let nobody_waits = |flight: &Flight| flight.replies.iter().all(oneshot::Sender::is_closed);
-        if mistake!("retry.joins_what_has_landed") && self.board().flying.get(key).is_some_and(nobody_waits) {
-            return;
-        }
-        let flight = self.board().flying.remove(key);
-        for reply in flight.into_iter().flat_map(|flight| flight.replies) {
+    /// Removes the order and answers all its callers.
+    pub fn complete(&mut self, key: &OrderKey, result: &OrderResult) {
+        for reply in self.0.remove(key).into_iter().flat_map(|registration| registration.replies) {
             let _ = reply.send(result.clone());
         }
     }
 
-    /// Nobody looks after the instruction any longer, and it may be accepted all the same until `until_ms`.
-    pub fn abandon(&self, key: OrderKey, until_ms: u64) {
-        // An earlier try may have had more time.
-        self.board().abandoned.entry(key).and_modify(|until| *until = until_ms.max(*until)).or_insert(until_ms);
+    /// Passes a decision to the task that waits for it. A `content` of 0 matches any content.
+    pub fn decide(&self, key: &OrderKey, content: u64, decision: Decision) {
+        let Some(Registration { order, .. }) = self.0.get(key) else { return };
+        if let Some((_, waiter)) = lock(&order.waiter).take_if(|(sent, _)| content == 0 || *sent == content) {
+            let _ = waiter.send(decision);
+        }
     }
 
-    /// Whether an instruction that was taken in here may still come to its market.
-    pub fn may_arrive(&self, key: &OrderKey) -> bool {
-        let board = self.board();
-        board.flying.contains_key(key) || board.abandoned.contains_key(key)
+    /// Ends every wait for a decision, with an unknown outcome.
+    pub fn interrupt_waiters(&self) {
+        self.iter().for_each(|(_, order)| *lock(&order.waiter) = None);
     }
 
-    /// The longest bet delay of what is in flight of a call, from its `first` instruction on.
+    pub fn contains(&self, key: &OrderKey) -> bool {
+        self.0.contains_key(key)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = (&OrderKey, &InFlightOrder)> {
+        self.0.iter().map(|(key, registration)| (key, &*registration.order))
+    }
+
+    /// The longest bet delay among the orders of the call that begins with `first`.
     pub fn longest_delay_ms(&self, first: OrderKey) -> u64 {
         let last = OrderKey { index: u16::MAX, ..first.clone() };
-        self.board().flying.range(first..=last).map(|(_, flight)| flight.delay_ms).max().unwrap_or(0)
+        self.0.range(first..=last).map(|(_, registration)| registration.order.delay_ms).max().unwrap_or(0)
+    }
+}
+
+impl InFlightOrder {
+    pub fn new(instruction: Instruction, delay_ms: u64, good_until: Stamp) -> Arc<Self> {
+        Arc::new(Self { instruction, delay_ms, good_until, waiter: Mutex::default() })
     }
 
-    /// Forgets what cannot arrive any more, and callers who have left. Without that, who asks and leaves again and
-    /// again would fill the memory where a cell without a quorum keeps the instruction.
-    pub fn forget_old(&self, now_ms: u64) {
-        let mut board = self.board();
-        board.abandoned.retain(|_, until_ms| now_ms <= *until_ms);
-        for flight in board.flying.values_mut() {
-            flight.replies.retain(|reply| !reply.is_closed());
-        }
+    /// Subscribes to the order's next decision. Call this before sending the funding.
+    pub fn next_decision(&self) -> oneshot::Receiver<Decision> {
+        let (sender, receiver) = oneshot::channel();
+        *lock(&self.waiter) = Some((self.instruction.content(), sender));
+        receiver
     }
 }
 
@@ -123,37 +143,23 @@ mod tests {
     }
 
     #[test]
-    fn who_asks_again_and_leaves_is_forgotten_while_the_order_is_under_way() {
-        let (flights, order) = (InFlightOrders::default(), instruction("r-1"));
-        let (reply, stays) = oneshot::channel();
-        assert!(flights.register(&order, 0, reply));
-        assert!((0..3).all(|_| !flights.register(&order, 0, oneshot::channel().0)));
-        let still_there = || {
-            flights.forget_old(0);
-            flights.board().flying[&order.key()].replies.len()
-        };
-        assert_eq!(still_there(), 1);
-        drop(stays);
-        assert_eq!(still_there(), 0);
+    fn retries_whose_callers_have_gone_do_not_pile_up() {
+        let (mut orders, order) = (InFlightOrders::default(), InFlightOrder::new(instruction("r-1"), 0, 0));
+        let (reply, mut stays) = oneshot::channel();
+        assert!(orders.register(&order, reply));
+        assert!((0..100).all(|_| !orders.register(&order, oneshot::channel().0)));
+        let key = order.instruction.key();
+        assert!(orders.0[&key].replies.len() <= 4);
+        orders.complete(&key, &Ok(Err(Refusal::Expired)));
+        assert_eq!(stays.try_recv(), Ok(Ok(Err(Refusal::Expired))));
     }
 
     #[test]
-    fn a_repeat_has_the_bet_delay_of_what_it_joins_and_of_no_other_call() {
-        let flights = InFlightOrders::default();
+    fn a_retry_has_the_bet_delay_of_the_order_that_it_joins() {
+        let mut orders = InFlightOrders::default();
         for (reference, delay_ms) in [("a", 9_000), ("b", 5_000), ("c", 9_000), ("b", 1_000)] {
-            flights.register(&instruction(reference), delay_ms, oneshot::channel().0);
+            orders.register(&InFlightOrder::new(instruction(reference), delay_ms, 0), oneshot::channel().0);
         }
-        assert_eq!(flights.longest_delay_ms(instruction("b").key()), 5_000);
-    }
-
-    #[test]
-    fn what_was_given_up_is_expected_until_the_last_deadline_of_its_tries() {
-        let (flights, key) = (InFlightOrders::default(), instruction("r-1").key());
-        flights.abandon(key.clone(), 9_000);
-        flights.abandon(key.clone(), 2_000);
-        flights.forget_old(9_000);
-        assert!(flights.may_arrive(&key));
-        flights.forget_old(9_001);
-        assert!(!flights.may_arrive(&key));
+        assert_eq!(orders.longest_delay_ms(instruction("b").key()), 5_000);
     }
 }

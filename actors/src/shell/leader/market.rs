@@ -1,113 +1,151 @@
-//! The process of a market: takes in what is asked of it in the order of arrival, joins retries of
-//! a reference to the one in flight, serves the bet delay, and hands each order to [`super::order`].
+//! The market actor. It accepts a market's orders and commands in arrival order, and owns them until they are
+//! answered: the orders in flight, the retries that joined them, and the [tasks](super::order) with their bet delays.
 
-use std::sync::Arc;
+use std::{
+    sync::Arc,
+    task::{Context, Poll, ready},
+};
 
-use ractor::{Actor, ActorProcessingErr, ActorRef};
-use stakehold_raft::mistake;
+use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use tokio::sync::oneshot;
 
 use super::{
-    Leaders,
-    activation::Busy,
+    Leaders, MostlyOne,
+    actor::Entity,
     admission::Permit,
-    cell::CellLeader,
-    in_flight::OrderReply,
+    command::CommandMessage,
+    in_flight::{Decision, InFlightOrders, OrderResult, OrderVerdict},
     order::{CallContext, OrderTask},
+    orphans::Orphans,
+    reply::Reply,
     sequencer::BatchSequencer,
 };
-use crate::domain::command::{Command, Instruction, OrderKey, Verdict};
-use crate::shell::failure::Failure;
+use crate::{
+    api::WhichOrder,
+    domain::command::{Command, Instruction, OrderKey},
+    shell::{failure::Failure, replica::CellReplica},
+};
 
-#[allow(clippy::large_enum_variant, reason = "the whole message is boxed, and orders are the common case")]
-pub enum MarketMessage {
-    /// An order, or a new price for one.
-    Execute {
-        leaders: Arc<Leaders>,
-        context: CallContext,
-        instruction: Instruction,
-        sequencer: BatchSequencer,
-        reply: OrderReply,
-        permit: Permit,
-        busy: Busy,
-    },
-    /// Anything else: it does not wait for a bet delay, nor for money.
-    Command { command: Command, reply: oneshot::Sender<Result<Verdict, Failure>>, permit: Permit, busy: Busy },
+pub struct MarketActor {
+    replica: Arc<CellReplica>,
+    orphans: Arc<Orphans>,
+    in_flight: InFlightOrders,
+    /// Polled in the order in which they were added or woken. An order's task yields itself and its result.
+    tasks: FuturesUnordered<BoxFuture<'static, Option<(Box<OrderTask>, OrderResult)>>>,
 }
 
-pub struct MarketActor;
+pub enum MarketMessage {
+    /// The orders of one call, or a new price for one order.
+    Orders { leaders: Arc<Leaders>, context: CallContext, orders: MostlyOne<AdmittedOrder> },
+    /// The commands of one call. They wait for neither a bet delay nor money.
+    Commands(MostlyOne<CommandMessage>),
+    /// The cell has applied a funded order with this content hash.
+    Decision { key: OrderKey, content: u64, decision: Decision },
+    /// Decisions may be missed, because the node was deposed or skipped entries.
+    DecisionsInterrupted,
+    /// Asks for [`InFlightOrders::longest_delay_ms`].
+    LongestDelay { first: OrderKey, reply: oneshot::Sender<u64> },
+}
 
-impl Actor for MarketActor {
-    /// In a box: it is moved a dozen times on its way through a mailbox.
-    type Msg = Box<MarketMessage>;
-    type State = Arc<CellLeader>;
-    type Arguments = Arc<CellLeader>;
+pub struct AdmittedOrder {
+    pub instruction: Instruction,
+    pub permit: Permit,
+    pub reply: Reply<OrderVerdict>,
+}
 
-    async fn pre_start(
-        &self,
-        _: ActorRef<Self::Msg>,
-        leader: Arc<CellLeader>,
-    ) -> Result<Self::State, ActorProcessingErr> {
-        Ok(leader)
-    }
+impl Entity for MarketActor {
+    type Message = MarketMessage;
+    const KIND: &'static str = "market";
 
-    async fn handle(
-        &self,
-        _: ActorRef<Self::Msg>,
-        message: Self::Msg,
-        leader: &mut Arc<CellLeader>,
-    ) -> Result<(), ActorProcessingErr> {
-        match *message {
-            MarketMessage::Execute { leaders, context, instruction, sequencer, reply, permit, busy } => {
-                let mut run = OrderTask::new(leaders, leader.clone(), context, instruction, sequencer, permit);
-                if leader.in_flight.register(&run.instruction, run.delay.as_millis() as u64, reply) {
-                    let leader = leader.clone();
-                    // In a box: what is spawned is moved several times, and this is large.
-                    tokio::spawn(Box::pin(async move {
-                        let result = run.run().await;
-                        if result == Err(Failure::UNKNOWN) && !mistake!("cancel.given_up_order_not_found") {
-                            leader.in_flight.abandon(run.key.clone(), run.expires_ms());
-                        }
-                        leader.in_flight.complete(&run.key, &result);
-                        run.release().await;
-                    }));
-                }
-                drop(busy);
-            }
-            MarketMessage::Command { mut command, reply, permit, busy } => {
-                if let Command::Cancel {
-                    account,
-                    market,
-                    which: crate::api::WhichOrder::Reference(reference, index),
-                    in_funding,
-                    ..
-                } = &mut command
-                {
-                    let key =
-                        OrderKey { account: *account, market: *market, reference: reference.clone(), index: *index };
-                    *in_funding = leader.in_flight(&key)
-                        || (leader.may_have_inherited_orders(*market) && !mistake!("cancel.new_leader_finds_nothing"));
-                }
-                let leader = leader.clone();
-                tokio::spawn(async move {
-                    // The caller may have gone; the verdict stands all the same.
-                    if matches!(command, Command::Suspend { .. }) && mistake!("market.answers_before_commit") {
-                        let _ = reply.send(Ok(Verdict::Done));
-                        let _ = leader.replica.propose(command).await;
-                    } else {
-                        let verdict = leader.replica.propose(command).await;
-                        if mistake!("admission.who_left_keeps_his_place") && reply.is_closed() {
-                            return std::mem::forget(permit);
-                        }
-                        let _ = reply.send(verdict);
-                    }
-                    drop(permit);
-                });
-                if mistake!("market.stays_awake") {
-                    std::mem::forget(busy);
-                }
+    fn handle(&mut self, message: MarketMessage) {
+        match message {
+            MarketMessage::Orders { leaders, context, orders } => self.accept_orders(&leaders, context, orders),
+            MarketMessage::Commands(commands) => commands.into_iter().for_each(|command| self.propose(command)),
+            MarketMessage::Decision { key, content, decision } => self.in_flight.decide(&key, content, decision),
+            MarketMessage::DecisionsInterrupted => self.in_flight.interrupt_waiters(),
+            MarketMessage::LongestDelay { first, reply } => {
+                let _ = reply.send(self.in_flight.longest_delay_ms(first));
             }
         }
-        Ok(())
+    }
+
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        while let Some(finished) = ready!(self.tasks.poll_next_unpin(cx)) {
+            if let Some((task, result)) = finished {
+                self.complete(task, &result);
+            }
+        }
+        if self.in_flight.is_empty() { Poll::Ready(()) } else { Poll::Pending }
+    }
+}
+
+impl MarketActor {
+    pub fn new(replica: Arc<CellReplica>, orphans: Arc<Orphans>) -> Self {
+        Self { replica, orphans, in_flight: InFlightOrders::default(), tasks: FuturesUnordered::new() }
+    }
+
+    fn accept_orders(&mut self, leaders: &Arc<Leaders>, context: CallContext, orders: MostlyOne<AdmittedOrder>) {
+        if !self.replica.group.leadership().leading {
+            // Deposed while the message was in the mailbox. The dropped replies send the caller to the new leader.
+            return;
+        }
+        let sequencers = BatchSequencer::chain(orders.len());
+        for (AdmittedOrder { instruction, permit, reply }, sequencer) in orders.into_iter().zip(sequencers) {
+            let mut task = Box::new(OrderTask::new(
+                leaders.clone(),
+                self.replica.clone(),
+                context,
+                instruction,
+                sequencer,
+                permit,
+            ));
+            if self.in_flight.register(&task.order, reply.accept()) {
+                self.tasks.push(Box::pin(async move {
+                    let result = task.run().await;
+                    Some((task, result))
+                }));
+            }
+        }
+    }
+
+    fn complete(&mut self, task: Box<OrderTask>, result: &OrderResult) {
+        if *result == Err(Failure::UNKNOWN) {
+            self.orphans.abandon(task.key.clone(), task.order.good_until);
+        }
+        self.in_flight.complete(&task.key, result);
+        // Dropping the task releases its permit and unblocks its successor, which must not overtake earlier orders.
+        if !task.sequencer.is_next() {
+            self.tasks.push(Box::pin(async move {
+                task.sequencer.until_ordered().await;
+                drop(task);
+                None
+            }));
+        }
+    }
+
+    fn propose(&mut self, CommandMessage { mut command, permit, reply }: CommandMessage) {
+        let reply = reply.accept();
+        if let Command::Cancel { account, market, which: WhichOrder::Reference(reference, index), in_funding, .. } =
+            &mut command
+        {
+            let key = OrderKey { account: *account, market: *market, reference: reference.clone(), index: *index };
+            *in_funding = self.in_flight.contains(&key) || self.orphans.may_arrive(&key);
+        }
+        let replica = self.replica.clone();
+        self.tasks.push(Box::pin(async move {
+            let verdict = replica.propose(command).await;
+            let _ = reply.send(verdict);
+            drop(permit);
+            None
+        }));
+    }
+}
+
+impl Drop for MarketActor {
+    /// After a panic, fundings may still bring the orders to the market. Their dropped replies answer `Unknown`.
+    fn drop(&mut self) {
+        for (key, order) in self.in_flight.iter() {
+            self.orphans.abandon(key.clone(), order.good_until);
+        }
     }
 }

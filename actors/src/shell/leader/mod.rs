@@ -2,14 +2,15 @@
 //!
 //! [`requests`] turns a call into commands or orders. They pass [`admission`] control and go to a [`market`] or
 //! [`wallet`] actor of the cell's [`CellLeader`]. Each order runs as an [`order`] task, which gets its money through
-//! [`funding`].
+//! [`funding`]. [`actor`] runs the actors on ractor, and [`supervisor`] activates and restarts them.
 //!
 //! ractor's mailboxes are unbounded, so a caller takes a permit before it sends a message.
 
-mod activation;
+mod actor;
 mod admission;
 mod cancel;
 pub mod cell;
+mod command;
 mod creation;
 pub mod deadline;
 pub mod funding;
@@ -17,20 +18,31 @@ mod in_flight;
 pub mod maintenance;
 mod market;
 mod order;
+mod orphans;
 mod rejected_fundings;
+mod reply;
 pub mod requests;
 mod sequencer;
+mod supervisor;
 mod verdicts;
 mod wallet;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::{
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
 
 use smallvec::SmallVec;
 use stakehold_raft::reached;
 
-use self::cell::CellLeader;
-use super::{failure::Failure, limits::Limits, replica::LocalCells, router::Router};
-use crate::api::ApiError;
+use self::{actor::Entity, cell::CellLeader, market::MarketActor, wallet::WalletActor};
+use super::{
+    failure::Failure,
+    limits::Limits,
+    replica::{CellReplica, LocalCells},
+    router::Router,
+};
+use crate::{api::ApiError, domain::types::AccountId};
 
 const DISK_FULL_RETRY_MS: u64 = 1_000;
 
@@ -41,11 +53,25 @@ type MostlyOne<T> = SmallVec<[T; 1]>;
 pub struct Leaders {
     router: Arc<Router>,
     pub local: LocalCells<CellLeader>,
+    release_wait: Duration,
 }
 
 impl Leaders {
     pub fn new(router: Arc<Router>, replicas: &LocalCells, limits: &Limits) -> Self {
-        Self { router, local: replicas.map(|replica| CellLeader::new(replica.clone(), limits.clone())) }
+        let local = replicas.map(|replica| Arc::new(CellLeader::new(replica.clone(), limits.clone())));
+        Self { router, local, release_wait: Duration::from_millis(limits.cancel_wait_ms) }
+    }
+
+    pub fn actor_restarts(&self) -> [(&'static str, u64); 2] {
+        [
+            (MarketActor::KIND, self.local.iter().map(|leader| leader.markets.restarts()).sum()),
+            (WalletActor::KIND, self.local.iter().map(|leader| leader.wallets.restarts()).sum()),
+        ]
+    }
+
+    /// Waits briefly for the account's wallet to credit the money that a cell has released so far. False on timeout.
+    async fn wait_for_releases(&self, from: &CellReplica, account: AccountId) -> bool {
+        from.flush_outbox(self.router.wallet_cell(account), self.release_wait).await
     }
 
     /// Rejects orders on a full disk. The reserve is for cancels, settlement and money in transit.

@@ -11,8 +11,9 @@ use tokio::{sync::oneshot, time::Instant};
 use super::{
     Leaders,
     admission::{FUNDING_WAIT_MAX, Permit},
-    cell::{CellLeader, Decision},
-    funding::{self, VERDICT_GRACE_MS},
+    funding,
+    in_flight::{Decision, InFlightOrder, OrderResult},
+    orphans::VERDICT_GRACE_MS,
     sequencer::BatchSequencer,
 };
 use crate::{
@@ -22,16 +23,13 @@ use crate::{
         command::{Admission, Command, Fund, Instruction, OrderKey, Verdict},
         format,
         market::Forecast,
-        types::{Minor, OrderView, Refusal},
+        types::{Minor, Refusal},
     },
     shell::{failure::Failure, replica::CellReplica},
 };
 
 /// Orders at the head of a batch that skip the wallet if they need no money, so that a hedge works while it is down.
 const DIRECT_ORDERS: u16 = 8;
-
-/// An order's verdict, or the reason that there is none.
-pub type OrderResult = Result<Result<OrderView, Refusal>, Failure>;
 
 /// What an order inherits from its call.
 #[derive(Clone, Copy)]
@@ -42,17 +40,17 @@ pub struct CallContext {
     pub good_until: Stamp,
 }
 
+/// A future that the market actor polls. It holds the order's permit and its place in the batch until dropped.
 pub struct OrderTask {
     leaders: Arc<Leaders>,
-    leader: Arc<CellLeader>,
+    replica: Arc<CellReplica>,
     request_id: u64,
-    pub instruction: Instruction,
+    pub order: Arc<InFlightOrder>,
     pub key: OrderKey,
     /// The epochs and the deadline at arrival. The cell checks them when it applies the order.
     admission: Admission,
-    pub delay: Duration,
     permit: Permit,
-    sequencer: BatchSequencer,
+    pub sequencer: BatchSequencer,
     /// The market holds money for the order, but not enough.
     is_short: bool,
 }
@@ -61,7 +59,7 @@ impl OrderTask {
     /// Stamps the order with the market's epochs as of its call's first attempt. The bet delay extends the deadline.
     pub fn new(
         leaders: Arc<Leaders>,
-        leader: Arc<CellLeader>,
+        replica: Arc<CellReplica>,
         context: CallContext,
         instruction: Instruction,
         sequencer: BatchSequencer,
@@ -70,7 +68,7 @@ impl OrderTask {
         let CallContext { request_id, first_sent, good_until } = context;
         taken_in!(request_id);
         let key = instruction.key();
-        let (admission, delay_ms) = leader.replica.read(|cell| {
+        let (admission, delay_ms) = replica.read(|cell| {
             let delay_ms = cell.market(key.market).map_or(0, |market| market.bet_delay_ms());
             // An unknown market refuses the order whatever it carries.
             let unseen = Admission { epoch: 0, cancel_epoch: 0, good_until };
@@ -81,8 +79,8 @@ impl OrderTask {
             };
             (admission.unwrap_or(unseen), delay_ms)
         });
-        let delay = Duration::from_millis(delay_ms);
-        Self { leaders, leader, request_id, instruction, key, admission, delay, permit, sequencer, is_short: false }
+        let order = InFlightOrder::new(instruction, delay_ms, admission.good_until);
+        Self { leaders, replica, request_id, order, key, admission, permit, sequencer, is_short: false }
     }
 
     pub async fn run(&mut self) -> OrderResult {
@@ -90,7 +88,7 @@ impl OrderTask {
         // Money that the market already holds may still decide the order.
         let result = result.map_err(|failure| failure.or_unknown_if(self.is_short));
         let (request_id, accepted) = (RequestId(self.request_id), result.as_ref().map(Result::is_ok));
-        tracing::debug!(%request_id, cell = %self.replica().id, result = ?accepted, "order finished");
+        tracing::debug!(%request_id, cell = %self.replica.id, result = ?accepted, "order finished");
         match &result {
             Ok(_) => self.sequencer.record_effect(),
             Err(failure @ Failure::Api(ApiError::Busy { .. })) => self.sequencer.reject(failure),
@@ -99,32 +97,17 @@ impl OrderTask {
         result
     }
 
-    /// Unblocks the next order of the batch once all earlier ones are ordered, and releases the permit.
-    pub async fn release(mut self) {
-        self.sequencer.until_ordered().await;
-        self.sequencer.ordered();
-    }
-
-    /// The monotonic time after which the market's cell can no longer accept the order.
-    pub fn expires_ms(&self) -> u64 {
-        self.replica().monotonic_ms() + self.verdict_within_ms()
-    }
-
-    fn replica(&self) -> &CellReplica {
-        &self.leader.replica
-    }
-
     /// What the order needs in the market's current state.
     fn needed(&self) -> Needed {
-        self.replica().read(|cell| cell.needed(&self.instruction))
+        self.replica.read(|cell| cell.needed(&self.order.instruction))
     }
 
     async fn decide(&mut self) -> OrderResult {
-        let exists = || self.replica().read(|cell| cell.market(self.key.market).is_some());
+        let exists = || self.replica.read(|cell| cell.market(self.key.market).is_some());
         let mut needed = self.needed();
         if needed == Needed::Funds(Minor::ZERO) && !exists() {
             // Refused outside the log, where the refusal would be stored.
-            self.replica().read_barrier().await?;
+            self.replica.read_barrier().await?;
             if !exists() {
                 return Ok(Err(Refusal::UnknownMarket));
             }
@@ -134,16 +117,16 @@ impl OrderTask {
         if let Needed::Verdict(outcome) = needed {
             return Ok(outcome);
         }
-        if !self.delay.is_zero() {
+        if self.order.delay_ms > 0 {
             // No money moves before the delay is over.
             self.permit.begin_delay();
-            timer::sleep(self.delay).await;
+            timer::sleep(Duration::from_millis(self.order.delay_ms)).await;
             reached!("order.bet_delay_served");
             self.sequencer.queue(&mut self.permit).await;
         }
         self.sequencer.until_sent().await;
         // The state can have changed only if the task has waited.
-        if !self.delay.is_zero() || self.sequencer.has_predecessor() {
+        if self.order.delay_ms > 0 || self.sequencer.has_predecessor() {
             needed = self.needed();
         }
         self.submit_with_retries(needed).await
@@ -171,7 +154,7 @@ impl OrderTask {
                 }
             }
             // Without a bet delay, the client can retry at no cost.
-            let since = (!self.delay.is_zero()).then(|| *first_try.get_or_insert_with(Instant::now));
+            let since = (self.order.delay_ms > 0).then(|| *first_try.get_or_insert_with(Instant::now));
             let result = self.submit(needed, via_wallet).await;
             let Some(pause) = since.and_then(|since| self.retry_pause(&result, since)) else { return result };
             reached!("order.tries_again_after_its_delay");
@@ -184,12 +167,12 @@ impl OrderTask {
     /// Adds the order to its batch's [`Forecast`] and returns the money that it needs beyond the earlier orders. The
     /// forecast restarts when none of them is in flight. `None` if each order is funded by itself.
     fn share(&self, is_next: bool) -> Option<Minor> {
-        let Instruction::Place(order) = &self.instruction else { return None };
+        let Instruction::Place(order) = &self.order.instruction else { return None };
         let mut forecast = self.sequencer.forecast()?;
         if is_next {
             *forecast = None;
         }
-        self.replica().read(|cell| {
+        self.replica.read(|cell| {
             // In older formats, an order left short by a wrong forecast could be refused for money that the others
             // held.
             let market = cell.market(order.market).filter(|_| cell.format() >= format::WALLET_TELLS_ITS_MEANS)?;
@@ -202,7 +185,7 @@ impl OrderTask {
     fn via_wallet(&self) -> bool {
         self.key.index >= DIRECT_ORDERS
             && !self.sequencer.is_next()
-            && self.replica().read(Cell::format) >= format::FUNDING_OF_NOTHING
+            && self.replica.read(Cell::format) >= format::FUNDING_OF_NOTHING
     }
 
     /// The pause before another attempt, if the order makes one. A client's retry would wait out the bet delay again,
@@ -215,7 +198,7 @@ impl OrderTask {
         let waited = since.elapsed();
         // The pause grows, because an attempt may cost the wallet's cell a log entry.
         let pause = Duration::from_millis(retry_after_ms).max(waited.min(FUNDING_WAIT_MAX) / 4);
-        let left = Duration::from_millis(self.admission.good_until.saturating_sub(self.replica().clock.now_ms()));
+        let left = Duration::from_millis(self.admission.good_until.saturating_sub(self.replica.clock.now_ms()));
         // Giving up on a partly executed call would free nothing: the gateway retries it at once.
         let continues = waited < FUNDING_WAIT_MAX || self.is_short || self.sequencer.has_effect();
         (continues && pause < left).then_some(pause)
@@ -235,10 +218,11 @@ impl OrderTask {
         loop {
             if attempt == 1 && amount == Minor::ZERO && !via_wallet {
                 // Refusals go through the log too, so that they are stored.
-                let command = Command::Execute { instruction: self.instruction.clone(), admission: self.admission };
-                let proposal = self.replica().enqueue(command)?;
+                let command =
+                    Command::Execute { instruction: self.order.instruction.clone(), admission: self.admission };
+                let proposal = self.replica.enqueue(command)?;
                 self.sequencer.ordered();
-                match self.replica().verdict(proposal).await? {
+                match self.replica.verdict(proposal).await? {
                     Verdict::Accepted(order) => return Ok(Ok(order)),
                     Verdict::Refused(refusal) => return Ok(Err(refusal)),
                     Verdict::NeedsFunds(more) => amount = more,
@@ -250,19 +234,19 @@ impl OrderTask {
             if attempt > 1 {
                 self.is_short = true;
                 // Money that the account's other orders did not need is on its way back, and this order may need it.
-                self.leader.wait_for_releases(self.leaders.router.wallet_cell(self.key.account)).await;
+                self.leaders.wait_for_releases(&self.replica, self.key.account).await;
             }
-            let decision = self.leader.wait_for(&self.instruction);
-            let fund = Fund { instruction: self.instruction.clone(), admission: self.admission, attempt, amount };
+            let decision = self.order.next_decision();
+            let fund = Fund { instruction: self.order.instruction.clone(), admission: self.admission, attempt, amount };
             // The funding is on its way before the successor is polled.
             self.sequencer.sent();
             match funding::request(&self.leaders, &fund, self.request_id).await {
                 Ok(()) => {
                     self.sequencer.record_effect();
-                    tracing::debug!(request_id = %RequestId(self.request_id), cell = %self.replica().id, attempt, "funded");
+                    tracing::debug!(request_id = %RequestId(self.request_id), cell = %self.replica.id, attempt, "funded");
                 }
                 // The deadline passed during the funding. No retry is possible, and the verdict is probably close.
-                Err(Failure::Api(ApiError::Unknown)) if self.replica().clock.now_ms() >= self.admission.good_until => {}
+                Err(Failure::Api(ApiError::Unknown)) if self.replica.clock.now_ms() >= self.admission.good_until => {}
                 Err(failure) => return Err(failure),
             }
             match self.until_decided(decision).await? {
@@ -274,7 +258,7 @@ impl OrderTask {
 
     /// Time in which the verdict may still arrive.
     fn verdict_within_ms(&self) -> u64 {
-        (self.admission.good_until + VERDICT_GRACE_MS).saturating_sub(self.replica().clock.now_ms())
+        (self.admission.good_until + VERDICT_GRACE_MS).saturating_sub(self.replica.clock.now_ms())
     }
 
     async fn until_decided(&self, decision: oneshot::Receiver<Decision>) -> Result<Decision, Failure> {

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use stakehold_raft::machine::Stamp;
-use tokio::sync::oneshot;
 
 use super::{
     Leaders, MostlyOne,
@@ -11,10 +10,10 @@ use super::{
     cancel,
     cell::CellLeader,
     creation,
-    market::MarketMessage,
-    order::{CallContext, OrderResult},
-    sequencer::BatchSequencer,
-    verdicts,
+    in_flight::OrderVerdict,
+    market::{AdmittedOrder, MarketMessage},
+    order::CallContext,
+    reply, verdicts,
 };
 use crate::{
     api::{Call, PlaceReport, Request, Response},
@@ -31,7 +30,7 @@ const NEW_MARKET: MarketId = MarketId(0);
 
 pub async fn serve(
     leaders: &Arc<Leaders>,
-    leader: &Arc<CellLeader>,
+    leader: &CellLeader,
     call: &Call,
     first_sent: Option<Stamp>,
 ) -> Result<Response, Failure> {
@@ -57,16 +56,14 @@ pub async fn serve(
             let replies = submit(leaders, leader, market, instructions.collect(), context)?;
             let mut results = Vec::with_capacity(replies.len());
             for (reply, index) in replies.into_iter().zip(0..) {
-                results.push(
-                    reply.await.unwrap_or(Err(Failure::NotLeader(None))).map(|outcome| PlaceReport { index, outcome }),
-                );
+                results.push(reply.await.map(|outcome| PlaceReport { index, outcome }));
             }
             Ok(Response::Placed { market, reference: reference.clone(), reports: verdicts::all_or_unknown(results)? })
         }
         Request::Replace { account, market, order, price, ref reference } => {
             let replacement = Replacement { account, market, order, price, reference: reference.clone() };
             let reply = submit(leaders, leader, market, [Instruction::Replace(replacement)].into(), context)?.remove(0);
-            Ok(Response::Order(reply.await.unwrap_or(Err(Failure::NotLeader(None)))??))
+            Ok(Response::Order(reply.await??))
         }
         // Boxed: this rare branch would enlarge the future of every order.
         ref request => Box::pin(serve_command(leaders, leader, request.clone())).await,
@@ -76,11 +73,11 @@ pub async fn serve(
 /// Admits all orders of a call or none, and hands them to the market's actor.
 fn submit(
     leaders: &Arc<Leaders>,
-    leader: &Arc<CellLeader>,
+    leader: &CellLeader,
     market: MarketId,
     instructions: MostlyOne<Instruction>,
     context: CallContext,
-) -> Result<MostlyOne<oneshot::Receiver<OrderResult>>, Failure> {
+) -> Result<MostlyOne<reply::Receiver<OrderVerdict>>, Failure> {
     // An order's first commit may be in the wallet's cell. Without a quorum here, each attempt would strand that money
     // until the quorum returns. A deposed leader would also stamp the order with stale epochs and a stale bet delay.
     let replica = &leader.replica;
@@ -92,21 +89,13 @@ fn submit(
         return Err(admission::busy().into());
     }
     let permits = leader.admission.admit_all(Priority::NewOrder, instructions.len())?;
-    let sequencers = BatchSequencer::chain(instructions.len());
-    let sent = instructions.into_iter().zip(sequencers).zip(permits).map(|((instruction, sequencer), permit)| {
-        let (reply, receiver) = oneshot::channel();
-        let _ = leader.to_market(market, |busy| MarketMessage::Execute {
-            leaders: leaders.clone(),
-            context,
-            instruction,
-            sequencer,
-            reply,
-            permit,
-            busy,
-        });
-        receiver
+    let admitted = instructions.into_iter().zip(permits).map(|(instruction, permit)| {
+        let (reply, verdict) = reply::channel();
+        (AdmittedOrder { instruction, permit, reply }, verdict)
     });
-    Ok(sent.collect())
+    let (orders, verdicts) = admitted.unzip();
+    leader.markets.send(market, MarketMessage::Orders { leaders: leaders.clone(), context, orders });
+    Ok(verdicts)
 }
 
 /// The actor that proposes a command, and what the response shows.
@@ -119,7 +108,7 @@ enum Target {
     Account(AccountId),
 }
 
-async fn serve_command(leaders: &Leaders, leader: &Arc<CellLeader>, request: Request) -> Result<Response, Failure> {
+async fn serve_command(leaders: &Leaders, leader: &CellLeader, request: Request) -> Result<Response, Failure> {
     use Request as R;
     use Target::{Account, Market, Wallet};
     let (target, command) = match request {

@@ -1,63 +1,83 @@
-//! The process of a wallet: takes in what concerns it in the order of arrival. What a wallet may
-//! do is decided in its cell, not here.
+//! The wallet actor. It proposes an account's commands in arrival order and owns them until their verdicts arrive.
+//! The cell decides what the wallet may do.
 
-use std::sync::Arc;
+use std::{
+    collections::VecDeque,
+    sync::{Arc, Mutex},
+    task::{Context, Poll, ready},
+};
 
-use ractor::{Actor, ActorProcessingErr, ActorRef};
-use stakehold_raft::mistake;
-use tokio::sync::oneshot;
+use super::{
+    actor::Entity,
+    admission::Permit,
+    command::CommandMessage,
+    lock,
+    rejected_fundings::{RejectedFundings, first_funding_of},
+    reply::Accepted,
+};
+use crate::{
+    domain::command::{Command, Fund, Verdict},
+    shell::{
+        failure::{BUSY, Failure},
+        replica::{CellReplica, Proposal},
+    },
+};
 
-use super::{activation::Busy, admission::Permit, cell::CellLeader};
-use crate::domain::command::{Command, Verdict};
-use crate::shell::failure::Failure;
-
-pub struct WalletMessage {
-    pub command: Command,
-    pub reply: oneshot::Sender<Result<Verdict, Failure>>,
-    pub permit: Permit,
-    pub busy: Busy,
+pub struct WalletActor {
+    replica: Arc<CellReplica>,
+    rejected_fundings: Arc<Mutex<RejectedFundings>>,
+    /// In arrival order, which is also the order of the log and of the verdicts.
+    pending: VecDeque<PendingProposal>,
 }
 
-pub struct WalletActor;
+struct PendingProposal {
+    proposal: Proposal,
+    reply: Accepted<Verdict>,
+    _permit: Permit,
+}
 
-impl Actor for WalletActor {
-    /// In a box, as a market's.
-    type Msg = Box<WalletMessage>;
-    type State = Arc<CellLeader>;
-    type Arguments = Arc<CellLeader>;
+impl Entity for WalletActor {
+    type Message = CommandMessage;
+    const KIND: &'static str = "wallet";
 
-    async fn pre_start(
-        &self,
-        _: ActorRef<Self::Msg>,
-        leader: Arc<CellLeader>,
-    ) -> Result<Self::State, ActorProcessingErr> {
-        Ok(leader)
+    fn handle(&mut self, CommandMessage { command, permit, reply }: CommandMessage) {
+        let reply = reply.accept();
+        let proposal = match command {
+            Command::Fund(fund) => self.enqueue_funding(fund),
+            command => self.replica.enqueue(command),
+        };
+        match proposal {
+            Ok(proposal) => {
+                self.pending.push_back(PendingProposal { proposal, reply, _permit: permit });
+                tracing::debug!(cell = %self.replica.id, pending = self.pending.len(), "wallet command proposed");
+            }
+            Err(failure) => drop(reply.send(Err(failure))),
+        }
     }
 
-    async fn handle(
-        &self,
-        _: ActorRef<Self::Msg>,
-        message: Self::Msg,
-        leader: &mut Arc<CellLeader>,
-    ) -> Result<(), ActorProcessingErr> {
-        let WalletMessage { command, reply, permit, busy } = *message;
-        let hasty = matches!(command, Command::Heartbeat { .. }) && mistake!("heartbeat.answered_before_commit");
-        // Here and not in the task, which would carry the command around.
-        let enqueued = match command {
-            Command::Fund(fund) => leader.enqueue_funding(fund),
-            command => leader.replica.enqueue(command),
-        };
-        let leader = leader.clone();
-        tokio::spawn(async move {
-            // The caller may have gone; the verdict stands all the same.
-            let _ = reply.send(if hasty {
-                Ok(Verdict::Done)
-            } else {
-                async { leader.replica.verdict(enqueued?).await }.await
-            });
-            drop(permit);
-        });
-        drop(busy);
-        Ok(())
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        while let Some(oldest) = self.pending.front_mut() {
+            let verdict = ready!(self.replica.poll_verdict(&mut oldest.proposal, cx));
+            let decided = self.pending.pop_front().expect("the front was just polled");
+            let _ = decided.reply.send(verdict);
+        }
+        Poll::Ready(())
+    }
+}
+
+impl WalletActor {
+    pub fn new(replica: Arc<CellReplica>, rejected_fundings: Arc<Mutex<RejectedFundings>>) -> Self {
+        Self { replica, rejected_fundings, pending: VecDeque::new() }
+    }
+
+    /// Enqueues a funding, unless it would overtake a rejected funding of its batch.
+    fn enqueue_funding(&self, fund: Fund) -> Result<Proposal, Failure> {
+        let Some(order) = first_funding_of(&fund) else { return self.replica.enqueue(Command::Fund(fund)) };
+        let is_admitted = lock(&self.rejected_fundings).admit(&order);
+        let proposal = if is_admitted { self.replica.enqueue(Command::Fund(fund)) } else { Err(BUSY.into()) };
+        if proposal.as_ref().is_err_and(|failure| *failure == BUSY.into()) {
+            lock(&self.rejected_fundings).reject(order, self.replica.monotonic_ms());
+        }
+        proposal
     }
 }

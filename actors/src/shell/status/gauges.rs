@@ -101,8 +101,8 @@ pub fn load(host: &ExchangeHost, leaders: &LocalCells<CellLeader>) -> Load {
     for leader in leaders.iter() {
         load.calls += leader.admission.in_flight();
         load.delayed += leader.admission.delayed();
-        load.markets += leader.actors().0;
-        load.wallets += leader.actors().1;
+        load.markets += leader.markets.active();
+        load.wallets += leader.wallets.active();
     }
     load
 }
