@@ -248,7 +248,7 @@ impl AdmissionControl {
         Ok(self.permit())
     }
 
-    /// Whether this many more orders may admit a bet delay. Admitted orders that have not begun theirs are not counted;
+    /// Whether this many more orders may enter a bet delay. Admitted orders that have not begun theirs are not counted;
     /// the capacity bounds them.
     pub fn may_delay(&self, orders: usize) -> bool {
         self.0.may_delay(orders)
