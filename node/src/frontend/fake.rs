@@ -1,5 +1,5 @@
-//! A backend for the tests of the front ends: remembers what it was asked, answers with plausible
-//! views, and lets a test push changes of a market. No rules of the exchange.
+//! A fake backend for front-end tests. It records calls, returns plausible views and lets a test publish market deltas.
+//! It implements no exchange rules.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -39,18 +39,18 @@ pub const ADA: AccountId = AccountId(7);
 pub const OPERATOR_TOKEN: &str = "sh_op_00000000000000000000000000000000000000000000000000000000000000aa";
 pub const ADA_TOKEN: &str = "sh_acct_7_00000000000000000000000000000000000000000000000000000000000000bb";
 
-/// How sure it is of its tokens.
+/// State of the token lease.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Lease {
     Held,
     Lost,
-    /// Whoever waits gets it back, and finds that those of this principal were revoked meanwhile.
+    /// Waiting regains the lease and reveals that this principal's tokens were revoked.
     BackWithout(Principal),
 }
 
 pub struct Fake {
     pub calls: Mutex<Vec<Call>>,
-    /// What to answer the next calls; `None` gives the usual answer.
+    /// Scripted outcomes of the next calls; `None` selects the default.
     next: Mutex<VecDeque<Option<Result<Response, ApiError>>>>,
     tokens: Mutex<BTreeMap<[u8; 32], Principal>>,
     pub lease: Mutex<Lease>,
@@ -87,7 +87,7 @@ impl Fake {
         self.answer_after(0, answer);
     }
 
-    /// Answers so many calls as usual, and the following one with `answer`.
+    /// Serves `calls` calls normally, then returns `answer` for the next.
     pub fn answer_after(&self, calls: usize, answer: Result<Response, ApiError>) {
         *self.next.lock().unwrap() = std::iter::repeat_n(None, calls).chain([Some(answer)]).collect();
     }
@@ -279,13 +279,13 @@ impl Backend for Fake {
 
 /// A clock that a test sets.
 #[derive(Debug, Default)]
-pub struct Hand {
+pub struct ManualClock {
     pub passed_ms: AtomicU64,
-    /// The time of day before any had passed.
+    /// Wall-clock time when `passed_ms` is 0.
     pub set_to_ms: AtomicU64,
 }
 
-impl Clock for Hand {
+impl Clock for ManualClock {
     fn now_ms(&self) -> u64 {
         self.set_to_ms.load(Ordering::Relaxed) + self.passed_ms.load(Ordering::Relaxed)
     }
@@ -294,7 +294,7 @@ impl Clock for Hand {
     }
 }
 
-/// Counts; good enough to be different each time.
+/// Deterministic entropy that never repeats a value.
 #[derive(Debug, Default)]
 pub struct Counting(pub AtomicU64);
 

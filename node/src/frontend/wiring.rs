@@ -11,8 +11,8 @@ use super::{
 };
 
 impl Api {
-    /// `stop` ends feeds and lets connections finish what they have in flight. The entropy makes
-    /// tokens: in production it must be the operating system's.
+    /// Creates the service. Cancelling `stop` ends feeds and drains connections. Tokens are drawn from `entropy`, so
+    /// production must pass the operating system's generator.
     pub fn new(
         backend: Arc<dyn Backend>,
         clock: Arc<dyn Clock>,

@@ -1,14 +1,12 @@
-//! A market's book rebuilt from a feed: an image, then deltas in sequence. Servers keep one to make
-//! new images from, clients one to look at; both apply the same function, so that they agree.
-//!
-//! Pure: no I/O, no clock.
+//! Rebuilds a market's book from an image and consecutive deltas. Servers and clients share this pure function, so
+//! their books agree.
 
 use stakehold_actors::{
     api::{BookView, LevelChange, MarketDelta, RunnerBook},
     domain::types::{Minor, RunnerId, Side},
 };
 
-/// A delta that does not follow the book; a new image is needed.
+/// A delta is out of sequence. The reader needs a new image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("The feed has a gap: expected change {expected} of the market, got {got}; take a new image.")]
 pub struct Gap {
@@ -16,10 +14,10 @@ pub struct Gap {
     pub got: u64,
 }
 
-/// Applies one change.
+/// Applies one delta.
 ///
 /// # Errors
-/// [`Gap`] unless it is exactly the next one; the book is then unchanged.
+/// [`Gap`] if the delta is out of sequence. The book is then unchanged.
 pub fn apply(book: &mut BookView, delta: &MarketDelta) -> Result<(), Gap> {
     let expected = book.sequence + 1;
     if delta.sequence != expected {

@@ -1,5 +1,5 @@
-//! What no request may exceed, whichever front end it came through. The exchange has rules of its own;
-//! these are for what would only be a nuisance: to memory, to whoever reads a list, or to a terminal.
+//! Bounds on a single request, enforced for every front end. They protect memory and keep names safe to display. The
+//! exchange's rules are checked separately.
 
 use stakehold_actors::{
     api::Request,
@@ -11,18 +11,20 @@ use stakehold_actors::{
 
 use super::json::time::PLAUSIBLE_MS;
 
-/// The most orders in one call, and the most lines of a statement in one answer.
+/// Maximum orders per call.
 pub const ORDERS_MAX: usize = 200;
 pub const STATEMENT_LINES_MAX: u32 = 1_000;
-/// The most accounts in one answer.
+/// Maximum accounts per page.
 pub const ACCOUNTS_MAX: u32 = 1_000;
-/// The most orders in one answer to whoever asks for them by the page.
+/// Maximum orders per page.
 const ORDERS_PAGE_MAX: u32 = 1_000;
-/// The longest name of an account, a market, an event, a kind of market or a runner.
+/// Maximum length of an account, market, event, market type or runner name.
 pub const NAME_CHARACTERS_MAX: usize = 100;
 
+/// Checks a request against the bounds.
+///
 /// # Errors
-/// A sentence that names what is out of bounds.
+/// A message that names the offending field.
 pub fn check(request: &Request) -> Result<(), String> {
     match request {
         Request::Place { orders, .. } => count(orders.len()),
@@ -53,7 +55,7 @@ fn count(orders: usize) -> Result<(), String> {
     }
 }
 
-/// The exchange keeps this bound, too, but has no sentence for it that speaks of time.
+/// The cell enforces this bound too, but its refusal does not give the range.
 fn heartbeat(timeout_ms: u64) -> Result<(), String> {
     if timeout_ms == 0 || (MIN_HEARTBEAT_MS..=MAX_HEARTBEAT_MS).contains(&timeout_ms) {
         Ok(())
@@ -90,8 +92,10 @@ fn new_market(definition: &MarketDefinition) -> Result<(), String> {
     runners.try_for_each(|(at, runner)| name(&format!("runners[{at}].name"), &runner.name))
 }
 
+/// Checks that a name is short enough and has no control characters.
+///
 /// # Errors
-/// A sentence that names what is wrong with a name.
+/// A message that names `field` and the defect.
 pub fn name(field: &str, text: &str) -> Result<(), String> {
     let length = text.chars().count();
     if length > NAME_CHARACTERS_MAX {
@@ -122,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn an_accounts_number_is_one_that_every_client_can_hold() {
+    fn account_numbers_are_safe_json_integers() {
         for allowed in [1, 7, (1 << 53) - 1] {
             assert_eq!(check(&account(allowed, "Ada")), Ok(()), "{allowed}");
         }
@@ -133,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_of_orders_has_an_end() {
+    fn order_pages_are_bounded() {
         let page = |limit| {
             let page = OrdersPage { limit, ..OrdersPage::ALL };
             check(&Request::PageOrders { account: AccountId(7), market: None, page })
@@ -143,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_of_accounts_has_one_and_an_end() {
+    fn account_pages_are_bounded() {
         let page = |limit| check(&Request::ListAccounts { after: None, limit });
         assert_eq!((page(1), page(1_000)), (Ok(()), Ok(())));
         for refused in [0, 1_001] {
@@ -152,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn a_heartbeat_says_what_it_can_be() {
+    fn a_bad_heartbeat_timeout_gets_the_valid_range() {
         let heartbeat = |timeout_ms| check(&Request::Heartbeat { account: AccountId(7), timeout_ms });
         for allowed in [0, 500, 5_000, 86_400_000] {
             assert_eq!(heartbeat(allowed), Ok(()), "{allowed}");

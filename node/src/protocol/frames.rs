@@ -1,16 +1,16 @@
-//! The native protocol, `stakehold-client/1`: one bidirectional QUIC stream each way a sequence of
-//! frames, each frame any number of messages.
+//! The native protocol, `stakehold-client/1`. One bidirectional QUIC stream carries a sequence of frames in each
+//! direction, and each frame holds a batch of messages.
 //!
 //! ```text
 //! frame   = length of the rest (u32, little endian) · message · message · …
 //! message = one FromClient or FromServer in postcard
 //! ```
 //!
-//! The client says [`FromClient::Hello`] first, in a frame of at most [`HELLO_MAX`], and gets
-//! [`FromServer::Welcome`], or [`FromServer::Goodbye`] and the end. Then calls and answers pass each other freely; an answer
-//! carries the id of its call. Ids are the client's, and unique while in use.
+//! The client first sends [`FromClient::Hello`] in a frame of at most [`HELLO_MAX`] bytes. The server replies with
+//! [`FromServer::Welcome`], or sends [`FromServer::Goodbye`] and closes. Calls are then pipelined, and responses arrive
+//! in any order with their call's id. The client chooses ids, which must be unique while in use.
 //!
-//! New kinds of messages go at the end; nothing is reordered or removed within a version.
+//! Within a protocol version, variants may be appended but never reordered or removed.
 
 use bytes::{Buf as _, Bytes, BytesMut};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -20,15 +20,15 @@ use stakehold_actors::{
 };
 
 pub const ALPN: &[u8] = b"stakehold-client/1";
-/// No frame of a client is larger; 200 orders take 4 KiB.
+/// Maximum size of a client frame, in bytes. 200 orders take 4 KiB.
 pub const FRAME_MAX: usize = 1 << 20;
-/// No frame of the server is larger: all markets, or all orders of an account, may be many.
+/// Maximum size of a server frame, in bytes. It must hold long lists of markets or orders.
 pub const ANSWERS_MAX: usize = 32 << 20;
-/// No frame of either side holds more messages: they take more room than their bytes.
+/// Maximum messages per frame. A decoded message takes more memory than its encoding.
 pub const MESSAGES_MAX: usize = 16 << 10;
-/// The first frame of a client is no larger: nobody knows yet who that is.
+/// Maximum size of the first frame, in bytes. It is read before authentication.
 pub const HELLO_MAX: usize = 1 << 10;
-/// A writer closes its frame when it is this large, so that the other side can begin.
+/// Target frame size in bytes. The receiver decodes only whole frames, so larger ones add latency.
 pub const FRAME_GOOD: usize = 64 << 10;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -40,13 +40,13 @@ pub enum FromClient {
         id: u64,
         request: Request,
     },
-    /// The operator asks for a further token of an account.
+    /// Issues an additional token for an account. Operator only.
     IssueToken {
         id: u64,
         account: AccountId,
     },
-    /// Follow a market until [`FromClient::Unfollow`]: an image, then every change. Under an id in
-    /// use it begins anew, with an image.
+    /// Subscribes to a market until [`FromClient::Unfollow`]: an image, then every delta. Reusing an id restarts that
+    /// feed with an image.
     Follow {
         id: u64,
         market: MarketId,
@@ -66,7 +66,7 @@ pub enum FromServer {
     Welcome {
         principal: Principal,
     },
-    /// The end, with a sentence why.
+    /// The server is closing the connection for this reason.
     Goodbye {
         sentence: String,
     },
@@ -86,7 +86,7 @@ pub enum FromServer {
         id: u64,
         delta: MarketDelta,
     },
-    /// Nothing more of this market comes, and it was not the client who wanted that.
+    /// The server rejected or ended the feed.
     Ended {
         id: u64,
         error: ApiError,
@@ -98,7 +98,7 @@ pub enum FromServer {
     },
 }
 
-/// The other side does not speak this protocol.
+/// A protocol violation by the peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     #[error("A frame of {0} bytes is larger than this protocol allows.")]
@@ -118,11 +118,11 @@ impl FrameWriter {
         if self.0.is_empty() {
             self.0.extend_from_slice(&[0; 4]);
         }
-        // Into memory, of types that postcard can always write.
+        // Serialising these types to memory cannot fail.
         self.0 = postcard::to_extend(message, std::mem::take(&mut self.0)).expect("plain data");
     }
 
-    /// Adds a message, unless that makes the frame larger than a server's may be. Whether it was added.
+    /// Appends a message unless the frame would exceed [`ANSWERS_MAX`]. Returns whether it did.
     pub fn push_if_it_fits<T: Serialize>(&mut self, message: &T) -> bool {
         let before = self.0.len();
         self.push(message);
@@ -137,12 +137,12 @@ impl FrameWriter {
         self.0.is_empty()
     }
 
-    /// Whether it is time to send.
+    /// Whether the frame has reached its target size.
     pub fn is_full(&self) -> bool {
         self.0.len() >= FRAME_GOOD
     }
 
-    /// The finished frame; the writer is empty again.
+    /// Returns the frame and resets the writer.
     pub fn finish(&mut self) -> Bytes {
         let mut frame = std::mem::take(&mut self.0);
         let length = u32::try_from(frame.len().saturating_sub(4)).expect("frames are far smaller than 4 GiB");
@@ -153,14 +153,14 @@ impl FrameWriter {
     }
 }
 
-/// Cuts a stream of bytes into messages.
+/// Decodes a byte stream into messages.
 #[derive(Debug)]
 pub struct FrameReader {
     bytes: BytesMut,
     frame_max: usize,
 }
 
-/// For a client, who reads what a server writes.
+/// A reader for server frames.
 impl Default for FrameReader {
     fn default() -> Self {
         Self::new(ANSWERS_MAX)
@@ -168,12 +168,12 @@ impl Default for FrameReader {
 }
 
 impl FrameReader {
-    /// Reads frames up to this size.
+    /// A reader for frames of up to `frame_max` bytes.
     pub fn new(frame_max: usize) -> Self {
         Self { bytes: BytesMut::new(), frame_max }
     }
 
-    /// From now on frames may be as large as this.
+    /// Changes the size limit for later frames.
     pub fn allow(&mut self, frame_max: usize) {
         self.frame_max = frame_max;
     }
@@ -182,10 +182,10 @@ impl FrameReader {
         self.bytes.extend_from_slice(bytes);
     }
 
-    /// The messages of the next whole frame, or nothing while it is not complete.
+    /// The next frame's messages, or `None` if the frame is incomplete.
     ///
     /// # Errors
-    /// What makes the rest of the stream unreadable.
+    /// A protocol violation, after which the stream is unusable.
     pub fn next_frame<T: DeserializeOwned>(&mut self) -> Result<Option<Vec<T>>, FrameError> {
         let Some(head) = self.bytes.first_chunk::<4>() else { return Ok(None) };
         let length = u32::from_le_bytes(*head) as usize;
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_the_protocol_is_refused() {
+    fn invalid_frames_are_rejected() {
         let mut reader = FrameReader::default();
         reader.feed(&u32::MAX.to_le_bytes());
         assert_eq!(reader.next_frame::<FromClient>(), Err(FrameError::TooLarge(u32::MAX as usize)));

@@ -1,15 +1,14 @@
-//! An account's orders, asked for a page at a time: who has had very many would hold up the node that leads their
-//! market, and fill a frame.
+//! Pages through an account's orders. One unbounded list could stall the market's leader and overflow a frame.
 
 use stakehold_actors::{
     api::{OrdersPage, Request, Response},
     domain::types::{AccountId, MarketId, OrderId, OrderView},
 };
 
-/// Orders in one answer.
+/// Orders per page.
 const PAGE: u32 = 1_000;
 
-/// Which orders, and those that have come.
+/// An order query and the results received so far.
 ///
 /// ```
 /// # use stakehold::protocol::order_pages::Orders;
@@ -34,13 +33,13 @@ pub struct Orders {
 }
 
 impl Orders {
-    /// Those in one market, or in all that the account has not left; all, or those of which something is unmatched
-    /// and in the market.
+    /// Selects the account's orders in `market`, or in all markets that it has not left. With `open`, selects only
+    /// orders that still rest in the book.
     pub fn of(account: AccountId, market: Option<MarketId>, open: bool) -> Self {
         Self { account, market, open, after: None, limit: usize::MAX, came: Vec::new(), done: false }
     }
 
-    /// Only greater numbers than this, and at most so many.
+    /// Restricts the query to at most `limit` orders with ids greater than `after`.
     #[must_use]
     pub fn from(self, after: Option<OrderId>, limit: usize) -> Self {
         Self { after, limit, ..self }
@@ -50,7 +49,7 @@ impl Orders {
         u32::try_from(self.limit - self.came.len()).unwrap_or(PAGE).min(PAGE)
     }
 
-    /// What to ask next, unless all are there.
+    /// The request for the next page, or `None` when the list is complete.
     pub fn next(&self) -> Option<Request> {
         let Self { account, market, open, .. } = *self;
         let after = self.came.last().map(|order| order.order).or(self.after);
@@ -58,10 +57,10 @@ impl Orders {
         (!self.done && page.limit > 0).then_some(Request::PageOrders { account, market, page })
     }
 
-    /// The answer to that.
+    /// Adds the response to [`next`](Self::next)'s request.
     ///
     /// # Errors
-    /// Gives it back when it is none.
+    /// Returns the response if it is not a list of orders.
     pub fn came(&mut self, answer: Response) -> Result<(), Box<Response>> {
         let Response::Orders(page) = answer else { return Err(Box::new(answer)) };
         self.done = page.len() < self.next_limit() as usize;
@@ -69,12 +68,12 @@ impl Orders {
         Ok(())
     }
 
-    /// Whether some have come.
+    /// Whether any orders have been received.
     pub fn has_begun(&self) -> bool {
         !self.came.is_empty()
     }
 
-    /// By their numbers.
+    /// The orders received, sorted by id.
     pub fn all(self) -> Vec<OrderView> {
         self.came
     }

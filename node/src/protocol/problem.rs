@@ -1,5 +1,4 @@
-//! Everything that is not a success, as status, code and one sentence. The only place that knows
-//! which status belongs to what.
+//! HTTP errors as status, code and message, and their mapping to and from [`ApiError`].
 
 use std::borrow::Cow;
 
@@ -14,7 +13,7 @@ use stakehold_actors::{
 
 use super::json::{ErrorBody, ErrorDetail};
 
-/// A request that did not succeed.
+/// An error response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     pub status: StatusCode,
@@ -22,7 +21,7 @@ pub struct Problem {
     pub message: Cow<'static, str>,
     pub reference: Option<Reference>,
     pub retry_after_ms: Option<u64>,
-    /// The methods this path has, for 405.
+    /// The `Allow` header of a 405.
     pub allow: Option<String>,
 }
 
@@ -32,7 +31,7 @@ impl Problem {
         Self { status, code, message, reference: None, retry_after_ms: None, allow: None }
     }
 
-    /// Something in the request cannot be meant.
+    /// 400: the request is malformed.
     pub fn invalid(message: impl Into<Cow<'static, str>>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, "INVALID", message)
     }
@@ -41,13 +40,13 @@ impl Problem {
         Self::new(StatusCode::UNAUTHORIZED, "UNAUTHORIZED", message)
     }
 
-    /// 503: the server has too much to do.
+    /// 503: the server is overloaded.
     pub fn busy(retry_after_ms: u64) -> Self {
         let message = format!("Too much is in flight; try again in {retry_after_ms} ms.");
         Self::new(StatusCode::SERVICE_UNAVAILABLE, "BUSY", message).after(retry_after_ms)
     }
 
-    /// 429: this account asks too often.
+    /// 429: the account exceeded its rate limit.
     pub fn too_often(retry_after_ms: u64) -> Self {
         let message = format!("This account sends more requests than it may; try again in {retry_after_ms} ms.");
         Self::new(StatusCode::TOO_MANY_REQUESTS, "TOO_MANY_REQUESTS", message).after(retry_after_ms)
@@ -119,7 +118,7 @@ impl Problem {
         self
     }
 
-    /// Names the steps of the ladder next to the price that was asked for, if that is what was refused.
+    /// Adds the nearest valid prices to an `INVALID_ODDS` message.
     #[must_use]
     pub fn with_price(mut self, price: Option<u32>) -> Self {
         if self.code == "INVALID_ODDS"
@@ -143,8 +142,8 @@ impl Problem {
     }
 }
 
-/// Without its middle, if it is long. A sentence may quote what a client has sent, and a refusal is kept until he reads
-/// it, without taking any of [his room](crate::frontend::service::unread).
+/// Elides the middle of a long message. Messages may quote client input, and error responses are not charged to the
+/// [budget for unread responses](crate::frontend::service::unread).
 fn shortened(sentence: &str) -> String {
     const END_BYTES: usize = 256;
     if sentence.len() <= 2 * END_BYTES {
@@ -154,7 +153,7 @@ fn shortened(sentence: &str) -> String {
     format!("{}…{}", &sentence[..from], &sentence[to..])
 }
 
-/// A refusal's name as clients see it, which is the one that is stored.
+/// A refusal's error code, which is its serialised name.
 pub fn code_of(refusal: Refusal) -> String {
     match serde_json::to_value(refusal) {
         Ok(serde_json::Value::String(code)) => code,
@@ -162,7 +161,7 @@ pub fn code_of(refusal: Refusal) -> String {
     }
 }
 
-/// Which steps of the odds ladder are next to a price in hundredths.
+/// A sentence that names the ladder's ticks on either side of `price`, given in hundredths.
 pub fn steps_beside(price: u32) -> String {
     let odds = |tick: Tick| format!("{}.{:02}", tick.price() / 100, tick.price() % 100);
     match (Tick::all().rfind(|tick| tick.price() < price), Tick::all().find(|tick| tick.price() > price)) {
@@ -190,7 +189,7 @@ impl From<ApiError> for Problem {
 }
 
 impl Problem {
-    /// The way back, for the client library: what the server's backend said, if it was the backend.
+    /// The inverse mapping, for clients. Returns `None` for errors that are specific to HTTP.
     pub fn api_error(status: u16, detail: &ErrorDetail) -> Option<ApiError> {
         let retry_after_ms = detail.retry_after_ms.unwrap_or(0);
         match (status, detail.code.as_str()) {
@@ -210,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_price_between_two_steps_is_told_both() {
+    fn an_off_ladder_price_gets_the_nearest_ticks() {
         for (price, says) in [
             (351, "Next to it are 3.50 and 3.55."),
             (399, "Next to it are 3.95 and 4.00."),

@@ -1,5 +1,5 @@
-//! From a request to its answer: identity, route, token, limits, body, call, JSON. In this order,
-//! so that whoever may not ask costs little.
+//! Turns an HTTP request into its response: request id, route, authentication, limits, body, call, JSON. The body is
+//! read only after authentication and admission, so rejecting a client is cheap.
 
 use std::{sync::Arc, time::Duration};
 
@@ -29,7 +29,7 @@ use crate::{
     protocol::{diagnosis, json, problem::Problem},
 };
 
-/// A finished answer, before its headers.
+/// A response without its common headers.
 #[derive(Debug)]
 pub struct Reply {
     pub status: StatusCode,
@@ -47,7 +47,7 @@ impl Reply {
         Self { status, media: "application/json", body: Body::full(body.into()) }
     }
 
-    /// The same bytes for whoever asks.
+    /// A response whose buffer is shared between clients.
     pub(super) fn shared(media: &'static str, bytes: Bytes) -> Self {
         Self { status: StatusCode::OK, media, body: Body::shared(bytes) }
     }
@@ -58,7 +58,7 @@ impl Reply {
 }
 
 impl Api {
-    /// Answers one HTTP request. `end` ends its connection, when the client does not take what it asked for.
+    /// Serves one HTTP request. Cancels `end`, which closes the connection, if the client stops reading the response.
     pub async fn answer(self: Arc<Self>, request: Request<Incoming>, end: CancellationToken) -> Response<Body> {
         let started = self.clock.monotonic_ns();
         let identity = Identity::new(request.headers(), self.new_id());
@@ -167,7 +167,7 @@ impl Api {
     ) -> Result<Reply, Problem> {
         let status = if let Answer::Json(status, _) = answer { status } else { 200 };
         let reference = reference_of(&request).cloned();
-        let (again, price) = (look_again(&request), price_of(&request));
+        let (again, price) = (follow_up_read(&request), price_of(&request));
         let fail = |error: ApiError| Problem::from(error).with_price(price).with_reference(reference.clone());
         let operation = diagnosis::operated_market(&request).map(|_| Box::new(request.clone()));
         let (mut response, mut details) = match (self.call_detailed(who, request_id, request).await, operation) {
@@ -202,7 +202,7 @@ impl Api {
     }
 }
 
-/// The token that a request shows.
+/// The token in the `Authorization` header.
 fn bearer(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then_some(token.trim())
@@ -213,7 +213,7 @@ pub(super) fn bearer_hash(headers: &HeaderMap) -> Result<[u8; 32], ApiError> {
     bearer(headers).map(|token| TokenHash::of(token).0).ok_or(ApiError::Forbidden)
 }
 
-/// The reference under which a call is remembered.
+/// The request's idempotency key, if it has one.
 pub fn reference_of(request: &api::Request) -> Option<&Reference> {
     match request {
         api::Request::Deposit { reference, .. }
@@ -231,8 +231,8 @@ pub fn reference_of(request: &api::Request) -> Option<&Reference> {
     }
 }
 
-/// What to read after a call that only says it is done, so that the caller sees the new state.
-fn look_again(request: &api::Request) -> Option<api::Request> {
+/// The read that fetches the new state when a write returns only `Done`.
+fn follow_up_read(request: &api::Request) -> Option<api::Request> {
     match request {
         api::Request::SetAccountCap { account, .. } | api::Request::SetAccountDiscount { account, .. } => {
             Some(api::Request::GetAccount { account: *account })
@@ -241,7 +241,7 @@ fn look_again(request: &api::Request) -> Option<api::Request> {
     }
 }
 
-/// The price of the one order that a call is about.
+/// The price of a single-order request, for error messages.
 fn price_of(request: &api::Request) -> Option<u32> {
     match request {
         api::Request::Place { orders, .. } if orders.len() == 1 => Some(orders[0].price),
@@ -294,7 +294,7 @@ fn refuse(problem: &Problem, identity: &Identity) -> Response<Body> {
         StatusCode::UNAUTHORIZED => {
             headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static(r#"Bearer realm="stakehold""#));
         }
-        // What is left of the body will not be read.
+        // The rest of the body will not be read.
         StatusCode::PAYLOAD_TOO_LARGE | StatusCode::REQUEST_TIMEOUT => {
             headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
         }

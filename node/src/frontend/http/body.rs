@@ -1,4 +1,4 @@
-//! The body of an answer: bytes that are there, perhaps in pieces, or a stream of them.
+//! Response bodies: one buffer, a list of chunks, or a stream.
 
 use std::{
     collections::VecDeque,
@@ -13,7 +13,7 @@ use hyper::body::{Body as HttpBody, Frame, SizeHint};
 
 pub struct Body {
     inner: Inner,
-    /// Others have the same bytes: they take no memory of their own.
+    /// The buffer is shared with other responses, so it is not charged to the memory budget.
     shared: bool,
 }
 
@@ -42,7 +42,7 @@ impl Body {
         Self { shared: true, ..Self::full(bytes) }
     }
 
-    /// One after the other, none of them empty.
+    /// No chunk may be empty.
     pub(super) fn pieces(pieces: VecDeque<Bytes>) -> Self {
         Self { inner: Inner::Pieces(pieces), shared: false }
     }
@@ -51,7 +51,7 @@ impl Body {
         Self { inner: Inner::Stream(stream), shared: false }
     }
 
-    /// All of it, if it is there, and whether it takes memory of its own.
+    /// If the body is one buffer: that buffer, and whether it is unshared.
     pub(super) fn whole(&self) -> Option<(&Bytes, bool)> {
         match &self.inner {
             Inner::Full(bytes) => bytes.as_ref().map(|bytes| (bytes, !self.shared)),

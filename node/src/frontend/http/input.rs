@@ -1,5 +1,4 @@
-//! What a route reads of a request: numbers in the path, the query, the body, and who asks. Every
-//! way a request can be malformed becomes one sentence that names the field.
+//! Parses a request's path parameters, query and body. Each error is one sentence that names the field.
 
 use serde::{Deserialize as _, de::DeserializeOwned};
 use serde_json::value::RawValue;
@@ -10,7 +9,7 @@ use stakehold_actors::{
 
 use crate::protocol::{json::lenient::Lenient, problem::Problem};
 
-/// One request, ready for its route.
+/// A request as a route sees it.
 #[derive(Debug)]
 pub struct Input<'a> {
     pub who: Principal,
@@ -18,9 +17,9 @@ pub struct Input<'a> {
     pub path: Vec<(&'static str, u64)>,
     pub query: Query<'a>,
     pub body: &'a [u8],
-    /// Names the call when the caller gave no reference.
+    /// A unique number from which the default reference is derived.
     pub fresh: u64,
-    /// Whether the caller placed one order rather than a batch, and so wants its refusal as the answer.
+    /// Set by the route for a single order rather than a batch. The order's refusal then becomes an HTTP error.
     pub single: bool,
 }
 
@@ -42,7 +41,7 @@ impl Input<'_> {
         self.number("order").map(OrderId)
     }
 
-    /// The account a call is for: one's own, or the one the operator names.
+    /// The account to act for: `named`, or else the caller's own. Rights are checked later.
     pub fn acting(&self, named: Option<AccountId>) -> Result<AccountId, Problem> {
         match (self.who, named) {
             (_, Some(account)) => Ok(account),
@@ -117,8 +116,10 @@ fn query_value(key: &str, value: &str) -> Option<u64> {
 pub struct Query<'a>(Option<&'a str>);
 
 impl<'a> Query<'a> {
+    /// Validates a query string.
+    ///
     /// # Errors
-    /// A sentence when a parameter is not one of `known`, or not a whole number.
+    /// A parameter is not in `known`, or its value is malformed.
     pub fn new(text: Option<&'a str>, known: &[(&str, &str)]) -> Result<Self, Problem> {
         for (key, value) in Self(text).pairs() {
             if !known.iter().any(|(name, _)| *name == key) {

@@ -1,5 +1,4 @@
-//! The OpenAPI 3.1 document, made from the table of routes and the schemas of the JSON types.
-//! Nothing here is written by hand that the code already knows.
+//! Generates the OpenAPI 3.1 document from the route table and the schemas of the JSON types.
 
 use std::collections::BTreeMap;
 
@@ -45,7 +44,7 @@ impl Schemas {
         Ref::from_schema_name(name)
     }
 
-    /// Whether an empty object is not one of these.
+    /// Whether the schema has required fields.
     fn needs_fields(&self, named: &Ref) -> bool {
         self.object(named).is_some_and(|object| !object.required.is_empty())
     }
@@ -66,7 +65,7 @@ const DESCRIPTION: &str = "Amounts are integers in minor units (1000 is 10.00), 
 const SPELLINGS: &str = "In a request, `null` for an optional field is the same as leaving it out, a time may be \
     RFC 3339 text, and a path may end in a slash. Every `GET` route also answers `HEAD`.";
 
-/// The whole document.
+/// Builds the document.
 pub fn document() -> OpenApi {
     let mut schemas = Schemas::default();
     let error = schemas.add::<ErrorBody>();
@@ -169,21 +168,21 @@ fn idempotency_key(schemas: &mut Schemas) -> ParameterBuilder {
         .schema(Some(schemas.add::<named::Reference>()))
 }
 
-/// What a route is about: documents list it there, and generated clients keep it there.
+/// The route's tag, by which documentation viewers and generated clients group operations.
 fn subject(path: &str) -> &'static str {
-    // An order's path begins with its market.
+    // `orders` comes first because order paths also contain `markets`.
     ["orders", "markets", "accounts"].into_iter().find(|subject| path.contains(subject)).unwrap_or("cluster")
 }
 
 fn number(name: &str, place: ParameterIn, required: Required) -> ParameterBuilder {
-    // Whoever wants nothing need not ask.
+    // A `limit` of 0 is invalid.
     let least = i32::from(name == "limit");
     let schema = ObjectBuilder::new().schema_type(SchemaType::Type(Type::Integer)).minimum(Some(least));
     let schema = schema.format(Some(SchemaFormat::KnownFormat(KnownFormat::Int64)));
     ParameterBuilder::new().name(name).parameter_in(place).required(required).schema(Some(schema))
 }
 
-/// What a caller may call its request.
+/// The `X-Request-Id` request header.
 fn request_id() -> Parameter {
     let text = ObjectBuilder::new().schema_type(SchemaType::Type(Type::String));
     let meaning = format!(
@@ -199,7 +198,7 @@ fn request_id() -> Parameter {
         .build()
 }
 
-/// What every answer says its request was called.
+/// The `X-Request-Id` response header.
 fn answered_id() -> Header {
     let text = ObjectBuilder::new().schema_type(SchemaType::Type(Type::String));
     let meaning = "The request's name; say it when you report a problem.";

@@ -1,15 +1,16 @@
-//! How a request is named. Whatever the caller called it, the log of every node says it as sixteen
-//! hex digits ([`RequestId`]), so that one search finds all that was done for it.
+//! The `X-Request-Id` header. Every node logs a request under the same 16 hex digits ([`RequestId`]), whatever form the
+//! client's id has, so one search finds all of its log lines.
 
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use stakehold_actors::api::RequestId;
 
 pub const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
-/// The longest id that is taken from a caller; of a longer one nothing is kept.
+/// Maximum length of a client's id, in bytes. A longer id is ignored.
 pub const GIVEN_MAX: usize = 64;
 
-/// How a request is named: inside by a number, outside by what the caller sent, if anything.
+/// A request's ids: `id` for logs, `text` for the response, and `fresh`, which is unique even if the client reuses an
+/// id.
 #[derive(Debug)]
 pub struct Identity {
     pub id: u64,
@@ -28,7 +29,7 @@ impl Identity {
         let identity = Self { id: number(given.as_bytes()), text: given.clone(), fresh };
         let request_id = identity.logged();
         if identity.as_str() != request_id.to_string() {
-            // The only line with both: it leads from the caller's name to everything else.
+            // The only log line that links the client's id to the internal one.
             tracing::debug!(given = identity.as_str(), %request_id, "the caller names its request");
         }
         identity
@@ -38,13 +39,13 @@ impl Identity {
         self.text.to_str().unwrap_or_default()
     }
 
-    /// As it stands in the log.
+    /// The id as it appears in logs.
     pub fn logged(&self) -> RequestId {
         RequestId(self.id)
     }
 }
 
-/// Sixteen hex digits are the number itself; of anything else it is the hash.
+/// Parses an id of 16 hex digits, and hashes any other.
 fn number(given: &[u8]) -> u64 {
     let hex = given.len() == 16 && given.iter().all(u8::is_ascii_hexdigit);
     let parsed = std::str::from_utf8(given).ok().filter(|_| hex).and_then(|hex| u64::from_str_radix(hex, 16).ok());
@@ -75,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn any_other_name_comes_back_and_has_one_number_in_the_log() {
+    fn other_ids_are_echoed_and_hashed_for_the_log() {
         for given in ["my-trace", "ff", "+0000000000000ff", "zzzzzzzzzzzzzzzz"] {
             let identity = named(Some(given));
             assert_eq!(identity.as_str(), given);

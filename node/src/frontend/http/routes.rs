@@ -1,8 +1,7 @@
-//! The table of routes. It is both the router and the source of the OpenAPI document, so that what
-//! is served and what is documented cannot differ.
+//! The route table. It drives both the router and the OpenAPI document, so the two cannot diverge.
 //!
-//! A route is a pure function from [`Input`] to a request of the API; the few that need more than
-//! one call are named in [`Special`] and live in `special.rs`.
+//! Each submodule defines the routes of one resource, and [`ROUTES`] lists them. Most routes are a pure function from
+//! [`Input`] to a [`Request`]. The others are named in [`Special`] and handled in [`special`](super::special).
 
 use hyper::Method;
 use stakehold_actors::{
@@ -17,21 +16,21 @@ use crate::protocol::{
     problem::Problem,
 };
 
-/// Which part of the document a type makes.
+/// Registers a type's schema and returns a reference to it.
 pub type Shape = fn(&mut Schemas) -> utoipa::openapi::Ref;
 
 #[derive(Debug)]
 pub struct Route {
     pub method: Method,
-    /// With parameters in braces; all of them are numbers.
+    /// Path template, with integer parameters in braces.
     pub path: &'static str,
-    /// `operationId` of the document, and the label of the metrics.
+    /// The OpenAPI `operationId`, and the `route` label in metrics.
     pub name: &'static str,
     pub summary: &'static str,
     pub access: Access,
-    /// Name and meaning of the query's parameters; all of them are numbers.
+    /// Name and description of each query parameter. All are integers.
     pub query: &'static [(&'static str, &'static str)],
-    /// Name and meaning of the headers it reads besides those that every route does; all of them are numbers.
+    /// Name and description of each route-specific request header. All are integers.
     pub headers: &'static [(&'static str, &'static str)],
     pub body: Option<Shape>,
     pub answer: Answer,
@@ -42,7 +41,7 @@ pub struct Route {
 pub enum Access {
     /// No token needed.
     Public,
-    /// Any valid token; an account reaches only its own.
+    /// Any valid token. An account can access only its own data.
     Token,
     Operator,
 }
@@ -50,7 +49,7 @@ pub enum Access {
 #[derive(Clone, Copy, Debug)]
 pub enum Answer {
     Json(u16, Shape),
-    /// Server-sent events; the shape is one event's.
+    /// Server-sent events, with the schema of one event.
     Events(Shape),
     /// Media type.
     Text(&'static str),
@@ -148,14 +147,14 @@ impl Route {
 const ACCOUNT: (&str, &str) = ("account", "The operator names the account it acts for.");
 const MARKET: (&str, &str) = ("market", "Only in this market.");
 
-/// How many lines of a statement, or accounts, come unless asked otherwise.
+/// Default page size for statements and account lists.
 const PAGE: u32 = 100;
 
 fn limit(input: &Input<'_>) -> u32 {
     input.query.get("limit").map_or(PAGE, |limit| u32::try_from(limit).unwrap_or(u32::MAX))
 }
 
-/// The busiest first: the table is searched from the top.
+/// All routes. Lookup is linear, so the busiest come first.
 pub static ROUTES: &[Route] = &[
     call(Method::POST, "/v1/markets/{market}/orders", "place", "Place one order or many", |input| {
         let (market, mut body) = (input.market()?, input.json::<orders::Place>()?);
@@ -453,14 +452,14 @@ pub static ROUTES: &[Route] = &[
         .text("application/json"),
 ];
 
-/// What a path leads to.
+/// The result of a route lookup.
 #[derive(Debug)]
 pub enum Found {
-    /// The route's place in [`ROUTES`] and the path's parameters.
+    /// The route's index in [`ROUTES`], and the path parameters.
     Route(usize, Vec<(&'static str, u64)>),
     /// The path exists, with these methods.
     OtherMethods(Vec<&'static Method>),
-    /// A parameter that is not a number: its name and what stands there.
+    /// Name and text of a path parameter that is not a number.
     NotANumber(&'static str, String),
     Nothing,
 }
@@ -493,7 +492,7 @@ enum Match {
 }
 
 fn matches(template: &'static str, path: &str) -> Match {
-    // Most routes are told apart by how they end, without taking the path apart.
+    // The last two bytes rule out most routes without splitting the path.
     if !template.ends_with('}') && template.as_bytes().last_chunk::<2>() != path.as_bytes().last_chunk() {
         return Match::No;
     }
@@ -533,7 +532,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_there_says_so() {
+    fn a_failed_lookup_gives_its_cause() {
         assert!(matches!(find(&Method::GET, "/"), Found::Nothing));
         assert!(matches!(find(&Method::GET, "/v1/markets/1/books"), Found::Nothing));
         assert!(matches!(find(&Method::PATCH, "/v1/markets"), Found::OtherMethods(m) if m.len() == 2));

@@ -1,5 +1,5 @@
-//! Sockets: accepts connections within the limits, speaks HTTP/1.1 and HTTP/2 on them, with TLS if
-//! configured, and drains. The only file of the server that names the network.
+//! The HTTP listener: accepts connections up to the limit, serves HTTP/1.1 and HTTP/2 with optional TLS, and drains. No
+//! other part of this front end touches sockets.
 
 use std::{
     convert::Infallible,
@@ -30,11 +30,11 @@ use crate::frontend::service::Api;
 const FULL: &str =
     r#"{"error":{"code":"BUSY","message":"Too many connections; try again in a second.","request_id":"none"}}"#;
 
-/// Serves until `api.stop` is cancelled, then lets what is in flight finish for at most
+/// Serves until `api.stop` is cancelled, then waits for requests in flight for at most
 /// [`Limits::drain_time`](crate::frontend::service::limits::Limits::drain_time).
 ///
 /// # Errors
-/// Never for a single connection; only when the listener cannot be asked for its address.
+/// Only if the listener's address cannot be read. Connection errors are logged.
 pub async fn serve(listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>, api: Arc<Api>) -> io::Result<()> {
     let address = listener.local_addr()?;
     tracing::info!(%address, tls = tls.is_some(), "serving HTTP");
@@ -51,7 +51,7 @@ pub async fn serve(listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>
         let stream = match accepted {
             Ok((stream, _)) => stream,
             Err(error) => {
-                // Out of file descriptors, most likely; those in use will come back.
+                // Probably out of file descriptors; back off until some are released.
                 tracing::warn!(%error, "cannot accept a connection");
                 tokio::time::sleep(Duration::from_millis(50)).await;
                 continue;
@@ -77,7 +77,7 @@ pub async fn serve(listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>
     Ok(())
 }
 
-/// A few bytes into an empty socket buffer: does not wait.
+/// Sends a 503. It fits in the empty socket buffer, so the accept loop does not stall.
 async fn turn_away(mut stream: TcpStream) {
     let answer = format!(
         "HTTP/1.1 503 Service Unavailable\r\nretry-after: 1\r\nconnection: close\r\n\
@@ -107,7 +107,7 @@ async fn connection(
     api: Arc<Api>,
     place: OwnedSemaphorePermit,
 ) {
-    // Answers are small and complete; waiting for more to send with them only costs latency.
+    // Responses are small and written whole, so Nagle's algorithm would only add latency.
     let _ = stream.set_nodelay(true);
     let _open = api.metrics.connection();
     let Some(tls) = tls else { return speak(stream, protocol, &api, place.semaphore()).await };
@@ -116,16 +116,16 @@ async fn connection(
         Some(Ok(Ok(stream))) => speak(stream, protocol, &api, place.semaphore()).await,
         Some(Ok(Err(error))) => tracing::debug!(%error, "a TLS handshake failed"),
         Some(Err(_)) => tracing::debug!("a TLS handshake took too long"),
-        // Nothing is under way for it yet: a drain does not wait for it.
+        // A drain does not wait for handshakes.
         None => {}
     }
 }
 
-/// What becomes of a connection that its client has not closed.
+/// How the server ends a connection.
 enum Parting {
-    /// It is asked to leave, and finishes what it has in flight.
+    /// Finish the requests in flight first.
     Leave,
-    /// It is closed at once, for this reason.
+    /// Close at once, and log this reason.
     Close(&'static str),
 }
 
@@ -141,8 +141,8 @@ where
     });
     let connection = protocol.serve_connection(TokioIo::new(stream), service);
     let mut connection = std::pin::pin!(connection);
-    // The protocol's own limit begins when it is known which one is spoken. Over HTTP/2
-    // whoever has asked for something may stay as long as there are places for others.
+    // hyper's header timeout starts only after protocol detection, so a silent connection needs this timer. An HTTP/2
+    // connection that has sent a request may idle until connection slots run low.
     let idle = async {
         let mut new = true;
         loop {
@@ -156,7 +156,7 @@ where
     };
     let unread = end.cancelled().map(|()| Parting::Close("a client did not take what it had asked for"));
     let draining = api.stop.cancelled().map(|()| Parting::Leave);
-    // In a set each is polled when it is woken itself, not several times for every request.
+    // `FuturesUnordered` polls each of these only when it is woken, rather than several times per request.
     let mut partings = FuturesUnordered::from_iter([unread.boxed(), draining.boxed(), idle.boxed()]);
     let ended = loop {
         tokio::select! {
@@ -166,7 +166,7 @@ where
                 Parting::Close(why) => return tracing::debug!("{why}"),
                 Parting::Leave => {
                     connection.as_mut().graceful_shutdown();
-                    // By then all is answered: what is left is a feed, or is not being read.
+                    // Every request has timed out by then; only feeds and unread responses remain.
                     let overstayed = tokio::time::sleep(api.limits.body_time + api.limits.answer_time_max);
                     partings.push(overstayed.map(|()| Parting::Close("a client did not leave")).boxed());
                 }
@@ -178,7 +178,7 @@ where
     }
 }
 
-/// What a TLS configuration for [`serve`] must offer to its clients.
+/// The ALPN protocols that a TLS configuration for [`serve`] must offer.
 pub fn alpn() -> Vec<Vec<u8>> {
     vec![b"h2".to_vec(), b"http/1.1".to_vec()]
 }

@@ -1,4 +1,4 @@
-//! The routes that need more than one call, or something else than a call.
+//! Handlers for the routes that do not map to exactly one backend call.
 
 use std::collections::BTreeSet;
 
@@ -37,9 +37,9 @@ use crate::{
 
 /// Account numbers that the server chooses have ten digits.
 const ACCOUNTS: std::ops::Range<u64> = 1_000_000_000..10_000_000_000;
-/// Of nine thousand million numbers, one that is taken is rare, and several in a row are a bug.
+/// Attempts to draw an unused account number. Among nine billion, repeated collisions indicate a bug.
 const TRIES: u32 = 8;
-/// So many events go out in one write.
+/// Maximum number of events per write.
 const EVENTS_AT_ONCE: usize = 64;
 
 impl Api {
@@ -167,8 +167,8 @@ impl Api {
         Ok(Reply::json(201, &accounts::CreatedAccount { account: view.account, name: view.name, token }))
     }
 
-    /// A number that nobody has. To create an account again under its own name is no error, so whether there
-    /// is one must be asked before: a stranger of the same name would get a token for it.
+    /// Draws an unused account number. `CreateAccount` succeeds for an existing account of the same name, so without
+    /// this check a namesake could receive a token for that account.
     async fn free_account(&self, request_id: u64) -> Result<AccountId, Problem> {
         for _ in 0..TRIES {
             let account = AccountId(ACCOUNTS.start + self.entropy.next_u64() % (ACCOUNTS.end - ACCOUNTS.start));
@@ -181,10 +181,11 @@ impl Api {
         Err(ApiError::Refused(Refusal::AccountExists).into())
     }
 
-    /// Makes and records a token, for whoever has shown the one with the hash `by`. An account must exist.
+    /// Generates and commits a token on behalf of the token with hash `by`. Checks neither the requester's rights nor
+    /// that the account exists.
     ///
     /// # Errors
-    /// What the backend says.
+    /// The backend's error.
     pub async fn issue_token(&self, principal: Principal, by: [u8; 32]) -> Result<String, ApiError> {
         let token = auth::new_token(principal, &*self.entropy);
         self.backend.issue_token(principal, TokenHash::of(&token).0, by).await?;
@@ -240,14 +241,14 @@ impl Api {
             };
             Some((chunk, (subscription, stop, place)))
         });
-        // Proxies and browsers show the connection as open once something was written.
+        // Proxies and browsers report the stream as open only after its first bytes.
         let greeting = stream::once(std::future::ready(bytes::Bytes::from_static(b"retry: 1000\n\n")));
         let body = Body::stream(greeting.chain(events).boxed());
         Ok(Reply { status: StatusCode::OK, media: "text/event-stream", body })
     }
 }
 
-/// One write for whatever is there already.
+/// Encodes `first` and the events that are already waiting as one chunk.
 fn gather(first: Event, subscription: &mut Subscription) -> bytes::Bytes {
     let encode = |event: &Event| match event {
         Event::Image(book) => sse("image", book.sequence, &books::Book::from(book.clone())),

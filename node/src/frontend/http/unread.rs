@@ -13,7 +13,7 @@ use crate::{
     protocol::problem::Problem,
 };
 
-/// A piece of an answer until it has been sent.
+/// A response chunk. hyper drops it once it is sent, which signals progress.
 struct Piece {
     bytes: Bytes,
     _room: Arc<Option<Room>>,
@@ -33,12 +33,11 @@ impl Drop for Piece {
 }
 
 impl Unread {
-    /// Watches over an answer until it is sent. If nothing of it is taken for too long, `end` is cancelled: the
-    /// connection's.
+    /// Tracks a large response until it is sent, and cancels the connection's `end` token if the client stalls.
     ///
     /// # Errors
-    /// When there is no room for it. Not unless it only `reads`: whatever else was asked for is done, and has to be
-    /// told.
+    /// `Busy` if the budget is exhausted and the request only `reads`. A write has already taken effect, so its
+    /// response is always sent.
     pub(super) fn watch(
         &self,
         mut reply: Reply,
@@ -62,7 +61,7 @@ impl Unread {
             loop {
                 match tokio::time::timeout(UNREAD_TIME, progress.changed()).await {
                     Ok(Ok(())) => {}
-                    // There is no piece left.
+                    // All chunks have been dropped.
                     Ok(Err(_)) => return,
                     Err(_) => return end.cancel(),
                 }
@@ -90,7 +89,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_not_read_takes_room() {
+    async fn unread_responses_use_the_budget() {
         let (unread, end) = (Unread::new(40 << 10), CancellationToken::new());
         let watch = |kib: usize, who, reads| unread.watch(answer(kib << 10), who, reads, &end);
         let first = watch(6, ADA, true).unwrap();
@@ -108,7 +107,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_takes_nothing_more_loses_the_connection_and_who_is_slow_does_not() {
+    async fn a_stalled_reader_is_disconnected_but_a_slow_one_is_not() {
         let (unread, end) = (Unread::new(1 << 20), CancellationToken::new());
         let mut body = unread.watch(answer(3 * PIECE), ADA, true, &end).unwrap().body;
         let second = Duration::from_secs(1);

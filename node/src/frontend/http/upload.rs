@@ -1,4 +1,4 @@
-//! The bodies of requests: how large and how slow one may be, and how much of the memory all of them may hold.
+//! Reads request bodies within their size, time and memory limits.
 
 use std::time::Duration;
 
@@ -19,19 +19,19 @@ use crate::{
     protocol::problem::Problem,
 };
 
-/// A request's body, and what it takes of the [`Uploads`] budget.
+/// A request body and its reservation in the [`Uploads`] budget.
 #[derive(Default)]
 pub(super) struct Upload<'a> {
-    /// That of one bet needs no allocation.
+    /// The body of a single bet fits inline.
     pub bytes: SmallVec<[u8; 192]>,
     room: Option<(Permit<'a>, Option<Share>)>,
 }
 
 impl Uploads {
-    /// Reads a body to its end.
+    /// Reads a whole body.
     ///
     /// # Errors
-    /// When it is too large or too slow, breaks off, or finds no room.
+    /// The body is too large, too slow or truncated, or the memory budget is exhausted.
     pub(super) async fn read(&self, who: Principal, body: &mut Incoming) -> Result<Upload<'_>, Problem> {
         let size = body.size_hint();
         if size.exact() == Some(0) {
@@ -46,7 +46,7 @@ impl Uploads {
         })
     }
 
-    /// Room is taken for what has come, not for what was announced: who sends nothing takes none from others.
+    /// Reserves memory as bytes arrive, so a client cannot exhaust the budget with `Content-Length` alone.
     async fn gather(&self, who: Principal, body: &mut Incoming) -> Result<Upload<'_>, Problem> {
         let mut upload = Upload::default();
         while let Some(frame) = body.frame().await {
@@ -58,7 +58,7 @@ impl Uploads {
             }
             drop(upload.room.take());
             upload.room = Some(self.room(who, size).ok_or_else(|| Problem::busy(100))?);
-            // Copied: a part of one byte would keep the whole buffer that it was read into.
+            // Copy, because even a one-byte slice would pin its whole read buffer.
             upload.bytes.extend_from_slice(&part);
         }
         Ok(upload)
@@ -70,8 +70,8 @@ fn too_large(max: usize) -> Problem {
     Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "BODY_TOO_LARGE", message)
 }
 
-/// How long, and how much, to go on taking what a client still sends after its refusal. Closing at
-/// once would reset the connection, and many clients would never see the answer.
+/// Limits on draining the body of a rejected request. Closing at once would reset the connection, and many clients
+/// would never see the response.
 const LINGER: Duration = Duration::from_secs(1);
 const LINGER_BYTES: usize = 128 << 20;
 

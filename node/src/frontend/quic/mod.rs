@@ -1,11 +1,9 @@
-//! The native front end: clients that hold one QUIC connection with many calls in flight.
+//! The native front end: each client multiplexes calls and feeds over one QUIC connection. [`crate::protocol::frames`]
+//! defines the wire format. The mesh owns the sockets and certificates.
 //!
-//! - [`crate::protocol::frames`]: what is on the wire. Here: one task per connection, which reads frames, polls
-//!   all its calls and feeds, and gathers whatever is finished into one frame. A client that does
-//!   not read makes its writer wait, and with it what it asks next; what it has asked goes on, so that
-//!   it holds nobody else's place, and after a while it is let go.
-//!
-//! What never lives here: certificates and sockets (the mesh accepts connections), rules.
+//! One task per connection reads frames, polls the calls and feeds, and batches their output into frames. If the client
+//! stops reading, the task stops reading too. Calls in flight still complete and release their slots, and the
+//! connection is closed after a timeout.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -44,7 +42,7 @@ use crate::{
     },
 };
 
-/// How long a new connection may take to say who it is.
+/// Timeout for each step of a connection's greeting and close.
 const HELLO_TIME: Duration = Duration::from_secs(10);
 /// Markets that one connection may follow at a time.
 const FOLLOWED_MAX: usize = 1_024;
@@ -71,7 +69,7 @@ pub async fn serve(api: Arc<Api>, mut connections: mpsc::Receiver<Connection>) {
             let _counted = api.metrics.connection();
             let ended = tokio::select! {
                 biased;
-                // Nobody would read it, and it would be kept as long as the connection.
+                // A unidirectional stream would stay buffered, unread, for the life of the connection.
                 Ok(_) = connection.accept_uni() => Err("Use the one stream that goes both ways.".to_owned()),
                 ended = client(&api, &connection) => ended,
             };
@@ -87,9 +85,9 @@ pub async fn serve(api: Arc<Api>, mut connections: mpsc::Receiver<Connection>) {
     }
 }
 
-/// One connection from hello to end. The error is the sentence to close with.
+/// Serves one connection. The error is the close reason.
 async fn client(api: &Arc<Api>, connection: &Connection) -> Result<(), String> {
-    // Nothing is under way yet for whoever has not said who it is: a drain does not wait for it.
+    // A drain does not wait for unauthenticated connections.
     let greeted = api.stop.run_until_cancelled(greet(api, connection)).await;
     let (mut link, who, token, messages) = greeted.ok_or("This node is stopping; connect to another one.")??;
     let _share = match who {
@@ -120,7 +118,7 @@ async fn client(api: &Arc<Api>, connection: &Connection) -> Result<(), String> {
     Ok(())
 }
 
-/// Hears who the client is: by which token, and what it has said in the same breath.
+/// Reads `Hello` and authenticates the client. Also returns the other messages of the first frame.
 async fn greet(api: &Api, connection: &Connection) -> Result<(Link, Principal, String, Vec<FromClient>), String> {
     let accepted = tokio::time::timeout(HELLO_TIME, connection.accept_bi()).await;
     let Ok(Ok((send, recv))) = accepted else { return Err("No stream was opened in time.".into()) };
@@ -132,7 +130,7 @@ async fn greet(api: &Api, connection: &Connection) -> Result<(Link, Principal, S
         let sentence = "This token is not valid here; check it, or ask the operator for one.";
         link.writer.push(&FromServer::Goodbye { sentence: sentence.into() });
         tokio::time::timeout(HELLO_TIME, link.flush()).await.map_err(|_| sentence)??;
-        // Once the client has taken it, or is gone.
+        // Wait until the client has received `Goodbye` or disconnected.
         let _ = link.send.finish();
         let _ = tokio::time::timeout(HELLO_TIME, link.send.stopped()).await;
         return Err(sentence.into());
@@ -148,7 +146,7 @@ struct Link {
 }
 
 impl Link {
-    /// The next frame's messages; `None` when the client is done. May be dropped while it waits.
+    /// The next frame's messages, or `None` at the end of the stream. Cancel-safe.
     async fn read(&mut self) -> Result<Option<Vec<FromClient>>, String> {
         read(&mut self.recv, &mut self.reader).await
     }
@@ -180,21 +178,20 @@ async fn read(recv: &mut RecvStream, reader: &mut FrameReader) -> Result<Option<
     }
 }
 
-/// An answer, and the memory that is kept for it until it is sent.
+/// A response and its memory reservation.
 type Done = (FromServer, Option<Room>);
 
 struct Session {
     api: Arc<Api>,
     who: Principal,
-    /// Of the token that it began with: it may end.
     token: [u8; 32],
     calls: FuturesUnordered<BoxFuture<'static, Done>>,
-    /// Answers that came while the client had not yet read the ones before: at most as many as may be in flight.
+    /// Responses that completed during a blocked write. Bounded by the limit on calls in flight.
     finished: VecDeque<Done>,
-    /// What the answers that are being sent take of the memory for those that nobody reads.
+    /// Memory reservations of the responses in the frame being sent.
     rooms: Vec<Room>,
     feeds: SelectAll<BoxStream<'static, FromServer>>,
-    /// A feed ends, and gives its place back, when it is taken out of here.
+    /// Removing an entry ends the feed and releases its slot.
     followed: BTreeMap<u64, (DropGuard, Option<Share>)>,
 }
 
@@ -203,7 +200,7 @@ impl Session {
         let stop = self.api.stop.clone();
         let (mut reading, mut leaving) = (true, false);
         loop {
-            // Whatever is finished goes into the same frame.
+            // Batch all ready output into one frame.
             while !link.writer.is_full() {
                 if let Some(done) = self.finished.pop_front() {
                     self.write(done, &mut link.writer);
@@ -222,7 +219,7 @@ impl Session {
             }
             tokio::select! {
                 biased;
-                // What is asked from now on is refused, in words: its client knows that nothing was done.
+                // Keep reading during a drain: an explicit rejection tells the client that its call had no effect.
                 () = stop.cancelled(), if !leaving => {
                     leaving = true;
                     self.feeds = SelectAll::new();
@@ -245,7 +242,7 @@ impl Session {
         }
     }
 
-    /// Sends what is written. Calls go on meanwhile: each holds a place that others need, too.
+    /// Sends the current frame. Keeps polling calls meanwhile, because they hold node-wide in-flight slots.
     async fn flush(&mut self, link: &mut Link) -> Result<(), String> {
         let mut written = std::pin::pin!(link.flush());
         loop {
@@ -257,7 +254,7 @@ impl Session {
         }
     }
 
-    /// Writes an answer. Of one that no frame can hold only its own call is told.
+    /// Appends a response to the frame. An oversized response fails its call but not the connection.
     fn write(&mut self, (answer, room): Done, writer: &mut FrameWriter) {
         if !writer.push_if_it_fits(&answer)
             && let FromServer::Answer { id, .. } | FromServer::Detailed { id, .. } = answer
@@ -332,8 +329,7 @@ impl Session {
         }
         let place = self.api.enter_feed(self.who).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })?;
         let (api, end) = (Arc::clone(&self.api), CancellationToken::new());
-        // In a task of its own: feeds stand still while the client does not read, and to find out whether there is
-        // such a market holds memory until it is done.
+        // Spawned because feeds are not polled during a blocked write, and a pending subscription holds memory.
         let subscribe = async move { api.feeds.subscribe(market, None).await };
         let subscribed = tokio::spawn(end.clone().run_until_cancelled_owned(subscribe));
         let feed = subscribed.map(move |found| feed(id, found.ok().flatten().unwrap_or(Err(ApiError::Unavailable))));
@@ -343,7 +339,7 @@ impl Session {
     }
 }
 
-/// The events of a subscription, and last why there are no more.
+/// A subscription's events, followed by `Ended` with the reason.
 fn feed(id: u64, subscription: Result<Subscription, ApiError>) -> impl Stream<Item = FromServer> {
     let error = subscription.as_ref().err().cloned().unwrap_or(ApiError::Unavailable);
     let events = stream::unfold(subscription.ok(), move |mut subscription| async move {
@@ -381,8 +377,8 @@ async fn call(api: Arc<Api>, who: Principal, token: [u8; 32], id: u64, request: 
     }
 }
 
-/// The memory that an answer takes until it is read, if it is one of those that can be of any length. All of them only
-/// read.
+/// Approximate memory held by a list response; 0 for other responses. Only reads return lists, so rejecting one hides
+/// no effect.
 fn bytes_of_list(response: &Response) -> usize {
     match response {
         Response::Orders(orders) => size_of_val(&orders[..]),

@@ -1,4 +1,4 @@
-//! The native front end over real QUIC on loopback, spoken to in frames.
+//! Frame-level tests of the QUIC front end over loopback.
 
 use std::{net::SocketAddr, sync::atomic::Ordering};
 
@@ -26,7 +26,7 @@ use crate::{
 
 const NOW: u64 = 1_700_000_000_000;
 
-/// A QUIC front end beside an HTTP one.
+/// A QUIC and an HTTP front end that share one service.
 pub(crate) struct Bridged {
     pub served: Served,
     pub address: SocketAddr,
@@ -46,7 +46,7 @@ impl Bridged {
         &self.served.fake
     }
 
-    /// What an HTTP server of the same node would use.
+    /// A TLS configuration for HTTPS with the same certificate.
     pub(crate) fn https(&self) -> Arc<rustls::ServerConfig> {
         Arc::clone(&self.https)
     }
@@ -90,7 +90,7 @@ pub(crate) async fn bridged(limits: Limits) -> Bridged {
     Bridged { served, address, ca_pem: ca.cert_pem, https: Arc::new(https), endpoint }
 }
 
-/// A client that says exactly what a test wants.
+/// A client that sends arbitrary frames.
 struct Raw {
     _endpoint: quinn::Endpoint,
     connection: Connection,
@@ -105,7 +105,7 @@ impl Raw {
         Self::connect_with(bridged, 1 << 20).await
     }
 
-    /// Takes no more bytes than `window` before it reads.
+    /// Connects with a receive window of `window` bytes.
     async fn connect_with(bridged: &Bridged, window: u32) -> Self {
         let mut endpoint = quinn::Endpoint::client("127.0.0.1:0".parse().unwrap()).unwrap();
         let tls = tls::config(&bridged.ca_pem, &[ALPN]).unwrap();
@@ -173,7 +173,7 @@ async fn calls_are_answered_out_of_order_and_by_id() {
 }
 
 #[tokio::test]
-async fn a_wrong_token_gets_a_sentence_and_the_end() {
+async fn an_invalid_token_gets_goodbye() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, "sh_op_nonsense").await;
     let FromServer::Goodbye { sentence } = raw.hear().await else { panic!() };
@@ -183,7 +183,7 @@ async fn a_wrong_token_gets_a_sentence_and_the_end() {
 }
 
 #[tokio::test]
-async fn what_is_not_the_protocol_ends_the_connection() {
+async fn a_protocol_violation_closes_the_connection() {
     let bridged = bridged(Limits::default()).await;
     let mut rude = Raw::connect(&bridged).await;
     rude.say(&[get(1, 7)]).await;
@@ -198,7 +198,7 @@ async fn what_is_not_the_protocol_ends_the_connection() {
 }
 
 #[tokio::test]
-async fn what_is_out_of_bounds_is_refused_here_as_over_http() {
+async fn request_bounds_are_enforced() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, OPERATOR_TOKEN).await;
     raw.hear().await;
@@ -212,7 +212,7 @@ async fn what_is_out_of_bounds_is_refused_here_as_over_http() {
 }
 
 #[tokio::test]
-async fn too_much_on_one_connection_is_a_quick_busy() {
+async fn calls_over_the_connection_limit_get_busy() {
     let bridged = bridged(Limits { per_connection_max: 2, ..Limits::default() }).await;
     bridged.fake().hold(true);
     let mut raw = Raw::hello(&bridged, OPERATOR_TOKEN).await;
@@ -230,7 +230,7 @@ async fn too_much_on_one_connection_is_a_quick_busy() {
 }
 
 #[tokio::test]
-async fn a_market_can_be_followed_while_all_places_for_calls_are_taken() {
+async fn feeds_need_no_call_slot() {
     let bridged = bridged(Limits { per_connection_max: 1, ..Limits::default() }).await;
     bridged.fake().hold(true);
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
@@ -258,7 +258,7 @@ async fn a_long_answer_arrives_and_one_that_is_too_long_fails_alone() {
 }
 
 #[tokio::test]
-async fn who_has_come_with_a_token_is_refused_when_it_has_ended() {
+async fn revocation_applies_to_open_connections() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
     raw.hear().await;
@@ -271,7 +271,7 @@ async fn who_has_come_with_a_token_is_refused_when_it_has_ended() {
 }
 
 #[tokio::test]
-async fn without_a_lease_one_may_cancel_and_neither_move_money_nor_get_a_token() {
+async fn a_lost_lease_allows_cancels_but_not_withdrawals_or_new_tokens() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, OPERATOR_TOKEN).await;
     raw.hear().await;
@@ -287,20 +287,20 @@ async fn without_a_lease_one_may_cancel_and_neither_move_money_nor_get_a_token()
 }
 
 #[tokio::test]
-async fn who_does_not_read_holds_nobody_elses_place() {
+async fn a_stalled_reader_holds_no_in_flight_slots() {
     let bridged = bridged(Limits::default()).await;
     bridged.fake().hold(true);
-    let mut deaf = Raw::connect_with(&bridged, 1 << 10).await;
-    deaf.say(&[FromClient::Hello { token: OPERATOR_TOKEN.into() }]).await;
+    let mut stalled = Raw::connect_with(&bridged, 1 << 10).await;
+    stalled.say(&[FromClient::Hello { token: OPERATOR_TOKEN.into() }]).await;
     let name = "x".repeat(100);
-    // Together their answers are more than a frame, and far more than it takes.
+    // The responses exceed one frame, and the receive window by far.
     let calls: Vec<FromClient> = (0..1_000)
         .map(|id| FromClient::Call {
             id,
             request: Request::CreateAccount { account: AccountId(1_000 + id), name: name.clone() },
         })
         .collect();
-    deaf.say(&calls).await;
+    stalled.say(&calls).await;
     while bridged.fake().asked() < calls.len() {
         tokio::task::yield_now().await;
     }
@@ -311,14 +311,14 @@ async fn who_does_not_read_holds_nobody_elses_place() {
     }
     let mut heard = std::collections::BTreeSet::new();
     while heard.len() < calls.len() {
-        if let FromServer::Answer { id, outcome: Ok(_) } = deaf.hear().await {
+        if let FromServer::Answer { id, outcome: Ok(_) } = stalled.hear().await {
             heard.insert(id);
         }
     }
 }
 
 #[tokio::test]
-async fn nobody_says_much_before_it_is_known_who_that_is() {
+async fn an_oversized_hello_closes_the_connection() {
     let bridged = bridged(Limits::default()).await;
     let mut rude = Raw::connect(&bridged).await;
     let hello = FromClient::Hello { token: "x".repeat(frames::HELLO_MAX) };
@@ -328,7 +328,7 @@ async fn nobody_says_much_before_it_is_known_who_that_is() {
 }
 
 #[tokio::test]
-async fn a_market_is_followed_and_let_go() {
+async fn a_feed_can_be_opened_restarted_and_closed() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
     raw.hear().await;
@@ -364,10 +364,10 @@ async fn a_market_is_followed_and_let_go() {
 }
 
 #[tokio::test]
-async fn a_drain_does_not_wait_for_who_has_said_nothing() {
+async fn a_drain_does_not_wait_for_unauthenticated_connections() {
     let bridged = bridged(Limits::default()).await;
     let silent = Raw::connect(&bridged).await;
-    // They are taken in the order in which they come.
+    // Connections are accepted in order, so this also waits for the silent one.
     Raw::hello(&bridged, ADA_TOKEN).await.hear().await;
     bridged.served.stop.cancel();
     let quinn::ConnectionError::ApplicationClosed(close) = silent.connection.closed().await else { panic!() };
@@ -375,7 +375,7 @@ async fn a_drain_does_not_wait_for_who_has_said_nothing() {
 }
 
 #[tokio::test]
-async fn a_drain_finishes_what_is_in_flight_and_refuses_the_rest_in_words() {
+async fn a_drain_finishes_calls_in_flight_and_rejects_new_ones() {
     let bridged = bridged(Limits::default()).await;
     bridged.fake().hold(true);
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;

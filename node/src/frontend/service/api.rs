@@ -24,7 +24,7 @@ use super::{
 };
 use crate::protocol::bounds;
 
-/// How long a token may be in doubt after a node has come back.
+/// How long authentication waits for a restarted node to catch up on issued tokens.
 const TOKEN_WAIT: Duration = Duration::from_secs(2);
 const TOKEN_POLL: Duration = Duration::from_millis(10);
 
@@ -37,12 +37,12 @@ pub struct Api {
     pub feeds: Feeds,
     pub metrics: Metrics,
     pub in_flight: InFlight,
-    /// What each account has of that.
+    /// Requests in flight per account.
     shares: Arc<Shares>,
-    /// What each account has of the native clients' connections.
+    /// QUIC connections per account.
     pub connections: Arc<Shares>,
-    /// The feeds that each account has open.
-    following: Arc<Shares>,
+    /// Open feeds per account.
+    open_feeds: Arc<Shares>,
     pub(in crate::frontend) uploads: Uploads,
     pub unread: Unread,
     buckets: Buckets,
@@ -76,7 +76,7 @@ impl Api {
             in_flight: InFlight::new(limits.in_flight_max),
             shares: Shares::new(limits.in_flight_max * 3 / 4),
             connections: Shares::new(limits.connections_max / 4),
-            following: Shares::new(limits.account_feeds),
+            open_feeds: Shares::new(limits.account_feeds),
             uploads: Uploads::new(&limits),
             unread: Unread::new(limits.unread_bytes_max),
             buckets: Buckets::new(limits.account_rate, limits.account_burst),
@@ -91,15 +91,15 @@ impl Api {
         })
     }
 
-    /// A number for a request that brought none.
+    /// Generates a request id.
     pub fn new_id(&self) -> u64 {
         self.ids.next()
     }
 
-    /// A place among what is in flight, until it is dropped.
+    /// Takes an in-flight slot, which is released on drop.
     ///
     /// # Errors
-    /// Busy, when there is none, or none for this account.
+    /// `Busy` if the node or the account is at its limit.
     pub fn enter(&self, who: Principal) -> Result<(Permit<'_>, Option<Share>), ApiError> {
         let busy = ApiError::Busy { retry_after_ms: 100 };
         let share = match who {
@@ -109,21 +109,22 @@ impl Api {
         Ok((self.in_flight.enter(1).ok_or(busy)?, share))
     }
 
-    /// A place among an account's feeds, until it is dropped. The operator's are not counted.
+    /// Takes one of the account's feed slots, which is released on drop. The operator has no limit.
     ///
     /// # Errors
-    /// The milliseconds after which to try again, when it has as many as it may.
+    /// The retry delay in milliseconds, if the account is at its limit.
     pub fn enter_feed(&self, who: Principal) -> Result<Option<Share>, u64> {
         match who {
-            Principal::Account(account) => self.following.enter(account, 1).map(Some).ok_or(1_000),
+            Principal::Account(account) => self.open_feeds.enter(account, 1).map(Some).ok_or(1_000),
             Principal::Operator => Ok(None),
         }
     }
 
-    /// Makes a call, within what a backend may take at most.
+    /// Checks rights and bounds, then calls the backend with a timeout. Does not enforce rate limits, admission or the
+    /// token lease.
     ///
     /// # Errors
-    /// What the backend says, or that this principal may not ask.
+    /// `Forbidden`, `Invalid`, the backend's error, or `Unknown` on timeout.
     pub async fn call(
         &self,
         who: Principal,
@@ -146,46 +147,46 @@ impl Api {
         let call_of = move |request| Call { principal: who, request_id, good_until, request };
         let call: BoxFuture<'_, _> = match self.efforts.of(who, &request) {
             Some(effort) => {
-                let ask = move |request| self.backend.call(call_of(request));
-                Box::pin(self.on_credit(effort, request, ask).map_ok(|response| (response, Details::default())))
+                let send = move |request| self.backend.call(call_of(request));
+                Box::pin(self.on_credit(effort, request, send).map_ok(|response| (response, Details::default())))
             }
             None => self.backend.call_detailed(call_of(request)),
         };
         tokio::time::timeout(self.limits.answer_time_max, call).await.unwrap_or(Err(ApiError::Unknown))
     }
 
-    /// Takes so many of the requests that an account has.
+    /// Charges `cost` requests to the account's rate limit. The operator has no limit.
     ///
     /// # Errors
-    /// The milliseconds until it has enough.
+    /// The milliseconds until the account can afford them.
     pub fn pay(&self, who: Principal, cost: u32) -> Result<(), u64> {
         match who {
-            Principal::Account(account) if cost > 0 => self.buckets.take(account, cost, self.steady_ms()),
+            Principal::Account(account) if cost > 0 => self.buckets.take(account, cost, self.monotonic_ms()),
             _ => Ok(()),
         }
     }
 
-    /// The time that fills buckets. Not that of the day: set back an hour, it would fill none for an hour.
-    pub(super) fn steady_ms(&self) -> u64 {
+    /// Buckets refill by the monotonic clock: a wall clock set back an hour would stop refills for an hour.
+    pub(super) fn monotonic_ms(&self) -> u64 {
         self.clock.monotonic_ns() / 1_000_000
     }
 
-    /// Whom a token speaks for, if anybody. A node that has just come back waits until it can tell.
+    /// The token's principal, or `None` if the token is invalid. After a restart, waits for the node to catch up.
     ///
     /// # Errors
-    /// Unavailable, when it cannot tell for too long.
+    /// `Unavailable` if the node does not catch up in time.
     pub async fn principal(&self, token: &str) -> Result<Option<Principal>, ApiError> {
         let Some(claimed) = auth::claimed(token) else { return Ok(None) };
         let hash = TokenHash::of(token).0;
-        let look = || self.backend.principal(&hash).filter(|principal| *principal == claimed);
+        let lookup = || self.backend.principal(&hash).filter(|principal| *principal == claimed);
         let mut deadline = None;
         loop {
-            if let Some(principal) = look() {
+            if let Some(principal) = lookup() {
                 return Ok(Some(principal));
             }
             if self.backend.knows_tokens() {
-                // It may have become known between the two.
-                return Ok(look());
+                // The token may have been replicated between the two checks.
+                return Ok(lookup());
             }
             let now = tokio::time::Instant::now();
             if now >= *deadline.get_or_insert(now + TOKEN_WAIT) {
@@ -195,11 +196,11 @@ impl Api {
         }
     }
 
-    /// Makes sure that a token which this node has taken was not revoked long ago. Needed before all that is not
-    /// [harmless](stakehold_actors::shell::is_harmless).
+    /// Checks the token under the token lease, which bounds how long a revocation can go unnoticed. Required for every
+    /// request that is not [harmless](stakehold_actors::shell::is_harmless).
     ///
     /// # Errors
-    /// Unavailable, when this node cannot find out; Forbidden, when it was.
+    /// `Unavailable` if the node cannot get the lease; `Forbidden` if the token was revoked.
     pub async fn confirm_token(&self, token_hash: [u8; 32]) -> Result<(), ApiError> {
         if !self.backend.has_token_lease() {
             self.backend.wait_for_token_lease().await?;

@@ -1,17 +1,14 @@
-//! Bearer tokens, and who may do what. One rule for every front end.
+//! The format and hashing of bearer tokens. No clock, sockets or storage.
 //!
-//! A token is `sh_op_<secret>` or `sh_acct_<account>_<secret>`, the secret 256 random bits in hex.
-//! Only its blake3 hash is ever stored. Looking a hash up needs no constant time: whoever could
-//! learn a stored hash from timing still had to invert blake3. Where a presented token meets a
-//! known one directly, [`TokenHash`] compares in constant time.
-//!
-//! What must never be here: clocks, sockets, storage.
+//! A token is `sh_op_<secret>` or `sh_acct_<account>_<secret>`, where the secret is 256 random bits in hex. Only its
+//! BLAKE3 hash is stored. Lookups need not be constant-time: an attacker who learned a hash from timing would still
+//! have to invert it. Direct comparisons of [`TokenHash`] are constant-time.
 
 use stakehold_actors::{api::Principal, domain::types::AccountId};
 use stakehold_raft::seam::Entropy;
 use subtle::ConstantTimeEq;
 
-/// What is stored of a token.
+/// The stored form of a token.
 #[derive(Clone, Copy, Eq)]
 pub struct TokenHash(pub [u8; 32]);
 
@@ -33,7 +30,7 @@ impl std::fmt::Debug for TokenHash {
     }
 }
 
-/// A new token for a principal. In production the node's entropy must be the operating system's.
+/// Generates a token. In production, `entropy` must be the operating system's generator.
 pub fn new_token(principal: Principal, entropy: &dyn Entropy) -> String {
     let mut secret = [0u8; 32];
     for chunk in secret.chunks_exact_mut(8) {
@@ -46,8 +43,7 @@ pub fn new_token(principal: Principal, entropy: &dyn Entropy) -> String {
     }
 }
 
-/// Whom a token claims to speak for, if it has the form of one. The claim is worth nothing until
-/// the hash was found.
+/// The principal named in a well-formed token. The claim is unverified until the token's hash has been looked up.
 pub fn claimed(token: &str) -> Option<Principal> {
     let (principal, secret) = match token.strip_prefix("sh_op_") {
         Some(secret) => (Principal::Operator, secret),
@@ -85,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_a_token_claims_nothing() {
+    fn a_malformed_token_claims_no_principal() {
         let secret = "a".repeat(64);
         for bad in [
             String::new(),

@@ -1,5 +1,5 @@
-//! What the front ends need of a node: calls, feeds, tokens, health and figures. The gateway
-//! implements it; tests put a fake in its place. No HTTP here, and no exchange rules.
+//! The front ends' interface to the node: calls, feeds, tokens, health and metrics. The gateway implements it, and
+//! tests use a fake.
 
 use futures::{TryFutureExt as _, future::BoxFuture, stream::BoxStream};
 use stakehold_actors::{
@@ -7,11 +7,9 @@ use stakehold_actors::{
     domain::types::MarketId,
 };
 
-/// A node as its front ends see it. Cheap to call from many tasks; none of the plain methods may
-/// block.
+/// A node as its front ends see it. Many tasks call it concurrently, so methods must be cheap and must not block.
 pub trait Backend: Send + Sync + 'static {
-    /// Carries a call to whoever leads. Resolves by the call's `good_until` at the latest, plus the
-    /// market's bet delay. What answers what:
+    /// Routes a call to the cell's leader. Resolves by the call's `good_until` plus the market's bet delay.
     ///
     /// | request | response |
     /// |---|---|
@@ -34,29 +32,28 @@ pub trait Backend: Send + Sync + 'static {
         Box::pin(self.call(call).map_ok(|response| (response, Details::default())))
     }
 
-    /// A market's book now, and every change after it.
+    /// A market's current book and all later changes.
     ///
     /// # Errors
-    /// `UNKNOWN_MARKET`, or `Unavailable` while nobody can be reached who has the book.
+    /// `UNKNOWN_MARKET`, or `Unavailable` if no replica of the market is reachable.
     fn feed(&self, market: MarketId) -> BoxFuture<'static, Result<MarketFeed, ApiError>>;
 
-    /// Whose token has this hash, from the replicated records this node holds.
+    /// Looks up a token hash in this node's copy of the replicated token records.
     fn principal(&self, token_hash: &[u8; 32]) -> Option<Principal>;
 
-    /// Whether a token that [`principal`](Self::principal) does not know is nobody's. False on a node
-    /// that has just come back and has not heard yet what happened while it was away.
+    /// Whether a miss in [`principal`](Self::principal) is conclusive. False while a restarted node catches up.
     fn knows_tokens(&self) -> bool {
         true
     }
 
-    /// Whether a token that it does know was still good some seconds ago. False on a node that is cut off, or lags.
+    /// Whether the token records were current within the last few seconds. False on a partitioned or lagging node.
     fn has_token_lease(&self) -> bool;
 
-    /// Resolves when that is true again; with `Unavailable` if it takes longer than an election.
+    /// Waits for the token lease. Fails with `Unavailable` if that takes longer than an election.
     fn wait_for_token_lease(&self) -> BoxFuture<'static, Result<(), ApiError>>;
 
-    /// Records a token's hash; once it resolves, every node that answers knows the token or will
-    /// within its replication lag. Forbidden if the token `by`, which has asked for it, was revoked before.
+    /// Commits a token's hash; other nodes learn it within their replication lag. Fails with `Forbidden` if the
+    /// requesting token, `by`, has been revoked.
     fn issue_token(
         &self,
         principal: Principal,
@@ -64,21 +61,20 @@ pub trait Backend: Send + Sync + 'static {
         by: [u8; 32],
     ) -> BoxFuture<'static, Result<(), ApiError>>;
 
-    /// Ends all tokens of a principal but the one with this hash; other nodes follow within their replication lag.
-    /// Forbidden if that one has ended itself.
+    /// Revokes all of a principal's tokens except `but`; other nodes follow within their replication lag. Fails with
+    /// `Forbidden` if `but` has itself been revoked.
     fn revoke_tokens(&self, principal: Principal, but: Option<[u8; 32]>) -> BoxFuture<'static, Result<(), ApiError>>;
 
-    /// Whether to send clients here; the error is a sentence saying why not.
+    /// Readiness: whether the node should receive traffic. The error gives the reason.
     fn ready(&self) -> Result<(), String>;
 
-    /// Whether the process still does its work; false asks for a restart.
+    /// Liveness: false means that the process should be restarted.
     fn live(&self) -> bool;
 
     fn gauges(&self) -> Gauges;
 }
 
-/// An image and what follows it: the first delta's sequence is the image's plus one, and each
-/// next one is one more.
+/// A book image and the deltas after it. Sequence numbers continue from the image's without gaps.
 pub struct MarketFeed {
     pub image: BookView,
     pub deltas: BoxStream<'static, Result<MarketDelta, Lagged>>,
@@ -90,23 +86,23 @@ impl std::fmt::Debug for MarketFeed {
     }
 }
 
-/// Deltas were lost because the reader was too slow; ask for a new feed.
+/// The reader was too slow and missed deltas. It must open a new feed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Lagged;
 
-/// What `/metrics` shows of the node behind the front ends.
+/// The backend's metrics.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Gauges {
     /// Time from proposal to commit on cells this node leads.
     pub commit_latency: Distribution,
     pub cells: Vec<CellGauges>,
-    /// Mailboxes and channels: name and entries waiting.
+    /// Name and depth of each mailbox or channel.
     pub queues: Vec<(String, u64)>,
-    /// What may keep the node from leading its cells well: name, and whether it is so.
+    /// Conditions that impair the node as a leader, and whether each is active.
     pub troubles: Vec<(&'static str, bool)>,
     pub fsyncs: u64,
     pub log_bytes: u64,
-    /// How often a file of the log, a snapshot or a volume was read back and found damaged.
+    /// Number of times that a log segment, snapshot or volume was found corrupt.
     pub disk_damage: u64,
 }
 
@@ -117,25 +113,25 @@ pub struct CellGauges {
     pub leads: bool,
     /// Committed and not yet applied here, in log entries.
     pub apply_lag: u64,
-    /// Messages to other cells that are not acknowledged, and how long the oldest has waited.
+    /// Number of unacknowledged messages to other cells; `outbox_age_ms` is the age of the oldest.
     pub outbox_depth: u64,
     pub outbox_age_ms: u64,
     /// Money in those messages, in minor units (collections are negative).
     pub in_flight: i64,
     /// The sum over the cell's accounts and its open transit balances; anything but 0 is a bug.
     pub conservation: i64,
-    /// What the cell's accounts owe together, in minor units.
+    /// Total debt of the cell's accounts, in minor units.
     pub owed: i64,
     pub halted: bool,
-    /// How what the cell writes and does is meant; rises when all nodes know a newer one.
+    /// Version of the cell's encoding and rules. Rises once all nodes support a newer one.
     pub format: u16,
 }
 
-/// A histogram in Prometheus' sense.
+/// A Prometheus histogram.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Distribution {
     pub sum_seconds: f64,
     pub count: u64,
-    /// (upper bound in seconds, observations in this bucket alone), rising.
+    /// Upper bound in seconds and non-cumulative count of each bucket, in ascending order.
     pub buckets: Vec<(f64, u64)>,
 }

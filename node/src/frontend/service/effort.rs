@@ -1,7 +1,8 @@
-//! Calls whose cost their request does not show: long lists, and what goes to every market that an account has entered.
-//! They are carried out and owed, and the next of their kind is refused until that is paid, at the account's rate.
+//! Deferred charges for calls whose cost is known only afterwards: long lists, and calls that fan out to all of an
+//! account's markets.
 //!
-//! What must never be: a bet, a cancel or a heartbeat that is refused for what its account owes for lists.
+//! Such a call runs on credit. Further calls of its kind are rejected until the debt is repaid at the account's rate.
+//! Each kind has its own buckets, so debt for lists never blocks a bet, a cancel or a heartbeat.
 
 use std::{sync::Arc, time::Duration};
 
@@ -17,13 +18,13 @@ use super::{
 };
 use crate::protocol::order_pages::Orders;
 
-/// So many markets that a call goes to, and so many lines of a list, count as one request.
-const MARKETS_A_REQUEST: usize = 10;
-const LINES_A_REQUEST: usize = 100;
-/// An account's calls of one kind to all its markets at a time: none of them is owed for when it begins.
-const EVERYWHERE_AT_ONCE: usize = 16;
-/// An account's lists of more than a page at a time: each is in memory whole.
-const LONG_LISTS_AT_ONCE: usize = 4;
+/// Markets visited, and list entries returned, that cost as much as one request.
+const MARKETS_PER_REQUEST: usize = 10;
+const LINES_PER_REQUEST: usize = 100;
+/// Concurrent fan-out calls per account and kind. Debt cannot limit these, because it accrues after they start.
+const FAN_OUTS_MAX: usize = 16;
+/// Concurrent multi-page lists per account. Each is held in memory in full.
+const LONG_LISTS_MAX: usize = 4;
 const BUSY: ApiError = ApiError::Busy { retry_after_ms: 100 };
 
 type Outcome = Result<Response, ApiError>;
@@ -35,20 +36,20 @@ pub(super) struct Efforts {
     long_lists: Arc<Shares>,
 }
 
-/// What accounts owe, and have under way, of one kind.
+/// Per-account debt and concurrency for one kind of call.
 #[derive(Debug)]
 pub(super) struct Effort {
     buckets: Arc<Buckets>,
-    everywhere: Arc<Shares>,
+    fan_outs: Arc<Shares>,
 }
 
 impl Efforts {
     pub fn new(limits: &Limits) -> Self {
         let effort = || Effort {
             buckets: Arc::new(Buckets::new(limits.account_rate, limits.account_burst)),
-            everywhere: Shares::new(EVERYWHERE_AT_ONCE),
+            fan_outs: Shares::new(FAN_OUTS_MAX),
         };
-        Self { lists: effort(), cancels: effort(), long_lists: Shares::new(LONG_LISTS_AT_ONCE) }
+        Self { lists: effort(), cancels: effort(), long_lists: Shares::new(LONG_LISTS_MAX) }
     }
 
     /// Who owes for the call, and where; nobody for most.
@@ -65,60 +66,61 @@ impl Efforts {
 }
 
 impl Api {
-    /// Whether the account has paid for earlier calls of this kind.
+    /// Checks that the account has no debt from earlier calls of this kind.
     ///
     /// # Errors
-    /// The milliseconds until it has.
+    /// The milliseconds until the debt is repaid.
     pub fn has_paid(&self, who: Principal, request: &Request) -> Result<(), u64> {
         self.efforts
             .of(who, request)
-            .map_or(Ok(()), |(account, effort)| effort.buckets.take(account, 0, self.steady_ms()))
+            .map_or(Ok(()), |(account, effort)| effort.buckets.take(account, 0, self.monotonic_ms()))
     }
 
-    /// Asks, and notes what that has cost.
+    /// Runs the call and records its cost as debt.
     pub(super) async fn on_credit(
         &self,
         (account, effort): (AccountId, &Effort),
         request: Request,
-        ask: impl Fn(Request) -> BoxFuture<'static, Outcome>,
+        send: impl Fn(Request) -> BoxFuture<'static, Outcome>,
     ) -> Outcome {
-        let (buckets, now_ms) = (Arc::clone(&effort.buckets), self.steady_ms());
+        let (buckets, now_ms) = (Arc::clone(&effort.buckets), self.monotonic_ms());
         let owe = move |requests: usize| buckets.owe(account, u32::try_from(requests).unwrap_or(u32::MAX), now_ms);
         let response =
             if let Request::CancelAll { market: None, .. } | Request::PageOrders { market: None, .. } = request {
-                let place = effort.everywhere.enter(account, 1).ok_or(BUSY)?;
-                // Only the wallet knows to how many markets it goes. Beside the call, which does not wait for that;
-                // and in a task, so that whoever hangs up owes it too.
-                let (wallet, owe) = (ask(Request::GetAccount { account }), owe.clone());
+                let slot = effort.fan_outs.enter(account, 1).ok_or(BUSY)?;
+                // Only the wallet knows the number of markets. Reading it in a task does not hold up the call, and
+                // charges the client even if it disconnects.
+                let (wallet, owe) = (send(Request::GetAccount { account }), owe.clone());
                 let counted = tokio::spawn(async move {
                     if let Ok(Response::Account(wallet)) = wallet.await {
-                        owe(wallet.markets.len() / MARKETS_A_REQUEST);
+                        owe(wallet.markets.len() / MARKETS_PER_REQUEST);
                     }
-                    place
+                    slot
                 });
-                let outcome = ask(request).await;
+                let outcome = send(request).await;
                 drop(counted.await);
                 outcome?
             } else {
-                ask(request).await?
+                send(request).await?
             };
         match &response {
-            Response::Orders(orders) => owe(orders.len() / LINES_A_REQUEST),
-            Response::Markets(markets) => owe(markets.len() / LINES_A_REQUEST),
+            Response::Orders(orders) => owe(orders.len() / LINES_PER_REQUEST),
+            Response::Markets(markets) => owe(markets.len() / LINES_PER_REQUEST),
             _ => {}
         }
         Ok(response)
     }
 
-    /// Fetches orders page by page. A later page waits for what is owed: begun anew, the list would get no further.
+    /// Fetches orders page by page. Later pages wait for debt to be repaid instead of failing, because a retry would
+    /// start over and stop at the same page.
     ///
     /// # Errors
-    /// What the backend says; busy, when the account has too many long lists under way or owes too much.
+    /// The backend's error, or `Busy` if the account has too many long lists in flight or too much debt.
     pub async fn orders(&self, who: Principal, request_id: u64, mut orders: Orders) -> Outcome {
-        let mut place = None;
+        let mut slot = None;
         while let Some(request) = orders.next() {
             if let (Principal::Account(account), true) = (who, orders.has_begun()) {
-                place = Some(place.or_else(|| self.efforts.long_lists.enter(account, 1)).ok_or(BUSY)?);
+                slot = Some(slot.or_else(|| self.efforts.long_lists.enter(account, 1)).ok_or(BUSY)?);
                 if let Err(retry_after_ms) = self.has_paid(who, &request) {
                     let wait = Duration::from_millis(retry_after_ms);
                     if wait > self.limits.deadline {

@@ -1,6 +1,7 @@
-//! One shared view per market for all clients that follow it: the book, and the latest changes in a
-//! ring. A subscriber is only a position in that ring; whoever falls out of it gets a new image, so
-//! that a slow client costs no memory. Used by the HTTP and the QUIC front ends.
+//! Fans a market's feed out to its subscribers.
+//!
+//! Subscribers share one hub per market, which holds the book and a ring buffer of recent changes. A subscription is a
+//! cursor into that ring. A subscriber that falls behind the ring gets a new image, so it builds up no backlog.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -22,7 +23,7 @@ use crate::protocol::{book, json::books::Delta};
 /// How many changes a subscriber may lag behind, or resume across.
 pub const RING: usize = 512;
 
-/// The markets that are followed through this node.
+/// The markets that have subscribers on this node.
 pub struct Feeds {
     backend: Arc<dyn Backend>,
     hubs: Mutex<BTreeMap<MarketId, Weak<Hub>>>,
@@ -34,7 +35,7 @@ impl std::fmt::Debug for Feeds {
     }
 }
 
-/// A change, encoded at most once for all who follow it over HTTP.
+/// A delta shared by all subscribers of its market.
 #[derive(Debug)]
 pub struct Change {
     pub delta: MarketDelta,
@@ -60,28 +61,28 @@ pub fn sse<T: serde::Serialize>(event: &str, id: u64, data: &T) -> Bytes {
 struct Hub {
     state: Mutex<State>,
     changed: watch::Sender<()>,
-    _ends_the_pump: DropGuard,
+    _stop_forwarding: DropGuard,
 }
 
 struct State {
     book: BookView,
-    /// Dense, and the last one is `book.sequence`, unless it is empty.
+    /// Consecutive changes, ending at `book.sequence`. May be empty.
     ring: VecDeque<Arc<Change>>,
     ended: bool,
 }
 
-/// What a subscriber gets.
+/// An item of a feed.
 #[derive(Clone, Debug)]
 pub enum Event {
     Image(BookView),
     Delta(Arc<Change>),
 }
 
-/// One follower's position.
+/// A subscriber's cursor.
 pub struct Subscription {
     hub: Arc<Hub>,
     changed: watch::Receiver<()>,
-    /// The sequence it needs next; `None` before the first image.
+    /// The next sequence number to deliver; `None` before the first image.
     next: Option<u64>,
 }
 
@@ -96,18 +97,18 @@ impl Feeds {
         Self { backend, hubs: Mutex::new(BTreeMap::new()) }
     }
 
-    /// Follows a market from an image, or from after the change `last` if that is still known.
-    /// Needs a tokio runtime.
+    /// Subscribes to a market. Resumes after sequence number `last` if the ring reaches back that far, and otherwise
+    /// starts with an image. Needs a tokio runtime.
     ///
     /// # Errors
-    /// What the backend says of a market it cannot serve.
+    /// The error of [`Backend::feed`].
     pub async fn subscribe(&self, market: MarketId, last: Option<u64>) -> Result<Subscription, ApiError> {
         let hub = match self.known(market) {
             Some(hub) => hub,
             None => {
                 let feed = self.backend.feed(market).await?;
-                // Somebody else may have been as quick: one view per market is enough.
-                self.known(market).unwrap_or_else(|| self.begin(market, feed))
+                // A concurrent subscriber may have created the hub during the await.
+                self.known(market).unwrap_or_else(|| self.create_hub(market, feed))
             }
         };
         let changed = hub.changed.subscribe();
@@ -118,7 +119,7 @@ impl Feeds {
         lock(&self.hubs).get(&market).and_then(Weak::upgrade).filter(|hub| !lock(&hub.state).ended)
     }
 
-    fn begin(&self, market: MarketId, feed: MarketFeed) -> Arc<Hub> {
+    fn create_hub(&self, market: MarketId, feed: MarketFeed) -> Arc<Hub> {
         let mut hubs = lock(&self.hubs);
         hubs.retain(|_, hub| hub.strong_count() > 0);
         let hub = start(&self.backend, market, feed);
@@ -126,7 +127,7 @@ impl Feeds {
         hub
     }
 
-    /// How many markets are followed now.
+    /// Number of markets with subscribers.
     pub fn followed(&self) -> usize {
         lock(&self.hubs).values().filter(|hub| hub.strong_count() > 0).count()
     }
@@ -142,22 +143,22 @@ fn start(backend: &Arc<dyn Backend>, market: MarketId, feed: MarketFeed) -> Arc<
     let hub = Arc::new(Hub {
         state: Mutex::new(state),
         changed: watch::Sender::new(()),
-        _ends_the_pump: stop.clone().drop_guard(),
+        _stop_forwarding: stop.clone().drop_guard(),
     });
-    let pump = pump(Arc::clone(backend), market, feed, Arc::downgrade(&hub));
+    let forward = forward(Arc::clone(backend), market, feed, Arc::downgrade(&hub));
     tokio::spawn(async move {
-        tokio::select! { biased; () = stop.cancelled() => {} () = pump => {} }
+        tokio::select! { biased; () = stop.cancelled() => {} () = forward => {} }
     });
     hub
 }
 
-/// Moves the backend's changes into the hub until nobody follows any more or the backend gives up.
-async fn pump(backend: Arc<dyn Backend>, market: MarketId, mut feed: MarketFeed, hub: Weak<Hub>) {
+/// Forwards the backend's deltas to the hub until the last subscriber leaves or the backend ends the feed.
+async fn forward(backend: Arc<dyn Backend>, market: MarketId, mut feed: MarketFeed, hub: Weak<Hub>) {
     loop {
         let next = feed.deltas.next().await;
         let Some(known) = hub.upgrade() else { return };
         let applied = match next {
-            Some(Ok(delta)) => known.take(delta),
+            Some(Ok(delta)) => known.apply(delta),
             Some(Err(Lagged)) => false,
             None => return known.end(),
         };
@@ -180,8 +181,8 @@ async fn pump(backend: Arc<dyn Backend>, market: MarketId, mut feed: MarketFeed,
 }
 
 impl Hub {
-    /// False if the change does not follow what is there.
-    fn take(&self, delta: MarketDelta) -> bool {
+    /// Returns false if the delta is out of sequence.
+    fn apply(&self, delta: MarketDelta) -> bool {
         let mut state = lock(&self.state);
         if book::apply(&mut state.book, &delta).is_err() {
             return false;
@@ -202,7 +203,7 @@ impl Hub {
 }
 
 impl Subscription {
-    /// What is there to be had without waiting.
+    /// The next event, if one is ready.
     pub fn try_next(&mut self) -> Option<Event> {
         let state = lock(&self.hub.state);
         let sequence = state.book.sequence;
@@ -224,11 +225,11 @@ impl Subscription {
         Some(event)
     }
 
-    /// The next event; `None` when the node can no longer serve the market: connect again,
-    /// perhaps elsewhere.
+    /// Waits for the next event. Returns `None` once this node can no longer serve the market; the client should
+    /// reconnect, possibly to another node.
     pub async fn next(&mut self) -> Option<Event> {
         loop {
-            // Marked as seen before looking, so that a change in between wakes us.
+            // Mark as seen first, so that a change after the check is not a lost wake-up.
             self.changed.borrow_and_update();
             if let Some(event) = self.try_next() {
                 return Some(event);

@@ -1,5 +1,5 @@
-//! Every limit of the front ends, with its reason, and the counters that keep them. Full means a
-//! quick answer that says when to come back, never a queue.
+//! The front ends' limits and the counters that enforce them. A request over a limit is never queued: it is rejected at
+//! once, with a retry delay.
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
@@ -14,36 +14,36 @@ use stakehold_actors::{api::Request, domain::types::AccountId};
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Limits {
-    /// 200 orders take 30 KiB; nobody needs more than this in one request.
+    /// Largest request body. A full batch of 200 orders takes 30 KiB.
     pub body_bytes_max: usize,
-    /// A client that trickles its header or body would hold a connection for nothing.
+    /// Time allowed for a request's headers, so that a slow sender cannot hold a connection. Likewise `body_time`.
     pub header_time: Duration,
     pub body_time: Duration,
-    /// Each costs a file descriptor and about 20 KiB. One account may have a quarter of those over QUIC.
+    /// Open connections. Each costs a file descriptor and about 20 KiB. Over QUIC, one account may use a quarter.
     pub connections_max: usize,
     /// Requests in flight on one connection (HTTP/2 streams, calls of a QUIC client).
     pub per_connection_max: u32,
-    /// Requests in flight in all; beyond it latency only grows. One account may have three quarters of them: as many as
-    /// its rate allows in a bet delay of five seconds.
+    /// Requests in flight on the node; more would only add latency. One account may use three quarters, enough for its
+    /// full rate during a bet delay of five seconds.
     pub in_flight_max: usize,
-    /// Bytes of all bodies that are being read or answered; without a bound in_flight_max bodies of
-    /// the largest size would fill the memory. One account may have a quarter; the operator's are counted apart.
+    /// Total size of request bodies in memory, which `in_flight_max` alone does not bound tightly enough. One account
+    /// may use a quarter. The operator has a separate budget.
     pub body_bytes_in_flight_max: usize,
-    /// Bytes of all large answers that accounts have asked for and not taken yet; of one account a quarter of them.
+    /// Total size of large responses that accounts have not read yet. One account may use a quarter.
     pub unread_bytes_max: usize,
-    /// Requests per second of one account in the long run, and at once. Some count as several: see [`cost`], and
-    /// [`effort`](super::effort) for what is counted apart.
+    /// Sustained requests per second for one account; `account_burst` is the bucket size. Some requests count as
+    /// several (see [`cost`]), and [`effort`](super::effort) is charged separately.
     pub account_rate: u32,
     pub account_burst: u32,
-    /// Feeds of one account, over all its connections: each that it does not read holds a book.
+    /// Open feeds per account, over all its connections. Each unread feed pins a book in memory.
     pub account_feeds: usize,
-    /// What a call may take by itself; a bet delay comes on top.
+    /// Time allowed for a call, excluding any bet delay.
     pub deadline: Duration,
-    /// When to stop waiting for a backend that does not keep its deadline.
+    /// Timeout for a backend that overruns the deadline.
     pub answer_time_max: Duration,
-    /// Keeps idle feeds alive through proxies, and finds dead ones.
+    /// Interval of the heartbeats that keep idle feeds open through proxies and detect dead clients.
     pub feed_heartbeat: Duration,
-    /// How long a drain waits for what is in flight.
+    /// How long a drain waits for requests in flight.
     pub drain_time: Duration,
 }
 
@@ -69,9 +69,7 @@ impl Default for Limits {
     }
 }
 
-/// What a call takes of the requests that its account has: each order of a batch counts, and what goes to every cell
-/// counts as if it were asked for in some. So does a withdrawal: cells remember it for good, refused or not. Of a
-/// statement every 25 lines count: so many are filed together, each time perhaps in another file.
+/// The number of requests that a call counts as in its account's rate limit.
 pub fn cost(request: &Request) -> u32 {
     let requests = match request {
         Request::Place { orders, .. } => orders.len(),
@@ -83,8 +81,7 @@ pub fn cost(request: &Request) -> u32 {
     u32::try_from(requests.max(1)).unwrap_or(u32::MAX)
 }
 
-/// Counts what is in flight, in requests or in bytes. The permit gives its place back when it is
-/// dropped.
+/// A non-blocking semaphore that counts requests or bytes in flight.
 #[derive(Debug)]
 pub struct InFlight {
     now: AtomicUsize,
@@ -102,10 +99,10 @@ impl InFlight {
         Self { now: AtomicUsize::new(0), max }
     }
 
-    /// Takes `weight` places, if there are as many.
+    /// Acquires `weight` units if they are available. Dropping the permit releases them.
     pub fn enter(&self, weight: usize) -> Option<Permit<'_>> {
         let permit = Permit { of: self, weight };
-        // The permit is counted before the check, and gives its places back if there were too few.
+        // Add optimistically; on failure, dropping the permit undoes the addition.
         let before = self.now.fetch_add(weight, Ordering::Relaxed);
         (before.saturating_add(weight) <= self.max).then_some(permit)
     }
@@ -121,14 +118,14 @@ impl Drop for Permit<'_> {
     }
 }
 
-/// How much each account has of something that all need: nobody may have all of it, however slowly he asks.
+/// Per-account quotas on a shared resource. A rate limit alone would let one account slowly acquire all of it.
 #[derive(Debug)]
 pub struct Shares {
     most: usize,
     by_account: Mutex<BTreeMap<AccountId, usize>>,
 }
 
-/// What an account has taken, given back when it is dropped.
+/// Part of an account's quota, released on drop.
 #[derive(Debug)]
 pub struct Share {
     of: Arc<Shares>,
@@ -145,7 +142,7 @@ impl Shares {
         self.by_account.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Takes `weight` for the account. Who has nothing gets it, however much it is.
+    /// Acquires `weight` units. Always succeeds if the account holds none, even for a weight above the quota.
     pub fn enter(self: &Arc<Self>, account: AccountId, weight: usize) -> Option<Share> {
         let mut accounts = self.by_account();
         let taken = accounts.entry(account).or_default();
@@ -168,8 +165,7 @@ impl Drop for Share {
     }
 }
 
-/// One token bucket per account that asked lately. Integers: a token is a second's worth of
-/// microseconds, divided by the rate.
+/// A token bucket for each recently active account.
 #[derive(Debug)]
 pub struct Buckets {
     rate: u64,
@@ -180,15 +176,15 @@ pub struct Buckets {
 #[derive(Debug, Default)]
 struct Accounts {
     buckets: BTreeMap<AccountId, Bucket>,
-    /// Full buckets are forgotten when there are this many.
+    /// Number of buckets at which full ones are evicted.
     sweep_at: usize,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Bucket {
-    /// In thousandths of a request; below zero while the account owes some.
+    /// In thousandths of a request; negative while the account is in debt.
     level: i64,
-    /// When it was last filled, in milliseconds.
+    /// Time of the last refill, in milliseconds.
     at: u64,
 }
 
@@ -209,13 +205,13 @@ impl Buckets {
         self.take_from(cost, account, cost, now_ms)
     }
 
-    /// Takes them for what is done already.
+    /// Charges `cost` requests for completed work, even if that leaves the account in debt.
     pub fn owe(&self, account: AccountId, cost: u32, now_ms: u64) {
-        // No bucket has less.
+        // Cannot fail: no level is below `i64::MIN`.
         let _ = self.take_from(i64::MIN, account, i64::from(cost) * 1000, now_ms);
     }
 
-    /// Takes `cost` from a bucket that has `least`, both in thousandths.
+    /// Takes `cost` if the bucket holds at least `least`. Both are in thousandths of a request.
     fn take_from(&self, least: i64, account: AccountId, cost: i64, now_ms: u64) -> Result<(), u64> {
         let mut accounts = self.by_account.lock().unwrap_or_else(PoisonError::into_inner);
         if accounts.buckets.len() >= accounts.sweep_at {
@@ -231,7 +227,7 @@ impl Buckets {
         Ok(())
     }
 
-    /// A millisecond fills `rate` thousandths.
+    /// The level after refilling by `rate` thousandths per millisecond.
     fn level(&self, bucket: Bucket, now_ms: u64) -> i64 {
         let filled = now_ms.saturating_sub(bucket.at).saturating_mul(self.rate);
         bucket.level.saturating_add_unsigned(filled).min(self.burst)
@@ -249,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_permit_gives_its_place_back() {
+    fn a_permit_is_released_on_drop() {
         let in_flight = InFlight::new(2);
         let (one, two) = (in_flight.enter(1), in_flight.enter(1));
         assert!(one.is_some() && two.is_some() && in_flight.enter(1).is_none());
@@ -288,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn full_buckets_are_forgotten() {
+    fn full_buckets_are_evicted() {
         let buckets = Buckets::new(1_000, 1);
         for n in 0..3 * SWEEP_MIN as u64 {
             assert_eq!(buckets.take(AccountId(n), 1, n), Ok(()));
@@ -297,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_owed_is_paid_before_anything_else_is_given() {
+    fn debt_is_repaid_before_new_requests_pass() {
         let (buckets, ada) = (Buckets::new(100, 5), AccountId(1));
         buckets.owe(ada, 8, 0);
         assert_eq!((buckets.take(ada, 0, 0), buckets.take(ada, 1, 0)), (Err(30), Err(40)));

@@ -1,4 +1,4 @@
-//! `/metrics`: what the front ends count themselves, and what the node behind them reports.
+//! Collects and encodes the metrics of the front ends and the backend.
 
 mod format;
 
@@ -23,19 +23,19 @@ use prometheus_client::{
 pub(crate) use self::format::Format;
 use super::backend::{Backend, Distribution, Gauges};
 
-/// Upper bounds in seconds: fine where answers should be, coarse where they should not.
+/// Upper bounds of the latency buckets, in seconds. They are densest around normal latencies.
 const BUCKETS: [f64; 14] =
     [0.000_25, 0.000_5, 0.001, 0.002, 0.004, 0.008, 0.016, 0.032, 0.064, 0.128, 0.256, 0.512, 1.0, 10.0];
 
-/// Counts with plain atomics, since every request passes here.
+/// The node's metrics. Counters are plain atomics, because every request updates them.
 pub struct Metrics {
     counts: Arc<Counts>,
     registry: Mutex<Registry>,
-    /// What was answered last, and when, in nanoseconds of the clock that only goes on.
+    /// The last rendering in each format, with its monotonic time in nanoseconds.
     fresh: Mutex<BTreeMap<Format, (u64, Bytes)>>,
 }
 
-/// How many nanoseconds a text is given again: it takes a third of a millisecond to make, and anybody may ask.
+/// How long a rendering is reused. Rendering takes about 0.3 ms, and the endpoint is unauthenticated.
 const FRESH: u64 = 200_000_000;
 
 impl fmt::Debug for Metrics {
@@ -48,16 +48,16 @@ struct Counts {
     backend: Arc<dyn Backend>,
     /// Route names, in the order of the route table.
     routes: Vec<&'static str>,
-    /// By route, the last one for what is no route; by hundreds of the status.
+    /// Responses by route and status class. The last row counts requests that matched no route.
     answers: Vec<[AtomicU64; 6]>,
     times: Vec<Times>,
     connections: AtomicI64,
     turned_away: AtomicU64,
-    /// Calls of native clients: refused or failed, and done.
+    /// QUIC calls: `[failed, succeeded]`.
     native: [AtomicU64; 2],
     in_flight: AtomicU64,
     feeds: AtomicU64,
-    /// When the node's certificates end, in seconds since the Unix epoch; 0 if nobody has said.
+    /// Certificate expiry in seconds since the Unix epoch; 0 until set.
     certificates_end: AtomicU64,
 }
 
@@ -67,7 +67,7 @@ struct Times {
     buckets: [AtomicU64; BUCKETS.len() + 1],
 }
 
-/// Counts a connection while it lives.
+/// Counts a connection as open until dropped.
 #[derive(Debug)]
 pub struct Connection<'a>(&'a AtomicI64);
 
@@ -96,7 +96,7 @@ impl Metrics {
         Self { counts, registry: Mutex::new(registry), fresh: Mutex::default() }
     }
 
-    /// One request was answered; `route` is its place in the table.
+    /// Records an HTTP response. `route` is an index into the route table.
     pub fn answered(&self, route: Option<usize>, status: u16, took: Duration) {
         let class = usize::from(status / 100).min(5);
         self.counts.answers[route.unwrap_or(self.counts.routes.len())][class].fetch_add(1, Ordering::Relaxed);
@@ -117,17 +117,17 @@ impl Metrics {
         self.counts.turned_away.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// When the first of the node's certificates ends, in milliseconds since the Unix epoch.
+    /// Sets the earliest expiry of the node's certificates, in milliseconds since the Unix epoch.
     pub fn certificates_end(&self, ends_ms: u64) {
         self.counts.certificates_end.store(ends_ms / 1_000, Ordering::Relaxed);
     }
 
-    /// One call of a native client was answered.
+    /// Records a QUIC call and whether it succeeded.
     pub fn called(&self, done: bool) {
         self.counts.native[usize::from(done)].fetch_add(1, Ordering::Relaxed);
     }
 
-    /// All figures in the OpenMetrics text format, at `now` or a moment before.
+    /// All metrics as OpenMetrics text, possibly cached. `now` is monotonic time in nanoseconds.
     pub fn text(&self, now: u64, in_flight: usize, feeds: usize) -> Bytes {
         self.render(Format::OpenMetrics, now, in_flight, feeds)
     }
@@ -163,7 +163,7 @@ impl fmt::Debug for Counts {
     }
 }
 
-/// Something to encode with the encoder of one family.
+/// Encodes the samples of one metric family.
 type Family<'a> = &'a dyn Fn(&mut MetricEncoder<'_>) -> fmt::Result;
 
 struct Encoder<'a>(DescriptorEncoder<'a>);

@@ -2,8 +2,8 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Request ids: a random start, then a bijection of a counter. Unique here, and different from
-/// another node's with all probability; no draw of randomness per request.
+/// Generates ids as a bijection of a counter with a random start. They are unique on this node and almost certainly
+/// across nodes, without drawing randomness per request.
 #[derive(Debug)]
 pub struct Ids {
     start: u64,
@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_are_not_given_twice() {
+    fn ids_are_unique() {
         let ids = Ids::new(7);
         let given: std::collections::BTreeSet<u64> = (0..1_000).map(|_| ids.next()).collect();
         assert_eq!(given.len(), 1_000);

@@ -1,7 +1,7 @@
-//! Answers that clients have asked for and do not take: how much of the memory they may hold, and for how long.
+//! Memory and time limits for responses that clients have not read.
 //!
-//! With flow control a client may ask for many large answers and read none. Small ones are not looked at: as many as
-//! may be asked for take little more than their connections do.
+//! Flow control lets a client request many large responses and read none. Small responses are not tracked: even at the
+//! concurrency limit they take little more memory than their connections.
 
 use std::{sync::Arc, time::Duration};
 
@@ -14,15 +14,15 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::limits::{Share, Shares};
 
 pub(in crate::frontend) const LARGE: usize = 4 << 10;
-/// A large answer is sent in pieces of so many bytes: a client on a slow line takes one after the other.
+/// Chunk size of a large response, in bytes. The timeout applies per chunk, so a slow client can still finish.
 pub const PIECE: usize = 64 << 10;
-/// How long a client may leave a piece unread.
+/// How long a client may leave a chunk unread.
 pub const UNREAD_TIME: Duration = Duration::from_secs(60);
-/// Memory is counted in so many bytes.
+/// Bytes per semaphore permit.
 const UNIT: usize = 1 << 10;
 
-/// The memory that accounts' answers may hold. The operator's are not counted: whoever runs the exchange has to see
-/// it when it is at its busiest.
+/// The memory budget for accounts' unread responses. The operator is exempt, so that an overloaded exchange can still
+/// be inspected.
 #[derive(Debug)]
 pub struct Unread {
     room: Arc<Semaphore>,
@@ -30,20 +30,21 @@ pub struct Unread {
     shares: Arc<Shares>,
 }
 
-/// What an answer takes of it, until the last piece has been sent.
+/// A response's reservation, held until its last chunk is sent.
 pub type Room = (Share, OwnedSemaphorePermit);
 
 impl Unread {
-    /// All large answers together take no more than so many bytes, and those of one account no more than a quarter.
+    /// A budget of `bytes`, of which one account may use a quarter.
     pub fn new(bytes: usize) -> Self {
         let units = bytes / UNIT;
         Self { room: Arc::new(Semaphore::new(units)), units, shares: Shares::new(units / 4) }
     }
 
-    /// Room for an answer, unless it is small or the operator's. One may be as large as all together.
+    /// Reserves memory for a response, unless it is small or the operator's. A response larger than the budget reserves
+    /// all of it.
     ///
     /// # Errors
-    /// Busy, when there is none.
+    /// `Busy` if the budget or the account's share is exhausted.
     pub fn room(&self, who: Principal, bytes: usize) -> Result<Option<Room>, ApiError> {
         match who {
             Principal::Account(account) if bytes >= LARGE => {

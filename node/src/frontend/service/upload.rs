@@ -6,7 +6,7 @@ use stakehold_actors::api::Principal;
 
 use super::limits::{InFlight, Limits, Permit, Share, Shares};
 
-/// The memory for bodies. The operator has his own: whatever accounts send, a market can be suspended.
+/// The operator has a separate budget, so that accounts' uploads cannot prevent the suspension of a market.
 #[derive(Debug)]
 pub(in crate::frontend) struct Uploads {
     accounts: InFlight,
@@ -28,7 +28,7 @@ impl Uploads {
         }
     }
 
-    /// The bytes that accounts hold now.
+    /// Bytes currently reserved by accounts.
     #[cfg(test)]
     pub fn of_accounts(&self) -> usize {
         self.accounts.now()

@@ -26,7 +26,7 @@ pub struct CreatedAccount {
     #[schema(value_type = u64)]
     pub account: AccountId,
     pub name: String,
-    /// The account's bearer token. It is shown this once: only its hash is stored.
+    /// The account's bearer token. Returned only once; the server stores only its hash.
     pub token: String,
 }
 
@@ -34,13 +34,13 @@ pub struct CreatedAccount {
 pub struct IssuedToken {
     #[schema(value_type = u64)]
     pub account: AccountId,
-    /// A further bearer token of the account. It is shown this once: only its hash is stored.
+    /// An additional bearer token for the account. Returned only once; the server stores only its hash.
     pub token: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct OperatorToken {
-    /// A further bearer token of the operator. It is shown this once: only its hash is stored.
+    /// An additional bearer token for the operator. Returned only once; the server stores only its hash.
     pub token: String,
 }
 
@@ -50,41 +50,41 @@ mirror! {
         #[schema(value_type = u64)]
         account: AccountId,
         name: String,
-        /// What can be bet or withdrawn, in minor units.
+        /// Balance available to bet or withdraw, in minor units.
         #[schema(value_type = i64)]
         available: Minor,
-        /// Debt from corrected results; credits pay it first.
+        /// Debt from non-runners or corrected results, in minor units. Credits repay it first.
         #[schema(value_type = i64)]
         owed: Minor,
-        /// Money that left the wallet for markets and has not come back.
+        /// Money transferred to markets and not yet returned, in minor units.
         #[schema(value_type = i64)]
         in_markets: Minor,
-        /// The largest exposure over all markets, if there is a cap.
+        /// Maximum exposure over all markets, in minor units, if capped.
         #[schema(value_type = Option<i64>)]
         cap: Option<Minor>,
-        /// Off the commission it pays, in basis points of that.
+        /// Discount in basis points of the commission.
         discount_bp: u32,
         /// The markets the account has entered.
         #[schema(value_type = Vec<u64>)]
         markets: Vec<MarketId>,
-        /// The heartbeat's interval; 0 if none is armed.
+        /// Heartbeat timeout in milliseconds; 0 if disarmed.
         heartbeat_ms: u64,
     }
 }
 
 mirror! {
-    /// An account in a list; ask for the account itself to see the rest.
+    /// An entry in the list of accounts. Get the account for its other fields.
     AccountSummary = ApiSummary {
         #[schema(value_type = u64)]
         account: AccountId,
         name: String,
-        /// What can be bet or withdrawn, in minor units.
+        /// Balance available to bet or withdraw, in minor units.
         #[schema(value_type = i64)]
         available: Minor,
-        /// Money that left the wallet for markets and has not come back.
+        /// Money transferred to markets and not yet returned, in minor units.
         #[schema(value_type = i64)]
         in_markets: Minor,
-        /// Debt from corrected results; credits pay it first.
+        /// Debt from non-runners or corrected results, in minor units. Credits repay it first.
         #[schema(value_type = i64)]
         owed: Minor,
     }
@@ -92,7 +92,7 @@ mirror! {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Accounts {
-    /// By their numbers; ask again with `after` = the last one's number for more.
+    /// Sorted by account number. Pass the last number as `after` for the next page.
     pub accounts: Vec<AccountSummary>,
 }
 
@@ -108,7 +108,7 @@ pub struct MoveMoney {
 }
 
 mirror! {
-    /// What a deposit or withdrawal did.
+    /// The result of a deposit or withdrawal.
     Receipt = WalletReceipt {
         #[schema(value_type = u64)]
         account: AccountId,
@@ -116,7 +116,7 @@ mirror! {
         reference: Reference,
         #[schema(value_type = i64)]
         amount: Minor,
-        /// What was available right after the call took effect the first time.
+        /// Available balance right after the call took effect, in minor units. A retry returns the same value.
         #[schema(value_type = i64)]
         available: Minor,
     }
@@ -125,7 +125,7 @@ mirror! {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SetCap {
-    /// The largest exposure over all markets; `null` lifts the cap.
+    /// Maximum exposure over all markets, in minor units. `null` removes the cap.
     #[serde(default)]
     #[schema(value_type = Option<i64>, minimum = 0, maximum = 1_000_000_000_000_000_i64)]
     pub cap: Option<Minor>,
@@ -148,19 +148,19 @@ pub struct SetDiscount {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Heartbeat {
-    /// The operator names the account it acts for.
+    /// The account to act for. Required with the operator's token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub account: Option<AccountId>,
-    /// Every unmatched order of the account is cancelled unless this call comes again in time: half a second to a
-    /// day. 0 disarms.
+    /// All of the account's unmatched orders are cancelled unless another heartbeat arrives within this many
+    /// milliseconds: 500 to 86,400,000 (one day). 0 disarms the heartbeat.
     #[schema(example = 5_000, maximum = 86_400_000)]
     pub timeout_ms: u64,
 }
 
 mirror! {
     StatementLine = ApiLine {
-        /// Rises by one with each line of the account.
+        /// Consecutive line number within the account.
         number: u64,
         at: u64,
         /// `deposit`, `withdraw`, `fund`, `release`, `settle`, `collect`, …
@@ -180,6 +180,6 @@ mirror! {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Statement {
-    /// The newest first; ask again with `before` = the last line's number for older ones.
+    /// Newest first. Pass the last line's number as `before` for the next page.
     pub lines: Vec<StatementLine>,
 }

@@ -13,10 +13,10 @@ mirror! {
     RunnerBook = ApiBook {
         #[schema(value_type = u64)]
         runner: RunnerId,
-        /// What backers can take, best (highest) first: pairs of price in hundredths and size.
+        /// Available to back, best (highest) first: pairs of price in hundredths and size in minor units.
         #[schema(value_type = Vec<Vec<i64>>)]
         to_back: Vec<(u32, Minor)>,
-        /// What layers can take, best (lowest) first: pairs of price in hundredths and size.
+        /// Available to lay, best (lowest) first: pairs of price in hundredths and size in minor units.
         #[schema(value_type = Vec<Vec<i64>>)]
         to_lay: Vec<(u32, Minor)>,
         last_price: Option<u32>,
@@ -25,7 +25,7 @@ mirror! {
     }
 }
 
-/// A market's offers at one moment; also the `image` of a feed.
+/// A snapshot of a market's order book; also the `image` of a feed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Book {
     #[schema(value_type = u64)]
@@ -56,11 +56,11 @@ mirror! {
     Level = ApiLevel {
         #[schema(value_type = u64)]
         runner: RunnerId,
-        /// The side of the resting orders: `LAY` is what backers can take.
+        /// The side of the resting orders. `LAY` orders are available to back.
         #[schema(value_type = named::Side)]
         side: Side,
         price: u32,
-        /// The level's new total; 0 removes it.
+        /// The level's new total in minor units; 0 removes the level.
         #[schema(value_type = i64)]
         size: Minor,
     }
@@ -110,15 +110,15 @@ impl From<Delta> for MarketDelta {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "event", rename_all = "lowercase")]
 pub enum FeedEvent {
-    /// The whole book: first of all, and again for whoever was too slow for the changes.
+    /// The whole book. Sent first, and again if the client falls too far behind.
     Image {
-        /// The book's sequence: what `Last-Event-ID` takes.
+        /// The book's sequence number. Pass it as `Last-Event-ID` to resume.
         id: u64,
         data: Book,
     },
     /// The next change.
     Delta {
-        /// The change's sequence: what `Last-Event-ID` takes.
+        /// The change's sequence number. Pass it as `Last-Event-ID` to resume.
         id: u64,
         data: Delta,
     },

@@ -9,7 +9,8 @@ use utoipa::ToSchema;
 
 use super::named;
 
-/// Which order to cancel: `order`, or `reference` (and `index`), which also cancels one that is still being funded.
+/// An order to cancel, identified by `order` or by `reference` and `index`. A reference also reaches an order that is
+/// still being funded.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CancelOne {
@@ -22,7 +23,7 @@ pub struct CancelOne {
     /// The order's position in the call that placed it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub index: Option<u16>,
-    /// How much to take off what is unmatched; all if left out.
+    /// Amount to take off the unmatched size. Defaults to all of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::Amount>)]
     pub reduction: Option<Minor>,
@@ -31,7 +32,7 @@ pub struct CancelOne {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Cancel {
-    /// The operator names the account it acts for.
+    /// The account to act for. Required with the operator's token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub account: Option<AccountId>,
@@ -40,8 +41,10 @@ pub struct Cancel {
 }
 
 impl Cancel {
+    /// Converts the entries.
+    ///
     /// # Errors
-    /// A sentence when one does not say which order it means.
+    /// A message if an entry does not identify exactly one order.
     pub fn orders(self) -> Result<Vec<CancelOrder>, String> {
         let one = |(at, order): (usize, CancelOne)| {
             let which = match (order.order, order.reference, order.index) {
@@ -68,13 +71,12 @@ impl From<CancelOrder> for CancelOne {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Cancelled {
     pub orders: Vec<CancelledOrder>,
-    /// The money is on its way back, and the wallet has not confirmed it yet. After a cancel of everything in all
-    /// markets it says only that there may be such money: it is true as long as the account is in any market, also
-    /// when that is asked for again.
+    /// Whether released money has yet to be confirmed by the wallet. After a cancel-all across markets this is
+    /// conservative: it is true while the account is in any market, even on a repeated call.
     pub funds_pending: bool,
 }
 
-/// What became of one cancel: how much was cancelled, or a code and a sentence.
+/// The result of one cancel: the amount cancelled, or an error code and message.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct CancelledOrder {
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -108,13 +110,13 @@ impl From<CancelledOrder> for CancelReport {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CancelAll {
-    /// The operator names the account it acts for.
+    /// The account to act for. Required with the operator's token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub account: Option<AccountId>,
-    /// Only in this market; everywhere if left out. Then the answer names no orders: each market cancels its own,
-    /// and is waited for a second at most. Orders that are in no book yet (in their bet delay, or waiting for their
-    /// money) are cancelled too, and never named.
+    /// The market to cancel in. If omitted, every market cancels independently, the call waits at most a second for
+    /// each, and the response lists no orders. Orders still in their bet delay or being funded are cancelled too, but
+    /// never listed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub market: Option<MarketId>,
@@ -126,8 +128,8 @@ pub struct Replace {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub account: Option<AccountId>,
-    /// The new price in hundredths; the order loses its place. One that is post-only stays so: it is refused where it
-    /// would match.
+    /// The new price in hundredths. The order loses its time priority. A post-only order stays post-only and is refused
+    /// if it would match.
     #[schema(value_type = named::Price)]
     pub price: u32,
     #[serde(default, skip_serializing_if = "Option::is_none")]

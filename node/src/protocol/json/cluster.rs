@@ -9,10 +9,10 @@ use super::mirror;
 mirror! {
     Node = NodeView {
         node: u16,
-        /// Rises whenever the node's replicas come back under new ids.
+        /// Increases whenever the node's replicas rejoin under new Raft ids.
         incarnation: u32,
         reachable: bool,
-        /// How many cells it leads.
+        /// Number of cells that the node leads.
         leads: u32,
         fsyncs: u64,
         log_bytes: u64,
@@ -26,17 +26,17 @@ mirror! {
         node: u16,
         applied: u64,
         committed: u64,
-        /// Hex of the state hash at `applied`; empty where the state is too large to hash in passing, or has
-        /// changed since it was hashed a moment ago.
+        /// The state hash at `applied`, in hex. Empty if the state is too large to hash on demand, or has changed since
+        /// a recent hash.
         digest: String,
-        /// Why it stopped, if it did.
+        /// The reason, if the replica has halted.
         halted: Option<String>,
     }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Outbox {
-    /// The cell the messages are for.
+    /// The destination cell.
     pub to: String,
     pub waiting: u64,
 }
@@ -92,18 +92,19 @@ impl From<Status> for ClusterStatus {
 }
 
 mirror! {
-    /// One cell's ledger: as many postings have the same hash for ever, on every replica.
+    /// A checkpoint of one cell's ledger. The hash for a given number of postings is permanent and equal on all
+    /// replicas.
     Ledger = LedgerView {
         cell: String,
-        /// How much was ever posted.
+        /// Total number of postings.
         postings: u64,
-        /// Over all of it in its order, in hexadecimal.
+        /// Hash over all postings in order, in hex.
         hash: String,
     }
 }
 
 mirror! {
-    /// The books, summed at a consistent cut while bets flow.
+    /// Ledger totals in minor units, taken at a consistent cut without pausing betting.
     Audit = AuditView {
         /// The sum over all accounts of all cells; anything but zero is a bug.
         #[schema(value_type = i64)]
@@ -129,14 +130,14 @@ mirror! {
         #[schema(value_type = i64)]
         external: i128,
         cells: u32,
-        /// What each cell's ledger was at the cut: a later audit's begins with the same.
+        /// Each cell's ledger at the cut. The ledgers of a later audit extend these.
         #[schema(value_type = Vec<Ledger>)]
         ledgers: Vec<LedgerView>,
-        /// Sentences about whatever invariant does not hold; empty when all is well.
+        /// One message per violated invariant; normally empty.
         problems: Vec<String>,
     }
     derived {
-        /// What needs the operator's attention although the books add up.
+        /// Conditions that need the operator's attention although the ledgers balance.
         #[serde(default)]
         warnings: Vec<String> = debt_warning(owed, &format!("{} minor units", owed.abs())).into_iter().collect()
     }

@@ -31,14 +31,14 @@ mirror! {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CreateMarket {
-    /// The event the market is about; its markets live together. Ids above 2^53 are accepted, but JavaScript rounds
+    /// The market's event. All markets of an event share a cell. Ids above 2^53 are accepted, but JavaScript rounds
     /// them when it reads or writes JSON numbers.
     #[schema(value_type = u64, example = 1)]
     pub event: EventId,
     #[serde(default)]
     #[schema(max_length = 100)]
     pub event_name: String,
-    /// At most 100 characters and no control characters, as every name here.
+    /// Like all names, at most 100 characters and no control characters.
     #[schema(example = "Winner", max_length = 100)]
     pub name: String,
     /// Free text such as `WIN`, `PLACE`, `MATCH_ODDS`.
@@ -54,7 +54,7 @@ pub struct CreateMarket {
     /// Whether one of the listed runners must win.
     #[serde(default = "yes")]
     pub complete: bool,
-    /// Seconds a new order waits in play.
+    /// Seconds that a new order waits while the market is in play.
     #[serde(default)]
     #[schema(maximum = 30)]
     pub bet_delay_s: u16,
@@ -64,23 +64,23 @@ pub struct CreateMarket {
     #[serde(default = "max_stake")]
     #[schema(value_type = named::Amount)]
     pub max_stake: Minor,
-    /// Basis points of a positive net.
+    /// Commission in basis points of net winnings.
     #[serde(default)]
     #[schema(maximum = 10_000)]
     pub commission_bp: u32,
-    /// When set, the market suspends itself then. A start in the past has no effect.
+    /// Time at which the market suspends automatically. A start in the past has no effect.
     #[serde(default, deserialize_with = "time::optional", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::Time>)]
     pub start: Option<u64>,
-    /// The largest exposure of one account in this market.
+    /// Maximum exposure per account in this market, in minor units.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<i64>, minimum = 0)]
     pub market_cap: Option<Minor>,
-    /// The largest exposure of one account over all markets of the event.
+    /// Maximum exposure per account over all markets of the event, in minor units.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<i64>, minimum = 0)]
     pub event_cap: Option<Minor>,
-    /// The setting `default_non_runners` if left out.
+    /// Defaults to the setting `default_non_runners`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::NonRunners>)]
     pub non_runners: Option<NonRunners>,
@@ -191,7 +191,7 @@ mirror! {
         #[schema(value_type = named::MarketStatus)]
         status: MarketStatus,
         in_play: bool,
-        /// Backers' stakes matched so far.
+        /// Total of backers' stakes matched, in minor units.
         #[schema(value_type = i64)]
         matched: Minor,
     }
@@ -267,11 +267,11 @@ impl From<ResultView> for MarketResult {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Settle {
-    /// These runners won outright, each named once; all others that still run lost.
+    /// The outright winners, each listed once. All other remaining runners lose.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<u64>>)]
     pub winners: Option<Vec<RunnerId>>,
-    /// Every live runner with its share of a win.
+    /// The win fraction of every runner that has not been removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fractions: Option<Vec<RunnerFraction>>,
     #[serde(default)]
@@ -281,17 +281,19 @@ pub struct Settle {
     pub reference: Option<Reference>,
 }
 
-/// What a [`Settle`] body names.
+/// The result given in a [`Settle`] body.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Named {
     Result(MarketResult),
-    /// The losers are whoever else still runs; the market knows them.
+    /// Only the winners. [`outright`] derives the losers from the market.
     Winners(Vec<RunnerId>),
 }
 
 impl Settle {
+    /// Splits the body into result and reference.
+    ///
     /// # Errors
-    /// A sentence unless exactly one kind of result is given.
+    /// A message unless exactly one kind of result is given.
     pub fn named(self) -> Result<(Named, Option<Reference>), &'static str> {
         let named = match (self.winners, self.fractions, self.void) {
             (Some(winners), None, false) => Named::Winners(winners),
@@ -311,15 +313,15 @@ impl Settle {
     }
 }
 
-/// The result in which these runners won outright and all others that still run lost.
+/// The result in which `winners` win outright and all other remaining runners lose.
 ///
 /// # Errors
-/// The runner that the market does not have.
+/// The first winner that is not in the market.
 pub fn outright(market: &MarketView, winners: &[RunnerId]) -> Result<MarketResult, RunnerId> {
     if let Some(unknown) = winners.iter().find(|w| !market.runners.iter().any(|r| r.runner == **w)) {
         return Err(*unknown);
     }
-    // A winner that was removed is named all the same: the exchange shall refuse it.
+    // Keep a removed winner in the result, so that the exchange refuses it.
     let live = market.runners.iter().filter(|runner| runner.removed.is_none() || winners.contains(&runner.runner));
     let fraction = |runner: &RunnerView| {
         let numerator = u32::from(winners.contains(&runner.runner));
@@ -328,7 +330,7 @@ pub fn outright(market: &MarketView, winners: &[RunnerId]) -> Result<MarketResul
     Ok(MarketResult::Fractions(live.map(fraction).collect()))
 }
 
-/// A call that takes nothing but a reference.
+/// A body with only an optional reference.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct OnlyReference {
@@ -340,7 +342,7 @@ pub struct OnlyReference {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TurnInPlay {
-    /// Seconds a new order waits; the definition's if left out.
+    /// Seconds that a new order waits. Defaults to the delay in the market's definition.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(maximum = 30)]
     pub bet_delay_s: Option<u16>,
@@ -391,7 +393,7 @@ pub struct Market {
     #[serde(default)]
     #[schema(value_type = named::NonRunners)]
     pub non_runners: NonRunners,
-    /// Rises with suspend, reopen, in-play turn, close and non-runner.
+    /// Increases when the market is suspended, reopened, turned in-play or closed, or loses a runner.
     pub epoch: u64,
     /// 0 until settled; rises with every resettlement.
     pub settlement: u32,

@@ -1,13 +1,13 @@
-//! The JSON of the HTTP API: small flat objects, amounts in minor units, prices in hundredths,
-//! times in milliseconds since the Unix epoch. Both directions are here, so that the client
-//! library cannot disagree with the server. Nothing here decides anything.
+//! The JSON bodies of the HTTP API. Amounts are in minor units, prices in hundredths, and times in milliseconds since
+//! the Unix epoch. Server and client share these types, and their doc comments become OpenAPI descriptions.
 //!
-//! - [`accounts`]: wallets, statements, tokens. [`markets`]: definitions, results. [`books`]:
-//!   books and their changes. [`orders`]: placing, reports. [`changes`]: cancelling and changing
-//!   orders. [`cluster`]: status and audit. [`named`]: numbers, texts and words
-//!   that the document has a name for.
+//! - [`accounts`]: wallets, statements and tokens.
+//! - [`markets`]: definitions and results.
+//! - [`books`]: books and feed events.
+//! - [`orders`], [`changes`]: placing, cancelling and changing orders.
+//! - [`cluster`]: status and audit.
+//! - [`named`]: schemas of bounded scalars and enumerations.
 //! - [`lenient`], [`time`]: other spellings that requests may use.
-//! - [`Empty`], [`ErrorBody`]: what routes share.
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::api::{Details, Response};
@@ -23,8 +23,8 @@ pub mod named;
 pub mod orders;
 pub(crate) mod time;
 
-/// A JSON object with the same fields as a type of the API, and the moves between the two. A `derived` field is
-/// computed from the others.
+/// Defines a JSON object with the fields of an API type, and conversions both ways. A `derived` field is computed from
+/// the others.
 macro_rules! mirror {
     (
         $(#[$meta:meta])* $name:ident = $api:ident { $($(#[$field_meta:meta])* $field:ident : $type:ty),* $(,)? }
@@ -47,12 +47,12 @@ macro_rules! mirror {
 }
 pub(crate) use mirror;
 
-/// An empty object: the body of calls that need none, and the answer of calls that have none.
+/// An empty request or response body.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Empty {}
 
-/// Every answer that is not a success.
+/// The body of every error response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ErrorBody {
     pub error: ErrorDetail,
@@ -60,17 +60,17 @@ pub struct ErrorBody {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ErrorDetail {
-    /// For machines, such as `INSUFFICIENT_FUNDS`.
+    /// Machine-readable code, such as `INSUFFICIENT_FUNDS`.
     #[schema(example = "INSUFFICIENT_FUNDS")]
     pub code: String,
-    /// One sentence for people, with the next step.
+    /// Human-readable explanation, with the next step.
     pub message: String,
-    /// The same as in the `x-request-id` header; name it when you report a problem.
+    /// The value of the `x-request-id` header. Quote it when reporting a problem.
     pub request_id: String,
-    /// The reference of the call, also if the server chose it: a retry with it cannot act twice.
+    /// The call's reference, even if the server generated it. A retry with this reference cannot take effect twice.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reference: Option<String>,
-    /// Wait this long before the next try, in milliseconds.
+    /// Milliseconds to wait before retrying.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retry_after_ms: Option<u64>,
 }

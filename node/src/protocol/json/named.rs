@@ -1,5 +1,5 @@
-//! Numbers and texts that have bounds, and words, each under a name in the document: a client that is made from it
-//! has one type for each. The bounds are those that the exchange keeps.
+//! Named OpenAPI schemas for bounded scalars and enumerations, so that generated clients get one type for each. The
+//! bounds are those that the exchange enforces.
 
 use stakehold_actors::domain::{ladder::Tick, types};
 use utoipa::{
@@ -12,7 +12,7 @@ use utoipa::{
 
 use super::time::PLAUSIBLE_MS;
 
-fn whole(format: KnownFormat) -> ObjectBuilder {
+fn integer(format: KnownFormat) -> ObjectBuilder {
     ObjectBuilder::new().schema_type(Type::Integer).format(Some(SchemaFormat::KnownFormat(format)))
 }
 
@@ -39,7 +39,7 @@ impl ToSchema for Amount {}
 
 impl PartialSchema for Amount {
     fn schema() -> RefOr<Schema> {
-        let amount = whole(KnownFormat::Int64).minimum(Some(1)).maximum(Some(types::Minor::MAX_AMOUNT.0));
+        let amount = integer(KnownFormat::Int64).minimum(Some(1)).maximum(Some(types::Minor::MAX_AMOUNT.0));
         amount.description(Some("In minor units: 1000 is 10.00.")).examples([1000]).into()
     }
 }
@@ -51,7 +51,8 @@ impl ToSchema for Price {}
 
 impl PartialSchema for Price {
     fn schema() -> RefOr<Schema> {
-        let price = whole(KnownFormat::Int32).minimum(Some(Tick::LOWEST.price())).maximum(Some(Tick::HIGHEST.price()));
+        let price =
+            integer(KnownFormat::Int32).minimum(Some(Tick::LOWEST.price())).maximum(Some(Tick::HIGHEST.price()));
         let meaning = "Decimal odds in hundredths: 350 is 3.50. Only prices of the ladder are taken, whose steps grow \
             with the odds.";
         price.description(Some(meaning)).examples([350]).into()
@@ -66,7 +67,7 @@ impl ToSchema for Time {}
 
 impl PartialSchema for Time {
     fn schema() -> RefOr<Schema> {
-        let ms = whole(KnownFormat::Int64).minimum(Some(PLAUSIBLE_MS.start)).maximum(Some(PLAUSIBLE_MS.end - 1));
+        let ms = integer(KnownFormat::Int64).minimum(Some(PLAUSIBLE_MS.start)).maximum(Some(PLAUSIBLE_MS.end - 1));
         let format = SchemaFormat::KnownFormat(KnownFormat::DateTime);
         let text = ObjectBuilder::new().schema_type(Type::String).format(Some(format));
         let meaning = "Milliseconds since the Unix epoch, or an RFC 3339 time with its UTC offset.";
@@ -74,7 +75,7 @@ impl PartialSchema for Time {
     }
 }
 
-/// A text that is one of a few words.
+/// Defines the schema of a string enumeration.
 macro_rules! words {
     ($name:ident, $($word:literal)*, $meaning:literal) => {
         #[derive(Debug)]

@@ -1,4 +1,4 @@
-//! Orders as JSON: placing one or many, the report on each, and where an order stands.
+//! Order placement, reports and state as JSON.
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::{
@@ -27,7 +27,7 @@ pub struct PlaceOrder {
     pub persistence: Persistence,
     #[serde(default)]
     pub fill_or_kill: bool,
-    /// Only with `fill_or_kill`: the least that must match; the whole size if left out.
+    /// With `fill_or_kill`, the minimum size that must match. Defaults to the whole size.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::Amount>)]
     pub min_fill: Option<Minor>,
@@ -56,12 +56,12 @@ pub struct Place {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::Reference>)]
     pub reference: Option<Reference>,
-    /// The operator names the account it acts for.
+    /// The account to act for. Required with the operator's token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub account: Option<AccountId>,
-    /// They are placed in this order. One may be passed by those behind it if it turns out to need more money, if its
-    /// wallet is busy, or if a node fails meanwhile.
+    /// A batch, placed in sequence. Later orders may overtake one that needs more funding, finds its wallet busy, or is
+    /// interrupted by a node failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(min_items = 1, max_items = 200)]
     pub orders: Option<Vec<PlaceOrder>>,
@@ -127,7 +127,7 @@ impl Place {
     }
 }
 
-/// Where an order stands.
+/// An order's current state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Order {
     #[schema(value_type = u64)]
@@ -147,9 +147,9 @@ pub struct Order {
     pub persistence: Persistence,
     #[schema(value_type = i64)]
     pub matched: Minor,
-    /// In hundredths, rounded half up; nothing if nothing matched.
+    /// Average matched price in hundredths, rounded half up; `null` if nothing has matched.
     pub average_price: Option<u64>,
-    /// Σ of (fill size × price in hundredths): the average price exactly.
+    /// Sum of size × price in hundredths over all fills. Divide by `matched` for the exact average price.
     pub matched_value: i64,
     #[schema(value_type = i64)]
     pub remaining: Minor,
@@ -178,7 +178,7 @@ pub enum OrderStatus {
     Refused,
 }
 
-/// Half up, without leaving integers.
+/// The average price, rounded half up in integer arithmetic.
 fn average(value: i128, matched: Minor) -> Option<u64> {
     let matched = i128::from(matched.0);
     (matched > 0).then(|| u64::try_from((2 * value + matched) / (2 * matched)).unwrap_or(0))
@@ -197,7 +197,7 @@ impl From<OrderView> for Order {
             persistence: view.persistence,
             matched: view.matched,
             average_price: average(view.matched_value, view.matched),
-            // A size is at most 10^12 and a price 10^5, so that this always fits.
+            // Always fits: a size is at most 10^12 and a price at most 10^5.
             matched_value: i64::try_from(view.matched_value).unwrap_or(i64::MAX),
             remaining: view.remaining,
             cancelled: view.cancelled,
@@ -239,7 +239,7 @@ pub struct Orders {
     pub orders: Vec<Order>,
 }
 
-/// What became of a call that places orders.
+/// The result of placing orders.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Placed {
     #[schema(value_type = u64)]
@@ -249,7 +249,7 @@ pub struct Placed {
     pub orders: Vec<PlacedOrder>,
 }
 
-/// What became of one order: taken (`OPEN` or `DONE`), or `REFUSED` with a code and a sentence.
+/// The result for one order: accepted (`OPEN` or `DONE`), or `REFUSED` with a code and message.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct PlacedOrder {
     pub index: u16,
@@ -279,10 +279,10 @@ pub struct PlacedOrder {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<i64>)]
     pub matched: Option<Minor>,
-    /// In hundredths, rounded half up.
+    /// Average matched price in hundredths, rounded half up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub average_price: Option<u64>,
-    /// Σ of (fill size × price in hundredths): the average price exactly.
+    /// Sum of size × price in hundredths over all fills. Divide by `matched` for the exact average price.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub matched_value: Option<i64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -358,7 +358,7 @@ impl From<PlaceReport> for PlacedOrder {
 }
 
 impl PlacedOrder {
-    /// The report it came from; `None` if the answer is not one that a server gives.
+    /// Converts back to a report. Returns `None` if an accepted order lacks a field.
     pub fn into_report(self, market: MarketId, reference: &Reference) -> Option<PlaceReport> {
         let outcome = match self.code {
             Some(refusal) => Err(refusal),

@@ -1,4 +1,4 @@
-//! Whatever is wrong with a request gets its status, its code, one sentence, and reaches no backend.
+//! A bad request gets the right status, code and message, and does not reach the backend.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ const PLACE: &str = "/v1/markets/100000001/orders";
 const BET: &str = r#"{"runner":1,"side":"BACK","price":350,"size":1000}"#;
 
 #[tokio::test]
-async fn what_cannot_be_meant_is_named_and_goes_nowhere() {
+async fn malformed_requests_are_explained_and_never_reach_the_backend() {
     let served = served().await;
     let cases: &[(&str, &str, &str, &[&str])] = &[
         ("POST", PLACE, "{", &["not valid JSON"]),
@@ -83,7 +83,7 @@ async fn what_cannot_be_meant_is_named_and_goes_nowhere() {
 }
 
 #[tokio::test]
-async fn what_the_operator_creates_is_within_bounds() {
+async fn new_accounts_and_markets_are_bounds_checked() {
     let served = served().await;
     let long = "x".repeat(101);
     let market = |event_name: &str, name: &str, runner: &str| {
@@ -120,7 +120,7 @@ async fn a_winner_is_named_once() {
 }
 
 #[tokio::test]
-async fn too_little_in_the_wallet_is_said_of_a_withdrawal_as_well() {
+async fn the_insufficient_funds_message_fits_a_withdrawal() {
     let served = served().await;
     let answer = ask(served.address, "POST", "/v1/accounts/7/withdraw", ADA_TOKEN, r#"{"amount":1000}"#).await;
     assert_eq!((answer.status, answer.code().as_str()), (422, "INSUFFICIENT_FUNDS"));
@@ -128,7 +128,7 @@ async fn too_little_in_the_wallet_is_said_of_a_withdrawal_as_well() {
 }
 
 #[tokio::test]
-async fn the_operator_must_say_for_whom() {
+async fn the_operator_must_name_the_account() {
     let served = served().await;
     let answer = ask(served.address, "POST", PLACE, OPERATOR_TOKEN, BET).await;
     assert_eq!((answer.status, answer.code().as_str()), (400, "INVALID"));
@@ -146,7 +146,7 @@ async fn the_operator_must_say_for_whom() {
 }
 
 #[tokio::test]
-async fn a_token_opens_only_what_is_its_own() {
+async fn a_token_accesses_only_its_own_account() {
     let served = served().await;
     let bob = new_account_token(&served.fake, AccountId(8));
     let swapped = ADA_TOKEN.replace("sh_acct_7_", "sh_acct_8_");
@@ -194,7 +194,7 @@ async fn a_token_opens_only_what_is_its_own() {
 }
 
 #[tokio::test]
-async fn paths_and_methods_that_are_not_there_say_so() {
+async fn unknown_paths_and_methods_get_404_and_405() {
     let served = served().await;
     let answer = ask(served.address, "GET", "/v1/nothing", ADA_TOKEN, "").await;
     assert_eq!((answer.status, answer.code().as_str()), (404, "NOT_FOUND"));
@@ -219,7 +219,7 @@ async fn a_refusal_of_a_single_order_is_the_answer_and_names_the_reference() {
 }
 
 #[tokio::test]
-async fn whoever_asks_for_a_price_off_the_ladder_is_told_the_next_steps() {
+async fn an_off_ladder_price_gets_the_nearest_ticks() {
     let served = served().await;
     let answer = ask(served.address, "POST", PLACE, ADA_TOKEN, &BET.replace("350", "7")).await;
     assert_eq!((answer.status, answer.code().as_str()), (422, "INVALID_ODDS"));
@@ -310,7 +310,7 @@ async fn a_client_that_trickles_is_cut_off() {
     let mut rest = Vec::new();
     tokio::io::AsyncReadExt::read_to_end(&mut stream, &mut rest).await.unwrap();
     assert!(rest.is_empty() || rest.starts_with(b"HTTP/1.1 408"), "{:?}", String::from_utf8_lossy(&rest));
-    // Before it can be told which protocol is meant, too.
+    // The timeout also applies before protocol detection.
     for nothing_yet in ["", "P", "PRI * HTTP/2.0\r\n"] {
         let mut stream = TcpStream::connect(served.address).await.unwrap();
         stream.write_all(nothing_yet.as_bytes()).await.unwrap();
@@ -320,7 +320,7 @@ async fn a_client_that_trickles_is_cut_off() {
 }
 
 #[tokio::test]
-async fn who_announces_much_and_sends_nothing_takes_nobodys_room() {
+async fn content_length_alone_reserves_no_memory() {
     let served = served_with(Limits { body_bytes_in_flight_max: 100, ..Limits::default() }).await;
     let endless = "transfer-encoding: chunked\r\n\r\n";
     let long = "content-length: 1000000\r\n\r\n";
@@ -340,7 +340,7 @@ async fn who_announces_much_and_sends_nothing_takes_nobodys_room() {
 }
 
 #[tokio::test]
-async fn an_account_that_asks_too_often_is_told_when_to_come_back() {
+async fn a_rate_limited_account_gets_a_retry_delay() {
     let served = served_with(Limits { account_rate: 10, account_burst: 3, ..Limits::default() }).await;
     for _ in 0..3 {
         assert_eq!(ask(served.address, "GET", "/v1/markets", ADA_TOKEN, "").await.status, 200);
@@ -352,7 +352,7 @@ async fn an_account_that_asks_too_often_is_told_when_to_come_back() {
     let bob = new_account_token(&served.fake, AccountId(8));
     assert_eq!(ask(served.address, "GET", "/v1/markets", &bob, "").await.status, 200);
     assert_eq!(ask(served.address, "GET", "/v1/markets", OPERATOR_TOKEN, "").await.status, 200);
-    // Whatever is done to the time of day meanwhile.
+    // Setting the wall clock back does not delay the refill.
     served.clock.set_to_ms.fetch_sub(3_600_000, std::sync::atomic::Ordering::Relaxed);
     served.clock.passed_ms.fetch_add(100, std::sync::atomic::Ordering::Relaxed);
     assert_eq!(ask(served.address, "GET", "/v1/markets", ADA_TOKEN, "").await.status, 200);
@@ -394,7 +394,7 @@ async fn a_long_answer_arrives_whole() {
 }
 
 #[tokio::test]
-async fn too_many_connections_are_turned_away() {
+async fn connections_over_the_limit_get_503() {
     let served = served_with(Limits { connections_max: 1, ..Limits::default() }).await;
     let mut first = TcpStream::connect(served.address).await.unwrap();
     first.write_all(b"GET /livez HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
@@ -443,7 +443,7 @@ async fn two_bets_of_one_trace_do_not_share_a_reference() {
 }
 
 #[tokio::test]
-async fn an_amount_beyond_all_bounds_is_the_exchanges_to_refuse() {
+async fn amounts_are_validated_by_the_backend() {
     let served = served().await;
     let body = r#"{"amount":-5,"reference":"w"}"#;
     served.fake.answer_next(Ok(Response::Done));

@@ -1,5 +1,4 @@
-//! Every route is driven with good input, and its real answer is checked against the OpenAPI
-//! document that the same server hands out.
+//! Calls every route with valid input and validates the response against the server's OpenAPI document.
 
 use serde_json::{Value, json};
 use stakehold_actors::{
@@ -26,7 +25,7 @@ use crate::{
     protocol::{bounds, json::books::FeedEvent},
 };
 
-/// Checks a value against a schema of the document; the sentence says where it does not fit.
+/// Validates a value against a schema. The error locates the mismatch.
 fn check(document: &Value, schema: &Value, value: &Value, at: &str) -> Result<(), String> {
     if let Some(reference) = schema["$ref"].as_str() {
         let name = reference.strip_prefix("#/components/schemas/").ok_or(format!("{at}: odd $ref {reference}"))?;
@@ -88,7 +87,7 @@ fn check(document: &Value, schema: &Value, value: &Value, at: &str) -> Result<()
     Ok(())
 }
 
-/// One good body for each route that takes one.
+/// A valid body for each route that takes one.
 pub(super) fn body(name: &str) -> Value {
     match name {
         "place" => json!({"account": 7, "orders": [
@@ -217,9 +216,9 @@ async fn the_document_knows_every_header_that_is_read_and_sent() {
     }
 }
 
-/// What is written into the schemas by hand, beside the bounds that the code keeps.
+/// Schema attributes repeat the bounds as literals, which could drift from the constants.
 #[test]
-fn the_bounds_in_the_document_are_those_that_are_kept() {
+fn documented_bounds_match_enforced_bounds() {
     let document = serde_json::to_value(crate::frontend::http::openapi::document()).unwrap();
     let bounds: [(&str, &str, u64); 13] = [
         ("Place/properties/orders", "maxItems", bounds::ORDERS_MAX as u64),
@@ -243,7 +242,7 @@ fn the_bounds_in_the_document_are_those_that_are_kept() {
 }
 
 #[tokio::test]
-async fn the_check_notices_what_does_not_fit() {
+async fn the_schema_validator_detects_mismatches() {
     let served = served().await;
     let document = send(served.address, &request("GET", "/openapi.json", None, "")).await.json();
     let schema = json!({"$ref": "#/components/schemas/Book"});
@@ -298,7 +297,7 @@ async fn a_new_accounts_token_works_at_once_and_only_for_it() {
 }
 
 #[tokio::test]
-async fn tokens_end_when_the_operator_says_so() {
+async fn the_operator_can_revoke_tokens() {
     let served = served().await;
     let asks = async |token: &str, path: &str| ask(served.address, "GET", path, token, "").await.status;
     let ends = async |token: &str, path: &str| ask(served.address, "DELETE", path, token, "").await.status;
@@ -325,11 +324,11 @@ fn of_get_account(request: &Request) -> Option<AccountId> {
 }
 
 #[tokio::test]
-async fn who_leaves_the_number_to_the_server_gets_nobody_elses_account() {
+async fn a_generated_account_number_is_unused() {
     let served = served().await;
     let bob = r#"{"name":"Bob"}"#;
     let first = ask(served.address, "POST", "/v1/accounts", OPERATOR_TOKEN, bob).await.json();
-    // The number that is drawn next is another Bob's.
+    // The next number drawn belongs to another account named Bob.
     served.fake.answer_next(Ok(Response::Account(account_view(AccountId(1), "Bob".into()))));
     let second = ask(served.address, "POST", "/v1/accounts", OPERATOR_TOKEN, bob).await.json();
     assert_ne!(first["account"], second["account"]);
@@ -341,7 +340,7 @@ async fn who_leaves_the_number_to_the_server_gets_nobody_elses_account() {
 }
 
 #[tokio::test]
-async fn health_and_figures_need_no_token() {
+async fn health_and_metrics_need_no_token() {
     let served = served().await;
     let get = async |path| send(served.address, &request("GET", path, None, "")).await;
     assert_eq!(get("/livez").await.status, 200);

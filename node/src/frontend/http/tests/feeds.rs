@@ -1,5 +1,4 @@
-//! A client that rebuilds the book from a feed's events has exactly the book: over sockets, when it
-//! resumes, and when it was too slow.
+//! A book rebuilt from feed events equals the backend's, including after a resume or a lag.
 
 use proptest::{strategy::Strategy as _, test_runner::TestRunner};
 use stakehold_actors::{
@@ -168,7 +167,7 @@ async fn a_slow_follower_gets_an_image_and_no_backlog() {
     for delta in deltas(count) {
         let sequence = delta.sequence;
         served.fake.push(delta);
-        // The quick one keeps up, and with that the hub too.
+        // Waiting for the fast subscriber keeps the hub from lagging.
         while let Some(event) = quick.next().await {
             let at = match event {
                 Event::Image(book) => book.sequence,
@@ -198,7 +197,7 @@ async fn a_lagging_backend_costs_an_image_and_nothing_else() {
     let served = served().await;
     let mut follower = served.api.feeds.subscribe(MARKET, None).await.unwrap();
     let Some(Event::Image(mut rebuilt)) = follower.next().await else { panic!("the image comes first") };
-    // Many times what the fake's channel holds, with no chance for the hub to run in between.
+    // Overflow the fake's channel without yielding to the hub.
     for delta in deltas(300) {
         served.fake.push(delta);
     }
@@ -212,7 +211,7 @@ async fn a_lagging_backend_costs_an_image_and_nothing_else() {
 }
 
 #[tokio::test]
-async fn nobody_following_costs_nothing() {
+async fn a_hub_is_dropped_with_its_last_subscriber() {
     let served = served().await;
     let follower = served.api.feeds.subscribe(MARKET, None).await.unwrap();
     assert_eq!(served.api.feeds.followed(), 1);

@@ -1,4 +1,4 @@
-//! What one client cannot take from the others: memory, places, and the time of a node.
+//! One client cannot monopolise a node's memory, slots or CPU time.
 
 use std::time::Duration;
 
@@ -35,7 +35,7 @@ async fn a_refusal_is_short_whatever_it_quotes() {
 }
 
 #[tokio::test]
-async fn unfinished_bodies_leave_room_for_other_accounts_and_always_for_the_operator() {
+async fn unfinished_bodies_leave_capacity_for_other_accounts_and_the_operator() {
     let hour = Duration::from_secs(3_600);
     let served = served_with(Limits { body_bytes_in_flight_max: 400, body_time: hour, ..Limits::default() }).await;
     let heartbeat = format!("{:101}", r#"{"timeout_ms":0}"#);
@@ -66,7 +66,7 @@ async fn unfinished_bodies_leave_room_for_other_accounts_and_always_for_the_oper
 }
 
 #[tokio::test]
-async fn an_account_follows_so_many_markets_and_no_more() {
+async fn feeds_are_limited_per_account() {
     let served = served_with(Limits { account_feeds: 2, ..Limits::default() }).await;
     let feeds = [Follower::connect(&served, None).await, Follower::connect(&served, None).await];
     let path = format!("/v1/markets/{MARKET}/feed");
@@ -82,15 +82,15 @@ async fn an_account_follows_so_many_markets_and_no_more() {
 }
 
 #[tokio::test]
-async fn who_is_asked_to_leave_cannot_stay_by_not_reading() {
+async fn a_stalled_reader_cannot_block_a_graceful_shutdown() {
     let (header_time, brief) = (Duration::from_secs(2), Duration::from_millis(10));
     let limits =
         Limits { connections_max: 4, header_time, body_time: brief, answer_time_max: brief, ..Limits::default() };
     let (served, mut kept) = (served_with(limits).await, Vec::new());
     for _ in 0..4 {
         let stream = TokioIo::new(TcpStream::connect(served.address).await.unwrap());
-        let mut deaf = hyper::client::conn::http2::Builder::new(TokioExecutor::new());
-        let (mut client, connection) = deaf.initial_stream_window_size(0).handshake(stream).await.unwrap();
+        let mut stalled = hyper::client::conn::http2::Builder::new(TokioExecutor::new());
+        let (mut client, connection) = stalled.initial_stream_window_size(0).handshake(stream).await.unwrap();
         tokio::spawn(connection);
         let health = hyper::Request::get("http://x/livez").body(Empty::<Bytes>::new()).unwrap();
         kept.push((client.send_request(health).await.unwrap(), client));
@@ -101,10 +101,10 @@ async fn who_is_asked_to_leave_cannot_stay_by_not_reading() {
 }
 
 #[tokio::test]
-async fn what_is_much_work_is_done_and_owed_and_holds_up_only_its_kind() {
+async fn debt_for_expensive_calls_blocks_only_their_kind() {
     let wallet = Response::Account(AccountView { markets: vec![MARKET; 500], ..account_view(ADA, "Ada".into()) });
     let (cancel, list) = (("POST", "/v1/orders/cancel-all"), ("GET", "/v1/orders"));
-    // A list that has begun goes on: here with a second page, for which it has to wait.
+    // A list in progress waits for its second page instead of failing.
     let long = (("GET", "/v1/orders?market=100000001"), Response::Orders(vec![order_view(); 5_000]), cancel);
     for (call, first_answer, other_kind) in [(cancel, wallet.clone(), list), (list, wallet, cancel), long] {
         let served = served_with(Limits { account_rate: 1_000, account_burst: 40, ..Limits::default() }).await;
@@ -122,7 +122,7 @@ async fn what_is_much_work_is_done_and_owed_and_holds_up_only_its_kind() {
 }
 
 #[tokio::test]
-async fn everything_is_cancelled_although_its_cost_cannot_be_found_out() {
+async fn cancel_all_runs_even_if_its_cost_is_unknown() {
     let served = served().await;
     served.fake.answer_next(Err(ApiError::Busy { retry_after_ms: 100 }));
     assert_eq!(ask(served.address, "POST", "/v1/orders/cancel-all", ADA_TOKEN, "").await.status, 200);

@@ -33,7 +33,7 @@ async fn a_wrong_field_is_described_in_the_apis_terms() {
 }
 
 #[tokio::test]
-async fn only_a_call_with_a_reference_is_told_to_reuse_it() {
+async fn retry_advice_mentions_a_reference_only_if_there_is_one() {
     let served = served().await;
     for error in [ApiError::Unavailable, ApiError::Unknown] {
         for (method, action, has_reference) in [("GET", "book", false), ("POST", "open", false), ("POST", "void", true)]

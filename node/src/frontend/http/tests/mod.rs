@@ -1,9 +1,4 @@
-//! The server over real sockets, against the fake backend.
-//!
-//! - [`raw`]: a client that sends exactly the bytes a test wants. `bad_input`: each refusal.
-//!   `contract`: every route against the OpenAPI document. `feeds`: books rebuilt from events.
-//!   `greed`: what one client cannot take from the others. `tokens`: what those are good for that may be revoked.
-//! - `headers`: `HEAD`, `Accept`, `Idempotency-Key`. `messages`: errors fit the case. `spellings`: equivalent input.
+//! Tests of the HTTP front end over loopback, against the fake backend. [`raw`] is their client.
 
 mod bad_input;
 mod contract;
@@ -21,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::server;
 use crate::frontend::{
-    fake::{Counting, Fake, Hand},
+    fake::{Counting, Fake, ManualClock},
     service::{Api, limits::Limits},
 };
 
@@ -29,7 +24,7 @@ use crate::frontend::{
 pub(crate) struct Served {
     pub fake: Arc<Fake>,
     pub api: Arc<Api>,
-    pub clock: Arc<Hand>,
+    pub clock: Arc<ManualClock>,
     pub address: std::net::SocketAddr,
     pub stop: CancellationToken,
 }
@@ -45,7 +40,7 @@ pub(crate) async fn served() -> Served {
 }
 
 pub(crate) async fn served_with(limits: Limits) -> Served {
-    let (fake, clock, stop) = (Fake::new(), Arc::new(Hand::default()), CancellationToken::new());
+    let (fake, clock, stop) = (Fake::new(), Arc::new(ManualClock::default()), CancellationToken::new());
     clock.set_to_ms.store(1_700_000_000_000, std::sync::atomic::Ordering::Relaxed);
     let api = Api::new(fake.clone(), clock.clone(), Arc::new(Counting::default()), limits, stop.clone());
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -1,4 +1,4 @@
-//! A client that sends exactly the bytes a test wants, and reads one answer.
+//! An HTTP/1.1 client that sends arbitrary bytes and reads one response.
 
 use std::net::SocketAddr;
 
@@ -27,7 +27,7 @@ impl Answer {
         })
     }
 
-    /// The error's code; the body must have exactly the shape that is promised.
+    /// The error code. Also asserts that the body has the documented shape.
     pub fn code(&self) -> String {
         let json = self.json();
         let error = &json["error"];

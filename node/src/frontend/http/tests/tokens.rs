@@ -1,4 +1,4 @@
-//! What a node does for a token while it cannot know whether that was revoked.
+//! Requests to a node that has lost its token lease.
 
 use stakehold_actors::api::Principal;
 
@@ -8,7 +8,7 @@ use crate::frontend::fake::{ADA, ADA_TOKEN, Lease, MARKET, OPERATOR_TOKEN};
 const WITHDRAW: (&str, &str) = ("/v1/accounts/7/withdraw", r#"{"amount":100,"reference":"w"}"#);
 
 #[tokio::test]
-async fn without_a_lease_one_may_look_and_suspend_and_neither_move_money_nor_get_a_token() {
+async fn a_lost_lease_allows_reads_and_suspends_but_not_withdrawals_or_token_changes() {
     let served = served().await;
     *served.fake.lease.lock().unwrap() = Lease::Lost;
     let status =
@@ -22,7 +22,7 @@ async fn without_a_lease_one_may_look_and_suspend_and_neither_move_money_nor_get
 }
 
 #[tokio::test]
-async fn who_has_waited_for_the_lease_is_looked_at_again() {
+async fn a_token_is_checked_again_after_waiting_for_the_lease() {
     let served = served().await;
     *served.fake.lease.lock().unwrap() = Lease::BackWithout(Principal::Account(ADA));
     let (path, body) = WITHDRAW;
