@@ -2,8 +2,8 @@
 
 mod bad_input;
 mod contract;
+mod fairness;
 mod feeds;
-mod greed;
 mod headers;
 mod messages;
 mod raw;
