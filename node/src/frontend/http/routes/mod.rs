@@ -3,18 +3,19 @@
 //! Each submodule defines the routes of one resource, and [`ROUTES`] lists them. Most routes are a pure function from
 //! [`Input`] to a [`Request`]. The others are named in [`Special`] and handled in [`special`](super::special).
 
+mod accounts;
+mod cluster;
+mod markets;
+mod node;
+mod orders;
+mod tokens;
+
 use hyper::Method;
-use stakehold_actors::{
-    api::{CancelOrder, Request, WhichOrder},
-    domain::types::{AccountId, MarketResult},
-};
+use stakehold_actors::api::Request;
 use utoipa::ToSchema;
 
 use super::{input::Input, openapi::Schemas};
-use crate::protocol::{
-    json::{Empty, accounts, books, changes, cluster, markets, orders},
-    problem::Problem,
-};
+use crate::protocol::{json::Empty, problem::Problem};
 
 /// Registers a type's schema and returns a reference to it.
 pub type Shape = fn(&mut Schemas) -> utoipa::openapi::Ref;
@@ -144,312 +145,47 @@ impl Route {
     }
 }
 
-const ACCOUNT: (&str, &str) = ("account", "The operator names the account it acts for.");
-const MARKET: (&str, &str) = ("market", "Only in this market.");
-
-/// Default page size for statements and account lists.
-const PAGE: u32 = 100;
-
-fn limit(input: &Input<'_>) -> u32 {
-    input.query.get("limit").map_or(PAGE, |limit| u32::try_from(limit).unwrap_or(u32::MAX))
-}
-
 /// All routes. Lookup is linear, so the busiest come first.
 pub static ROUTES: &[Route] = &[
-    call(Method::POST, "/v1/markets/{market}/orders", "place", "Place one order or many", |input| {
-        let (market, mut body) = (input.market()?, input.json::<orders::Place>()?);
-        let account = input.acting(body.account)?;
-        let reference = input.reference(body.reference.take());
-        let problem = |sentence| Problem::invalid(sentence).with_reference(Some(reference.clone()));
-        let (orders, batch) = body.orders().map_err(problem)?;
-        input.single = !batch;
-        Ok(Request::Place { account, market, reference, orders })
-    })
-    .body::<orders::Place>()
-    .answer::<orders::Placed>(),
-    call(Method::POST, "/v1/markets/{market}/orders/cancel", "cancel", "Cancel orders, wholly or in part", |input| {
-        let (market, body) = (input.market()?, input.json::<changes::Cancel>()?);
-        let account = input.acting(body.account)?;
-        Ok(Request::Cancel { account, market, orders: body.orders().map_err(Problem::invalid)? })
-    })
-    .body::<changes::Cancel>()
-    .answer::<changes::Cancelled>(),
-    call(Method::DELETE, "/v1/markets/{market}/orders/{order}", "cancel_order", "Cancel one order", |input| {
-        let which = WhichOrder::Id(input.order()?);
-        let account = input.acting(input.query.get("account").map(AccountId))?;
-        let orders = vec![CancelOrder { which, reduction: None }];
-        input.single = true;
-        Ok(Request::Cancel { account, market: input.market()?, orders })
-    })
-    .query(&[ACCOUNT])
-    .answer::<changes::Cancelled>(),
-    call(Method::POST, "/v1/markets/{market}/orders/{order}/replace", "replace", "Move an order's rest", |input| {
-        let body = input.json::<changes::Replace>()?;
-        let (account, reference) = (input.acting(body.account)?, input.reference(body.reference));
-        Ok(Request::Replace { account, market: input.market()?, order: input.order()?, price: body.price, reference })
-    })
-    .body::<changes::Replace>()
-    .answer::<orders::Order>(),
-    call(
-        Method::PUT,
-        "/v1/markets/{market}/orders/{order}/persistence",
-        "persistence",
-        "Say what happens to an order's rest when the market turns in-play",
-        |input| {
-            let body = input.json::<changes::ChangePersistence>()?;
-            let (account, persistence) = (input.acting(body.account)?, body.persistence);
-            Ok(Request::SetPersistence { account, market: input.market()?, order: input.order()?, persistence })
-        },
-    )
-    .body::<changes::ChangePersistence>()
-    .answer::<orders::Order>(),
-    route(
-        Method::GET,
-        "/v1/orders",
-        "list_orders",
-        "List an account's orders by their numbers, in every market that it has not left",
-        Act::Special(Special::ListOrders),
-    )
-    .query(&[
-        ACCOUNT,
-        MARKET,
-        ("open", "1 or `true`: only orders of which something is unmatched and in the market."),
-        ("after", "Only orders with a greater number: that of the last one, for the next page."),
-        ("limit", "How many orders at most; all if left out."),
-    ])
-    .answer::<orders::Orders>(),
-    call(Method::POST, "/v1/orders/cancel-all", "cancel_all", "Cancel all unmatched orders of an account", |input| {
-        let body = input.json::<changes::CancelAll>()?;
-        Ok(Request::CancelAll { account: input.acting(body.account)?, market: body.market })
-    })
-    .body::<changes::CancelAll>()
-    .answer::<changes::Cancelled>(),
-    call(Method::POST, "/v1/heartbeat", "heartbeat", "Arm or renew the heartbeat that keeps orders alive", |input| {
-        let body = input.json::<accounts::Heartbeat>()?;
-        Ok(Request::Heartbeat { account: input.acting(body.account)?, timeout_ms: body.timeout_ms })
-    })
-    .body::<accounts::Heartbeat>(),
-    call(Method::GET, "/v1/markets/{market}/book", "book", "A market's offers now", |input| {
-        Ok(Request::Book { market: input.market()? })
-    })
-    .answer::<books::Book>(),
-    route(
-        Method::GET,
-        "/v1/markets/{market}/feed",
-        "feed",
-        "A market's book as server-sent events: `image` (a Book), then `delta` (a Delta) with its sequence as id; \
-         `Last-Event-ID` resumes",
-        Act::Special(Special::Feed),
-    )
-    .headers(&[("Last-Event-ID", "The id of the last event that was seen: what came after it follows.")])
-    .events::<books::FeedEvent>(),
-    call(Method::GET, "/v1/markets/{market}", "market", "A market with its definition and state", |input| {
-        Ok(Request::GetMarket { market: input.market()? })
-    })
-    .answer::<markets::Market>(),
-    call(Method::GET, "/v1/markets", "markets", "All markets that are not final", |_| Ok(Request::ListMarkets))
-        .answer::<markets::Markets>(),
-    call(Method::POST, "/v1/markets", "create_market", "Create a market", |input| {
-        let body = input.json::<markets::CreateMarket>()?;
-        let (options, (definition, reference)) = (body.options(), body.into_parts());
-        Ok(Request::create_market(definition, options, input.reference(reference)))
-    })
-    .operator()
-    .body::<markets::CreateMarket>()
-    .created::<markets::Market>(),
-    call(Method::POST, "/v1/markets/{market}/open", "open", "Open a market, or open it again", |input| {
-        input.json::<Empty>()?;
-        Ok(Request::OpenMarket { market: input.market()? })
-    })
-    .operator()
-    .body::<Empty>()
-    .answer::<markets::Market>(),
-    call(Method::POST, "/v1/markets/{market}/suspend", "suspend", "Suspend a market", |input| {
-        input.json::<Empty>()?;
-        Ok(Request::SuspendMarket { market: input.market()? })
-    })
-    .operator()
-    .body::<Empty>()
-    .answer::<markets::Market>(),
-    route(
-        Method::POST,
-        "/v1/markets/{market}/in-play",
-        "in_play",
-        "Turn a market in-play, which cancels its LAPSE orders",
-        Act::Special(Special::TurnInPlay),
-    )
-    .operator()
-    .body::<markets::TurnInPlay>()
-    .answer::<markets::Market>(),
-    route(
-        Method::POST,
-        "/v1/markets/{market}/settle",
-        "settle",
-        "Settle a market with its result",
-        Act::Special(Special::Settle),
-    )
-    .operator()
-    .body::<markets::Settle>()
-    .answer::<markets::Market>(),
-    route(
-        Method::POST,
-        "/v1/markets/{market}/resettle",
-        "resettle",
-        "Correct a settlement that is not final",
-        Act::Special(Special::Resettle),
-    )
-    .operator()
-    .body::<markets::Settle>()
-    .answer::<markets::Market>(),
-    call(Method::POST, "/v1/markets/{market}/void", "void", "Give everyone back what they put in", |input| {
-        let reference = input.json::<markets::OnlyReference>()?.reference;
-        let result = MarketResult::Void;
-        Ok(Request::Settle { market: input.market()?, result, reference: input.reference(reference) })
-    })
-    .operator()
-    .body::<markets::OnlyReference>()
-    .answer::<markets::Market>(),
-    call(Method::POST, "/v1/markets/{market}/finalise", "finalise", "Make a settlement final", |input| {
-        input.json::<Empty>()?;
-        Ok(Request::Finalise { market: input.market()? })
-    })
-    .operator()
-    .body::<Empty>()
-    .answer::<markets::Market>(),
-    call(Method::POST, "/v1/markets/{market}/remove-runner", "remove_runner", "Remove a non-runner", |input| {
-        let body = input.json::<markets::RemoveRunner>()?;
-        let (market, reference) = (input.market()?, input.reference(body.reference));
-        Ok(Request::RemoveRunner { market, runner: body.runner, factor: body.factor, reference })
-    })
-    .operator()
-    .body::<markets::RemoveRunner>()
-    .answer::<markets::Market>(),
-    call(Method::GET, "/v1/accounts/{account}", "account", "An account and its wallet", |input| {
-        Ok(Request::GetAccount { account: input.account()? })
-    })
-    .answer::<accounts::Account>(),
-    call(Method::GET, "/v1/accounts", "accounts", "All accounts by their numbers, page by page", |input| {
-        Ok(Request::ListAccounts { after: input.query.get("after").map(AccountId), limit: limit(input) })
-    })
-    .operator()
-    .query(&[
-        ("after", "Only accounts with a greater number: that of the last one, for the next page."),
-        ("limit", "How many accounts at most, up to 1000; 100 if left out."),
-    ])
-    .answer::<accounts::Accounts>(),
-    route(
-        Method::POST,
-        "/v1/accounts",
-        "create_account",
-        "Create an account; its token is shown this once",
-        Act::Special(Special::CreateAccount),
-    )
-    .operator()
-    .body::<accounts::CreateAccount>()
-    .created::<accounts::CreatedAccount>(),
-    route(
-        Method::POST,
-        "/v1/accounts/{account}/tokens",
-        "issue_token",
-        "Issue a further token for an account",
-        Act::Special(Special::IssueToken),
-    )
-    .operator()
-    .body::<Empty>()
-    .created::<accounts::IssuedToken>(),
-    route(
-        Method::DELETE,
-        "/v1/accounts/{account}/tokens",
-        "revoke_tokens",
-        "End all tokens of an account",
-        Act::Special(Special::RevokeTokens),
-    )
-    .operator(),
-    route(
-        Method::POST,
-        "/v1/operator/tokens",
-        "issue_operator_token",
-        "Issue a further token for the operator",
-        Act::Special(Special::IssueOperatorToken),
-    )
-    .operator()
-    .body::<Empty>()
-    .created::<accounts::OperatorToken>(),
-    route(
-        Method::DELETE,
-        "/v1/operator/tokens",
-        "revoke_operator_tokens",
-        "End all tokens of the operator but the one that this is asked with",
-        Act::Special(Special::RevokeTokens),
-    )
-    .operator(),
-    call(Method::POST, "/v1/accounts/{account}/deposit", "deposit", "Pay into a wallet", |input| {
-        let body = input.json::<accounts::MoveMoney>()?;
-        let (account, reference) = (input.account()?, input.reference(body.reference));
-        Ok(Request::Deposit { account, amount: body.amount, reference })
-    })
-    .operator()
-    .body::<accounts::MoveMoney>()
-    .answer::<accounts::Receipt>(),
-    call(Method::POST, "/v1/accounts/{account}/withdraw", "withdraw", "Pay out of a wallet", |input| {
-        let body = input.json::<accounts::MoveMoney>()?;
-        let (account, reference) = (input.account()?, input.reference(body.reference));
-        Ok(Request::Withdraw { account, amount: body.amount, reference })
-    })
-    .body::<accounts::MoveMoney>()
-    .answer::<accounts::Receipt>(),
-    call(Method::PUT, "/v1/accounts/{account}/cap", "set_cap", "Cap an account's exposure over all markets", |input| {
-        let body = input.json::<accounts::SetCap>()?;
-        let (account, reference) = (input.account()?, input.reference(body.reference));
-        Ok(Request::SetAccountCap { account, cap: body.cap, reference })
-    })
-    .operator()
-    .body::<accounts::SetCap>()
-    .answer::<accounts::Account>(),
-    call(
-        Method::PUT,
-        "/v1/accounts/{account}/discount",
-        "set_discount",
-        "Set an account's discount on commission",
-        |input| {
-            let body = input.json::<accounts::SetDiscount>()?;
-            let (account, reference) = (input.account()?, input.reference(body.reference));
-            Ok(Request::SetAccountDiscount { account, discount_bp: body.discount_bp, reference })
-        },
-    )
-    .operator()
-    .body::<accounts::SetDiscount>()
-    .answer::<accounts::Account>(),
-    call(
-        Method::GET,
-        "/v1/accounts/{account}/statement",
-        "statement",
-        "What moved in a wallet, newest first, back to its first line",
-        |input| {
-            let (account, before) = (input.account()?, input.query.get("before"));
-            Ok(Request::Statement { account, before, limit: limit(input) })
-        },
-    )
-    .query(&[("before", "Only lines with a smaller number."), ("limit", "How many lines; 100 if left out.")])
-    .answer::<accounts::Statement>(),
-    call(Method::GET, "/v1/cluster", "cluster", "Nodes, cells, leaders, lag, outboxes", |_| Ok(Request::Status))
-        .operator()
-        .answer::<cluster::Status>(),
-    call(Method::GET, "/v1/audit", "audit", "Sum the books at a consistent cut", |_| Ok(Request::Audit))
-        .operator()
-        .answer::<cluster::Audit>(),
-    route(Method::GET, "/livez", "livez", "Whether the process is alive", Act::Special(Special::Live))
-        .public()
-        .text("text/plain"),
-    route(Method::GET, "/readyz", "readyz", "Whether to send clients here", Act::Special(Special::Ready))
-        .public()
-        .text("text/plain"),
-    route(Method::GET, "/metrics", "metrics", "Figures for Prometheus", Act::Special(Special::Metrics))
-        .public()
-        .text("application/openmetrics-text"),
-    route(Method::GET, "/openapi.json", "openapi", "This document", Act::Special(Special::OpenApi))
-        .public()
-        .text("application/json"),
+    orders::PLACE,
+    orders::CANCEL,
+    orders::CANCEL_ORDER,
+    orders::REPLACE,
+    orders::PERSISTENCE,
+    orders::LIST_ORDERS,
+    orders::CANCEL_ALL,
+    orders::HEARTBEAT,
+    markets::BOOK,
+    markets::FEED,
+    markets::MARKET,
+    markets::MARKETS,
+    markets::CREATE_MARKET,
+    markets::OPEN,
+    markets::SUSPEND,
+    markets::IN_PLAY,
+    markets::SETTLE,
+    markets::RESETTLE,
+    markets::VOID,
+    markets::FINALISE,
+    markets::REMOVE_RUNNER,
+    accounts::ACCOUNT,
+    accounts::ACCOUNTS,
+    accounts::CREATE_ACCOUNT,
+    tokens::ISSUE_TOKEN,
+    tokens::REVOKE_TOKENS,
+    tokens::ISSUE_OPERATOR_TOKEN,
+    tokens::REVOKE_OPERATOR_TOKENS,
+    accounts::DEPOSIT,
+    accounts::WITHDRAW,
+    accounts::SET_CAP,
+    accounts::SET_DISCOUNT,
+    accounts::STATEMENT,
+    cluster::CLUSTER,
+    cluster::AUDIT,
+    node::LIVEZ,
+    node::READYZ,
+    node::METRICS,
+    node::OPENAPI,
 ];
 
 /// The result of a route lookup.

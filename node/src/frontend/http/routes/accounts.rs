@@ -1,0 +1,99 @@
+//! Routes for accounts and their wallets.
+
+use hyper::Method;
+use stakehold_actors::{api::Request, domain::types::AccountId};
+
+use super::{Act, Input, Route, Special, call, route};
+use crate::protocol::json::accounts;
+
+/// Default page size for statements and account lists.
+const PAGE: u32 = 100;
+
+fn limit(input: &Input<'_>) -> u32 {
+    input.query.get("limit").map_or(PAGE, |limit| u32::try_from(limit).unwrap_or(u32::MAX))
+}
+
+pub(super) const ACCOUNT: Route =
+    call(Method::GET, "/v1/accounts/{account}", "account", "An account and its wallet", |input| {
+        Ok(Request::GetAccount { account: input.account()? })
+    })
+    .answer::<accounts::Account>();
+
+pub(super) const ACCOUNTS: Route =
+    call(Method::GET, "/v1/accounts", "accounts", "All accounts by their numbers, page by page", |input| {
+        Ok(Request::ListAccounts { after: input.query.get("after").map(AccountId), limit: limit(input) })
+    })
+    .operator()
+    .query(&[
+        ("after", "Only accounts with a greater number: that of the last one, for the next page."),
+        ("limit", "How many accounts at most, up to 1000; 100 if left out."),
+    ])
+    .answer::<accounts::Accounts>();
+
+pub(super) const CREATE_ACCOUNT: Route = route(
+    Method::POST,
+    "/v1/accounts",
+    "create_account",
+    "Create an account; its token is shown this once",
+    Act::Special(Special::CreateAccount),
+)
+.operator()
+.body::<accounts::CreateAccount>()
+.created::<accounts::CreatedAccount>();
+
+pub(super) const DEPOSIT: Route =
+    call(Method::POST, "/v1/accounts/{account}/deposit", "deposit", "Pay into a wallet", |input| {
+        let body = input.json::<accounts::MoveMoney>()?;
+        let (account, reference) = (input.account()?, input.reference(body.reference));
+        Ok(Request::Deposit { account, amount: body.amount, reference })
+    })
+    .operator()
+    .body::<accounts::MoveMoney>()
+    .answer::<accounts::Receipt>();
+
+pub(super) const WITHDRAW: Route =
+    call(Method::POST, "/v1/accounts/{account}/withdraw", "withdraw", "Pay out of a wallet", |input| {
+        let body = input.json::<accounts::MoveMoney>()?;
+        let (account, reference) = (input.account()?, input.reference(body.reference));
+        Ok(Request::Withdraw { account, amount: body.amount, reference })
+    })
+    .body::<accounts::MoveMoney>()
+    .answer::<accounts::Receipt>();
+
+pub(super) const SET_CAP: Route =
+    call(Method::PUT, "/v1/accounts/{account}/cap", "set_cap", "Cap an account's exposure over all markets", |input| {
+        let body = input.json::<accounts::SetCap>()?;
+        let (account, reference) = (input.account()?, input.reference(body.reference));
+        Ok(Request::SetAccountCap { account, cap: body.cap, reference })
+    })
+    .operator()
+    .body::<accounts::SetCap>()
+    .answer::<accounts::Account>();
+
+pub(super) const SET_DISCOUNT: Route = call(
+    Method::PUT,
+    "/v1/accounts/{account}/discount",
+    "set_discount",
+    "Set an account's discount on commission",
+    |input| {
+        let body = input.json::<accounts::SetDiscount>()?;
+        let (account, reference) = (input.account()?, input.reference(body.reference));
+        Ok(Request::SetAccountDiscount { account, discount_bp: body.discount_bp, reference })
+    },
+)
+.operator()
+.body::<accounts::SetDiscount>()
+.answer::<accounts::Account>();
+
+pub(super) const STATEMENT: Route = call(
+    Method::GET,
+    "/v1/accounts/{account}/statement",
+    "statement",
+    "What moved in a wallet, newest first, back to its first line",
+    |input| {
+        let (account, before) = (input.account()?, input.query.get("before"));
+        Ok(Request::Statement { account, before, limit: limit(input) })
+    },
+)
+.query(&[("before", "Only lines with a smaller number."), ("limit", "How many lines; 100 if left out.")])
+.answer::<accounts::Statement>();

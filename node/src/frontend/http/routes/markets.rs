@@ -1,0 +1,124 @@
+//! Routes for markets: books, feeds and the life cycle.
+
+use hyper::Method;
+use stakehold_actors::{api::Request, domain::types::MarketResult};
+
+use super::{Act, Route, Special, call, route};
+use crate::protocol::json::{Empty, books, markets};
+
+pub(super) const BOOK: Route =
+    call(Method::GET, "/v1/markets/{market}/book", "book", "A market's offers now", |input| {
+        Ok(Request::Book { market: input.market()? })
+    })
+    .answer::<books::Book>();
+
+pub(super) const FEED: Route = route(
+    Method::GET,
+    "/v1/markets/{market}/feed",
+    "feed",
+    "A market's book as server-sent events: `image` (a Book), then `delta` (a Delta) with its sequence as id; \
+     `Last-Event-ID` resumes",
+    Act::Special(Special::Feed),
+)
+.headers(&[("Last-Event-ID", "The id of the last event that was seen: what came after it follows.")])
+.events::<books::FeedEvent>();
+
+pub(super) const MARKET: Route =
+    call(Method::GET, "/v1/markets/{market}", "market", "A market with its definition and state", |input| {
+        Ok(Request::GetMarket { market: input.market()? })
+    })
+    .answer::<markets::Market>();
+
+pub(super) const MARKETS: Route =
+    call(Method::GET, "/v1/markets", "markets", "All markets that are not final", |_| Ok(Request::ListMarkets))
+        .answer::<markets::Markets>();
+
+pub(super) const CREATE_MARKET: Route =
+    call(Method::POST, "/v1/markets", "create_market", "Create a market", |input| {
+        let body = input.json::<markets::CreateMarket>()?;
+        let (options, (definition, reference)) = (body.options(), body.into_parts());
+        Ok(Request::create_market(definition, options, input.reference(reference)))
+    })
+    .operator()
+    .body::<markets::CreateMarket>()
+    .created::<markets::Market>();
+
+pub(super) const OPEN: Route =
+    call(Method::POST, "/v1/markets/{market}/open", "open", "Open a market, or open it again", |input| {
+        input.json::<Empty>()?;
+        Ok(Request::OpenMarket { market: input.market()? })
+    })
+    .operator()
+    .body::<Empty>()
+    .answer::<markets::Market>();
+
+pub(super) const SUSPEND: Route =
+    call(Method::POST, "/v1/markets/{market}/suspend", "suspend", "Suspend a market", |input| {
+        input.json::<Empty>()?;
+        Ok(Request::SuspendMarket { market: input.market()? })
+    })
+    .operator()
+    .body::<Empty>()
+    .answer::<markets::Market>();
+
+pub(super) const IN_PLAY: Route = route(
+    Method::POST,
+    "/v1/markets/{market}/in-play",
+    "in_play",
+    "Turn a market in-play, which cancels its LAPSE orders",
+    Act::Special(Special::TurnInPlay),
+)
+.operator()
+.body::<markets::TurnInPlay>()
+.answer::<markets::Market>();
+
+pub(super) const SETTLE: Route = route(
+    Method::POST,
+    "/v1/markets/{market}/settle",
+    "settle",
+    "Settle a market with its result",
+    Act::Special(Special::Settle),
+)
+.operator()
+.body::<markets::Settle>()
+.answer::<markets::Market>();
+
+pub(super) const RESETTLE: Route = route(
+    Method::POST,
+    "/v1/markets/{market}/resettle",
+    "resettle",
+    "Correct a settlement that is not final",
+    Act::Special(Special::Resettle),
+)
+.operator()
+.body::<markets::Settle>()
+.answer::<markets::Market>();
+
+pub(super) const VOID: Route =
+    call(Method::POST, "/v1/markets/{market}/void", "void", "Give everyone back what they put in", |input| {
+        let reference = input.json::<markets::OnlyReference>()?.reference;
+        let result = MarketResult::Void;
+        Ok(Request::Settle { market: input.market()?, result, reference: input.reference(reference) })
+    })
+    .operator()
+    .body::<markets::OnlyReference>()
+    .answer::<markets::Market>();
+
+pub(super) const FINALISE: Route =
+    call(Method::POST, "/v1/markets/{market}/finalise", "finalise", "Make a settlement final", |input| {
+        input.json::<Empty>()?;
+        Ok(Request::Finalise { market: input.market()? })
+    })
+    .operator()
+    .body::<Empty>()
+    .answer::<markets::Market>();
+
+pub(super) const REMOVE_RUNNER: Route =
+    call(Method::POST, "/v1/markets/{market}/remove-runner", "remove_runner", "Remove a non-runner", |input| {
+        let body = input.json::<markets::RemoveRunner>()?;
+        let (market, reference) = (input.market()?, input.reference(body.reference));
+        Ok(Request::RemoveRunner { market, runner: body.runner, factor: body.factor, reference })
+    })
+    .operator()
+    .body::<markets::RemoveRunner>()
+    .answer::<markets::Market>();

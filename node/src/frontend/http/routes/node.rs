@@ -1,0 +1,25 @@
+//! Routes for one node: health probes, metrics and the OpenAPI document. None needs a token.
+
+use hyper::Method;
+
+use super::{Act, Route, Special, route};
+
+pub(super) const LIVEZ: Route =
+    route(Method::GET, "/livez", "livez", "Whether the process is alive", Act::Special(Special::Live))
+        .public()
+        .text("text/plain");
+
+pub(super) const READYZ: Route =
+    route(Method::GET, "/readyz", "readyz", "Whether to send clients here", Act::Special(Special::Ready))
+        .public()
+        .text("text/plain");
+
+pub(super) const METRICS: Route =
+    route(Method::GET, "/metrics", "metrics", "Figures for Prometheus", Act::Special(Special::Metrics))
+        .public()
+        .text("application/openmetrics-text");
+
+pub(super) const OPENAPI: Route =
+    route(Method::GET, "/openapi.json", "openapi", "This document", Act::Special(Special::OpenApi))
+        .public()
+        .text("application/json");

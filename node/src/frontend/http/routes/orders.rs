@@ -1,0 +1,103 @@
+//! Routes for placing, changing and listing orders.
+
+use hyper::Method;
+use stakehold_actors::{
+    api::{CancelOrder, Request, WhichOrder},
+    domain::types::AccountId,
+};
+
+use super::{Act, Route, Special, call, route};
+use crate::protocol::{
+    json::{accounts, changes, orders},
+    problem::Problem,
+};
+
+const ACCOUNT: (&str, &str) = ("account", "The operator names the account it acts for.");
+const MARKET: (&str, &str) = ("market", "Only in this market.");
+
+pub(super) const PLACE: Route =
+    call(Method::POST, "/v1/markets/{market}/orders", "place", "Place one order or many", |input| {
+        let (market, mut body) = (input.market()?, input.json::<orders::Place>()?);
+        let account = input.acting(body.account)?;
+        let reference = input.reference(body.reference.take());
+        let problem = |sentence| Problem::invalid(sentence).with_reference(Some(reference.clone()));
+        let (orders, batch) = body.orders().map_err(problem)?;
+        input.single = !batch;
+        Ok(Request::Place { account, market, reference, orders })
+    })
+    .body::<orders::Place>()
+    .answer::<orders::Placed>();
+
+pub(super) const CANCEL: Route =
+    call(Method::POST, "/v1/markets/{market}/orders/cancel", "cancel", "Cancel orders, wholly or in part", |input| {
+        let (market, body) = (input.market()?, input.json::<changes::Cancel>()?);
+        let account = input.acting(body.account)?;
+        Ok(Request::Cancel { account, market, orders: body.orders().map_err(Problem::invalid)? })
+    })
+    .body::<changes::Cancel>()
+    .answer::<changes::Cancelled>();
+
+pub(super) const CANCEL_ORDER: Route =
+    call(Method::DELETE, "/v1/markets/{market}/orders/{order}", "cancel_order", "Cancel one order", |input| {
+        let which = WhichOrder::Id(input.order()?);
+        let account = input.acting(input.query.get("account").map(AccountId))?;
+        let orders = vec![CancelOrder { which, reduction: None }];
+        input.single = true;
+        Ok(Request::Cancel { account, market: input.market()?, orders })
+    })
+    .query(&[ACCOUNT])
+    .answer::<changes::Cancelled>();
+
+pub(super) const REPLACE: Route =
+    call(Method::POST, "/v1/markets/{market}/orders/{order}/replace", "replace", "Move an order's rest", |input| {
+        let body = input.json::<changes::Replace>()?;
+        let (account, reference) = (input.acting(body.account)?, input.reference(body.reference));
+        Ok(Request::Replace { account, market: input.market()?, order: input.order()?, price: body.price, reference })
+    })
+    .body::<changes::Replace>()
+    .answer::<orders::Order>();
+
+pub(super) const PERSISTENCE: Route = call(
+    Method::PUT,
+    "/v1/markets/{market}/orders/{order}/persistence",
+    "persistence",
+    "Say what happens to an order's rest when the market turns in-play",
+    |input| {
+        let body = input.json::<changes::ChangePersistence>()?;
+        let (account, persistence) = (input.acting(body.account)?, body.persistence);
+        Ok(Request::SetPersistence { account, market: input.market()?, order: input.order()?, persistence })
+    },
+)
+.body::<changes::ChangePersistence>()
+.answer::<orders::Order>();
+
+pub(super) const LIST_ORDERS: Route = route(
+    Method::GET,
+    "/v1/orders",
+    "list_orders",
+    "List an account's orders by their numbers, in every market that it has not left",
+    Act::Special(Special::ListOrders),
+)
+.query(&[
+    ACCOUNT,
+    MARKET,
+    ("open", "1 or `true`: only orders of which something is unmatched and in the market."),
+    ("after", "Only orders with a greater number: that of the last one, for the next page."),
+    ("limit", "How many orders at most; all if left out."),
+])
+.answer::<orders::Orders>();
+
+pub(super) const CANCEL_ALL: Route =
+    call(Method::POST, "/v1/orders/cancel-all", "cancel_all", "Cancel all unmatched orders of an account", |input| {
+        let body = input.json::<changes::CancelAll>()?;
+        Ok(Request::CancelAll { account: input.acting(body.account)?, market: body.market })
+    })
+    .body::<changes::CancelAll>()
+    .answer::<changes::Cancelled>();
+
+pub(super) const HEARTBEAT: Route =
+    call(Method::POST, "/v1/heartbeat", "heartbeat", "Arm or renew the heartbeat that keeps orders alive", |input| {
+        let body = input.json::<accounts::Heartbeat>()?;
+        Ok(Request::Heartbeat { account: input.acting(body.account)?, timeout_ms: body.timeout_ms })
+    })
+    .body::<accounts::Heartbeat>();
