@@ -81,7 +81,7 @@ pub fn document() -> OpenApi {
     }
     let mut components =
         ComponentsBuilder::new().security_scheme("token", SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer)));
-    components = components.parameter(REQUEST_ID.as_str(), request_id()).header(REQUEST_ID.as_str(), answered_id());
+    components = components.parameter(REQUEST_ID.as_str(), request_id()).header(REQUEST_ID.as_str(), response_id());
     for (name, schema) in schemas.0 {
         components = components.schema(name, schema);
     }
@@ -96,17 +96,17 @@ pub fn document() -> OpenApi {
 
 fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuilder {
     let mut operation = OperationBuilder::new().operation_id(Some(route.name)).summary(Some(route.summary));
-    operation = operation.tag(subject(route.path)).description(description(route));
+    operation = operation.tag(tag(route.path)).description(description(route));
     for name in route.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}')) {
         operation = operation.parameter(number(name, ParameterIn::Path, Required::True));
     }
-    for (name, meaning) in route.query {
+    for (name, about) in route.query {
         let parameter = number(name, ParameterIn::Query, Required::False);
-        operation = operation.parameter(parameter.description(Some(*meaning)));
+        operation = operation.parameter(parameter.description(Some(*about)));
     }
-    for (name, meaning) in route.headers {
+    for (name, about) in route.headers {
         let parameter = number(name, ParameterIn::Header, Required::False);
-        operation = operation.parameter(parameter.description(Some(*meaning)));
+        operation = operation.parameter(parameter.description(Some(*about)));
     }
     operation = operation.parameter_ref(Ref::new(format!("#/components/parameters/{REQUEST_ID}")));
     if let Some(body) = route.body {
@@ -128,13 +128,13 @@ fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuil
     let named = |response: ResponseBuilder| {
         response.header_ref(REQUEST_ID.as_str(), Ref::new(format!("#/components/headers/{REQUEST_ID}"))).build()
     };
-    let mut success = ResponseBuilder::new().description("Done").content(media, content.build());
+    let mut success = ResponseBuilder::new().description("Success").content(media, content.build());
     if matches!(route.act, Act::Special(Special::Metrics)) {
         success = success.content("text/plain", ContentBuilder::new().build());
     }
     operation = operation.response(status.to_string(), named(success));
     let content = ContentBuilder::new().schema(Some(error.clone())).build();
-    let failure = ResponseBuilder::new().description("Not done").content("application/json", content);
+    let failure = ResponseBuilder::new().description("Error").content("application/json", content);
     operation = operation.response("default", named(failure));
     let scopes: [&str; 0] = [];
     match route.access {
@@ -159,19 +159,19 @@ fn description(route: &Route) -> Option<String> {
 }
 
 fn idempotency_key(schemas: &mut Schemas) -> ParameterBuilder {
-    let meaning = "The call's reference, bare or in double quotes. A different `reference` in the body is an error.";
+    let about = "The call's reference, bare or in double quotes. A different `reference` in the body is an error.";
     ParameterBuilder::new()
         .name("Idempotency-Key")
         .parameter_in(ParameterIn::Header)
         .required(Required::False)
-        .description(Some(meaning))
+        .description(Some(about))
         .schema(Some(schemas.add::<named::Reference>()))
 }
 
 /// The route's tag, by which documentation viewers and generated clients group operations.
-fn subject(path: &str) -> &'static str {
+fn tag(path: &str) -> &'static str {
     // `orders` comes first because order paths also contain `markets`.
-    ["orders", "markets", "accounts"].into_iter().find(|subject| path.contains(subject)).unwrap_or("cluster")
+    ["orders", "markets", "accounts"].into_iter().find(|tag| path.contains(tag)).unwrap_or("cluster")
 }
 
 fn number(name: &str, place: ParameterIn, required: Required) -> ParameterBuilder {
@@ -185,22 +185,22 @@ fn number(name: &str, place: ParameterIn, required: Required) -> ParameterBuilde
 /// The `X-Request-Id` request header.
 fn request_id() -> Parameter {
     let text = ObjectBuilder::new().schema_type(SchemaType::Type(Type::String));
-    let meaning = format!(
-        "Names the request, in at most {GIVEN_MAX} visible ASCII characters; the server names it if this is left out, \
-        or anything else. Sixteen hex digits are in the server's log as they are."
+    let about = format!(
+        "A request id of at most {GIVEN_MAX} visible ASCII characters. The server generates one if it is missing \
+        or invalid. An id of 16 hex digits appears unchanged in the server's log."
     );
     ParameterBuilder::new()
         .name(REQUEST_ID.as_str())
         .parameter_in(ParameterIn::Header)
         .required(Required::False)
-        .description(Some(meaning))
+        .description(Some(about))
         .schema(Some(text))
         .build()
 }
 
 /// The `X-Request-Id` response header.
-fn answered_id() -> Header {
+fn response_id() -> Header {
     let text = ObjectBuilder::new().schema_type(SchemaType::Type(Type::String));
-    let meaning = "The request's name; say it when you report a problem.";
-    HeaderBuilder::new().schema(Some(text)).description(Some(meaning)).build()
+    let about = "The request's id. Quote it when reporting a problem.";
+    HeaderBuilder::new().schema(Some(text)).description(Some(about)).build()
 }

@@ -40,7 +40,7 @@ pub async fn serve(listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>
     tracing::info!(%address, tls = tls.is_some(), "serving HTTP");
     let tls = tls.map(TlsAcceptor::from);
     let protocol = protocol(&api);
-    let room = Arc::new(Semaphore::new(api.limits.connections_max));
+    let slots = Arc::new(Semaphore::new(api.limits.connections_max));
     let connections = TaskTracker::new();
     loop {
         let accepted = tokio::select! {
@@ -57,14 +57,14 @@ pub async fn serve(listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>
                 continue;
             }
         };
-        match Arc::clone(&room).try_acquire_owned() {
+        match Arc::clone(&slots).try_acquire_owned() {
             Ok(permit) => {
                 connections.spawn(connection(stream, tls.clone(), protocol.clone(), Arc::clone(&api), permit));
             }
             Err(_) => {
                 api.metrics.turned_away();
                 if tls.is_none() {
-                    turn_away(stream).await;
+                    reject(stream).await;
                 }
             }
         }
@@ -78,7 +78,7 @@ pub async fn serve(listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>
 }
 
 /// Sends a 503. It fits in the empty socket buffer, so the accept loop does not stall.
-async fn turn_away(mut stream: TcpStream) {
+async fn reject(mut stream: TcpStream) {
     let answer = format!(
         "HTTP/1.1 503 Service Unavailable\r\nretry-after: 1\r\nconnection: close\r\n\
          content-type: application/json\r\ncontent-length: {}\r\n\r\n{FULL}",
@@ -105,15 +105,15 @@ async fn connection(
     tls: Option<TlsAcceptor>,
     protocol: auto::Builder<TokioExecutor>,
     api: Arc<Api>,
-    place: OwnedSemaphorePermit,
+    slot: OwnedSemaphorePermit,
 ) {
     // Responses are small and written whole, so Nagle's algorithm would only add latency.
     let _ = stream.set_nodelay(true);
     let _open = api.metrics.connection();
-    let Some(tls) = tls else { return speak(stream, protocol, &api, place.semaphore()).await };
+    let Some(tls) = tls else { return serve_stream(stream, protocol, &api, slot.semaphore()).await };
     let handshake = tokio::time::timeout(api.limits.header_time, tls.accept(stream));
     match api.stop.run_until_cancelled(handshake).await {
-        Some(Ok(Ok(stream))) => speak(stream, protocol, &api, place.semaphore()).await,
+        Some(Ok(Ok(stream))) => serve_stream(stream, protocol, &api, slot.semaphore()).await,
         Some(Ok(Err(error))) => tracing::debug!(%error, "a TLS handshake failed"),
         Some(Err(_)) => tracing::debug!("a TLS handshake took too long"),
         // A drain does not wait for handshakes.
@@ -122,20 +122,20 @@ async fn connection(
 }
 
 /// How the server ends a connection.
-enum Parting {
+enum Shutdown {
     /// Finish the requests in flight first.
-    Leave,
+    Graceful,
     /// Close at once, and log this reason.
-    Close(&'static str),
+    Immediate(&'static str),
 }
 
-async fn speak<S>(stream: S, protocol: auto::Builder<TokioExecutor>, api: &Arc<Api>, places: &Semaphore)
+async fn serve_stream<S>(stream: S, protocol: auto::Builder<TokioExecutor>, api: &Arc<Api>, slots: &Semaphore)
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let (asked, end) = (AtomicBool::new(false), CancellationToken::new());
+    let (active, end) = (AtomicBool::new(false), CancellationToken::new());
     let service = service_fn(|request| {
-        asked.store(true, Ordering::Relaxed);
+        active.store(true, Ordering::Relaxed);
         let (api, end) = (Arc::clone(api), end.clone());
         async move { Ok::<_, Infallible>(api.answer(request, end).await) }
     });
@@ -147,28 +147,28 @@ where
         let mut new = true;
         loop {
             tokio::time::sleep(api.limits.header_time).await;
-            let scarce = places.available_permits() < api.limits.connections_max / 4;
-            if !asked.swap(false, Ordering::Relaxed) && (new || scarce) {
-                return if new { Parting::Close("a connection asked for nothing") } else { Parting::Leave };
+            let scarce = slots.available_permits() < api.limits.connections_max / 4;
+            if !active.swap(false, Ordering::Relaxed) && (new || scarce) {
+                return if new { Shutdown::Immediate("a connection asked for nothing") } else { Shutdown::Graceful };
             }
             new = false;
         }
     };
-    let unread = end.cancelled().map(|()| Parting::Close("a client did not take what it had asked for"));
-    let draining = api.stop.cancelled().map(|()| Parting::Leave);
+    let unread = end.cancelled().map(|()| Shutdown::Immediate("a client did not take what it had asked for"));
+    let draining = api.stop.cancelled().map(|()| Shutdown::Graceful);
     // `FuturesUnordered` polls each of these only when it is woken, rather than several times per request.
-    let mut partings = FuturesUnordered::from_iter([unread.boxed(), draining.boxed(), idle.boxed()]);
+    let mut shutdowns = FuturesUnordered::from_iter([unread.boxed(), draining.boxed(), idle.boxed()]);
     let ended = loop {
         tokio::select! {
             biased;
             ended = connection.as_mut() => break ended,
-            Some(parting) = partings.next() => match parting {
-                Parting::Close(why) => return tracing::debug!("{why}"),
-                Parting::Leave => {
+            Some(shutdown) = shutdowns.next() => match shutdown {
+                Shutdown::Immediate(why) => return tracing::debug!("{why}"),
+                Shutdown::Graceful => {
                     connection.as_mut().graceful_shutdown();
                     // Every request has timed out by then; only feeds and unread responses remain.
                     let overstayed = tokio::time::sleep(api.limits.body_time + api.limits.answer_time_max);
-                    partings.push(overstayed.map(|()| Parting::Close("a client did not leave")).boxed());
+                    shutdowns.push(overstayed.map(|()| Shutdown::Immediate("a client did not leave")).boxed());
                 }
             },
         }

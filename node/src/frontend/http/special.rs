@@ -40,7 +40,7 @@ const ACCOUNTS: std::ops::Range<u64> = 1_000_000_000..10_000_000_000;
 /// Attempts to draw an unused account number. Among nine billion, repeated collisions indicate a bug.
 const TRIES: u32 = 8;
 /// Maximum number of events per write.
-const EVENTS_AT_ONCE: usize = 64;
+const EVENTS_PER_WRITE: usize = 64;
 
 impl Api {
     pub(super) async fn special(
@@ -224,7 +224,7 @@ impl Api {
     }
 
     async fn follow(&self, who: Principal, market: MarketId, headers: &HeaderMap) -> Result<Reply, Problem> {
-        let place = self.enter_feed(who).map_err(|retry_after_ms| {
+        let slot = self.enter_feed(who).map_err(|retry_after_ms| {
             let message = format!("This account has {} feeds open here; close one first.", self.limits.account_feeds);
             Problem { message: message.into(), ..Problem::too_often(retry_after_ms) }
         })?;
@@ -232,14 +232,14 @@ impl Api {
         let subscription = self.feeds.subscribe(market, last).await?;
         let heartbeat = self.limits.feed_heartbeat;
         let stop = self.stop.clone();
-        let events = stream::unfold((subscription, stop, place), move |(mut subscription, stop, place)| async move {
+        let events = stream::unfold((subscription, stop, slot), move |(mut subscription, stop, slot)| async move {
             let chunk = tokio::select! {
                 biased;
                 () = stop.cancelled() => return None,
-                event = subscription.next() => gather(event?, &mut subscription),
+                event = subscription.next() => batch(event?, &mut subscription),
                 () = tokio::time::sleep(heartbeat) => bytes::Bytes::from_static(b": heartbeat\n\n"),
             };
-            Some((chunk, (subscription, stop, place)))
+            Some((chunk, (subscription, stop, slot)))
         });
         // Proxies and browsers report the stream as open only after its first bytes.
         let greeting = stream::once(std::future::ready(bytes::Bytes::from_static(b"retry: 1000\n\n")));
@@ -249,13 +249,13 @@ impl Api {
 }
 
 /// Encodes `first` and the events that are already waiting as one chunk.
-fn gather(first: Event, subscription: &mut Subscription) -> bytes::Bytes {
+fn batch(first: Event, subscription: &mut Subscription) -> bytes::Bytes {
     let encode = |event: &Event| match event {
         Event::Image(book) => sse("image", book.sequence, &books::Book::from(book.clone())),
         Event::Delta(change) => change.sse(),
     };
     let mut chunk = Either::Left(encode(&first));
-    for _ in 1..EVENTS_AT_ONCE {
+    for _ in 1..EVENTS_PER_WRITE {
         let Some(event) = subscription.try_next() else { break };
         let mut bytes = match chunk {
             Either::Left(first) => first.to_vec(),

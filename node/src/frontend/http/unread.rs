@@ -16,7 +16,7 @@ use crate::{
 /// A response chunk. hyper drops it once it is sent, which signals progress.
 struct Piece {
     bytes: Bytes,
-    _room: Arc<Option<Room>>,
+    _reservation: Arc<Option<Room>>,
     sent: watch::Sender<()>,
 }
 
@@ -48,11 +48,11 @@ impl Unread {
         let Some((bytes, own)) = reply.body.whole().filter(|(bytes, _)| bytes.len() >= LARGE) else {
             return Ok(reply);
         };
-        let room = if own && reads { self.room(who, bytes.len())? } else { None };
-        let (room, (sent, mut progress)) = (Arc::new(room), watch::channel(()));
+        let reservation = if own && reads { self.room(who, bytes.len())? } else { None };
+        let (reservation, (sent, mut progress)) = (Arc::new(reservation), watch::channel(()));
         let piece = |at: usize| {
             let bytes = bytes.slice(at..bytes.len().min(at + PIECE));
-            Bytes::from_owner(Piece { bytes, _room: Arc::clone(&room), sent: sent.clone() })
+            Bytes::from_owner(Piece { bytes, _reservation: Arc::clone(&reservation), sent: sent.clone() })
         };
         let pieces = (0..bytes.len()).step_by(PIECE).map(piece).collect();
         reply.body = Body::pieces(pieces);
@@ -93,11 +93,11 @@ mod tests {
         let (unread, end) = (Unread::new(40 << 10), CancellationToken::new());
         let watch = |kib: usize, who, reads| unread.watch(answer(kib << 10), who, reads, &end);
         let first = watch(6, ADA, true).unwrap();
-        assert!(watch(6, ADA, true).is_err(), "it has a quarter of it");
+        assert!(watch(6, ADA, true).is_err(), "an account gets a quarter");
         assert!(watch(1, ADA, true).is_ok(), "small ones are not counted");
-        assert!(watch(6, ADA, false).is_ok(), "it is done, and has to be told");
+        assert!(watch(6, ADA, false).is_ok(), "a write's response is always sent");
         let second = watch(30, BOB, true).unwrap();
-        assert!(watch(6, EVE, true).is_err(), "there is no room left");
+        assert!(watch(6, EVE, true).is_err(), "the budget is exhausted");
         assert!(watch(6, Principal::Operator, true).is_ok());
         drop((first, second));
         let larger_than_all = watch(80, ADA, true).unwrap();

@@ -24,7 +24,7 @@ use crate::{
 pub(super) struct Upload<'a> {
     /// The body of a single bet fits inline.
     pub bytes: SmallVec<[u8; 192]>,
-    room: Option<(Permit<'a>, Option<Share>)>,
+    reservation: Option<(Permit<'a>, Option<Share>)>,
 }
 
 impl Uploads {
@@ -56,8 +56,8 @@ impl Uploads {
             if size > self.bytes_max {
                 return Err(too_large(self.bytes_max));
             }
-            drop(upload.room.take());
-            upload.room = Some(self.room(who, size).ok_or_else(|| Problem::busy(100))?);
+            drop(upload.reservation.take());
+            upload.reservation = Some(self.reserve(who, size).ok_or_else(|| Problem::busy(100))?);
             // Copy, because even a one-byte slice would pin its whole read buffer.
             upload.bytes.extend_from_slice(&part);
         }

@@ -105,12 +105,12 @@ async fn client(api: &Arc<Api>, connection: &Connection) -> Result<(), String> {
         token: TokenHash::of(&token).0,
         calls: FuturesUnordered::new(),
         finished: VecDeque::new(),
-        rooms: Vec::new(),
+        reservations: Vec::new(),
         feeds: SelectAll::new(),
         followed: BTreeMap::new(),
     };
     for message in messages {
-        session.take(message, &mut link.writer);
+        session.dispatch(message, &mut link.writer);
     }
     session.run(&mut link).await?;
     let _ = link.send.finish();
@@ -189,7 +189,7 @@ struct Session {
     /// Responses that completed during a blocked write. Bounded by the limit on calls in flight.
     finished: VecDeque<Done>,
     /// Memory reservations of the responses in the frame being sent.
-    rooms: Vec<Room>,
+    reservations: Vec<Room>,
     feeds: SelectAll<BoxStream<'static, FromServer>>,
     /// Removing an entry ends the feed and releases its slot.
     followed: BTreeMap<u64, (DropGuard, Option<Share>)>,
@@ -213,7 +213,7 @@ impl Session {
                 }
             }
             self.flush(link).await?;
-            self.rooms.clear();
+            self.reservations.clear();
             if (leaving || !reading) && self.calls.is_empty() && self.finished.is_empty() {
                 return Ok(());
             }
@@ -232,7 +232,7 @@ impl Session {
                 messages = read(&mut link.recv, &mut link.reader), if reading => match messages? {
                     Some(messages) => {
                         for message in messages {
-                            self.take(message, &mut link.writer);
+                            self.dispatch(message, &mut link.writer);
                         }
                     }
                     None => reading = false,
@@ -255,14 +255,14 @@ impl Session {
     }
 
     /// Appends a response to the frame. An oversized response fails its call but not the connection.
-    fn write(&mut self, (answer, room): Done, writer: &mut FrameWriter) {
+    fn write(&mut self, (answer, reservation): Done, writer: &mut FrameWriter) {
         if !writer.push_if_it_fits(&answer)
             && let FromServer::Answer { id, .. } | FromServer::Detailed { id, .. } = answer
         {
             let sentence = "The answer is too large for one frame; ask for less at once, such as one market's orders.";
             writer.push(&FromServer::Answer { id, outcome: Err(ApiError::Invalid(sentence.into())) });
         }
-        self.rooms.extend(room);
+        self.reservations.extend(reservation);
     }
 
     fn event(&mut self, event: &FromServer, writer: &mut FrameWriter) {
@@ -272,7 +272,7 @@ impl Session {
         writer.push(event);
     }
 
-    fn take(&mut self, message: FromClient, writer: &mut FrameWriter) {
+    fn dispatch(&mut self, message: FromClient, writer: &mut FrameWriter) {
         let detailed = matches!(message, FromClient::CallDetailed { .. });
         match message {
             FromClient::Call { id, request } | FromClient::CallDetailed { id, request } => match self
@@ -327,14 +327,14 @@ impl Session {
         if self.followed.len() >= FOLLOWED_MAX {
             return Err(ApiError::Invalid(format!("Follow at most {FOLLOWED_MAX} markets on one connection.")));
         }
-        let place = self.api.enter_feed(self.who).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })?;
+        let slot = self.api.enter_feed(self.who).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })?;
         let (api, end) = (Arc::clone(&self.api), CancellationToken::new());
         // Spawned because feeds are not polled during a blocked write, and a pending subscription holds memory.
         let subscribe = async move { api.feeds.subscribe(market, None).await };
         let subscribed = tokio::spawn(end.clone().run_until_cancelled_owned(subscribe));
         let feed = subscribed.map(move |found| feed(id, found.ok().flatten().unwrap_or(Err(ApiError::Unavailable))));
         self.feeds.push(feed.flatten_stream().take_until(end.clone().cancelled_owned()).boxed());
-        self.followed.insert(id, (end.drop_guard(), place));
+        self.followed.insert(id, (end.drop_guard(), slot));
         Ok(())
     }
 }
@@ -371,8 +371,10 @@ async fn call(api: Arc<Api>, who: Principal, token: [u8; 32], id: u64, request: 
     let outcome = outcome.await.and_then(|answer| Ok((api.unread.room(who, bytes_of_list(&answer.0))?, answer)));
     api.metrics.called(outcome.is_ok());
     match outcome {
-        Ok((room, (response, details))) if detailed => (FromServer::Detailed { id, response, details }, room),
-        Ok((room, (response, _))) => (FromServer::Answer { id, outcome: Ok(response) }, room),
+        Ok((reservation, (response, details))) if detailed => {
+            (FromServer::Detailed { id, response, details }, reservation)
+        }
+        Ok((reservation, (response, _))) => (FromServer::Answer { id, outcome: Ok(response) }, reservation),
         Err(error) => (FromServer::Answer { id, outcome: Err(error) }, None),
     }
 }

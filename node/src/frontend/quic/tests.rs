@@ -122,17 +122,17 @@ impl Raw {
 
     async fn hello(bridged: &Bridged, token: &str) -> Self {
         let mut raw = Self::connect(bridged).await;
-        raw.say(&[FromClient::Hello { token: token.into() }]).await;
+        raw.write(&[FromClient::Hello { token: token.into() }]).await;
         raw
     }
 
-    async fn say(&mut self, messages: &[FromClient]) {
+    async fn write(&mut self, messages: &[FromClient]) {
         let mut writer = FrameWriter::default();
         messages.iter().for_each(|message| writer.push(message));
         self.send.write_chunk(writer.finish()).await.unwrap();
     }
 
-    async fn hear(&mut self) -> FromServer {
+    async fn read(&mut self) -> FromServer {
         loop {
             if let Some(message) = self.queue.pop_front() {
                 return message;
@@ -156,27 +156,27 @@ fn get(id: u64, account: u64) -> FromClient {
 async fn calls_are_answered_out_of_order_and_by_id() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
-    assert_eq!(raw.hear().await, FromServer::Welcome { principal: Principal::Account(ADA) });
+    assert_eq!(raw.read().await, FromServer::Welcome { principal: Principal::Account(ADA) });
     bridged.fake().hold(true);
-    raw.say(&[get(1, 7)]).await;
+    raw.write(&[get(1, 7)]).await;
     while bridged.fake().asked() == 0 {
         tokio::task::yield_now().await;
     }
-    raw.say(&[get(2, 8), get(3, 8)]).await;
+    raw.write(&[get(2, 8), get(3, 8)]).await;
     for id in [2, 3] {
-        assert_eq!(raw.hear().await, FromServer::Answer { id, outcome: Err(ApiError::Forbidden) });
+        assert_eq!(raw.read().await, FromServer::Answer { id, outcome: Err(ApiError::Forbidden) });
     }
     bridged.fake().hold(false);
-    let FromServer::Answer { id: 1, outcome: Ok(Response::Account(view)) } = raw.hear().await else { panic!() };
+    let FromServer::Answer { id: 1, outcome: Ok(Response::Account(view)) } = raw.read().await else { panic!() };
     assert_eq!(view.account, ADA);
-    assert_eq!(bridged.fake().asked(), 1, "what is another's never reached the backend");
+    assert_eq!(bridged.fake().asked(), 1, "forbidden calls never reach the backend");
 }
 
 #[tokio::test]
 async fn an_invalid_token_gets_goodbye() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, "sh_op_nonsense").await;
-    let FromServer::Goodbye { sentence } = raw.hear().await else { panic!() };
+    let FromServer::Goodbye { sentence } = raw.read().await else { panic!() };
     assert!(sentence.contains("not valid"));
     drop(raw.send);
     assert!(matches!(raw.connection.closed().await, quinn::ConnectionError::ApplicationClosed(_)));
@@ -186,11 +186,11 @@ async fn an_invalid_token_gets_goodbye() {
 async fn a_protocol_violation_closes_the_connection() {
     let bridged = bridged(Limits::default()).await;
     let mut rude = Raw::connect(&bridged).await;
-    rude.say(&[get(1, 7)]).await;
+    rude.write(&[get(1, 7)]).await;
     let quinn::ConnectionError::ApplicationClosed(close) = rude.connection.closed().await else { panic!() };
     assert_eq!(&close.reason[..], b"Say hello first.");
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
-    raw.hear().await;
+    raw.read().await;
     raw.send.write_all(&u32::MAX.to_le_bytes()).await.unwrap();
     let quinn::ConnectionError::ApplicationClosed(close) = raw.connection.closed().await else { panic!() };
     assert!(close.reason.starts_with(b"A frame of"), "{close:?}");
@@ -201,12 +201,12 @@ async fn a_protocol_violation_closes_the_connection() {
 async fn request_bounds_are_enforced() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, OPERATOR_TOKEN).await;
-    raw.hear().await;
+    raw.read().await;
     for (account, name, sentence) in [(0, "Bob", "`account` is between 1 and"), (8, "B\n", "`name` has a control")] {
         let request = Request::CreateAccount { account: AccountId(account), name: name.into() };
-        raw.say(&[FromClient::Call { id: 1, request }]).await;
-        let FromServer::Answer { outcome: Err(ApiError::Invalid(said)), .. } = raw.hear().await else { panic!() };
-        assert!(said.starts_with(sentence), "{said}");
+        raw.write(&[FromClient::Call { id: 1, request }]).await;
+        let FromServer::Answer { outcome: Err(ApiError::Invalid(message)), .. } = raw.read().await else { panic!() };
+        assert!(message.starts_with(sentence), "{said}");
     }
     assert_eq!(bridged.fake().asked(), 0);
 }
@@ -216,13 +216,13 @@ async fn calls_over_the_connection_limit_get_busy() {
     let bridged = bridged(Limits { per_connection_max: 2, ..Limits::default() }).await;
     bridged.fake().hold(true);
     let mut raw = Raw::hello(&bridged, OPERATOR_TOKEN).await;
-    raw.hear().await;
-    raw.say(&[get(1, 7), get(2, 7), get(3, 7)]).await;
-    let FromServer::Answer { id: 3, outcome: Err(ApiError::Busy { .. }) } = raw.hear().await else { panic!() };
+    raw.read().await;
+    raw.write(&[get(1, 7), get(2, 7), get(3, 7)]).await;
+    let FromServer::Answer { id: 3, outcome: Err(ApiError::Busy { .. }) } = raw.read().await else { panic!() };
     bridged.fake().hold(false);
     let mut ids = Vec::new();
     for _ in 0..2 {
-        let FromServer::Answer { id, outcome: Ok(_) } = raw.hear().await else { panic!() };
+        let FromServer::Answer { id, outcome: Ok(_) } = raw.read().await else { panic!() };
         ids.push(id);
     }
     ids.sort_unstable();
@@ -234,39 +234,39 @@ async fn feeds_need_no_call_slot() {
     let bridged = bridged(Limits { per_connection_max: 1, ..Limits::default() }).await;
     bridged.fake().hold(true);
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
-    raw.hear().await;
-    raw.say(&[get(1, 7), FromClient::Follow { id: 2, market: MARKET }]).await;
-    assert!(matches!(raw.hear().await, FromServer::Image { id: 2, .. }));
+    raw.read().await;
+    raw.write(&[get(1, 7), FromClient::Follow { id: 2, market: MARKET }]).await;
+    assert!(matches!(raw.read().await, FromServer::Image { id: 2, .. }));
 }
 
 #[tokio::test]
 async fn a_long_answer_arrives_and_one_that_is_too_long_fails_alone() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
-    raw.hear().await;
+    raw.read().await;
     let long = |bytes| Ok(Response::Account(account_view(ADA, "x".repeat(bytes))));
     bridged.fake().answer_next(long(2 * frames::FRAME_MAX));
-    raw.say(&[get(1, 7)]).await;
-    let FromServer::Answer { id: 1, outcome: Ok(Response::Account(view)) } = raw.hear().await else { panic!() };
+    raw.write(&[get(1, 7)]).await;
+    let FromServer::Answer { id: 1, outcome: Ok(Response::Account(view)) } = raw.read().await else { panic!() };
     assert_eq!(view.name.len(), 2 * frames::FRAME_MAX);
     bridged.fake().answer_next(long(frames::ANSWERS_MAX));
-    raw.say(&[get(2, 7)]).await;
-    let FromServer::Answer { id: 2, outcome: Err(ApiError::Invalid(said)) } = raw.hear().await else { panic!() };
-    assert!(said.contains("ask for less"), "{said}");
-    raw.say(&[get(3, 7)]).await;
-    assert!(matches!(raw.hear().await, FromServer::Answer { id: 3, outcome: Ok(_) }));
+    raw.write(&[get(2, 7)]).await;
+    let FromServer::Answer { id: 2, outcome: Err(ApiError::Invalid(message)) } = raw.read().await else { panic!() };
+    assert!(message.contains("ask for less"), "{said}");
+    raw.write(&[get(3, 7)]).await;
+    assert!(matches!(raw.read().await, FromServer::Answer { id: 3, outcome: Ok(_) }));
 }
 
 #[tokio::test]
 async fn revocation_applies_to_open_connections() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
-    raw.hear().await;
+    raw.read().await;
     bridged.fake().revoke_tokens(Principal::Account(ADA), None).await.unwrap();
-    raw.say(&[get(1, 7), FromClient::Follow { id: 2, market: MARKET }]).await;
+    raw.write(&[get(1, 7), FromClient::Follow { id: 2, market: MARKET }]).await;
     let ended = ApiError::Invalid("This token has ended; ask the operator for another one.".into());
-    assert_eq!(raw.hear().await, FromServer::Answer { id: 1, outcome: Err(ended.clone()) });
-    assert_eq!(raw.hear().await, FromServer::Ended { id: 2, error: ended });
+    assert_eq!(raw.read().await, FromServer::Answer { id: 1, outcome: Err(ended.clone()) });
+    assert_eq!(raw.read().await, FromServer::Ended { id: 2, error: ended });
     assert_eq!(bridged.fake().asked(), 0);
 }
 
@@ -274,15 +274,15 @@ async fn revocation_applies_to_open_connections() {
 async fn a_lost_lease_allows_cancels_but_not_withdrawals_or_new_tokens() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, OPERATOR_TOKEN).await;
-    raw.hear().await;
+    raw.read().await;
     *bridged.fake().lease.lock().unwrap() = Lease::Lost;
     let request = Request::Withdraw { account: ADA, amount: Minor(1), reference: Reference::new("w").unwrap() };
-    raw.say(&[FromClient::Call { id: 1, request }]).await;
-    assert_eq!(raw.hear().await, FromServer::Answer { id: 1, outcome: Err(ApiError::Unavailable) });
-    raw.say(&[FromClient::IssueToken { id: 2, account: ADA }]).await;
-    assert_eq!(raw.hear().await, FromServer::Token { id: 2, outcome: Err(ApiError::Unavailable) });
-    raw.say(&[FromClient::Call { id: 3, request: Request::CancelAll { account: ADA, market: None } }]).await;
-    assert!(matches!(raw.hear().await, FromServer::Answer { id: 3, outcome: Ok(_) }));
+    raw.write(&[FromClient::Call { id: 1, request }]).await;
+    assert_eq!(raw.read().await, FromServer::Answer { id: 1, outcome: Err(ApiError::Unavailable) });
+    raw.write(&[FromClient::IssueToken { id: 2, account: ADA }]).await;
+    assert_eq!(raw.read().await, FromServer::Token { id: 2, outcome: Err(ApiError::Unavailable) });
+    raw.write(&[FromClient::Call { id: 3, request: Request::CancelAll { account: ADA, market: None } }]).await;
+    assert!(matches!(raw.read().await, FromServer::Answer { id: 3, outcome: Ok(_) }));
     assert_eq!(bridged.fake().asked(), 1);
 }
 
@@ -291,7 +291,7 @@ async fn a_stalled_reader_holds_no_in_flight_slots() {
     let bridged = bridged(Limits::default()).await;
     bridged.fake().hold(true);
     let mut stalled = Raw::connect_with(&bridged, 1 << 10).await;
-    stalled.say(&[FromClient::Hello { token: OPERATOR_TOKEN.into() }]).await;
+    stalled.write(&[FromClient::Hello { token: OPERATOR_TOKEN.into() }]).await;
     let name = "x".repeat(100);
     // The responses exceed one frame, and the receive window by far.
     let calls: Vec<FromClient> = (0..1_000)
@@ -300,7 +300,7 @@ async fn a_stalled_reader_holds_no_in_flight_slots() {
             request: Request::CreateAccount { account: AccountId(1_000 + id), name: name.clone() },
         })
         .collect();
-    stalled.say(&calls).await;
+    stalled.write(&calls).await;
     while bridged.fake().asked() < calls.len() {
         tokio::task::yield_now().await;
     }
@@ -309,10 +309,10 @@ async fn a_stalled_reader_holds_no_in_flight_slots() {
     while bridged.served.api.in_flight.now() > 0 {
         tokio::task::yield_now().await;
     }
-    let mut heard = std::collections::BTreeSet::new();
-    while heard.len() < calls.len() {
-        if let FromServer::Answer { id, outcome: Ok(_) } = stalled.hear().await {
-            heard.insert(id);
+    let mut answered = std::collections::BTreeSet::new();
+    while answered.len() < calls.len() {
+        if let FromServer::Answer { id, outcome: Ok(_) } = stalled.read().await {
+            answered.insert(id);
         }
     }
 }
@@ -322,7 +322,7 @@ async fn an_oversized_hello_closes_the_connection() {
     let bridged = bridged(Limits::default()).await;
     let mut rude = Raw::connect(&bridged).await;
     let hello = FromClient::Hello { token: "x".repeat(frames::HELLO_MAX) };
-    rude.say(&[hello]).await;
+    rude.write(&[hello]).await;
     let quinn::ConnectionError::ApplicationClosed(close) = rude.connection.closed().await else { panic!() };
     assert!(close.reason.starts_with(b"A frame of"), "{close:?}");
 }
@@ -331,12 +331,12 @@ async fn an_oversized_hello_closes_the_connection() {
 async fn a_feed_can_be_opened_restarted_and_closed() {
     let bridged = bridged(Limits::default()).await;
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
-    raw.hear().await;
+    raw.read().await;
     let unknown = FromClient::Follow { id: 4, market: MarketId(5) };
-    raw.say(&[FromClient::Follow { id: 3, market: MARKET }, unknown]).await;
+    raw.write(&[FromClient::Follow { id: 3, market: MARKET }, unknown]).await;
     let (mut image, mut ended) = (false, false);
     for _ in 0..2 {
-        match raw.hear().await {
+        match raw.read().await {
             FromServer::Image { id: 3, book } => image = book.sequence == 10,
             FromServer::Ended { id: 4, error } => ended = error == ApiError::Refused(Refusal::UnknownMarket),
             other => panic!("{other:?}"),
@@ -353,11 +353,11 @@ async fn a_feed_can_be_opened_restarted_and_closed() {
         trades: Default::default(),
     };
     bridged.fake().push(delta(11));
-    assert_eq!(raw.hear().await, FromServer::Delta { id: 3, delta: delta(11) });
-    raw.say(&[FromClient::Follow { id: 3, market: MARKET }]).await;
-    assert!(matches!(raw.hear().await, FromServer::Image { id: 3, book } if book.sequence == 11));
-    raw.say(&[FromClient::Unfollow { id: 3 }, get(9, 7)]).await;
-    assert!(matches!(raw.hear().await, FromServer::Answer { id: 9, .. }));
+    assert_eq!(raw.read().await, FromServer::Delta { id: 3, delta: delta(11) });
+    raw.write(&[FromClient::Follow { id: 3, market: MARKET }]).await;
+    assert!(matches!(raw.read().await, FromServer::Image { id: 3, book } if book.sequence == 11));
+    raw.write(&[FromClient::Unfollow { id: 3 }, get(9, 7)]).await;
+    assert!(matches!(raw.read().await, FromServer::Answer { id: 9, .. }));
     while bridged.served.api.feeds.followed() > 0 {
         tokio::task::yield_now().await;
     }
@@ -368,7 +368,7 @@ async fn a_drain_does_not_wait_for_unauthenticated_connections() {
     let bridged = bridged(Limits::default()).await;
     let silent = Raw::connect(&bridged).await;
     // Connections are accepted in order, so this also waits for the silent one.
-    Raw::hello(&bridged, ADA_TOKEN).await.hear().await;
+    Raw::hello(&bridged, ADA_TOKEN).await.read().await;
     bridged.served.stop.cancel();
     let quinn::ConnectionError::ApplicationClosed(close) = silent.connection.closed().await else { panic!() };
     assert_eq!(&close.reason[..], b"This node is stopping; connect to another one.");
@@ -379,20 +379,20 @@ async fn a_drain_finishes_calls_in_flight_and_rejects_new_ones() {
     let bridged = bridged(Limits::default()).await;
     bridged.fake().hold(true);
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
-    raw.hear().await;
-    raw.say(&[get(1, 7)]).await;
+    raw.read().await;
+    raw.write(&[get(1, 7)]).await;
     while bridged.fake().asked() == 0 {
         tokio::task::yield_now().await;
     }
-    raw.say(&[FromClient::Follow { id: 2, market: MARKET }]).await;
-    assert!(matches!(raw.hear().await, FromServer::Image { id: 2, .. }));
+    raw.write(&[FromClient::Follow { id: 2, market: MARKET }]).await;
+    assert!(matches!(raw.read().await, FromServer::Image { id: 2, .. }));
     bridged.served.stop.cancel();
-    assert_eq!(raw.hear().await, FromServer::Ended { id: 2, error: ApiError::Unavailable });
-    raw.say(&[get(3, 7), FromClient::Follow { id: 4, market: MARKET }]).await;
-    assert_eq!(raw.hear().await, FromServer::Answer { id: 3, outcome: Err(ApiError::Unavailable) });
-    assert_eq!(raw.hear().await, FromServer::Ended { id: 4, error: ApiError::Unavailable });
+    assert_eq!(raw.read().await, FromServer::Ended { id: 2, error: ApiError::Unavailable });
+    raw.write(&[get(3, 7), FromClient::Follow { id: 4, market: MARKET }]).await;
+    assert_eq!(raw.read().await, FromServer::Answer { id: 3, outcome: Err(ApiError::Unavailable) });
+    assert_eq!(raw.read().await, FromServer::Ended { id: 4, error: ApiError::Unavailable });
     bridged.fake().hold(false);
-    assert!(matches!(raw.hear().await, FromServer::Answer { id: 1, outcome: Ok(_) }));
+    assert!(matches!(raw.read().await, FromServer::Answer { id: 1, outcome: Ok(_) }));
     assert!(raw.recv.read_chunk(READ_MAX, true).await.unwrap().is_none());
     assert_eq!(bridged.served.api.in_flight.now(), 0);
     assert!(bridged.fake().ready.load(Ordering::Relaxed));
@@ -403,16 +403,16 @@ async fn an_accounts_feeds_are_counted_over_all_its_connections() {
     let bridged = bridged(Limits { account_feeds: 1, ..Limits::default() }).await;
     let follow = |id| FromClient::Follow { id, market: MARKET };
     let (mut one, mut other) = (Raw::hello(&bridged, ADA_TOKEN).await, Raw::hello(&bridged, ADA_TOKEN).await);
-    one.hear().await;
-    other.hear().await;
-    one.say(&[FromClient::Follow { id: 0, market: MarketId(5) }]).await;
-    assert!(matches!(one.hear().await, FromServer::Ended { id: 0, .. }));
-    one.say(&[follow(1)]).await;
-    assert!(matches!(one.hear().await, FromServer::Image { id: 1, .. }));
-    other.say(&[follow(2)]).await;
-    assert!(matches!(other.hear().await, FromServer::Ended { id: 2, error: ApiError::Busy { .. } }));
-    one.say(&[FromClient::Unfollow { id: 1 }, follow(3)]).await;
-    assert!(matches!(one.hear().await, FromServer::Image { id: 3, .. }));
+    one.read().await;
+    other.read().await;
+    one.write(&[FromClient::Follow { id: 0, market: MarketId(5) }]).await;
+    assert!(matches!(one.read().await, FromServer::Ended { id: 0, .. }));
+    one.write(&[follow(1)]).await;
+    assert!(matches!(one.read().await, FromServer::Image { id: 1, .. }));
+    other.write(&[follow(2)]).await;
+    assert!(matches!(other.read().await, FromServer::Ended { id: 2, error: ApiError::Busy { .. } }));
+    one.write(&[FromClient::Unfollow { id: 1 }, follow(3)]).await;
+    assert!(matches!(one.read().await, FromServer::Image { id: 3, .. }));
 }
 
 #[tokio::test]
@@ -420,8 +420,8 @@ async fn all_of_an_accounts_orders_are_fetched_by_the_page() {
     let bridged = bridged(Limits::default()).await;
     bridged.fake().answer_next(Ok(Response::Orders(vec![crate::frontend::fake::order_view(); 1_000])));
     let mut raw = Raw::hello(&bridged, ADA_TOKEN).await;
-    raw.hear().await;
-    raw.say(&[FromClient::Call { id: 1, request: Request::ListOrders { account: ADA, market: Some(MARKET) } }]).await;
-    let FromServer::Answer { outcome: Ok(Response::Orders(orders)), .. } = raw.hear().await else { panic!() };
+    raw.read().await;
+    raw.write(&[FromClient::Call { id: 1, request: Request::ListOrders { account: ADA, market: Some(MARKET) } }]).await;
+    let FromServer::Answer { outcome: Ok(Response::Orders(orders)), .. } = raw.read().await else { panic!() };
     assert_eq!((orders.len(), bridged.fake().asked()), (1_001, 2));
 }

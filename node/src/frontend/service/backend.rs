@@ -19,7 +19,8 @@ pub trait Backend: Send + Sync + 'static {
     /// | `Statement` | `Statement` |
     /// | `Heartbeat` | `Done` |
     /// | `CreateMarket`, `CreateMarketWith`, `GetMarket` | `Market` |
-    /// | `OpenMarket`, `SuspendMarket`, `TurnInPlay`, `Settle`, `Resettle`, `Finalise`, `RemoveRunner` | `Market` or `Done` |
+    /// | `OpenMarket`, `SuspendMarket`, `TurnInPlay` | `Market` or `Done` |
+    /// | `Settle`, `Resettle`, `Finalise`, `RemoveRunner` | `Market` or `Done` |
     /// | `ListMarkets` / `Book` / `ListOrders` | `Markets` / `Book` / `Orders` |
     /// | `Place` | `Placed` |
     /// | `Cancel`, `CancelAll` | `Cancelled` |

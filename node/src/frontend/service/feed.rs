@@ -103,19 +103,19 @@ impl Feeds {
     /// # Errors
     /// The error of [`Backend::feed`].
     pub async fn subscribe(&self, market: MarketId, last: Option<u64>) -> Result<Subscription, ApiError> {
-        let hub = match self.known(market) {
+        let hub = match self.live_hub(market) {
             Some(hub) => hub,
             None => {
                 let feed = self.backend.feed(market).await?;
                 // A concurrent subscriber may have created the hub during the await.
-                self.known(market).unwrap_or_else(|| self.create_hub(market, feed))
+                self.live_hub(market).unwrap_or_else(|| self.create_hub(market, feed))
             }
         };
         let changed = hub.changed.subscribe();
         Ok(Subscription { hub, changed, next: last.map(|last| last.saturating_add(1)) })
     }
 
-    fn known(&self, market: MarketId) -> Option<Arc<Hub>> {
+    fn live_hub(&self, market: MarketId) -> Option<Arc<Hub>> {
         lock(&self.hubs).get(&market).and_then(Weak::upgrade).filter(|hub| !lock(&hub.state).ended)
     }
 
@@ -156,26 +156,26 @@ fn start(backend: &Arc<dyn Backend>, market: MarketId, feed: MarketFeed) -> Arc<
 async fn forward(backend: Arc<dyn Backend>, market: MarketId, mut feed: MarketFeed, hub: Weak<Hub>) {
     loop {
         let next = feed.deltas.next().await;
-        let Some(known) = hub.upgrade() else { return };
+        let Some(live) = hub.upgrade() else { return };
         let applied = match next {
-            Some(Ok(delta)) => known.apply(delta),
+            Some(Ok(delta)) => live.apply(delta),
             Some(Err(Lagged)) => false,
-            None => return known.end(),
+            None => return live.end(),
         };
         if !applied {
-            drop(known);
+            drop(live);
             let new = backend.feed(market).await;
-            let Some(known) = hub.upgrade() else { return };
+            let Some(live) = hub.upgrade() else { return };
             match new {
                 Ok(new) => {
-                    let mut state = lock(&known.state);
+                    let mut state = lock(&live.state);
                     state.book = new.image.clone();
                     state.ring.clear();
                     feed = new;
                 }
-                Err(_) => return known.end(),
+                Err(_) => return live.end(),
             }
-            known.changed.send_replace(());
+            live.changed.send_replace(());
         }
     }
 }

@@ -121,7 +121,7 @@ impl Drop for Permit<'_> {
 /// Per-account quotas on a shared resource. A rate limit alone would let one account slowly acquire all of it.
 #[derive(Debug)]
 pub struct Shares {
-    most: usize,
+    quota: usize,
     by_account: Mutex<BTreeMap<AccountId, usize>>,
 }
 
@@ -134,8 +134,8 @@ pub struct Share {
 }
 
 impl Shares {
-    pub fn new(most: usize) -> Arc<Self> {
-        Arc::new(Self { most, by_account: Mutex::default() })
+    pub fn new(quota: usize) -> Arc<Self> {
+        Arc::new(Self { quota, by_account: Mutex::default() })
     }
 
     fn by_account(&self) -> MutexGuard<'_, BTreeMap<AccountId, usize>> {
@@ -146,7 +146,7 @@ impl Shares {
     pub fn enter(self: &Arc<Self>, account: AccountId, weight: usize) -> Option<Share> {
         let mut accounts = self.by_account();
         let taken = accounts.entry(account).or_default();
-        if *taken > 0 && *taken + weight > self.most {
+        if *taken > 0 && *taken + weight > self.quota {
             return None;
         }
         *taken += weight;
@@ -260,7 +260,7 @@ mod tests {
         let (ada, bob) = (AccountId(1), AccountId(2));
         let (one, two) = (shares.enter(ada, 1), shares.enter(ada, 1));
         assert!(one.is_some() && two.is_some() && shares.enter(ada, 1).is_none());
-        assert!(shares.enter(bob, 3).is_some(), "it has nothing else");
+        assert!(shares.enter(bob, 3).is_some(), "the first share may exceed the quota");
         drop(one);
         assert!(shares.enter(ada, 2).is_none() && shares.enter(ada, 1).is_some());
         drop(two);
@@ -275,7 +275,7 @@ mod tests {
             assert_eq!(buckets.take(ada, 1, 1000), Ok(()));
         }
         assert_eq!(buckets.take(ada, 1, 1000), Err(10));
-        assert_eq!(buckets.take(bob, 1, 1000), Ok(()), "another account's bucket is another one");
+        assert_eq!(buckets.take(bob, 1, 1000), Ok(()), "buckets are per account");
         assert_eq!(buckets.take(ada, 1, 1009), Err(1));
         assert_eq!(buckets.take(ada, 1, 1010), Ok(()));
         assert_eq!(buckets.take(ada, 3, 1020), Err(20));

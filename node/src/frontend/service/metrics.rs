@@ -32,11 +32,11 @@ pub struct Metrics {
     counts: Arc<Counts>,
     registry: Mutex<Registry>,
     /// The last rendering in each format, with its monotonic time in nanoseconds.
-    fresh: Mutex<BTreeMap<Format, (u64, Bytes)>>,
+    cache: Mutex<BTreeMap<Format, (u64, Bytes)>>,
 }
 
 /// How long a rendering is reused. Rendering takes about 0.3 ms, and the endpoint is unauthenticated.
-const FRESH: u64 = 200_000_000;
+const CACHE_TTL_NS: u64 = 200_000_000;
 
 impl fmt::Debug for Metrics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -49,8 +49,8 @@ struct Counts {
     /// Route names, in the order of the route table.
     routes: Vec<&'static str>,
     /// Responses by route and status class. The last row counts requests that matched no route.
-    answers: Vec<[AtomicU64; 6]>,
-    times: Vec<Times>,
+    responses: Vec<[AtomicU64; 6]>,
+    latencies: Vec<Latencies>,
     connections: AtomicI64,
     turned_away: AtomicU64,
     /// QUIC calls: `[failed, succeeded]`.
@@ -62,7 +62,7 @@ struct Counts {
 }
 
 #[derive(Default)]
-struct Times {
+struct Latencies {
     nanoseconds: AtomicU64,
     buckets: [AtomicU64; BUCKETS.len() + 1],
 }
@@ -81,8 +81,8 @@ impl Metrics {
     pub(in crate::frontend) fn with_routes(backend: Arc<dyn Backend>, routes: Vec<&'static str>) -> Self {
         let counts = Arc::new(Counts {
             backend,
-            answers: (0..=routes.len()).map(|_| Default::default()).collect(),
-            times: routes.iter().map(|_| Times::default()).collect(),
+            responses: (0..=routes.len()).map(|_| Default::default()).collect(),
+            latencies: routes.iter().map(|_| Latencies::default()).collect(),
             routes,
             connections: AtomicI64::new(0),
             turned_away: AtomicU64::new(0),
@@ -93,18 +93,18 @@ impl Metrics {
         });
         let mut registry = Registry::with_prefix("stakehold");
         registry.register_collector(Box::new(Arc::clone(&counts)));
-        Self { counts, registry: Mutex::new(registry), fresh: Mutex::default() }
+        Self { counts, registry: Mutex::new(registry), cache: Mutex::default() }
     }
 
     /// Records an HTTP response. `route` is an index into the route table.
     pub fn answered(&self, route: Option<usize>, status: u16, took: Duration) {
         let class = usize::from(status / 100).min(5);
-        self.counts.answers[route.unwrap_or(self.counts.routes.len())][class].fetch_add(1, Ordering::Relaxed);
-        if let Some(times) = route.and_then(|at| self.counts.times.get(at)) {
+        self.counts.responses[route.unwrap_or(self.counts.routes.len())][class].fetch_add(1, Ordering::Relaxed);
+        if let Some(latencies) = route.and_then(|at| self.counts.latencies.get(at)) {
             let seconds = took.as_secs_f64();
             let bucket = BUCKETS.iter().position(|bound| seconds <= *bound).unwrap_or(BUCKETS.len());
-            times.buckets[bucket].fetch_add(1, Ordering::Relaxed);
-            times.nanoseconds.fetch_add(u64::try_from(took.as_nanos()).unwrap_or(u64::MAX), Ordering::Relaxed);
+            latencies.buckets[bucket].fetch_add(1, Ordering::Relaxed);
+            latencies.nanoseconds.fetch_add(u64::try_from(took.as_nanos()).unwrap_or(u64::MAX), Ordering::Relaxed);
         }
     }
 
@@ -134,12 +134,12 @@ impl Metrics {
 
     /// As [`Metrics::text`], in any format.
     pub(crate) fn render(&self, format: Format, now: u64, in_flight: usize, feeds: usize) -> Bytes {
-        let mut fresh = self.fresh.lock().unwrap_or_else(PoisonError::into_inner);
-        match fresh.get(&format) {
-            Some((at, text)) if now < at + FRESH => text.clone(),
+        let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
+        match cache.get(&format) {
+            Some((at, text)) if now < at + CACHE_TTL_NS => text.clone(),
             _ => {
                 let text = Bytes::from(format.convert(self.encode(in_flight, feeds)));
-                fresh.insert(format, (now, text.clone()));
+                cache.insert(format, (now, text.clone()));
                 text
             }
         }
@@ -223,7 +223,7 @@ impl Collector for Counts {
 impl Counts {
     fn front(&self, to: &mut Encoder<'_>) -> fmt::Result {
         to.family("http_requests", "Requests answered", MetricType::Counter, None, &|encoder| {
-            for (at, classes) in self.answers.iter().enumerate() {
+            for (at, classes) in self.responses.iter().enumerate() {
                 let route = self.routes.get(at).copied().unwrap_or("none");
                 for (class, count) in classes.iter().enumerate() {
                     let count = count.load(Ordering::Relaxed);
@@ -237,13 +237,13 @@ impl Counts {
         })?;
         let help = "From a request's head to its answer";
         to.family("http_request", help, MetricType::Histogram, Some(&Unit::Seconds), &|encoder| {
-            for (route, times) in self.routes.iter().zip(&self.times) {
-                let counts = times.buckets.iter().map(|count| count.load(Ordering::Relaxed));
+            for (route, latencies) in self.routes.iter().zip(&self.latencies) {
+                let counts = latencies.buckets.iter().map(|count| count.load(Ordering::Relaxed));
                 let bounds = BUCKETS.iter().copied().chain([f64::INFINITY]);
                 let buckets: Vec<(f64, u64)> = bounds.zip(counts).collect();
                 let count: u64 = buckets.iter().map(|(_, count)| count).sum();
                 if count > 0 {
-                    let sum = Duration::from_nanos(times.nanoseconds.load(Ordering::Relaxed)).as_secs_f64();
+                    let sum = Duration::from_nanos(latencies.nanoseconds.load(Ordering::Relaxed)).as_secs_f64();
                     let labels = [("route", *route)];
                     let mut encoder = encoder.encode_family(&labels)?;
                     encoder.encode_histogram::<NoLabelSet>(sum, count, &buckets, None)?;
@@ -304,8 +304,8 @@ fn node(to: &mut Encoder<'_>, gauges: &Gauges) -> fmt::Result {
     to.by_cell("halted", "1 if the replica stopped on an entry", gauges, |cell| i64::from(cell.halted))?;
     to.by_cell("format", "Format of what the cell writes and does", gauges, |cell| i64::from(cell.format))?;
     to.family("trouble", "1 if it keeps the node from leading well", MetricType::Gauge, None, &|encoder| {
-        for (kind, is_so) in &gauges.troubles {
-            encoder.encode_family(&[("kind", *kind)])?.encode_gauge(&i64::from(*is_so))?;
+        for (kind, active) in &gauges.troubles {
+            encoder.encode_family(&[("kind", *kind)])?.encode_gauge(&i64::from(*active))?;
         }
         Ok(())
     })?;

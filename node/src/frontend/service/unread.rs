@@ -25,7 +25,7 @@ const UNIT: usize = 1 << 10;
 /// be inspected.
 #[derive(Debug)]
 pub struct Unread {
-    room: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
     units: usize,
     shares: Arc<Shares>,
 }
@@ -37,7 +37,7 @@ impl Unread {
     /// A budget of `bytes`, of which one account may use a quarter.
     pub fn new(bytes: usize) -> Self {
         let units = bytes / UNIT;
-        Self { room: Arc::new(Semaphore::new(units)), units, shares: Shares::new(units / 4) }
+        Self { permits: Arc::new(Semaphore::new(units)), units, shares: Shares::new(units / 4) }
     }
 
     /// Reserves memory for a response, unless it is small or the operator's. A response larger than the budget reserves
@@ -57,7 +57,7 @@ impl Unread {
     fn take(&self, account: AccountId, bytes: usize) -> Option<Room> {
         let units = bytes.div_ceil(UNIT).min(self.units);
         let share = self.shares.enter(account, units)?;
-        let room = Arc::clone(&self.room).try_acquire_many_owned(u32::try_from(units).ok()?).ok()?;
-        Some((share, room))
+        let permits = Arc::clone(&self.permits).try_acquire_many_owned(u32::try_from(units).ok()?).ok()?;
+        Some((share, permits))
     }
 }

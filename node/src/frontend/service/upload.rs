@@ -34,7 +34,7 @@ impl Uploads {
         self.accounts.now()
     }
 
-    pub fn room(&self, who: Principal, bytes: usize) -> Option<(Permit<'_>, Option<Share>)> {
+    pub fn reserve(&self, who: Principal, bytes: usize) -> Option<(Permit<'_>, Option<Share>)> {
         Some(match who {
             Principal::Account(account) => (self.accounts.enter(bytes)?, Some(self.shares.enter(account, bytes)?)),
             Principal::Operator => (self.operator.enter(bytes)?, None),

@@ -23,8 +23,8 @@ impl ToSchema for Reference {}
 
 impl PartialSchema for Reference {
     fn schema() -> RefOr<Schema> {
-        let meaning = "Names the call, in visible ASCII without spaces: sent again with the same content it gives \
-            the first answer, and changes nothing. If left out, it is the `Idempotency-Key` header, or else chosen by \
+        let meaning = "Idempotency key, in visible ASCII without spaces. Repeating a call with the same key returns \
+            the first response and changes nothing. Defaults to the `Idempotency-Key` header, or else is chosen by \
             the server.";
         let text = ObjectBuilder::new().schema_type(Type::String).min_length(Some(1));
         let text = text.max_length(Some(types::Reference::MAX_LEN)).pattern(Some("^[!-~]+$"));
@@ -53,7 +53,7 @@ impl PartialSchema for Price {
     fn schema() -> RefOr<Schema> {
         let price =
             integer(KnownFormat::Int32).minimum(Some(Tick::LOWEST.price())).maximum(Some(Tick::HIGHEST.price()));
-        let meaning = "Decimal odds in hundredths: 350 is 3.50. Only prices of the ladder are taken, whose steps grow \
+        let meaning = "Decimal odds in hundredths: 350 is 3.50. Must be on the price ladder, whose steps grow \
             with the odds.";
         price.description(Some(meaning)).examples([350]).into()
     }
@@ -96,9 +96,9 @@ words!(Side, "BACK" "LAY", "A back wins if the runner wins, a lay if it does not
 words!(
     Persistence,
     "LAPSE" "PERSIST",
-    "What becomes of an order's unmatched rest when the market turns in-play."
+    "Whether an order's unmatched part lapses or persists when the market turns in-play."
 );
-words!(MarketStatus, "INACTIVE" "OPEN" "SUSPENDED" "CLOSED", "Orders are taken while it is `OPEN`.");
+words!(MarketStatus, "INACTIVE" "OPEN" "SUSPENDED" "CLOSED", "Orders are accepted while the market is `OPEN`.");
 words!(
     NonRunners,
     "COVERED" "UNCOVERED" "NONE",

@@ -14,19 +14,19 @@ fn limit(input: &Input<'_>) -> u32 {
 }
 
 pub(super) const ACCOUNT: Route =
-    call(Method::GET, "/v1/accounts/{account}", "account", "An account and its wallet", |input| {
+    call(Method::GET, "/v1/accounts/{account}", "account", "Get an account and its wallet", |input| {
         Ok(Request::GetAccount { account: input.account()? })
     })
     .answer::<accounts::Account>();
 
 pub(super) const ACCOUNTS: Route =
-    call(Method::GET, "/v1/accounts", "accounts", "All accounts by their numbers, page by page", |input| {
+    call(Method::GET, "/v1/accounts", "accounts", "List accounts by number, page by page", |input| {
         Ok(Request::ListAccounts { after: input.query.get("after").map(AccountId), limit: limit(input) })
     })
     .operator()
     .query(&[
-        ("after", "Only accounts with a greater number: that of the last one, for the next page."),
-        ("limit", "How many accounts at most, up to 1000; 100 if left out."),
+        ("after", "Only accounts with a greater number. Pass the last number for the next page."),
+        ("limit", "Maximum number of accounts, up to 1000. Defaults to 100."),
     ])
     .answer::<accounts::Accounts>();
 
@@ -34,7 +34,7 @@ pub(super) const CREATE_ACCOUNT: Route = route(
     Method::POST,
     "/v1/accounts",
     "create_account",
-    "Create an account; its token is shown this once",
+    "Create an account; its token is returned only once",
     Act::Special(Special::CreateAccount),
 )
 .operator()
@@ -89,11 +89,11 @@ pub(super) const STATEMENT: Route = call(
     Method::GET,
     "/v1/accounts/{account}/statement",
     "statement",
-    "What moved in a wallet, newest first, back to its first line",
+    "Page through a wallet's full history, newest first",
     |input| {
         let (account, before) = (input.account()?, input.query.get("before"));
         Ok(Request::Statement { account, before, limit: limit(input) })
     },
 )
-.query(&[("before", "Only lines with a smaller number."), ("limit", "How many lines; 100 if left out.")])
+.query(&[("before", "Only lines with a smaller number."), ("limit", "Maximum number of lines. Defaults to 100.")])
 .answer::<accounts::Statement>();

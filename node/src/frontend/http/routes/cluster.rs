@@ -12,6 +12,6 @@ pub(super) const CLUSTER: Route =
         .answer::<cluster::Status>();
 
 pub(super) const AUDIT: Route =
-    call(Method::GET, "/v1/audit", "audit", "Sum the books at a consistent cut", |_| Ok(Request::Audit))
+    call(Method::GET, "/v1/audit", "audit", "Sum the ledgers at a consistent cut", |_| Ok(Request::Audit))
         .operator()
         .answer::<cluster::Audit>();

@@ -7,7 +7,7 @@ use super::{Act, Route, Special, call, route};
 use crate::protocol::json::{Empty, books, markets};
 
 pub(super) const BOOK: Route =
-    call(Method::GET, "/v1/markets/{market}/book", "book", "A market's offers now", |input| {
+    call(Method::GET, "/v1/markets/{market}/book", "book", "Get a market's order book", |input| {
         Ok(Request::Book { market: input.market()? })
     })
     .answer::<books::Book>();
@@ -20,17 +20,17 @@ pub(super) const FEED: Route = route(
      `Last-Event-ID` resumes",
     Act::Special(Special::Feed),
 )
-.headers(&[("Last-Event-ID", "The id of the last event that was seen: what came after it follows.")])
+.headers(&[("Last-Event-ID", "The id of the last event received. The feed resumes after it.")])
 .events::<books::FeedEvent>();
 
 pub(super) const MARKET: Route =
-    call(Method::GET, "/v1/markets/{market}", "market", "A market with its definition and state", |input| {
+    call(Method::GET, "/v1/markets/{market}", "market", "Get a market's definition and state", |input| {
         Ok(Request::GetMarket { market: input.market()? })
     })
     .answer::<markets::Market>();
 
 pub(super) const MARKETS: Route =
-    call(Method::GET, "/v1/markets", "markets", "All markets that are not final", |_| Ok(Request::ListMarkets))
+    call(Method::GET, "/v1/markets", "markets", "List the markets that are not final", |_| Ok(Request::ListMarkets))
         .answer::<markets::Markets>();
 
 pub(super) const CREATE_MARKET: Route =
@@ -44,7 +44,7 @@ pub(super) const CREATE_MARKET: Route =
     .created::<markets::Market>();
 
 pub(super) const OPEN: Route =
-    call(Method::POST, "/v1/markets/{market}/open", "open", "Open a market, or open it again", |input| {
+    call(Method::POST, "/v1/markets/{market}/open", "open", "Open or reopen a market", |input| {
         input.json::<Empty>()?;
         Ok(Request::OpenMarket { market: input.market()? })
     })
@@ -95,7 +95,7 @@ pub(super) const RESETTLE: Route = route(
 .answer::<markets::Market>();
 
 pub(super) const VOID: Route =
-    call(Method::POST, "/v1/markets/{market}/void", "void", "Give everyone back what they put in", |input| {
+    call(Method::POST, "/v1/markets/{market}/void", "void", "Void a market and refund all bets", |input| {
         let reference = input.json::<markets::OnlyReference>()?.reference;
         let result = MarketResult::Void;
         Ok(Request::Settle { market: input.market()?, result, reference: input.reference(reference) })

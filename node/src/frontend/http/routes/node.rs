@@ -10,12 +10,12 @@ pub(super) const LIVEZ: Route =
         .text("text/plain");
 
 pub(super) const READYZ: Route =
-    route(Method::GET, "/readyz", "readyz", "Whether to send clients here", Act::Special(Special::Ready))
+    route(Method::GET, "/readyz", "readyz", "Whether the node is ready for traffic", Act::Special(Special::Ready))
         .public()
         .text("text/plain");
 
 pub(super) const METRICS: Route =
-    route(Method::GET, "/metrics", "metrics", "Figures for Prometheus", Act::Special(Special::Metrics))
+    route(Method::GET, "/metrics", "metrics", "Metrics for Prometheus", Act::Special(Special::Metrics))
         .public()
         .text("application/openmetrics-text");
 

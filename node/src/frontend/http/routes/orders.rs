@@ -12,7 +12,7 @@ use crate::protocol::{
     problem::Problem,
 };
 
-const ACCOUNT: (&str, &str) = ("account", "The operator names the account it acts for.");
+const ACCOUNT: (&str, &str) = ("account", "The account to act for. Required with the operator's token.");
 const MARKET: (&str, &str) = ("market", "Only in this market.");
 
 pub(super) const PLACE: Route =
@@ -48,20 +48,25 @@ pub(super) const CANCEL_ORDER: Route =
     .query(&[ACCOUNT])
     .answer::<changes::Cancelled>();
 
-pub(super) const REPLACE: Route =
-    call(Method::POST, "/v1/markets/{market}/orders/{order}/replace", "replace", "Move an order's rest", |input| {
+pub(super) const REPLACE: Route = call(
+    Method::POST,
+    "/v1/markets/{market}/orders/{order}/replace",
+    "replace",
+    "Reprice an order's unmatched part",
+    |input| {
         let body = input.json::<changes::Replace>()?;
         let (account, reference) = (input.acting(body.account)?, input.reference(body.reference));
         Ok(Request::Replace { account, market: input.market()?, order: input.order()?, price: body.price, reference })
-    })
-    .body::<changes::Replace>()
-    .answer::<orders::Order>();
+    },
+)
+.body::<changes::Replace>()
+.answer::<orders::Order>();
 
 pub(super) const PERSISTENCE: Route = call(
     Method::PUT,
     "/v1/markets/{market}/orders/{order}/persistence",
     "persistence",
-    "Say what happens to an order's rest when the market turns in-play",
+    "Set what happens to an order's unmatched part when the market turns in-play",
     |input| {
         let body = input.json::<changes::ChangePersistence>()?;
         let (account, persistence) = (input.acting(body.account)?, body.persistence);
@@ -75,15 +80,15 @@ pub(super) const LIST_ORDERS: Route = route(
     Method::GET,
     "/v1/orders",
     "list_orders",
-    "List an account's orders by their numbers, in every market that it has not left",
+    "List an account's orders by id, in every market that it has not left",
     Act::Special(Special::ListOrders),
 )
 .query(&[
     ACCOUNT,
     MARKET,
-    ("open", "1 or `true`: only orders of which something is unmatched and in the market."),
-    ("after", "Only orders with a greater number: that of the last one, for the next page."),
-    ("limit", "How many orders at most; all if left out."),
+    ("open", "1 or `true`: only orders that still rest in the book."),
+    ("after", "Only orders with a greater id. Pass the last id for the next page."),
+    ("limit", "Maximum number of orders. Defaults to all."),
 ])
 .answer::<orders::Orders>();
 

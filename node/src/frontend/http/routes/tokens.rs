@@ -20,7 +20,7 @@ pub(super) const REVOKE_TOKENS: Route = route(
     Method::DELETE,
     "/v1/accounts/{account}/tokens",
     "revoke_tokens",
-    "End all tokens of an account",
+    "Revoke all tokens of an account",
     Act::Special(Special::RevokeTokens),
 )
 .operator();
@@ -40,7 +40,7 @@ pub(super) const REVOKE_OPERATOR_TOKENS: Route = route(
     Method::DELETE,
     "/v1/operator/tokens",
     "revoke_operator_tokens",
-    "End all tokens of the operator but the one that this is asked with",
+    "Revoke all operator tokens except the one in this request",
     Act::Special(Special::RevokeTokens),
 )
 .operator();

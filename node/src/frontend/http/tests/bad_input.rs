@@ -332,7 +332,7 @@ async fn content_length_alone_reserves_no_memory() {
         stream.write_all(head.as_bytes()).await.unwrap();
         waiting.push(stream);
     }
-    assert_eq!(read(&mut waiting[0]).await.status, 200, "of what comes without a token nothing is read");
+    assert_eq!(read(&mut waiting[0]).await.status, 200, "a public route does not read the body");
     while served.api.in_flight.now() == 0 {
         tokio::task::yield_now().await;
     }
