@@ -43,7 +43,30 @@ pub fn check(request: &Request) -> Result<(), String> {
         Request::CreateMarket { definition, .. } | Request::CreateMarketWith { definition, .. } => {
             new_market(definition)
         }
-        _ => Ok(()),
+        Request::GetAccount { .. }
+        | Request::ListAccounts { .. }
+        | Request::Deposit { .. }
+        | Request::Withdraw { .. }
+        | Request::SetAccountCap { .. }
+        | Request::SetAccountDiscount { .. }
+        | Request::Statement { .. }
+        | Request::ListMarkets
+        | Request::GetMarket { .. }
+        | Request::Book { .. }
+        | Request::OpenMarket { .. }
+        | Request::SuspendMarket { .. }
+        | Request::TurnInPlay { .. }
+        | Request::Settle { .. }
+        | Request::Resettle { .. }
+        | Request::RemoveRunner { .. }
+        | Request::Finalise { .. }
+        | Request::Replace { .. }
+        | Request::CancelAll { .. }
+        | Request::SetPersistence { .. }
+        | Request::ListOrders { .. }
+        | Request::PageOrders { .. }
+        | Request::Status
+        | Request::Audit => Ok(()),
     }
 }
 

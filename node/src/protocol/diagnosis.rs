@@ -2,7 +2,7 @@
 //! cases; the market's state tells them apart. The HTTP API and `ctl` share these messages.
 
 use stakehold_actors::{
-    api::{MarketView, Request},
+    api::{Access, Kind, MarketView, Request, RoutingKey},
     domain::types::{MarketId, MarketResult, MarketStatus, Refusal},
 };
 
@@ -12,18 +12,11 @@ pub(crate) fn market_to_read(request: &Request, refusal: Refusal) -> Option<Mark
         .filter(|_| matches!(refusal, Refusal::WrongState | Refusal::MarketClosed | Refusal::InvalidResult))
 }
 
-/// The market whose state the request changes.
+/// The market whose state the request changes, if it is an operator-only write.
 pub(crate) fn operated_market(request: &Request) -> Option<MarketId> {
-    match request {
-        Request::OpenMarket { market }
-        | Request::SuspendMarket { market }
-        | Request::TurnInPlay { market, .. }
-        | Request::Settle { market, .. }
-        | Request::Resettle { market, .. }
-        | Request::Finalise { market }
-        | Request::RemoveRunner { market, .. } => Some(*market),
-        _ => None,
-    }
+    let spec = request.spec();
+    let RoutingKey::Market(market) = spec.key else { return None };
+    (spec.access == Access::Operator && spec.kind != Kind::Read).then_some(market)
 }
 
 /// A better message than the refusal's own, if the market's state gives one.

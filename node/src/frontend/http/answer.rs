@@ -215,20 +215,7 @@ pub(super) fn bearer_hash(headers: &HeaderMap) -> Result<[u8; 32], ApiError> {
 
 /// The request's idempotency key, if it has one.
 pub fn reference_of(request: &api::Request) -> Option<&Reference> {
-    match request {
-        api::Request::Deposit { reference, .. }
-        | api::Request::Withdraw { reference, .. }
-        | api::Request::SetAccountCap { reference, .. }
-        | api::Request::SetAccountDiscount { reference, .. }
-        | api::Request::CreateMarket { reference, .. }
-        | api::Request::CreateMarketWith { reference, .. }
-        | api::Request::Settle { reference, .. }
-        | api::Request::Resettle { reference, .. }
-        | api::Request::RemoveRunner { reference, .. }
-        | api::Request::Place { reference, .. }
-        | api::Request::Replace { reference, .. } => Some(reference),
-        _ => None,
-    }
+    request.spec().reference
 }
 
 /// The read that fetches the new state when a write returns only `Done`.

@@ -1,7 +1,10 @@
 //! The `Idempotency-Key` header, which is another way to give a call's reference.
 
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
-use stakehold_actors::{api::Request, domain::types::Reference};
+use stakehold_actors::{
+    api::{Request, Retry},
+    domain::types::Reference,
+};
 
 use super::input::Input;
 use crate::protocol::problem::Problem;
@@ -10,43 +13,12 @@ const KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
 /// Makes the key the request's reference. Requests that are safe to repeat without a reference ignore it.
 pub(super) fn apply(headers: &HeaderMap, input: &Input<'_>, request: &mut Request) -> Result<(), Problem> {
-    use Request as R;
     let Some(value) = headers.get(KEY) else { return Ok(()) };
-    let reference = match request {
-        R::Deposit { reference, .. }
-        | R::Withdraw { reference, .. }
-        | R::SetAccountCap { reference, .. }
-        | R::SetAccountDiscount { reference, .. }
-        | R::CreateMarket { reference, .. }
-        | R::CreateMarketWith { reference, .. }
-        | R::Settle { reference, .. }
-        | R::Resettle { reference, .. }
-        | R::RemoveRunner { reference, .. }
-        | R::Place { reference, .. }
-        | R::Replace { reference, .. } => reference,
-        R::Cancel { orders, .. } if orders.iter().any(|order| order.reduction.is_some()) => {
-            return reject(headers, "a repeated `reduction` reduces the order again");
-        }
-        R::Cancel { .. }
-        | R::CancelAll { .. }
-        | R::CreateAccount { .. }
-        | R::Heartbeat { .. }
-        | R::OpenMarket { .. }
-        | R::SuspendMarket { .. }
-        | R::TurnInPlay { .. }
-        | R::Finalise { .. }
-        | R::SetPersistence { .. }
-        | R::GetAccount { .. }
-        | R::ListAccounts { .. }
-        | R::Statement { .. }
-        | R::ListMarkets
-        | R::GetMarket { .. }
-        | R::Book { .. }
-        | R::ListOrders { .. }
-        | R::PageOrders { .. }
-        | R::Status
-        | R::Audit => return Ok(()),
-    };
+    match request.spec().retry {
+        Retry::Accumulates => return reject(headers, "a repeated `reduction` reduces the order again"),
+        Retry::Idempotent | Retry::Overwrites => {}
+    }
+    let Some(reference) = request.reference_mut() else { return Ok(()) };
     if headers.get_all(KEY).iter().any(|other| other != value) {
         return Err(Problem::invalid("The request has different `Idempotency-Key` headers; send one."));
     }

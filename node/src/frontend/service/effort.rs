@@ -8,7 +8,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures::future::BoxFuture;
 use stakehold_actors::{
-    api::{ApiError, Principal, Request, Response},
+    api::{ApiError, Principal, Request, Response, RoutingKey},
     domain::types::AccountId,
 };
 
@@ -52,7 +52,7 @@ impl Efforts {
         Self { lists: effort(), cancels: effort(), long_lists: Shares::new(LONG_LISTS_MAX) }
     }
 
-    /// Who owes for the call, and where; nobody for most.
+    /// The account to charge and the kind of effort, if the call runs on credit.
     pub fn of(&self, who: Principal, request: &Request) -> Option<(AccountId, &Effort)> {
         let Principal::Account(account) = who else { return None };
         match request {
@@ -60,7 +60,33 @@ impl Efforts {
                 Some((account, &self.lists))
             }
             Request::CancelAll { market: None, .. } => Some((account, &self.cancels)),
-            _ => None,
+            Request::CancelAll { market: Some(_), .. }
+            | Request::CreateAccount { .. }
+            | Request::GetAccount { .. }
+            | Request::ListAccounts { .. }
+            | Request::Deposit { .. }
+            | Request::Withdraw { .. }
+            | Request::SetAccountCap { .. }
+            | Request::SetAccountDiscount { .. }
+            | Request::Statement { .. }
+            | Request::Heartbeat { .. }
+            | Request::CreateMarket { .. }
+            | Request::CreateMarketWith { .. }
+            | Request::GetMarket { .. }
+            | Request::Book { .. }
+            | Request::OpenMarket { .. }
+            | Request::SuspendMarket { .. }
+            | Request::TurnInPlay { .. }
+            | Request::Settle { .. }
+            | Request::Resettle { .. }
+            | Request::RemoveRunner { .. }
+            | Request::Finalise { .. }
+            | Request::Place { .. }
+            | Request::Replace { .. }
+            | Request::Cancel { .. }
+            | Request::SetPersistence { .. }
+            | Request::Status
+            | Request::Audit => None,
         }
     }
 }
@@ -85,24 +111,25 @@ impl Api {
     ) -> Outcome {
         let (buckets, now_ms) = (Arc::clone(&effort.buckets), self.monotonic_ms());
         let owe = move |requests: usize| buckets.owe(account, u32::try_from(requests).unwrap_or(u32::MAX), now_ms);
-        let response =
-            if let Request::CancelAll { market: None, .. } | Request::PageOrders { market: None, .. } = request {
-                let slot = effort.fan_outs.enter(account, 1).ok_or(BUSY)?;
-                // Only the wallet knows the number of markets. Reading it in a task does not hold up the call, and
-                // charges the client even if it disconnects.
-                let (wallet, owe) = (send(Request::GetAccount { account }), owe.clone());
-                let counted = tokio::spawn(async move {
-                    if let Ok(Response::Account(wallet)) = wallet.await {
-                        owe(wallet.markets.len() / MARKETS_PER_REQUEST);
-                    }
-                    slot
-                });
-                let outcome = send(request).await;
-                drop(counted.await);
-                outcome?
-            } else {
-                send(request).await?
-            };
+        // A list or cancel that names no market is routed to the wallet, and from there to all of its markets.
+        let fans_out = matches!(request.spec().key, RoutingKey::Account(_));
+        let response = if fans_out {
+            let slot = effort.fan_outs.enter(account, 1).ok_or(BUSY)?;
+            // Only the wallet knows the number of markets. Reading it in a task does not hold up the call, and
+            // charges the client even if it disconnects.
+            let (wallet, owe) = (send(Request::GetAccount { account }), owe.clone());
+            let counted = tokio::spawn(async move {
+                if let Ok(Response::Account(wallet)) = wallet.await {
+                    owe(wallet.markets.len() / MARKETS_PER_REQUEST);
+                }
+                slot
+            });
+            let outcome = send(request).await;
+            drop(counted.await);
+            outcome?
+        } else {
+            send(request).await?
+        };
         match &response {
             Response::Orders(orders) => owe(orders.len() / LINES_PER_REQUEST),
             Response::Markets(markets) => owe(markets.len() / LINES_PER_REQUEST),

@@ -71,14 +71,7 @@ impl Default for Limits {
 
 /// The number of requests that a call counts as in its account's rate limit.
 pub fn cost(request: &Request) -> u32 {
-    let requests = match request {
-        Request::Place { orders, .. } => orders.len(),
-        Request::Cancel { orders, .. } => orders.len(),
-        Request::CancelAll { market: None, .. } | Request::Withdraw { .. } => 10,
-        Request::Statement { limit, .. } => 1 + *limit as usize / 25,
-        _ => 1,
-    };
-    u32::try_from(requests.max(1)).unwrap_or(u32::MAX)
+    request.spec().cost
 }
 
 /// A non-blocking semaphore that counts requests or bytes in flight.
