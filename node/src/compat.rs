@@ -24,13 +24,17 @@ pub mod http {
     pub use crate::{
         frontend::{
             http::{body, input, routes, server},
-            service::{backend, feed, limits, unread},
+            service::{backend, limits, unread},
         },
         protocol::{bounds, json, problem},
     };
 
     pub mod answer {
         pub use crate::frontend::{http::answer::*, service::Api};
+    }
+
+    pub mod feed {
+        pub use crate::frontend::{http::sse::sse, service::feed::*};
     }
 
     pub mod request_id {

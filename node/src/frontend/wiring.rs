@@ -1,4 +1,4 @@
-//! Constructors that hand the service what derives from the HTTP route table, which it cannot import.
+//! Constructors that give the service the HTTP route names for its metrics. It cannot import them itself.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use stakehold_raft::seam::{Clock, Entropy};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    http::{openapi, routes::ROUTES},
+    http::routes::ROUTES,
     service::{Api, backend::Backend, limits::Limits, metrics::Metrics},
 };
 
@@ -20,9 +20,8 @@ impl Api {
         limits: Limits,
         stop: CancellationToken,
     ) -> Arc<Self> {
-        let openapi = openapi::document().to_json().unwrap_or_default().into();
         let metrics = Metrics::new(Arc::clone(&backend));
-        Self::from_parts(backend, clock, entropy, limits, stop, metrics, openapi)
+        Self::from_parts(backend, clock, entropy, limits, stop, metrics)
     }
 }
 

@@ -3,16 +3,19 @@
 //!
 //! - [`answer`]: the path from a request to its response. Start here.
 //! - [`server`]: sockets and connections.
-//! - [`routes`]: the route table; each route is a pure function.
+//! - [`routes`]: the route table, with a file per resource.
 //! - [`special`]: the few routes that are not a single call.
 //! - [`openapi`]: the document generated from the route table.
 //! - [`input`]: parses the path, query and body.
 //! - [`idempotency`]: the `Idempotency-Key` header.
 //! - [`request_id`]: the `X-Request-Id` header, and the id in the log.
 //! - [`upload`]: reads request bodies within their limits.
+//! - [`accept`]: content negotiation.
+//! - [`sse`]: feeds as server-sent events.
 //! - [`body`]: response bodies.
 //! - [`unread`]: tracks a large response until the client has read it.
 
+mod accept;
 pub mod answer;
 pub mod body;
 mod idempotency;
@@ -22,6 +25,7 @@ pub mod request_id;
 pub mod routes;
 pub mod server;
 mod special;
+pub mod sse;
 mod unread;
 mod upload;
 

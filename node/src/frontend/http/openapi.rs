@@ -1,7 +1,8 @@
 //! Generates the OpenAPI 3.1 document from the route table and the schemas of the JSON types.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::LazyLock};
 
+use bytes::Bytes;
 use utoipa::{
     ToSchema,
     openapi::{
@@ -64,6 +65,9 @@ const DESCRIPTION: &str = "Amounts are integers in minor units (1000 is 10.00), 
 
 const SPELLINGS: &str = "In a request, `null` for an optional field is the same as leaving it out, a time may be \
     RFC 3339 text, and a path may end in a slash. Every `GET` route also answers `HEAD`.";
+
+/// The document as it is served.
+pub(super) static JSON: LazyLock<Bytes> = LazyLock::new(|| document().to_json().unwrap_or_default().into());
 
 /// Builds the document.
 pub fn document() -> OpenApi {

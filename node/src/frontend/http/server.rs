@@ -5,7 +5,7 @@ use std::{
     convert::Infallible,
     io,
     sync::{
-        Arc,
+        Arc, LazyLock,
         atomic::{AtomicBool, Ordering},
     },
     time::Duration,
@@ -25,6 +25,7 @@ use tokio::{
 use tokio_rustls::TlsAcceptor;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
+use super::openapi;
 use crate::frontend::service::Api;
 
 const FULL: &str =
@@ -36,6 +37,8 @@ const FULL: &str =
 /// # Errors
 /// Only if the listener's address cannot be read. Connection errors are logged.
 pub async fn serve(listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>, api: Arc<Api>) -> io::Result<()> {
+    // Build the document now, so that its first request does not stall a busy worker thread.
+    LazyLock::force(&openapi::JSON);
     let address = listener.local_addr()?;
     tracing::info!(%address, tls = tls.is_some(), "serving HTTP");
     let tls = tls.map(TlsAcceptor::from);

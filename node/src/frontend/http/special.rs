@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use futures::{StreamExt as _, future::Either, stream};
 use hyper::{
     StatusCode,
     header::{ACCEPT, HeaderMap},
@@ -13,23 +12,23 @@ use stakehold_actors::{
 };
 
 use super::{
+    accept,
     answer::{Reply, bearer_hash},
-    body::Body,
     idempotency,
     input::Input,
+    openapi,
     request_id::Identity,
     routes::{Answer, Special},
+    sse,
 };
 use crate::{
     frontend::service::{
         Api,
         auth::{self, TokenHash},
-        feed::{Event, Subscription, sse},
-        metrics::Format,
     },
     protocol::{
         bounds, diagnosis,
-        json::{self, Empty, accounts, books, markets},
+        json::{self, Empty, accounts, markets},
         order_pages::Orders,
         problem::Problem,
     },
@@ -39,8 +38,6 @@ use crate::{
 const ACCOUNTS: std::ops::Range<u64> = 1_000_000_000..10_000_000_000;
 /// Attempts to draw an unused account number. Among nine billion, repeated collisions indicate a bug.
 const TRIES: u32 = 8;
-/// Maximum number of events per write.
-const EVENTS_PER_WRITE: usize = 64;
 
 impl Api {
     pub(super) async fn special(
@@ -118,12 +115,12 @@ impl Api {
             Special::Ready => Ok(health(self.backend.ready())),
             Special::Metrics => {
                 let accept = headers.get(ACCEPT).and_then(|value| value.to_str().ok());
-                let format = Format::negotiate(accept.unwrap_or_default());
+                let format = accept::metrics_format(accept.unwrap_or_default());
                 let now = self.clock.monotonic_ns();
                 let text = self.metrics.render(format, now, self.in_flight.now(), self.feeds.followed());
                 Ok(Reply::shared(format.media_type(), text))
             }
-            Special::OpenApi => Ok(Reply::shared("application/json", self.openapi.clone())),
+            Special::OpenApi => Ok(Reply::shared("application/json", openapi::JSON.clone())),
         }
     }
 
@@ -230,43 +227,7 @@ impl Api {
         })?;
         let last = headers.get("last-event-id").and_then(|id| id.to_str().ok()?.parse().ok());
         let subscription = self.feeds.subscribe(market, last).await?;
-        let heartbeat = self.limits.feed_heartbeat;
-        let stop = self.stop.clone();
-        let events = stream::unfold((subscription, stop, slot), move |(mut subscription, stop, slot)| async move {
-            let chunk = tokio::select! {
-                biased;
-                () = stop.cancelled() => return None,
-                event = subscription.next() => batch(event?, &mut subscription),
-                () = tokio::time::sleep(heartbeat) => bytes::Bytes::from_static(b": heartbeat\n\n"),
-            };
-            Some((chunk, (subscription, stop, slot)))
-        });
-        // Proxies and browsers report the stream as open only after its first bytes.
-        let greeting = stream::once(std::future::ready(bytes::Bytes::from_static(b"retry: 1000\n\n")));
-        let body = Body::stream(greeting.chain(events).boxed());
-        Ok(Reply { status: StatusCode::OK, media: "text/event-stream", body })
-    }
-}
-
-/// Encodes `first` and the events that are already waiting as one chunk.
-fn batch(first: Event, subscription: &mut Subscription) -> bytes::Bytes {
-    let encode = |event: &Event| match event {
-        Event::Image(book) => sse("image", book.sequence, &books::Book::from(book.clone())),
-        Event::Delta(change) => change.sse(),
-    };
-    let mut chunk = Either::Left(encode(&first));
-    for _ in 1..EVENTS_PER_WRITE {
-        let Some(event) = subscription.try_next() else { break };
-        let mut bytes = match chunk {
-            Either::Left(first) => first.to_vec(),
-            Either::Right(bytes) => bytes,
-        };
-        bytes.extend_from_slice(&encode(&event));
-        chunk = Either::Right(bytes);
-    }
-    match chunk {
-        Either::Left(bytes) => bytes,
-        Either::Right(bytes) => bytes.into(),
+        Ok(sse::reply(self, subscription, slot))
     }
 }
 

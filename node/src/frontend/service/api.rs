@@ -2,7 +2,6 @@
 
 use std::{sync::Arc, time::Duration};
 
-use bytes::Bytes;
 use futures::{TryFutureExt as _, future::BoxFuture};
 use stakehold_actors::{
     api::{self, ApiError, Call, Details, Principal},
@@ -49,7 +48,6 @@ pub struct Api {
     pub(super) efforts: Efforts,
     /// Ends feeds when the node drains.
     pub stop: CancellationToken,
-    pub(in crate::frontend) openapi: Bytes,
     ids: Ids,
 }
 
@@ -60,7 +58,7 @@ impl std::fmt::Debug for Api {
 }
 
 impl Api {
-    /// As [`Api::new`], given the parts that derive from the HTTP route table.
+    /// As [`Api::new`], given the metrics, whose labels derive from the HTTP route table.
     pub(in crate::frontend) fn from_parts(
         backend: Arc<dyn Backend>,
         clock: Arc<dyn Clock>,
@@ -68,7 +66,6 @@ impl Api {
         limits: Limits,
         stop: CancellationToken,
         metrics: Metrics,
-        openapi: Bytes,
     ) -> Arc<Self> {
         Arc::new(Self {
             feeds: Feeds::new(Arc::clone(&backend)),
@@ -82,7 +79,6 @@ impl Api {
             buckets: Buckets::new(limits.account_rate, limits.account_burst),
             efforts: Efforts::new(&limits),
             ids: Ids::new(entropy.next_u64()),
-            openapi,
             stop,
             limits,
             backend,

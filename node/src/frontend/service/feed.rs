@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::backend::{Backend, Lagged, MarketFeed};
-use crate::protocol::{book, json::books::Delta};
+use crate::protocol::book;
 
 /// How many changes a subscriber may lag behind, or resume across.
 pub const RING: usize = 512;
@@ -39,23 +39,14 @@ impl std::fmt::Debug for Feeds {
 #[derive(Debug)]
 pub struct Change {
     pub delta: MarketDelta,
-    sse: OnceLock<Bytes>,
+    encoded: OnceLock<Bytes>,
 }
 
 impl Change {
-    /// As a server-sent event.
-    pub fn sse(&self) -> Bytes {
-        self.sse.get_or_init(|| sse("delta", self.delta.sequence, &Delta::from(self.delta.clone()))).clone()
+    /// Encodes the delta once for all subscribers. There is one cache slot, so all callers must use the same encoding.
+    pub(in crate::frontend) fn encoded(&self, encode: impl FnOnce(&MarketDelta) -> Bytes) -> Bytes {
+        self.encoded.get_or_init(|| encode(&self.delta)).clone()
     }
-}
-
-/// One server-sent event.
-pub fn sse<T: serde::Serialize>(event: &str, id: u64, data: &T) -> Bytes {
-    let mut text = format!("event: {event}\nid: {id}\ndata: ").into_bytes();
-    // Plain structs with string keys: serialising them to memory cannot fail.
-    serde_json::to_writer(&mut text, data).expect("plain data");
-    text.extend_from_slice(b"\n\n");
-    text.into()
 }
 
 struct Hub {
@@ -190,7 +181,7 @@ impl Hub {
         if state.ring.len() == RING {
             state.ring.pop_front();
         }
-        state.ring.push_back(Arc::new(Change { delta, sse: OnceLock::new() }));
+        state.ring.push_back(Arc::new(Change { delta, encoded: OnceLock::new() }));
         drop(state);
         self.changed.send_replace(());
         true

@@ -1,4 +1,4 @@
-//! The exposition formats of `/metrics`, and the choice between them.
+//! The exposition formats of `/metrics`.
 
 /// The old name of `stakehold_outbox_age_seconds`. `promtool check metrics` rejects its abbreviated unit.
 const DEPRECATED: &str = "stakehold_outbox_age_ms";
@@ -12,14 +12,6 @@ pub(crate) enum Format {
 }
 
 impl Format {
-    /// The format that an `Accept` header prefers.
-    pub(crate) fn negotiate(accept: &str) -> Self {
-        let first_of = |ranges: [&str; 3]| ranges.iter().find_map(|range| quality(accept, range)).unwrap_or(0.0);
-        let open = first_of(["application/openmetrics-text", "application/*", "*/*"]);
-        let text = first_of(["text/plain", "text/*", "*/*"]);
-        if text > open { Self::Text { deprecated: open > 0.0 } } else { Self::OpenMetrics }
-    }
-
     pub(crate) fn media_type(self) -> &'static str {
         match self {
             Self::OpenMetrics => "application/openmetrics-text; version=1.0.0; charset=utf-8",
@@ -45,14 +37,4 @@ impl Format {
         }
         text
     }
-}
-
-/// The highest `q` that the header gives this media range.
-fn quality(accept: &str, range: &str) -> Option<f32> {
-    let of_entry = |entry: &str| {
-        let mut parts = entry.split(';').map(str::trim);
-        let matches = parts.next()?.eq_ignore_ascii_case(range);
-        matches.then(|| parts.find_map(|part| part.strip_prefix("q=")?.parse().ok()).unwrap_or(1.0))
-    };
-    accept.split(',').filter_map(of_entry).reduce(f32::max)
 }
