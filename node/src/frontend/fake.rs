@@ -254,6 +254,10 @@ impl Backend for Fake {
         true
     }
 
+    fn actor_restarts(&self) -> Vec<(&'static str, u64)> {
+        vec![("market", 2), ("wallet", 0)]
+    }
+
     fn gauges(&self) -> Gauges {
         let cell = CellGauges {
             cell: "3".into(),

@@ -73,6 +73,11 @@ pub trait Backend: Send + Sync + 'static {
     fn live(&self) -> bool;
 
     fn gauges(&self) -> Gauges;
+
+    /// Number of actors restarted after a panic since the node started, by kind: `market` or `wallet`.
+    fn actor_restarts(&self) -> Vec<(&'static str, u64)> {
+        Vec::new()
+    }
 }
 
 /// A book image and the deltas after it. Sequence numbers continue from the image's without gaps.

@@ -21,7 +21,7 @@ use prometheus_client::{
 };
 
 pub(crate) use self::format::Format;
-use super::backend::{Backend, Distribution, Gauges};
+use super::backend::{Backend, CellGauges, Distribution, Gauges};
 
 /// Upper bounds of the latency buckets, in seconds. They are densest around normal latencies.
 const BUCKETS: [f64; 14] =
@@ -190,13 +190,7 @@ impl Encoder<'_> {
         })
     }
 
-    fn by_cell(
-        &mut self,
-        name: &str,
-        help: &str,
-        gauges: &Gauges,
-        value: fn(&crate::frontend::service::backend::CellGauges) -> i64,
-    ) -> fmt::Result {
+    fn by_cell(&mut self, name: &str, help: &str, gauges: &Gauges, value: fn(&CellGauges) -> i64) -> fmt::Result {
         self.family(name, help, MetricType::Gauge, None, &|encoder| {
             for cell in &gauges.cells {
                 encoder.encode_family(&[("cell", cell.cell.as_str())])?.encode_gauge(&value(cell))?;
@@ -215,6 +209,12 @@ impl Collector for Counts {
         let mut to = Encoder(encoder);
         self.front(&mut to)?;
         node(&mut to, &self.backend.gauges())?;
+        to.family("actor_restarts", "Actors restarted after a panic", MetricType::Counter, None, &|encoder| {
+            for (actor, count) in self.backend.actor_restarts() {
+                encoder.encode_family(&[("actor", actor)])?.encode_counter::<NoLabelSet, _, u64>(&count, None)?;
+            }
+            Ok(())
+        })?;
         let ready = i64::from(self.backend.ready().is_ok());
         to.gauge("ready", "Whether clients should be sent here", ready)
     }

@@ -360,6 +360,9 @@ async fn health_and_metrics_need_no_token() {
         "stakehold_http_requests_total{route=\"livez\",status=\"2xx\"} 1",
         "stakehold_trouble{kind=\"disk_full\"} 0",
         "stakehold_trouble{kind=\"disk_slow\"} 1",
+        "# TYPE stakehold_actor_restarts counter",
+        "stakehold_actor_restarts_total{actor=\"market\"} 2",
+        "stakehold_actor_restarts_total{actor=\"wallet\"} 0",
         "stakehold_ready 0",
         "# EOF",
     ] {
