@@ -12,3 +12,5 @@ mod wiring;
 
 #[cfg(test)]
 pub(crate) mod fake;
+#[cfg(test)]
+mod tests;

@@ -10,24 +10,26 @@ use hyper::{
     header::{self, HeaderMap, HeaderValue},
 };
 use stakehold_actors::{
-    api::{self, ApiError, Principal},
-    domain::types::Reference,
-    shell::is_harmless,
+    api::{self, Principal},
+    domain::types::{AccountId, Reference},
 };
 use tokio_util::sync::CancellationToken;
 
 use super::{
     body::Body,
-    idempotency,
+    call, idempotency,
     input::{Input, Query},
     request_id::{Identity, REQUEST_ID},
-    routes::{self, Access, Act, Answer, Found, ROUTES},
+    routes::{self, Access, Act, Found, ROUTES},
     upload::{Upload, discard},
 };
 use crate::{
-    frontend::service::{Api, auth::TokenHash, limits::cost},
-    protocol::{diagnosis, json, problem::Problem},
+    frontend::service::{Api, CallError, RequestContext},
+    protocol::{json, problem::Problem},
 };
+
+/// Stands in for the caller of a public route. No account can have this number.
+const ANONYMOUS: Principal = Principal::Account(AccountId(u64::MAX));
 
 /// A response without its common headers.
 #[derive(Debug)]
@@ -102,7 +104,7 @@ impl Api {
         if head.method == Method::HEAD { without_body(response) } else { response }
     }
 
-    /// Who asks, and the answer.
+    /// Serves the route at index `at`. Also returns the principal, whose budget the response is charged to.
     async fn routed(
         &self,
         at: usize,
@@ -113,21 +115,24 @@ impl Api {
         identity: &Identity,
     ) -> Result<(Principal, Reply), Problem> {
         let route = &ROUTES[at];
-        let who = match route.access {
-            // Never used by a public route.
-            Access::Public => Principal::Account(stakehold_actors::domain::types::AccountId(u64::MAX)),
-            Access::Token => self.bearer(headers).await?,
-            Access::Operator => match self.bearer(headers).await? {
-                Principal::Operator => Principal::Operator,
-                Principal::Account(_) => return Err(ApiError::Forbidden.into()),
-            },
+        let mut context = match route.access {
+            Access::Public => None,
+            Access::Token | Access::Operator => {
+                Some(RequestContext::authenticate(self, bearer(headers)?, identity.id).await?)
+            }
         };
-        // Whoever has no token gets no room: what else a public route is sent, it does not look at.
-        let (_permit, body) = if route.access == Access::Public {
-            (None, Upload::default())
-        } else {
-            self.charge(who, 1)?;
-            (Some(self.enter(who)?), self.uploads.read(who, body).await?)
+        let (who, body) = match &mut context {
+            Some(context) => {
+                if route.access == Access::Operator {
+                    context.require_operator()?;
+                }
+                // The full cost depends on the body, which only an admitted client may make the node read.
+                context.prepay(1)?;
+                context.admit()?;
+                (context.principal(), self.uploads.read(context.principal(), body).await?)
+            }
+            // A public route ignores the body.
+            None => (ANONYMOUS, Upload::default()),
         };
         let query = Query::new(query, route.query)?;
         let mut input = Input { who, path, query, body: &body.bytes, fresh: identity.fresh, single: false };
@@ -135,114 +140,41 @@ impl Api {
             Act::Call(read) => {
                 let mut request = read(&mut input)?;
                 idempotency::apply(headers, &input, &mut request)?;
-                let single = input.single;
-                self.has_paid(who, &request).map_err(Problem::too_often)?;
-                // One was taken before its body was read.
-                let most = self.limits.account_burst.saturating_sub(1);
-                self.charge(who, (cost(&request) - 1).min(most))?;
-                if !is_harmless(&request) {
-                    let fail = |error| Problem::from(error).with_reference(reference_of(&request).cloned());
-                    self.confirm_token(bearer_hash(headers)?).await.map_err(fail)?;
-                }
-                self.called(route.answer, who, identity.id, request, single).await?
+                call::reply(authenticated(context.as_mut())?, route.answer, request, input.single).await?
             }
             Act::Special(special) => {
+                // Without the lease, a write fails before any of its preparatory reads.
                 if route.method != Method::GET {
-                    self.confirm_token(bearer_hash(headers)?).await?;
+                    authenticated(context.as_mut())?.confirm_token().await?;
                 }
-                self.special(special, route.answer, input, headers, identity).await?
+                self.special(special, route.answer, context.as_mut(), input, headers).await?
             }
         };
         Ok((who, reply))
     }
-
-    /// Calls the backend and renders what it says.
-    pub(super) async fn called(
-        &self,
-        answer: Answer,
-        who: Principal,
-        request_id: u64,
-        request: api::Request,
-        single: bool,
-    ) -> Result<Reply, Problem> {
-        let status = if let Answer::Json(status, _) = answer { status } else { 200 };
-        let reference = reference_of(&request).cloned();
-        let (again, price) = (follow_up_read(&request), price_of(&request));
-        let fail = |error: ApiError| Problem::from(error).with_price(price).with_reference(reference.clone());
-        let operation = diagnosis::operated_market(&request).map(|_| Box::new(request.clone()));
-        let (mut response, mut details) = match (self.call_detailed(who, request_id, request).await, operation) {
-            (Err(ApiError::Refused(refusal)), Some(operation)) => {
-                let problem = Box::pin(self.diagnose(&operation, refusal, request_id)).await;
-                return Err(problem.with_reference(reference));
-            }
-            (outcome, _) => outcome.map_err(fail)?,
-        };
-        if let (api::Response::Done, Some(again)) = (&response, again) {
-            (response, details) = self.call_detailed(who, request_id, again).await.map_err(fail)?;
-        }
-        if single && let Some(refusal) = refusal_of_one(&response) {
-            return Err(Problem::refused(refusal).with_price(price).with_reference(reference));
-        }
-        Ok(Reply::encoded(status, json::encode_detailed(response, details)))
-    }
-
-    async fn bearer(&self, headers: &HeaderMap) -> Result<Principal, Problem> {
-        if !headers.contains_key(header::AUTHORIZATION) {
-            return Err(Problem::unauthorized("There is no token; send the header `Authorization: Bearer <token>`."));
-        }
-        let who = match bearer(headers) {
-            Some(token) => self.principal(token).await?,
-            None => None,
-        };
-        who.ok_or_else(|| Problem::unauthorized("This token is not valid here; check it, or ask the operator for one."))
-    }
-
-    fn charge(&self, who: Principal, cost: u32) -> Result<(), Problem> {
-        self.pay(who, cost).map_err(Problem::too_often)
-    }
 }
 
 /// The token in the `Authorization` header.
-fn bearer(headers: &HeaderMap) -> Option<&str> {
-    let (scheme, token) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
-    scheme.eq_ignore_ascii_case("bearer").then_some(token.trim())
+fn bearer(headers: &HeaderMap) -> Result<&str, Problem> {
+    let Some(value) = headers.get(header::AUTHORIZATION) else {
+        return Err(Problem::unauthorized("There is no token; send the header `Authorization: Bearer <token>`."));
+    };
+    match value.to_str().ok().and_then(|value| value.split_once(' ')) {
+        Some((scheme, token)) if scheme.eq_ignore_ascii_case("bearer") => Ok(token.trim()),
+        _ => Err(CallError::InvalidToken.into()),
+    }
 }
 
-/// The hash of that token.
-pub(super) fn bearer_hash(headers: &HeaderMap) -> Result<[u8; 32], ApiError> {
-    bearer(headers).map(|token| TokenHash::of(token).0).ok_or(ApiError::Forbidden)
+/// Public routes have no context, so a call that is marked public by mistake fails here.
+pub(super) fn authenticated<'c, 'a>(
+    context: Option<&'c mut RequestContext<'a>>,
+) -> Result<&'c mut RequestContext<'a>, CallError> {
+    context.ok_or(CallError::InvalidToken)
 }
 
 /// The request's idempotency key, if it has one.
 pub fn reference_of(request: &api::Request) -> Option<&Reference> {
     request.spec().reference
-}
-
-/// The read that fetches the new state when a write returns only `Done`.
-fn follow_up_read(request: &api::Request) -> Option<api::Request> {
-    match request {
-        api::Request::SetAccountCap { account, .. } | api::Request::SetAccountDiscount { account, .. } => {
-            Some(api::Request::GetAccount { account: *account })
-        }
-        _ => diagnosis::operated_market(request).map(|market| api::Request::GetMarket { market }),
-    }
-}
-
-/// The price of a single-order request, for error messages.
-fn price_of(request: &api::Request) -> Option<u32> {
-    match request {
-        api::Request::Place { orders, .. } if orders.len() == 1 => Some(orders[0].price),
-        api::Request::Replace { price, .. } => Some(*price),
-        _ => None,
-    }
-}
-
-fn refusal_of_one(response: &api::Response) -> Option<stakehold_actors::domain::types::Refusal> {
-    match response {
-        api::Response::Placed { reports, .. } => reports.first()?.outcome.as_ref().err().copied(),
-        api::Response::Cancelled { reports, .. } => reports.first()?.outcome.as_ref().err().copied(),
-        _ => None,
-    }
 }
 
 fn finish(reply: Reply, identity: &Identity) -> Response<Body> {

@@ -4,6 +4,7 @@
 //! - [`answer`]: the path from a request to its response. Start here.
 //! - [`server`]: sockets and connections.
 //! - [`routes`]: the route table, with a file per resource.
+//! - [`call`]: calls the service, and maps its responses and errors.
 //! - [`special`]: the few routes that are not a single call.
 //! - [`openapi`]: the document generated from the route table.
 //! - [`input`]: parses the path, query and body.
@@ -18,6 +19,7 @@
 mod accept;
 pub mod answer;
 pub mod body;
+mod call;
 mod idempotency;
 pub mod input;
 pub mod openapi;

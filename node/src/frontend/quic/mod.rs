@@ -18,9 +18,8 @@ use futures::{
 };
 use quinn::{Connection, RecvStream, SendStream, VarInt};
 use stakehold_actors::{
-    api::{ApiError, Details, Principal, Request, Response},
-    domain::types::{AccountId, MarketId},
-    shell::is_harmless,
+    api::{ApiError, Principal, Request, Response},
+    domain::types::MarketId,
 };
 use tokio::sync::mpsc;
 use tokio_util::{
@@ -30,16 +29,12 @@ use tokio_util::{
 
 use crate::{
     frontend::service::{
-        Api,
-        auth::TokenHash,
+        Api, CallError, Caller, RequestContext,
         feed::{Event, Subscription},
-        limits::{Share, cost},
+        limits::Share,
         unread::{PIECE, Room, UNREAD_TIME},
     },
-    protocol::{
-        frames::{FRAME_MAX, FrameReader, FrameWriter, FromClient, FromServer, HELLO_MAX},
-        order_pages::Orders,
-    },
+    protocol::frames::{FRAME_MAX, FrameReader, FrameWriter, FromClient, FromServer, HELLO_MAX},
 };
 
 /// Timeout for each step of a connection's greeting and close.
@@ -89,7 +84,8 @@ pub async fn serve(api: Arc<Api>, mut connections: mpsc::Receiver<Connection>) {
 async fn client(api: &Arc<Api>, connection: &Connection) -> Result<(), String> {
     // A drain does not wait for unauthenticated connections.
     let greeted = api.stop.run_until_cancelled(greet(api, connection)).await;
-    let (mut link, who, token, messages) = greeted.ok_or("This node is stopping; connect to another one.")??;
+    let (mut link, caller, messages) = greeted.ok_or("This node is stopping; connect to another one.")??;
+    let who = caller.principal();
     let _share = match who {
         Principal::Account(account) => {
             let share = api.connections.enter(account, 1);
@@ -100,9 +96,8 @@ async fn client(api: &Arc<Api>, connection: &Connection) -> Result<(), String> {
     link.reader.allow(FRAME_MAX);
     link.writer.push(&FromServer::Welcome { principal: who });
     let mut session = Session {
-        api: Arc::clone(api),
-        who,
-        token: TokenHash::of(&token).0,
+        api,
+        caller,
         calls: FuturesUnordered::new(),
         finished: VecDeque::new(),
         reservations: Vec::new(),
@@ -119,23 +114,25 @@ async fn client(api: &Arc<Api>, connection: &Connection) -> Result<(), String> {
 }
 
 /// Reads `Hello` and authenticates the client. Also returns the other messages of the first frame.
-async fn greet(api: &Api, connection: &Connection) -> Result<(Link, Principal, String, Vec<FromClient>), String> {
+async fn greet(api: &Api, connection: &Connection) -> Result<(Link, Caller, Vec<FromClient>), String> {
     let accepted = tokio::time::timeout(HELLO_TIME, connection.accept_bi()).await;
     let Ok(Ok((send, recv))) = accepted else { return Err("No stream was opened in time.".into()) };
     let mut link = Link { send, recv, reader: FrameReader::new(HELLO_MAX), writer: FrameWriter::default() };
     let hello = tokio::time::timeout(HELLO_TIME, link.read()).await.map_err(|_| "No hello came in time.")??;
     let mut messages = hello.unwrap_or_default().into_iter();
     let Some(FromClient::Hello { token }) = messages.next() else { return Err("Say hello first.".into()) };
-    let Some(who) = api.principal(&token).await.map_err(|error| error.to_string())? else {
-        let sentence = "This token is not valid here; check it, or ask the operator for one.";
-        link.writer.push(&FromServer::Goodbye { sentence: sentence.into() });
-        tokio::time::timeout(HELLO_TIME, link.flush()).await.map_err(|_| sentence)??;
-        // Wait until the client has received `Goodbye` or disconnected.
-        let _ = link.send.finish();
-        let _ = tokio::time::timeout(HELLO_TIME, link.send.stopped()).await;
-        return Err(sentence.into());
-    };
-    Ok((link, who, token, messages.collect()))
+    match RequestContext::authenticate(api, &token, api.new_id()).await {
+        Ok(context) => Ok((link, context.caller(), messages.collect())),
+        Err(error @ CallError::InvalidToken) => {
+            link.writer.push(&FromServer::Goodbye { sentence: error.to_string() });
+            tokio::time::timeout(HELLO_TIME, link.flush()).await.map_err(|_| error.to_string())??;
+            // Wait until the client has received `Goodbye` or disconnected.
+            let _ = link.send.finish();
+            let _ = tokio::time::timeout(HELLO_TIME, link.send.stopped()).await;
+            Err(error.to_string())
+        }
+        Err(error) => Err(error.to_string()),
+    }
 }
 
 struct Link {
@@ -181,11 +178,11 @@ async fn read(recv: &mut RecvStream, reader: &mut FrameReader) -> Result<Option<
 /// A response and its memory reservation.
 type Done = (FromServer, Option<Room>);
 
-struct Session {
-    api: Arc<Api>,
-    who: Principal,
-    token: [u8; 32],
-    calls: FuturesUnordered<BoxFuture<'static, Done>>,
+/// An authenticated connection's calls and feeds.
+struct Session<'a> {
+    api: &'a Arc<Api>,
+    caller: Caller,
+    calls: FuturesUnordered<BoxFuture<'a, Done>>,
     /// Responses that completed during a blocked write. Bounded by the limit on calls in flight.
     finished: VecDeque<Done>,
     /// Memory reservations of the responses in the frame being sent.
@@ -195,7 +192,7 @@ struct Session {
     followed: BTreeMap<u64, (DropGuard, Option<Share>)>,
 }
 
-impl Session {
+impl<'a> Session<'a> {
     async fn run(&mut self, link: &mut Link) -> Result<(), String> {
         let stop = self.api.stop.clone();
         let (mut reading, mut leaving) = (true, false);
@@ -275,27 +272,21 @@ impl Session {
     fn dispatch(&mut self, message: FromClient, writer: &mut FrameWriter) {
         let detailed = matches!(message, FromClient::CallDetailed { .. });
         match message {
-            FromClient::Call { id, request } | FromClient::CallDetailed { id, request } => match self
-                .admit(cost(&request))
-            {
-                Ok(()) => {
-                    self.calls.push(call(Arc::clone(&self.api), self.who, self.token, id, request, detailed).boxed());
+            FromClient::Call { id, request } | FromClient::CallDetailed { id, request } => {
+                match self.begin_call(request.spec().cost) {
+                    Ok(context) => self.calls.push(call(self.api, context, id, request, detailed).boxed()),
+                    Err(error) => writer.push(&FromServer::Answer { id, outcome: Err(error) }),
                 }
-                Err(error) => writer.push(&FromServer::Answer { id, outcome: Err(error) }),
-            },
-            FromClient::IssueToken { id, account } => match self.admit(1) {
-                Ok(()) => {
-                    let (api, who, by) = (Arc::clone(&self.api), self.who, self.token);
-                    let issued =
-                        async move { (FromServer::Token { id, outcome: issue(&api, who, by, account).await }, None) };
-                    self.calls.push(issued.boxed());
-                }
+            }
+            FromClient::IssueToken { id, account } => match self.begin_call(1) {
+                Ok(context) => self.calls.push(issue_token(context, id, Principal::Account(account)).boxed()),
                 Err(error) => writer.push(&FromServer::Token { id, outcome: Err(error) }),
             },
-            FromClient::Follow { id, market } => match self.allow(1).and_then(|()| self.follow(id, market)) {
-                Ok(()) => {}
-                Err(error) => writer.push(&FromServer::Ended { id, error }),
-            },
+            FromClient::Follow { id, market } => {
+                if let Err(error) = self.follow(id, market) {
+                    writer.push(&FromServer::Ended { id, error });
+                }
+            }
             FromClient::Unfollow { id } => {
                 self.followed.remove(&id);
             }
@@ -303,32 +294,33 @@ impl Session {
         }
     }
 
-    /// Whether there is room for another call, and it is allowed.
-    fn admit(&self, cost: u32) -> Result<(), ApiError> {
+    /// As [`begin`](Self::begin), subject to the connection's limit on calls in flight.
+    fn begin_call(&self, cost: u32) -> Result<RequestContext<'a>, ApiError> {
         if self.calls.len() >= self.api.limits.per_connection_max as usize {
             return Err(ApiError::Busy { retry_after_ms: 100 });
         }
-        self.allow(cost)
+        self.begin(cost)
     }
 
-    /// Whether the client may still ask, and so often.
-    fn allow(&self, cost: u32) -> Result<(), ApiError> {
+    /// Starts a request unless the node is draining. Charges it at once, so that a rate-limited call allocates no
+    /// future and does not count against the connection's limit.
+    fn begin(&self, cost: u32) -> Result<RequestContext<'a>, ApiError> {
         if self.api.stop.is_cancelled() {
             return Err(ApiError::Unavailable);
         }
-        if self.api.backend.principal(&self.token) != Some(self.who) {
-            return Err(ApiError::Invalid("This token has ended; ask the operator for another one.".into()));
-        }
-        self.api.pay(self.who, cost).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })
+        let mut context = RequestContext::resume(self.api, self.caller, self.api.new_id()).map_err(wire_error)?;
+        context.prepay(cost).map_err(wire_error)?;
+        Ok(context)
     }
 
     fn follow(&mut self, id: u64, market: MarketId) -> Result<(), ApiError> {
+        let mut context = self.begin(1)?;
         self.followed.remove(&id);
         if self.followed.len() >= FOLLOWED_MAX {
             return Err(ApiError::Invalid(format!("Follow at most {FOLLOWED_MAX} markets on one connection.")));
         }
-        let slot = self.api.enter_feed(self.who).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })?;
-        let (api, end) = (Arc::clone(&self.api), CancellationToken::new());
+        let slot = context.admit_feed().map_err(wire_error)?;
+        let (api, end) = (Arc::clone(self.api), CancellationToken::new());
         // Spawned because feeds are not polled during a blocked write, and a pending subscription holds memory.
         let subscribe = async move { api.feeds.subscribe(market, None).await };
         let subscribed = tokio::spawn(end.clone().run_until_cancelled_owned(subscribe));
@@ -352,23 +344,10 @@ fn feed(id: u64, subscription: Result<Subscription, ApiError>) -> impl Stream<It
     events.chain(stream::iter([FromServer::Ended { id, error }]))
 }
 
-async fn call(api: Arc<Api>, who: Principal, token: [u8; 32], id: u64, request: Request, detailed: bool) -> Done {
-    let outcome = async {
-        api.has_paid(who, &request).map_err(|retry_after_ms| ApiError::Busy { retry_after_ms })?;
-        let _place = api.enter(who)?;
-        if !is_harmless(&request) {
-            api.confirm_token(token).await?;
-        }
-        match request {
-            Request::ListOrders { account, market } if who != Principal::Operator => {
-                // In a box, or every bet would take the room for it.
-                let orders = Box::pin(api.orders(who, api.new_id(), Orders::of(account, market, false))).await?;
-                Ok((orders, Details::default()))
-            }
-            request => api.call_detailed(who, api.new_id(), request).await,
-        }
-    };
-    let outcome = outcome.await.and_then(|answer| Ok((api.unread.room(who, bytes_of_list(&answer.0))?, answer)));
+async fn call(api: &Api, mut context: RequestContext<'_>, id: u64, request: Request, detailed: bool) -> Done {
+    let outcome = context.call(request).await.map_err(wire_error);
+    let who = context.principal();
+    let outcome = outcome.and_then(|answer| Ok((api.unread.room(who, bytes_of_list(&answer.0))?, answer)));
     api.metrics.called(outcome.is_ok());
     match outcome {
         Ok((reservation, (response, details))) if detailed => {
@@ -391,13 +370,19 @@ fn bytes_of_list(response: &Response) -> usize {
     }
 }
 
-async fn issue(api: &Api, who: Principal, by: [u8; 32], account: AccountId) -> Result<String, ApiError> {
-    if who != Principal::Operator {
-        return Err(ApiError::Forbidden);
+async fn issue_token(mut context: RequestContext<'_>, id: u64, owner: Principal) -> Done {
+    (FromServer::Token { id, outcome: context.issue_token(owner).await.map_err(wire_error) }, None)
+}
+
+/// Maps the service's error to the wire's, which has no variants for tokens or per-account limits.
+pub(super) fn wire_error(error: CallError) -> ApiError {
+    match error {
+        CallError::InvalidToken | CallError::RevokedToken => ApiError::Invalid(error.to_string()),
+        CallError::RateLimited { retry_after_ms } | CallError::TooManyFeeds { retry_after_ms, .. } => {
+            ApiError::Busy { retry_after_ms }
+        }
+        CallError::Api(error) => error,
     }
-    api.confirm_token(by).await?;
-    api.call(who, api.new_id(), Request::GetAccount { account }).await?;
-    api.issue_token(Principal::Account(account), by).await
 }
 
 #[cfg(test)]

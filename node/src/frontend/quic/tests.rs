@@ -5,7 +5,7 @@ use std::{net::SocketAddr, sync::atomic::Ordering};
 use quinn::crypto::rustls::QuicServerConfig;
 use stakehold_actors::{
     api::{MarketDelta, Response},
-    domain::types::{MarketStatus, Minor, Reference, Refusal},
+    domain::types::{AccountId, MarketStatus, Minor, Reference, Refusal},
 };
 use stakehold_raft::NodeId;
 
@@ -91,7 +91,7 @@ pub(crate) async fn bridged(limits: Limits) -> Bridged {
 }
 
 /// A client that sends arbitrary frames.
-struct Raw {
+pub(crate) struct Raw {
     _endpoint: quinn::Endpoint,
     connection: Connection,
     send: SendStream,
@@ -120,19 +120,19 @@ impl Raw {
         Self { _endpoint: endpoint, connection, send, recv, reader: FrameReader::default(), queue: Default::default() }
     }
 
-    async fn hello(bridged: &Bridged, token: &str) -> Self {
+    pub(crate) async fn hello(bridged: &Bridged, token: &str) -> Self {
         let mut raw = Self::connect(bridged).await;
         raw.write(&[FromClient::Hello { token: token.into() }]).await;
         raw
     }
 
-    async fn write(&mut self, messages: &[FromClient]) {
+    pub(crate) async fn write(&mut self, messages: &[FromClient]) {
         let mut writer = FrameWriter::default();
         messages.iter().for_each(|message| writer.push(message));
         self.send.write_chunk(writer.finish()).await.unwrap();
     }
 
-    async fn read(&mut self) -> FromServer {
+    pub(crate) async fn read(&mut self) -> FromServer {
         loop {
             if let Some(message) = self.queue.pop_front() {
                 return message;
@@ -206,7 +206,7 @@ async fn request_bounds_are_enforced() {
         let request = Request::CreateAccount { account: AccountId(account), name: name.into() };
         raw.write(&[FromClient::Call { id: 1, request }]).await;
         let FromServer::Answer { outcome: Err(ApiError::Invalid(message)), .. } = raw.read().await else { panic!() };
-        assert!(message.starts_with(sentence), "{said}");
+        assert!(message.starts_with(sentence), "{message}");
     }
     assert_eq!(bridged.fake().asked(), 0);
 }
@@ -252,7 +252,7 @@ async fn a_long_answer_arrives_and_one_that_is_too_long_fails_alone() {
     bridged.fake().answer_next(long(frames::ANSWERS_MAX));
     raw.write(&[get(2, 7)]).await;
     let FromServer::Answer { id: 2, outcome: Err(ApiError::Invalid(message)) } = raw.read().await else { panic!() };
-    assert!(message.contains("ask for less"), "{said}");
+    assert!(message.contains("ask for less"), "{message}");
     raw.write(&[get(3, 7)]).await;
     assert!(matches!(raw.read().await, FromServer::Answer { id: 3, outcome: Ok(_) }));
 }

@@ -1,4 +1,4 @@
-//! [`Api`]: authenticates, charges and admits a call, and passes it to the backend.
+//! [`Api`]: the state that front ends share, and the steps that [`RequestContext`](super::RequestContext) runs.
 
 use std::{sync::Arc, time::Duration};
 
@@ -131,7 +131,7 @@ impl Api {
     }
 
     /// As [`Api::call`], with the response's details.
-    pub(crate) async fn call_detailed(
+    pub(super) async fn call_detailed(
         &self,
         who: Principal,
         request_id: u64,
@@ -172,13 +172,18 @@ impl Api {
     /// # Errors
     /// `Unavailable` if the node does not catch up in time.
     pub async fn principal(&self, token: &str) -> Result<Option<Principal>, ApiError> {
+        Ok(self.look_up_token(token).await?.map(|(principal, _)| principal))
+    }
+
+    /// As [`Api::principal`], with the token's hash.
+    pub(super) async fn look_up_token(&self, token: &str) -> Result<Option<(Principal, [u8; 32])>, ApiError> {
         let Some(claimed) = auth::claimed(token) else { return Ok(None) };
         let hash = TokenHash::of(token).0;
-        let lookup = || self.backend.principal(&hash).filter(|principal| *principal == claimed);
+        let lookup = || (self.backend.principal(&hash) == Some(claimed)).then_some((claimed, hash));
         let mut deadline = None;
         loop {
-            if let Some(principal) = lookup() {
-                return Ok(Some(principal));
+            if let Some(found) = lookup() {
+                return Ok(Some(found));
             }
             if self.backend.knows_tokens() {
                 // The token may have been replicated between the two checks.
@@ -190,6 +195,17 @@ impl Api {
             }
             tokio::time::sleep(TOKEN_POLL).await;
         }
+    }
+
+    /// Generates and commits a token on behalf of the token with hash `by`. Checks neither the requester's rights nor
+    /// that the account exists.
+    ///
+    /// # Errors
+    /// The backend's error.
+    pub async fn issue_token(&self, principal: Principal, by: [u8; 32]) -> Result<String, ApiError> {
+        let token = auth::new_token(principal, &*self.entropy);
+        self.backend.issue_token(principal, TokenHash::of(&token).0, by).await?;
+        Ok(token)
     }
 
     /// Checks the token under the token lease, which bounds how long a revocation can go unnoticed. Required for every

@@ -1,6 +1,7 @@
 //! The transport-neutral core of the front ends.
 //!
-//! - [`Api`]: authenticates, charges and admits a call, and passes it on. Start here.
+//! - [`RequestContext`]: authenticates, charges and admits a request, and calls the backend. Start here.
+//! - [`Api`]: the shared state, and the individual steps.
 //! - [`backend`]: what the front ends need from the node.
 //! - [`auth`]: bearer tokens.
 //! - [`limits`]: rate and concurrency limits.
@@ -14,6 +15,7 @@
 mod api;
 pub mod auth;
 pub mod backend;
+mod context;
 mod effort;
 pub mod feed;
 pub mod limits;
@@ -23,3 +25,4 @@ pub mod unread;
 pub(super) mod upload;
 
 pub use self::api::Api;
+pub(crate) use self::context::{CallError, Caller, RequestContext};

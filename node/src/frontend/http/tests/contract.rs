@@ -105,7 +105,8 @@ pub(super) fn body(name: &str) -> Value {
         "in_play" => json!({"bet_delay_s": 3}),
         "settle" => json!({"winners": [1]}),
         "resettle" => {
-            json!({"fractions": [{"runner": 1, "numerator": 1, "denominator": 2}, {"runner": 2, "numerator": 1, "denominator": 2}]})
+            let half = |runner: u64| json!({"runner": runner, "numerator": 1, "denominator": 2});
+            json!({"fractions": [half(1), half(2)]})
         }
         "void" => json!({"reference": "v-1"}),
         "remove_runner" => json!({"runner": 2, "factor": 20000}),
@@ -316,7 +317,7 @@ async fn the_operator_can_revoke_tokens() {
     assert_eq!(asks(OPERATOR_TOKEN, "/v1/cluster").await, 200, "both are valid");
     assert_eq!(ends(&new, "/v1/operator/tokens").await, 200);
     assert_eq!(asks(OPERATOR_TOKEN, "/v1/cluster").await, 401);
-    assert_eq!(asks(&new, "/v1/cluster").await, 200, "nobody ends the one he asks with");
+    assert_eq!(asks(&new, "/v1/cluster").await, 200, "the requesting token is not revoked");
 }
 
 fn of_get_account(request: &Request) -> Option<AccountId> {

@@ -154,7 +154,7 @@ async fn a_follower_resumes_where_it_was() {
     assert_eq!(back.images, 0, "it went on from change 31");
     let mut ahead = Follower::connect(&served, Some(1_000)).await;
     ahead.until(70).await;
-    assert_eq!(ahead.images, 1, "a position nobody knows gets an image");
+    assert_eq!(ahead.images, 1, "an unknown position gets an image");
 }
 
 #[tokio::test]

@@ -6,7 +6,7 @@ mod fairness;
 mod feeds;
 mod headers;
 mod messages;
-mod raw;
+pub(crate) mod raw;
 mod spellings;
 mod tokens;
 

@@ -1,0 +1,210 @@
+//! The checks between a client's request and the backend, for all front ends. See [`RequestContext`].
+
+use stakehold_actors::{
+    api::{AccountView, ApiError, Details, Principal, Request, Response},
+    shell::is_harmless,
+};
+
+use super::{
+    Api,
+    limits::{Permit, Share},
+};
+use crate::protocol::order_pages::Orders;
+
+/// One authenticated client request.
+///
+/// A front end gets a context from [`authenticate`](Self::authenticate), or from [`resume`](Self::resume) on a
+/// connection that authenticated earlier. It then passes the request to [`call`](Self::call) and maps any
+/// [`CallError`] to its protocol. Nothing else is required of it.
+///
+/// To reject a request before spending memory on it, a front end may run [`prepay`](Self::prepay),
+/// [`admit`](Self::admit) or [`confirm_token`](Self::confirm_token) early. The context remembers those steps and does
+/// not repeat them. Dropping it releases the in-flight slot.
+pub(crate) struct RequestContext<'a> {
+    api: &'a Api,
+    caller: Caller,
+    request_id: u64,
+    /// The part of the next operation's cost that has been charged already.
+    prepaid: u32,
+    slot: Option<(Permit<'a>, Option<Share>)>,
+    token_confirmed: bool,
+}
+
+/// Proof of an earlier authentication, which a connection keeps between requests.
+#[derive(Clone, Copy)]
+pub(crate) struct Caller {
+    principal: Principal,
+    token_hash: [u8; 32],
+}
+
+impl Caller {
+    pub fn principal(&self) -> Principal {
+        self.principal
+    }
+}
+
+/// Why a request failed. Each front end maps this to its own protocol.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum CallError {
+    /// The token is malformed or unknown.
+    #[error("This token is not valid here; check it, or ask the operator for one.")]
+    InvalidToken,
+    /// The token was revoked after the connection authenticated.
+    #[error("This token has ended; ask the operator for another one.")]
+    RevokedToken,
+    /// The account is over its rate limit, or in debt for [effort](super::effort).
+    #[error("This account sends more requests than it may; try again in {retry_after_ms} ms.")]
+    RateLimited { retry_after_ms: u64 },
+    #[error("This account has {limit} feeds open here; close one first.")]
+    TooManyFeeds { limit: usize, retry_after_ms: u64 },
+    /// An error from admission, the token lease, rights, bounds or the backend.
+    #[error(transparent)]
+    Api(#[from] ApiError),
+}
+
+fn rate_limited(retry_after_ms: u64) -> CallError {
+    CallError::RateLimited { retry_after_ms }
+}
+
+impl<'a> RequestContext<'a> {
+    /// Starts a request that carries a bearer token.
+    pub async fn authenticate(api: &'a Api, token: &str, request_id: u64) -> Result<Self, CallError> {
+        let (principal, token_hash) = api.look_up_token(token).await?.ok_or(CallError::InvalidToken)?;
+        Ok(Self::new(api, Caller { principal, token_hash }, request_id))
+    }
+
+    /// Starts another request of an authenticated caller, unless its token has been revoked since.
+    pub fn resume(api: &'a Api, caller: Caller, request_id: u64) -> Result<Self, CallError> {
+        if api.backend.principal(&caller.token_hash) != Some(caller.principal) {
+            return Err(CallError::RevokedToken);
+        }
+        Ok(Self::new(api, caller, request_id))
+    }
+
+    fn new(api: &'a Api, caller: Caller, request_id: u64) -> Self {
+        Self { api, caller, request_id, prepaid: 0, slot: None, token_confirmed: false }
+    }
+
+    pub fn caller(&self) -> Caller {
+        self.caller
+    }
+
+    pub fn principal(&self) -> Principal {
+        self.caller.principal
+    }
+
+    /// The entry point for calls. Checks owed effort, the rate limit, admission, the token lease, rights and bounds,
+    /// in that order, and then calls the backend. Further calls on one context share its slot, but each is charged.
+    pub async fn call(&mut self, request: Request) -> Result<(Response, Details), CallError> {
+        self.check(&request).await?;
+        let (api, who) = (self.api, self.principal());
+        if let (Principal::Account(_), &Request::ListOrders { account, market }) = (who, &request) {
+            // Boxed: this rare branch would enlarge the future of every bet.
+            let orders = Box::pin(api.orders(who, self.request_id, Orders::of(account, market, false))).await?;
+            return Ok((orders, Details::default()));
+        }
+        Ok(api.call_detailed(who, self.request_id, request).await?)
+    }
+
+    /// As [`call`](Self::call), for a filtered list of any length, which no single [`Request`] can express.
+    pub async fn list_orders(&mut self, orders: Orders) -> Result<Response, CallError> {
+        if let Some(first_page) = orders.next() {
+            self.check(&first_page).await?;
+        }
+        Ok(self.api.orders(self.principal(), self.request_id, orders).await?)
+    }
+
+    /// The steps before rights and bounds, which [`Api::call`] checks for each backend call.
+    async fn check(&mut self, request: &Request) -> Result<(), CallError> {
+        self.api.has_paid(self.principal(), request).map_err(rate_limited)?;
+        self.charge(request.spec().cost)?;
+        self.admit()?;
+        if !is_harmless(request) {
+            self.confirm_token().await?;
+        }
+        Ok(())
+    }
+
+    /// Charges for a feed and returns the account's feed slot, to be held while the feed is open.
+    pub fn admit_feed(&mut self) -> Result<Option<Share>, CallError> {
+        self.charge(1)?;
+        let limit = self.api.limits.account_feeds;
+        self.api
+            .enter_feed(self.principal())
+            .map_err(|retry_after_ms| CallError::TooManyFeeds { limit, retry_after_ms })
+    }
+
+    /// Issues an additional token for the operator or an existing account.
+    pub async fn issue_token(&mut self, owner: Principal) -> Result<String, CallError> {
+        self.check_token_change().await?;
+        self.require_existing(owner).await?;
+        Ok(self.api.issue_token(owner, self.caller.token_hash).await?)
+    }
+
+    /// Issues a token for an account that was just created, without reading it again.
+    pub async fn issue_first_token(&mut self, created: &AccountView) -> Result<String, CallError> {
+        self.check_token_change().await?;
+        Ok(self.api.issue_token(Principal::Account(created.account), self.caller.token_hash).await?)
+    }
+
+    /// Revokes all of `owner`'s tokens except this request's, so that the operator cannot be locked out.
+    pub async fn revoke_tokens(&mut self, owner: Principal) -> Result<(), CallError> {
+        self.check_token_change().await?;
+        self.require_existing(owner).await?;
+        Ok(self.api.backend.revoke_tokens(owner, Some(self.caller.token_hash)).await?)
+    }
+
+    async fn check_token_change(&mut self) -> Result<(), CallError> {
+        self.charge(1)?;
+        self.require_operator()?;
+        self.admit()?;
+        self.confirm_token().await
+    }
+
+    async fn require_existing(&mut self, owner: Principal) -> Result<(), CallError> {
+        match owner {
+            Principal::Account(account) => self.call(Request::GetAccount { account }).await.map(drop),
+            Principal::Operator => Ok(()),
+        }
+    }
+
+    pub fn require_operator(&self) -> Result<(), CallError> {
+        match self.principal() {
+            Principal::Operator => Ok(()),
+            Principal::Account(_) => Err(ApiError::Forbidden.into()),
+        }
+    }
+
+    /// Charges the first `cost` requests of the next operation's cost now.
+    pub fn prepay(&mut self, cost: u32) -> Result<(), CallError> {
+        // A batch larger than the burst takes the whole bucket; it could never pass otherwise.
+        let due = cost.min(self.api.limits.account_burst.max(1)).saturating_sub(self.prepaid);
+        self.api.pay(self.principal(), due).map_err(rate_limited)?;
+        self.prepaid += due;
+        Ok(())
+    }
+
+    /// Charges the rest of an operation's cost, and uses up the prepayment.
+    fn charge(&mut self, cost: u32) -> Result<(), CallError> {
+        self.prepay(cost)?;
+        self.prepaid = 0;
+        Ok(())
+    }
+
+    /// Takes an in-flight slot.
+    pub fn admit(&mut self) -> Result<(), CallError> {
+        if self.slot.is_none() {
+            self.slot = Some(self.api.enter(self.principal())?);
+        }
+        Ok(())
+    }
+
+    /// Checks the token under the lease; see [`Api::confirm_token`].
+    pub async fn confirm_token(&mut self) -> Result<(), CallError> {
+        if !self.token_confirmed {
+            self.api.confirm_token(self.caller.token_hash).await?;
+            self.token_confirmed = true;
+        }
+        Ok(())
+    }
+}
