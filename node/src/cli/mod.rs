@@ -1,6 +1,5 @@
-//! The command line. Exit codes: 0 done, 1 failed, 2 the command line itself was wrong.
-//! An error is one sentence on standard error. With `--json` a wrong command line is one object on
-//! standard output, as an error of `ctl` is.
+//! The command line. Exit codes: 0 success, 1 failure, 2 usage error. An error is one sentence on standard error. With
+//! `--json`, a usage error is a JSON object on standard output, like an error of `ctl`.
 //!
 //! - [`run`]: parses the arguments and dispatches.
 //! - [`commands`]: one module per subcommand.
@@ -32,8 +31,8 @@ use crate::{
     sys::world::{SystemEntropy, on_runtime},
 };
 
-/// Stakehold: a betting exchange that runs as a cluster of equal nodes. Any minority of them may
-/// die at any time; no acknowledged bet and no penny is lost.
+/// Stakehold: a betting exchange that runs as a cluster of equal nodes. Any minority of them can fail at any time
+/// without losing an acknowledged bet or any money.
 #[derive(Debug, Parser)]
 #[command(
     name = "stakehold",
@@ -45,7 +44,7 @@ A cluster of three nodes on one machine:
   stakehold serve --config ./cluster/n1/node.toml   (n2, n3 in other terminals)
   stakehold health --url http://127.0.0.1:8081
 
-Exit codes: 0 done, 1 failed, 2 wrong usage."
+Exit codes: 0 success, 1 failure, 2 usage error."
 )]
 pub struct Cli {
     #[command(subcommand)]
@@ -64,13 +63,13 @@ enum Command {
     Completions(CompletionsArgs),
 }
 
-/// Runs what the command line says.
+/// Parses the process's arguments and runs the subcommand.
 pub fn run() -> ExitCode {
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
-        // A help or a version is no error.
+        // `use_stderr` is false for --help and --version.
         Err(error) if error.use_stderr() && std::env::args_os().any(|argument| argument == "--json") => {
-            // Whoever cannot read it has the exit code.
+            // If printing fails, the exit code still reports the error.
             let _ = print(wrong_usage(&error));
             return ExitCode::from(2);
         }
@@ -95,10 +94,10 @@ pub fn run() -> ExitCode {
     }
 }
 
-/// Prints a line, or several. Whoever reads may have heard enough (`| head`): that is no failure.
+/// Prints text and a newline. A closed pipe (`| head`) is not an error.
 ///
 /// # Errors
-/// A sentence when it cannot be written, such as to a full disk.
+/// On any other write error, such as a full disk.
 pub fn print(text: impl Display) -> Result<(), String> {
     match write(text) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
@@ -106,10 +105,10 @@ pub fn print(text: impl Display) -> Result<(), String> {
     }
 }
 
-/// Prints what is said only once, such as a token: somebody has to hear it.
+/// Prints output that cannot be shown again, such as a token.
 ///
 /// # Errors
-/// A sentence when it has not arrived.
+/// On any write error, including a closed pipe.
 pub fn tell(text: impl Display) -> Result<(), String> {
     write(text).map_err(unprinted)
 }
@@ -124,10 +123,10 @@ fn unprinted(error: io::Error) -> String {
     format!("The result cannot be printed: {error}.")
 }
 
-/// A wrong command line, in the shape that the API gives its errors.
+/// Formats a usage error as the API's JSON error object.
 fn wrong_usage(error: &clap::Error) -> serde_json::Value {
     let text = error.render().to_string();
-    // What comes after it, how to call the program, is for people.
+    // Omit the usage text that follows the message.
     let message = text.split("\nUsage:").next().and_then(|text| text.split("\nFor more").next()).unwrap_or_default();
     let message = message.trim_start_matches("error: ").split_whitespace().collect::<Vec<_>>().join(" ");
     serde_json::json!({"error": {"code": "USAGE", "message": message}})

@@ -1,6 +1,5 @@
-//! What a replay, the benchmark and the demo's bots need of a cluster: calls as the operator, and
-//! a market's feed. [`Nodes`] has it from all nodes of a cluster; tests put a model of the
-//! exchange in its place.
+//! Operator requests and market feeds for the replay, the benchmark and the demo bots. [`Nodes`] spreads them over a
+//! cluster's nodes; tests substitute a model of the exchange.
 
 use std::{
     collections::BTreeMap,
@@ -24,15 +23,14 @@ use tokio::time::Instant;
 use crate::client::{Client, ClientError, Feed, Target};
 
 pub trait Exchange: Send + Sync {
-    /// Makes a call as the operator, who acts for any account.
+    /// Sends a request as the operator, which can act for any account.
     fn call(&self, request: Request) -> BoxFuture<'_, Result<Response, ClientError>>;
 
     /// A market's feed, from a node that does not lead the market's cell if there is one.
     fn feed(&self, market: MarketId) -> BoxFuture<'_, Result<Feed, ClientError>>;
 }
 
-/// Whether the same call may be made again, with the same reference: the cluster was busy or had
-/// no leader, or the outcome is not known.
+/// Whether a retry with the same reference may succeed: the cluster was busy or leaderless, or the outcome is unknown.
 pub fn is_transient(error: &ClientError) -> bool {
     match error {
         ClientError::Api(error) => matches!(
@@ -47,29 +45,29 @@ pub fn is_transient(error: &ClientError) -> bool {
     }
 }
 
-/// How long a node that did not answer is passed over; doubled each time it is found so again.
+/// Initial time for which an unresponsive node is tried last. It doubles with each further failure.
 const AVOIDED_MIN: Duration = Duration::from_secs(5);
 const AVOIDED_MAX: Duration = Duration::from_secs(60);
 
-/// A cluster, by those of its nodes that are known.
+/// A round-robin client over the known nodes of a cluster.
 #[derive(Debug, Default)]
 pub struct Nodes {
     nodes: Vec<Known>,
     next: AtomicUsize,
-    /// Which node leads which cell, as last asked.
+    /// The leader of each cell, from the latest status response.
     leaders: Mutex<BTreeMap<u16, u16>>,
     feeds_of_leaders: AtomicU64,
 }
 
 #[derive(Debug)]
 struct Known {
-    /// Its number in the cluster, where known.
+    /// The node id, if known.
     id: Option<u16>,
     client: Client,
     avoided: Mutex<Avoided>,
 }
 
-/// A node that does not answer costs a time-out with every call: it is left alone for a while.
+/// Exponential back-off for an unresponsive node, where every request would cost a timeout.
 #[derive(Debug)]
 struct Avoided {
     until: Option<Instant>,
@@ -89,7 +87,7 @@ impl Known {
         self.avoided().until.is_some_and(|until| Instant::now() < until)
     }
 
-    /// Learns from what became of a call.
+    /// Updates the back-off from a request's outcome.
     fn heard<T>(&self, answer: &Result<T, ClientError>) {
         let mut avoided = self.avoided();
         match answer {
@@ -100,7 +98,7 @@ impl Known {
                 | ClientError::TimedOut { .. },
             ) => {
                 let now = Instant::now();
-                // Calls that were under way together fail together: they count once.
+                // Concurrent requests fail together and count as one failure.
                 if avoided.until.is_none_or(|until| now >= until) {
                     avoided.until = Some(now + avoided.again);
                     avoided.again = (avoided.again * 2).min(AVOIDED_MAX);
@@ -111,7 +109,7 @@ impl Known {
         }
     }
 
-    /// Whether it leads the cell, whose leader is known by its number. A node without a number says it itself.
+    /// Whether this node leads `cell`. Compares its id with `leader`, or reads its metrics if the id is unknown.
     async fn leads(&self, cell: Option<u16>, leader: Option<u16>) -> bool {
         match (&self.client, cell) {
             (Client::Http(client), Some(cell)) if self.id.is_none() && !self.is_avoided() => {
@@ -124,15 +122,14 @@ impl Known {
     }
 }
 
-/// Whether a node that has these figures leads the cell.
+/// Whether a node's `/metrics` output shows it leading `cell`.
 fn says_it_leads(figures: &[u8], cell: CellId) -> bool {
     let line = format!("stakehold_leader{{cell=\"{cell}\"}} 1");
     figures.split(|byte| *byte == b'\n').any(|said| said == line.as_bytes())
 }
 
 impl Nodes {
-    /// All nodes that the target knows of, over the native protocol where its address is known and
-    /// `native` asks for it, else over HTTP.
+    /// Creates a client for each node that the target lists: over QUIC if `native` is set, otherwise over HTTP.
     ///
     /// # Errors
     /// When an address, the token or the CA is not usable.
@@ -149,7 +146,7 @@ impl Nodes {
         Ok(Arc::new(Self { nodes, ..Self::default() }))
     }
 
-    /// Nodes of one cluster of which only the URLs are known, over HTTP.
+    /// Creates HTTP clients for nodes of one cluster whose ids are unknown.
     ///
     /// # Errors
     /// As [`Nodes::new`].
@@ -159,12 +156,12 @@ impl Nodes {
         Ok(Arc::new(Self { nodes, ..Self::default() }))
     }
 
-    /// How many feeds came from the node that leads the market's cell, because no other was to be had.
+    /// Number of feeds opened on the leader of the market's cell because no other node was available.
     pub fn feeds_of_leaders(&self) -> u64 {
         self.feeds_of_leaders.load(Ordering::Relaxed)
     }
 
-    /// The nodes in turn, those last that did not answer lately.
+    /// The nodes in round-robin order, with those in back-off last.
     fn in_turn(&self) -> Vec<&Known> {
         let first = self.next.fetch_add(1, Ordering::Relaxed);
         let mut order: Vec<&Known> =
@@ -179,7 +176,7 @@ impl Nodes {
             let answer = node.client.call(request.clone()).await;
             node.heard(&answer);
             match answer {
-                // It never left: the next node may be there.
+                // The request was not sent, so it is safe to try the next node.
                 Err(error @ (ClientError::Unreachable { .. } | ClientError::Untrusted { .. })) => {
                     failed = failed.or(Some(error));
                 }
@@ -195,7 +192,7 @@ impl Nodes {
         for node in self.in_turn() {
             order.push((node, node.leads(market.cell(), leader).await));
         }
-        // Whoever does not lead the cell comes first.
+        // Prefer responsive nodes, then non-leaders.
         order.sort_by_key(|(node, leads)| (node.is_avoided(), *leads));
         let mut failed = None;
         for (node, leads) in order {
@@ -207,7 +204,7 @@ impl Nodes {
                     return Ok(feed);
                 }
                 Err(ClientError::Api(error)) if error != ApiError::Unavailable => return Err(ClientError::Api(error)),
-                // It may be cut off from the market's cell, and the next one not.
+                // This node may be partitioned from the market's cell; try the next.
                 Err(error) => failed = failed.or(Some(error)),
             }
         }
@@ -264,7 +261,7 @@ mod tests {
         let silent: Result<(), _> = Err(ClientError::TimedOut { seconds: 1 });
         assert!(!node.is_avoided());
         for seconds in [5, 10, 20, 40, 60, 60] {
-            // However many calls were under way.
+            // Concurrent failures count once.
             (0..5).for_each(|_| node.heard(&silent));
             tokio::time::advance(Duration::from_secs(seconds) - Duration::from_millis(1)).await;
             assert!(node.is_avoided(), "{seconds}");

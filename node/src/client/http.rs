@@ -1,5 +1,5 @@
-//! The HTTP client: HTTP/1.1 over kept connections, one call at a time on each, as many as there
-//! are calls at once. No pool thread, no queue.
+//! The HTTP/1.1 client. Each concurrent request uses its own keep-alive connection, so the pool needs no queue or
+//! thread.
 
 use std::{
     sync::{Arc, Mutex, PoisonError},
@@ -34,15 +34,15 @@ use super::{
 };
 use crate::protocol::json::{Empty, accounts, books};
 
-/// Above everything a node takes to answer, a bet delay included.
+/// Longer than a node's longest response time, including a bet delay.
 const ANSWER_TIME: Duration = Duration::from_secs(95);
 
-/// Above what a node takes to find a market's book.
+/// Longer than a node takes to fetch a market's book.
 const FEED_TIME: Duration = Duration::from_secs(15);
-/// A feed has heartbeats every 15 s; without any the node is gone or frozen.
+/// A feed sends a heartbeat every 15 s, so a silence this long means that the node is down or frozen.
 const SILENCE_MAX: Duration = Duration::from_secs(50);
 
-/// See the module. Clones share connections.
+/// An HTTP client for one node. Clones share the connection pool.
 #[derive(Clone)]
 pub struct HttpClient {
     shared: Arc<Shared>,
@@ -94,7 +94,7 @@ impl HttpClient {
         Ok(Self { shared, authorization: None }.with_token(token))
     }
 
-    /// The same connections, as somebody else.
+    /// A client with another token that shares this one's connections.
     #[must_use]
     pub fn with_token(&self, token: Option<&str>) -> Self {
         let authorization = token.map(trim).and_then(|token| {
@@ -105,10 +105,10 @@ impl HttpClient {
         Self { shared: Arc::clone(&self.shared), authorization }
     }
 
-    /// Makes one call.
+    /// Sends one request.
     ///
     /// # Errors
-    /// [`ClientError::Api`] when the exchange refused, else what kept the answer away.
+    /// [`ClientError::Api`] if the exchange returned an error; otherwise the reason why it gave no response.
     pub async fn call(&self, request: Request) -> Result<Response, ClientError> {
         self.call_with_body(request).await.map(|(response, _)| response)
     }
@@ -133,7 +133,7 @@ impl HttpClient {
         Ok((decode(&answer)?, answer))
     }
 
-    /// Creates an account, with a number of the server's choice if none is given, and gives its token.
+    /// Creates an account and returns its token. The server chooses the id if `account` is `None`.
     ///
     /// # Errors
     /// As for [`HttpClient::call`].
@@ -163,7 +163,7 @@ impl HttpClient {
         rest::read::<accounts::OperatorToken>(&issued).map(|issued| issued.token)
     }
 
-    /// Ends all tokens of an account, or all of the operator but the one this client has.
+    /// Revokes all tokens of an account or, for `None`, all operator tokens except this client's.
     ///
     /// # Errors
     /// As for [`HttpClient::call`].
@@ -175,7 +175,7 @@ impl HttpClient {
         self.exchange(Method::DELETE, &path, Bytes::new()).await.map(drop)
     }
 
-    /// Any request of the API by hand: the body of a successful answer, or what went wrong.
+    /// Sends a raw API request and returns the body of a successful response.
     ///
     /// # Errors
     /// As for [`HttpClient::call`].
@@ -184,7 +184,7 @@ impl HttpClient {
         if status.is_success() { Ok(body) } else { Err(rest::failure(status.as_u16(), &body)) }
     }
 
-    /// The status and the body of any answer.
+    /// Sends a raw request and returns the status and body, whatever the status.
     pub(crate) async fn round_trip(
         &self,
         method: Method,
@@ -202,7 +202,7 @@ impl HttpClient {
         tokio::time::timeout(ANSWER_TIME, whole).await.unwrap_or(late)
     }
 
-    /// Follows a market, from after the change `last` if the node still knows it.
+    /// Subscribes to a market's feed, resuming after sequence number `last` if the node still can.
     ///
     /// # Errors
     /// When the market does not exist or the node cannot be reached.
@@ -262,7 +262,7 @@ impl HttpClient {
             match sender.try_send_request(request).await {
                 Ok(response) => return Ok((response, sender)),
                 Err(mut error) => match error.take_message() {
-                    // It never left, and the connection was an old one: try another.
+                    // A pooled connection failed before sending the request; try another.
                     Some(unsent) if reused => request = unsent,
                     _ => return Err(self.broken(error.error())),
                 },
@@ -306,7 +306,7 @@ impl HttpClient {
     {
         let (sender, connection) =
             http1::handshake(TokioIo::new(stream)).await.map_err(|error| self.unreachable(&error))?;
-        // Ends when the sender is dropped; what goes wrong shows at the sender.
+        // The task ends when the sender is dropped. Its errors surface through the sender.
         tokio::spawn(connection);
         Ok(sender)
     }
@@ -360,7 +360,7 @@ impl Events {
     }
 }
 
-/// One event; nothing for comments and what is not known.
+/// Parses one event. Returns `None` for comments and unknown event types.
 fn parse(event: &[u8]) -> Result<Option<FeedEvent>, ClientError> {
     let field = |name: &[u8]| event.split(|b| *b == b'\n').find_map(|line| line.strip_prefix(name));
     let (Some(kind), Some(data)) = (field(b"event: "), field(b"data: ")) else { return Ok(None) };

@@ -1,12 +1,13 @@
-//! A client of a Stakehold cluster, over HTTP or over the native protocol. Both speak the same
-//! [`Request`]s and give the same [`Response`]s; `ctl`, `bench` and `replay` are built on it.
+//! Clients of a Stakehold cluster, over HTTP or the native QUIC protocol. Both take [`Request`]s and return
+//! [`Response`]s; `ctl`, `bench` and `replay` are built on them.
 //!
-//! - [`target`]: where the cluster is and what token to use. [`http`]: lean HTTP/1.1 with kept
-//!   connections. [`quic`]: many calls in flight on one connection. [`rest`]: requests and
-//!   responses as HTTP. [`tls`]: whom to trust.
-//! - [`cluster`]: operator calls and feeds across all nodes, for the tools.
+//! - [`target`]: discovers the cluster's address and credentials.
+//! - [`http`]: HTTP/1.1 with keep-alive. [`rest`] maps requests and responses to HTTP.
+//! - [`quic`]: multiplexes requests over one connection.
+//! - [`tls`]: the trust configuration.
+//! - [`cluster`]: operator requests and feeds across all nodes, for the tools.
 //!
-//! What never lives here: retries on the caller's behalf. Whoever retries reuses the reference.
+//! The clients never retry a request that was sent. A caller that retries must reuse the reference.
 
 pub mod cluster;
 pub mod http;
@@ -25,39 +26,39 @@ use stakehold_actors::{
 
 pub use self::{http::HttpClient, quic::QuicClient, target::Target};
 
-/// How long connecting may take.
+/// Time allowed to establish a connection.
 const CONNECT_TIME: Duration = Duration::from_secs(5);
 
-/// Why a call has no answer of the exchange.
+/// Why a request failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClientError {
-    /// The exchange answered, and this is what it said.
+    /// The exchange returned an error.
     #[error("{0}")]
     Api(#[from] ApiError),
     #[error("{0}")]
     Unauthorized(String),
-    /// The call never left: safe to send again.
+    /// The request was not sent, so it is safe to retry.
     #[error("{address} cannot be reached ({reason}); is the node running?")]
     Unreachable { address: String, reason: String },
-    /// Another cluster's node, or something else that has TLS: no call goes there.
+    /// The server's certificate is not from the cluster's CA. The request was not sent.
     #[error(
         "{address} shows a certificate of another cluster than the CA that is known here; set STAKEHOLD_CA to its own, or run this elsewhere."
     )]
     Untrusted { address: String },
-    /// The connection ended after the call had left: send it again with the same reference.
+    /// The connection closed after the request was sent. Retry with the same reference.
     #[error("The connection to {address} was lost ({reason}); ask again with the same reference.")]
     Lost { address: String, reason: String },
     #[error("No answer came within {seconds} s; ask again with the same reference.")]
     TimedOut { seconds: u64 },
-    /// The other side is something else, or another version.
+    /// The server is not a Stakehold node, or runs an incompatible version.
     #[error("{0}")]
     Protocol(String),
-    /// The client itself is not set up rightly.
+    /// The client is misconfigured.
     #[error("{0}")]
     Setup(String),
 }
 
-/// What a feed brings: an image, then changes; an image again whenever changes were skipped.
+/// A feed starts with an image and continues with deltas. A new image follows whenever deltas were skipped.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FeedEvent {
     Image(BookView),
@@ -66,7 +67,7 @@ pub enum FeedEvent {
 
 pub type Feed = BoxStream<'static, Result<FeedEvent, ClientError>>;
 
-/// A connection, or several, to one node. Clones share them.
+/// A client for one node. Clones share its connections.
 #[derive(Clone, Debug)]
 pub enum Client {
     Http(HttpClient),
@@ -74,7 +75,7 @@ pub enum Client {
 }
 
 impl Client {
-    /// Over HTTP. Connects with the first call.
+    /// Creates an HTTP client, which connects on first use.
     ///
     /// # Errors
     /// When the address or the CA is not usable.
@@ -82,7 +83,7 @@ impl Client {
         HttpClient::new(target).map(Self::Http)
     }
 
-    /// Over QUIC. Connects with the first call. Needs a tokio runtime.
+    /// Creates a QUIC client, which connects on first use. Requires a tokio runtime.
     ///
     /// # Errors
     /// When there is no QUIC address, token or CA, or no socket.
@@ -90,10 +91,10 @@ impl Client {
         QuicClient::new(target).map(Self::Quic)
     }
 
-    /// Makes one call.
+    /// Sends one request.
     ///
     /// # Errors
-    /// [`ClientError::Api`] when the exchange refused, else what kept the answer away.
+    /// [`ClientError::Api`] if the exchange returned an error; otherwise the reason why it gave no response.
     pub async fn call(&self, request: Request) -> Result<Response, ClientError> {
         match self {
             Self::Http(client) => client.call(request).await,
@@ -112,7 +113,8 @@ impl Client {
         }
     }
 
-    /// Follows a market. The stream ends with an error when the connection does; ask again then.
+    /// Subscribes to a market's feed. If the connection closes, the stream ends with an error and the caller must
+    /// resubscribe.
     ///
     /// # Errors
     /// When the market does not exist or the node cannot be reached.
@@ -123,7 +125,7 @@ impl Client {
         }
     }
 
-    /// A further token for an account; the operator's right.
+    /// Issues another token for an account. Operator only.
     ///
     /// # Errors
     /// As for [`Client::call`].
@@ -135,8 +137,8 @@ impl Client {
     }
 }
 
-/// Connects to the first of a node's addresses that answers. Each has its share of the time, so that one that is silent
-/// leaves the others theirs.
+/// Tries a node's addresses in order. The timeout is split evenly, so that an unresponsive address cannot use all of
+/// it.
 async fn reach<T, C: Future<Output = Result<T, ClientError>>>(
     node: &str,
     addresses: impl Iterator<Item = SocketAddr>,
@@ -156,7 +158,7 @@ async fn reach<T, C: Future<Output = Result<T, ClientError>>>(
     Err(failed)
 }
 
-/// The answer was to another question.
+/// The error for a response whose type does not match the request.
 pub(crate) fn unexpected(response: &Response) -> ClientError {
     ClientError::Protocol(format!("The node gave an answer that does not fit the question: {response:?}."))
 }

@@ -1,6 +1,6 @@
-//! The native client: one QUIC connection, many calls in flight. A writer gathers whatever calls
-//! wait into one frame; a reader hands each answer to its call. A lost connection fails what was in
-//! flight and is made anew with the next call.
+//! The native client, which multiplexes requests over one QUIC connection. A writer task batches queued requests into
+//! frames, and a reader task dispatches responses by id. A lost connection fails the in-flight requests, and the next
+//! request reconnects.
 
 use std::{
     collections::BTreeMap,
@@ -26,14 +26,14 @@ use tokio::{
 use super::{CONNECT_TIME, ClientError, Feed, FeedEvent, Target, reach, target::trim, tls};
 use crate::protocol::frames::{ALPN, FrameReader, FrameWriter, FromClient, FromServer};
 
-/// As many calls are in flight; more wait. The server's own bound is the same.
+/// Maximum number of in-flight requests; further ones wait. Equals the server's default limit.
 const IN_FLIGHT_MAX: usize = 1_024;
 const ANSWER_TIME: Duration = Duration::from_secs(95);
-/// Changes of one market that may wait for a slow reader before it gets an image instead.
+/// Deltas buffered per feed. A reader that falls further behind gets a new image.
 const FEED_QUEUE: usize = 4_096;
 const READ_MAX: usize = 64 << 10;
 
-/// See the module. Clones share the connection.
+/// A QUIC client for one node. Clones share the connection.
 #[derive(Clone)]
 pub struct QuicClient(Arc<Shared>);
 
@@ -52,15 +52,15 @@ struct Shared {
     next_id: AtomicU64,
 }
 
-/// What came of the last attempts to connect.
+/// The results of the latest connection attempts.
 #[derive(Default)]
 struct Current {
     live: Option<Arc<Live>>,
-    /// When one failed, and why.
+    /// Time and cause of the last failure.
     failed: Option<(Instant, ClientError)>,
 }
 
-/// One connection while it lasts.
+/// An established connection and its pending requests.
 struct Live {
     connection: quinn::Connection,
     outgoing: mpsc::UnboundedSender<FromClient>,
@@ -71,13 +71,13 @@ struct Live {
 struct Waiting {
     calls: BTreeMap<u64, oneshot::Sender<FromServer>>,
     feeds: BTreeMap<u64, Follower>,
-    /// Set once, when the connection is over.
+    /// Set once, when the connection closes.
     ended: Option<ClientError>,
 }
 
 struct Follower {
     events: mpsc::Sender<FromServer>,
-    /// Changes were dropped because the queue was full; only an image helps.
+    /// The queue overflowed. Deltas are dropped until the next image.
     lagging: bool,
 }
 
@@ -117,10 +117,10 @@ impl QuicClient {
         })))
     }
 
-    /// Makes one call.
+    /// Sends one request.
     ///
     /// # Errors
-    /// [`ClientError::Api`] when the exchange refused, else what kept the answer away.
+    /// [`ClientError::Api`] if the exchange returned an error; otherwise the reason why it gave no response.
     pub async fn call(&self, request: Request) -> Result<Response, ClientError> {
         match self.ask(|id| FromClient::Call { id, request }).await? {
             FromServer::Answer { outcome, .. } => outcome.map_err(ClientError::Api),
@@ -149,7 +149,7 @@ impl QuicClient {
         }
     }
 
-    /// Follows a market. A reader that falls far behind gets a new image.
+    /// Subscribes to a market's feed. A reader that falls far behind gets a new image.
     ///
     /// # Errors
     /// When the market does not exist or the node cannot be reached.
@@ -197,7 +197,7 @@ impl QuicClient {
                 }
                 waiting.calls.insert(id, sender);
             }
-            // A caller that goes away takes its place in the table along.
+            // Removes the pending entry if the caller is cancelled.
             let _asked = Asked { live: &live, id };
             let _ = live.outgoing.send(message(id));
             answer.await.map_err(|_| live.ended())
@@ -212,7 +212,7 @@ impl QuicClient {
         if let Some(live) = current.live.as_ref().filter(|live| lock(&live.waiting).ended.is_none()) {
             return Ok(Arc::clone(live));
         }
-        // One attempt that fails is an answer to everybody who waited for it.
+        // Callers that queued behind a failed attempt share its error.
         if let Some((_, error)) = current.failed.as_ref().filter(|(failed, _)| *failed > asked) {
             return Err(error.clone());
         }
@@ -250,7 +250,7 @@ impl QuicClient {
     }
 
     async fn greet(&self, connection: quinn::Connection) -> Result<Arc<Live>, ClientError> {
-        // No call has left yet.
+        // No request has been sent yet, so failures are `Unreachable` and not `Lost`.
         let lost = |error: String| self.unreachable(&error);
         let (mut send, mut recv) = connection.open_bi().await.map_err(|error| lost(error.to_string()))?;
         let mut writer = FrameWriter::default();
@@ -275,7 +275,7 @@ impl QuicClient {
     }
 }
 
-/// A socket of the newer family reaches the older one under mapped addresses.
+/// Converts an IPv4 address to its IPv4-mapped form if the socket is IPv6.
 fn dual(address: std::net::SocketAddr, endpoint: &quinn::Endpoint) -> std::net::SocketAddr {
     match (address, endpoint.local_addr()) {
         (std::net::SocketAddr::V4(v4), Ok(std::net::SocketAddr::V6(_))) => (v4.ip().to_ipv6_mapped(), v4.port()).into(),
@@ -307,7 +307,7 @@ impl Drop for Asked<'_> {
     }
 }
 
-/// Stops following when the stream is dropped.
+/// Unsubscribes when the stream is dropped.
 struct Following {
     live: Arc<Live>,
     id: u64,
@@ -353,7 +353,7 @@ impl Waiting {
                 }
             }
             FromServer::Ended { id, .. } => {
-                // Also when there is no room for the message: without a sender the reader sees the end.
+                // Even if the queue is full, dropping the sender ends the reader's stream.
                 if let Some(follower) = self.feeds.remove(id) {
                     let _ = follower.events.try_send(message);
                 }
@@ -377,7 +377,7 @@ impl Drop for Live {
     }
 }
 
-/// Gathers what waits into frames.
+/// Batches queued messages into frames and writes them.
 async fn write(mut send: SendStream, mut queue: mpsc::UnboundedReceiver<FromClient>) {
     let mut writer = FrameWriter::default();
     while let Some(message) = queue.recv().await {

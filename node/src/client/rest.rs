@@ -1,5 +1,5 @@
-//! The API's requests as HTTP requests, and HTTP answers as the API's responses. The mirror of the
-//! server's table of routes; a test makes each request through both.
+//! Maps API requests to HTTP and decodes the responses. It mirrors the server's route table, and a test sends every
+//! request through both.
 
 use hyper::Method;
 use serde::{Serialize, de::DeserializeOwned};
@@ -11,7 +11,7 @@ use crate::protocol::{
     problem::Problem,
 };
 
-/// A request on its way out.
+/// An encoded HTTP request and the decoder for its response.
 #[derive(Debug)]
 pub struct Outgoing {
     pub method: Method,
@@ -20,7 +20,7 @@ pub struct Outgoing {
     pub decode: Decode,
 }
 
-/// How to read the answer to it.
+/// Decodes the body of a successful response.
 pub type Decode = fn(&[u8]) -> Result<Response, ClientError>;
 
 fn get(path: String, decode: Decode) -> Outgoing {
@@ -36,7 +36,7 @@ fn post<T: Serialize>(path: String, body: &T, decode: Decode) -> Outgoing {
     send(Method::POST, path, body, decode)
 }
 
-/// The HTTP request for a request of the API.
+/// Encodes an API request as HTTP.
 pub fn outgoing(request: Request) -> Outgoing {
     use Request as R;
     match request {
@@ -81,7 +81,7 @@ pub fn outgoing(request: Request) -> Outgoing {
         }
         R::CreateAccount { account, name } => {
             let body = accounts::CreateAccount { account: Some(account), name };
-            // The token in the answer is dropped here: `HttpClient::create_account` gives it.
+            // This drops the new token; `HttpClient::create_account` returns it.
             post("/v1/accounts".into(), &body, |bytes| read::<accounts::CreatedAccount>(bytes).map(|_| Response::Done))
         }
         R::GetAccount { account } => get(format!("/v1/accounts/{account}"), account_view),
@@ -156,7 +156,7 @@ pub fn outgoing(request: Request) -> Outgoing {
     }
 }
 
-/// Reads an answer's body.
+/// Decodes a JSON response body.
 pub fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, ClientError> {
     serde_json::from_slice(bytes)
         .map_err(|error| ClientError::Protocol(format!("The answer is not one of this version of Stakehold: {error}.")))
@@ -180,7 +180,7 @@ pub(super) fn details(response: &Response, body: &[u8]) -> Result<Details, Clien
     Ok(details)
 }
 
-/// What an answer with an error status says.
+/// Decodes a response with an error status.
 pub fn failure(status: u16, body: &[u8]) -> ClientError {
     let Ok(body) = serde_json::from_slice::<ErrorBody>(body) else {
         return ClientError::Protocol(format!("The answer has status {status} and is none of Stakehold's."));

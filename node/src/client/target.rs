@@ -1,5 +1,4 @@
-//! Where the cluster is, and as whom to speak to it: from the command line, the environment, or
-//! what `stakehold dev` left in its data directory.
+//! Discovers a cluster's address and credentials from flags, the environment, or the data directory of `stakehold dev`.
 
 use std::path::{Path, PathBuf};
 
@@ -13,26 +12,26 @@ pub const URL_VARIABLE: &str = "STAKEHOLD_URL";
 pub const TOKEN_VARIABLE: &str = "STAKEHOLD_TOKEN";
 pub const CA_VARIABLE: &str = "STAKEHOLD_CA";
 pub const DATA_VARIABLE: &str = "STAKEHOLD_DATA";
-/// Where `dev` keeps everything by default.
+/// The default data directory of `dev`.
 pub const DATA_DIR: &str = "stakehold-data";
-/// What `dev` writes into its data directory.
+/// The file in that directory that holds [`Info`].
 pub const INFO_FILE: &str = "info.json";
-/// Beside it: what `dev` needs at its next start.
+/// The file that holds the operator's token for the next start of `dev`.
 pub const SECRETS_FILE: &str = "secrets.json";
-/// Beside it: the accounts of people, with their tokens.
+/// The file that holds the demo accounts and their tokens.
 pub const ACCOUNTS_FILE: &str = "accounts.json";
 
-/// What `dev` writes once it is ready (`--info FILE`, and `info.json` in its data directory).
+/// Addresses and credentials that `dev` writes to `info.json` and `--info FILE` once it is ready.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Info {
-    /// URL of the node to begin with.
+    /// URL of the default node.
     pub http: String,
     pub operator_token: String,
     #[serde(default)]
     pub accounts: Vec<KnownAccount>,
     #[serde(default)]
     pub nodes: Vec<NodeAddress>,
-    /// The CA's certificate: a file, relative to this one, or PEM text.
+    /// The CA certificate: PEM text, or a path relative to this file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<String>,
 }
@@ -51,7 +50,7 @@ pub struct NodeAddress {
     pub quic: String,
 }
 
-/// A node to speak to, and how.
+/// A node's address and the credentials to use with it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Target {
     /// `http://host:port` or `https://host:port`.
@@ -61,12 +60,12 @@ pub struct Target {
     pub token: Option<String>,
     /// The cluster's CA certificate as PEM text.
     pub ca_pem: Option<String>,
-    /// What else is known of the cluster.
+    /// The demo accounts, if the target is a `dev` cluster.
     pub accounts: Vec<KnownAccount>,
     pub nodes: Vec<NodeAddress>,
 }
 
-/// What discovery looks at, so that tests need not touch the process's environment.
+/// The inputs of discovery, so that tests need not change the process's environment.
 #[derive(Debug, Default)]
 pub struct Sources<'a> {
     /// `--target`.
@@ -76,17 +75,16 @@ pub struct Sources<'a> {
     pub url: Option<String>,
     pub token: Option<String>,
     pub ca: Option<String>,
-    /// The data directory of `dev` where `--data` names none; it need not be there.
+    /// The data directory to use without `--data`. It need not exist.
     pub found: Option<PathBuf>,
 }
 
 impl Target {
-    /// `--target`, else what `dev` wrote into `--data`, else `STAKEHOLD_URL`, else what `dev` wrote
-    /// into `STAKEHOLD_DATA` or under the current directory. `STAKEHOLD_TOKEN` and `STAKEHOLD_CA` go
-    /// before the file's.
+    /// Takes the address from the first of: `--target`, `info.json` in `--data`, `STAKEHOLD_URL`, and `info.json` in
+    /// [`data_dir`]. `STAKEHOLD_TOKEN` and `STAKEHOLD_CA` override the file.
     ///
     /// # Errors
-    /// When no address is to be found, or a file that is named cannot be used.
+    /// If no address is found, or a value or file is unusable.
     pub fn discover(target: Option<&str>, data: Option<&Path>) -> Result<Self, ClientError> {
         Self::from_sources(Sources {
             target,
@@ -98,18 +96,18 @@ impl Target {
         })
     }
 
-    /// As [`Target::discover`], from given sources.
+    /// Like [`Target::discover`], with explicit inputs.
     ///
     /// # Errors
-    /// As there.
+    /// See [`Target::discover`].
     pub fn from_sources(sources: Sources<'_>) -> Result<Self, ClientError> {
-        // Passed over, it would make whoever forgot it the operator.
+        // Ignoring an empty token would silently fall back to the operator's token in `info.json`.
         if sources.token.as_deref().is_some_and(|token| trim(token).is_empty()) {
             return Err(ClientError::Setup(format!(
                 "{TOKEN_VARIABLE} is set but empty; give it a token, or unset it."
             )));
         }
-        // A directory that is named for this one command means its cluster.
+        // `--data` takes precedence over `STAKEHOLD_URL`.
         let url = sources.target.map(str::to_owned).or(sources.url.filter(|_| sources.data.is_none()));
         let data = sources.data.or(sources.found.as_deref());
         let info = data.map(|data| data.join(INFO_FILE)).filter(|path| path.exists());
@@ -130,10 +128,10 @@ impl Target {
         Ok(found)
     }
 
-    /// Reads what `dev` wrote.
+    /// Reads an [`Info`] file.
     ///
     /// # Errors
-    /// When the file is not readable or not what it should be.
+    /// If the file is unreadable or malformed.
     pub fn from_info(path: &Path) -> Result<Self, ClientError> {
         let setup = |reason: String| ClientError::Setup(format!("{} cannot be used: {reason}.", path.display()));
         let text = std::fs::read_to_string(path).map_err(|error| setup(error.to_string()))?;
@@ -150,13 +148,13 @@ impl Target {
         })
     }
 
-    /// Another address. What the file knows goes along only if it is a node of that cluster: a
-    /// token must not be sent to strangers.
+    /// Changes the address. The file's credentials are kept only if it lists that node, so that its token never goes to
+    /// another server.
     fn point_at(&mut self, url: &str) -> Result<(), ClientError> {
         if !url.starts_with("http://") && !url.starts_with("https://") {
             return Err(ClientError::Setup(format!("{url:?} is not an address like http://127.0.0.1:8081.")));
         }
-        // The file has addresses, not names. Only there does the token go.
+        // The file lists IP addresses. On a match, connect to that address instead of resolving `localhost`.
         let address = url.replacen("://localhost:", "://127.0.0.1:", 1);
         match self.nodes.iter().find(|node| node.http == address) {
             Some(node) => {
@@ -169,8 +167,8 @@ impl Target {
         Ok(())
     }
 
-    /// A token that was refused is named by where [`Target::discover`] has it from; `data` is the directory of
-    /// the `dev` that it looked at.
+    /// Rewrites an authentication error to name the token's source. `data` is the directory that [`Target::discover`]
+    /// searched.
     #[must_use]
     pub fn explain(&self, error: ClientError, data: &Path) -> ClientError {
         let ClientError::Unauthorized(_) = error else { return error };
@@ -205,13 +203,12 @@ fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
-/// The data directory of `dev` where `--data` names none; it need not be there.
+/// The data directory of `dev` when `--data` is not given. It need not exist.
 pub fn data_dir() -> PathBuf {
     variable(DATA_VARIABLE).unwrap_or_else(|| DATA_DIR.into()).into()
 }
 
-/// Puts a new token in the place of an old one in what `dev` keeps in its data directory. Says whether
-/// that was there.
+/// Replaces a token in the files of `dev`. Returns whether any of them contained it.
 ///
 /// # Errors
 /// When a file cannot be read or written.
@@ -234,7 +231,7 @@ fn nothing_in(data: Option<&Path>) -> ClientError {
     ))
 }
 
-/// The text that is given, or that of the file it names.
+/// Returns PEM text as it is, or reads it from a path relative to `beside`.
 ///
 /// # Errors
 /// When the file cannot be read.

@@ -1,5 +1,4 @@
-//! Both clients against real servers: every request arrives as it was asked, every answer comes
-//! back as it was given.
+//! Tests both clients against real servers: requests and responses must arrive unchanged.
 
 use stakehold_actors::{
     api::{ApiError, CancelOrder, MarketDelta, NewOrder, OrdersPage, Principal, Request, Response, WhichOrder},
@@ -36,7 +35,7 @@ fn reference(text: &str) -> Reference {
     Reference::new(text).unwrap()
 }
 
-/// One of each, with every optional field used somewhere.
+/// Sample requests that cover every optional field.
 fn requests() -> Vec<Request> {
     let (account, market, order) = (ADA, MARKET, OrderId::new(0, 9));
     let r = || reference("r-1");
@@ -134,7 +133,7 @@ async fn every_failure_comes_back_as_what_it_was() {
             bridged.fake().answer_next(Err(error.clone()));
             let got = client.call(Request::ListMarkets).await;
             let got = match got {
-                // The two names of one thing share a code on the wire.
+                // `Refusal::Busy` and `ApiError::Busy` share a code on the wire.
                 Err(ClientError::Api(ApiError::Busy { retry_after_ms: 100 })) => ApiError::Refused(Refusal::Busy),
                 Err(ClientError::Api(got)) => got,
                 other => panic!("{other:?}"),
@@ -225,7 +224,7 @@ async fn a_server_that_stops_waits_for_no_handshake() {
     let api = std::sync::Arc::clone(&bridged.served.api);
     let serving = tokio::spawn(crate::frontend::http::server::serve(listener, Some(bridged.https()), api));
     let _silent = tokio::net::TcpStream::connect(address).await.unwrap();
-    // They are taken in the order in which they come.
+    // Connections are accepted in order, so this response proves that the silent one was accepted.
     let secure = Target { http: format!("https://localhost:{}", address.port()), ..target(&bridged, ADA_TOKEN) };
     Client::http(&secure).unwrap().call(Request::GetAccount { account: ADA }).await.unwrap();
     bridged.served.stop.cancel();
@@ -284,7 +283,7 @@ async fn a_lost_connection_fails_what_was_in_flight_and_is_made_anew() {
 
 #[tokio::test(start_paused = true)]
 async fn one_attempt_to_reach_a_frozen_node_answers_everybody_who_waits() {
-    // It takes whatever comes, and says nothing.
+    // A socket that receives but never responds.
     let frozen = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     let ca = crate::identity::pki::Authority::create(crate::identity::ClusterId(1), 1_700_000_000_000).unwrap();
     let target = Target {

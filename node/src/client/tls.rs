@@ -1,4 +1,4 @@
-//! Whom a client trusts: the cluster's CA and nobody else.
+//! TLS configuration for clients, which trust only the cluster's CA.
 
 use std::{io, sync::Arc};
 
@@ -22,12 +22,12 @@ pub fn config(ca_pem: &str, alpn: &[&[u8]]) -> Result<rustls::ClientConfig, Clie
     Ok(config)
 }
 
-/// What to say of an address that was asked without TLS and does not answer in HTTP.
+/// The error message for a plaintext request that got a non-HTTP response.
 pub fn not_http(address: &str) -> String {
     format!("{address} does not answer in HTTP; does it have TLS? Try https://{address}.")
 }
 
-/// Whether a handshake failed because another CA has signed the other side's certificate.
+/// Whether a handshake failed because the server's certificate has an unknown issuer.
 pub fn is_foreign(error: &io::Error) -> bool {
     let foreign = rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer);
     error.get_ref().and_then(|error| error.downcast_ref::<rustls::Error>()) == Some(&foreign)

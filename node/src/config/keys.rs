@@ -1,11 +1,11 @@
-//! Every setting a node has: its name, kind, default and meaning, in one table. The file, the
-//! environment, the flags, `--help` and the messages about typing errors are all made from it.
+//! The table of node settings. File keys, environment variables, flags, `--help` and typo hints are all derived from
+//! it.
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
 use stakehold_actors::domain::format;
 
-/// What a setting's value is.
+/// The type of a setting's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     Text,
@@ -26,7 +26,7 @@ pub struct Key {
     /// `table.name`, as in the file.
     pub path: &'static str,
     pub kind: Kind,
-    /// As one would write it in the environment; `None`: it has to be given.
+    /// The default, in environment variable syntax. `None` if the setting is required.
     pub default: Option<&'static str>,
     pub meaning: &'static str,
 }
@@ -59,18 +59,18 @@ pub const KEYS: &[Key] = &[
     key("tls.cert", Kind::Path, "node.pem", "This node's certificate"),
     key("tls.key", Kind::Path, "node.key", "This node's private key"),
     key("tls.http", Kind::Boolean, "false", "Serve the HTTP API with TLS (QUIC always has it)"),
-    bytes("limits.body_bytes", "1048576", "Largest body of a request; larger ones get 413"),
-    count("limits.connections", "8192", "Client connections at a time, HTTP and QUIC each"),
+    bytes("limits.body_bytes", "1048576", "Maximum request body size; larger requests get 413"),
+    count("limits.connections", "8192", "Maximum client connections, for HTTP and QUIC each"),
     count(
         "limits.in_flight",
         "16384",
-        "Requests being worked on at a time, of one account three quarters of them; more get 503 with retry-after",
+        "Maximum in-flight requests; one account can use three quarters. More get 503 with retry-after",
     ),
-    count("limits.in_flight_per_connection", "1024", "Requests being worked on at a time on one connection"),
-    count("limits.account_rate", "2000", "Requests and orders per second of one account in the long run; more get 429"),
-    count("limits.account_burst", "4000", "The same at once"),
-    count("limits.account_feeds", "4096", "Feeds that one account has open at a time; more get 429"),
-    bytes("mesh.frame_bytes", "16777216", "Largest message between nodes; the same on all of them"),
+    count("limits.in_flight_per_connection", "1024", "Maximum in-flight requests per connection"),
+    count("limits.account_rate", "2000", "Sustained requests and orders per second per account; more get 429"),
+    count("limits.account_burst", "4000", "Burst of requests and orders per account; more get 429"),
+    count("limits.account_feeds", "4096", "Maximum open feeds per account; more get 429"),
+    bytes("mesh.frame_bytes", "16777216", "Largest message between nodes; must be equal on all nodes"),
     bytes("mesh.raft_queue_bytes", "67108864", "Replication traffic queued per peer"),
     bytes("mesh.request_queue_bytes", "16777216", "Forwarded requests queued per peer"),
     bytes("mesh.bulk_queue_bytes", "33554432", "Snapshots and missed entries queued per peer"),
@@ -78,87 +78,89 @@ pub const KEYS: &[Key] = &[
         "raft.heartbeat_ms",
         Kind::Integer { min: 10, max: 10_000 },
         "100",
-        "Between two heartbeats of a leader, milliseconds. It has to be longer than a message and its answer take \
-         between nodes: a leader that hears no quorum in time refuses all writes",
+        "Leader heartbeat interval in milliseconds. Must exceed the round-trip time between nodes: a leader that does \
+         not hear from a quorum in time refuses all writes",
     ),
     key(
         "raft.election_min_ms",
         Kind::Integer { min: 30, max: 60_000 },
         "250",
-        "A follower that heard nothing for this long, or up to the maximum, stands for election",
+        "Minimum election timeout in milliseconds. Must exceed two heartbeat intervals",
     ),
     key(
         "raft.election_max_ms",
         Kind::Integer { min: 40, max: 60_000 },
         "500",
-        "At least a heartbeat more than raft.election_min_ms: followers that stand at the same time split the vote",
+        "Maximum election timeout in milliseconds. Must be at least one heartbeat interval above \
+         raft.election_min_ms, to avoid split votes",
     ),
     key(
         "snapshot.every_entries",
         Kind::Integer { min: 10, max: 100_000_000 },
         "50000",
-        "Log entries of a cell between two snapshots, at most: sooner when the log is as large as all snapshots",
+        "Maximum log entries of a cell between snapshots. A snapshot is taken sooner once the log is as large as all \
+         snapshots",
     ),
     key(
         "snapshot.keep_entries",
         Kind::Integer { min: 10, max: 100_000_000 },
         "10000",
-        "Log entries kept behind a snapshot, so that a node that was away needs no snapshot",
+        "Log entries kept behind a snapshot, so that a lagging follower can catch up from the log",
     ),
     key(
         "wal.segment_bytes",
         Kind::Integer { min: 1 << 20, max: 1 << 30 },
         "16777216",
-        "Size of one file of the write-ahead log",
+        "Size of a write-ahead log segment",
     ),
     key(
         "wal.reserve_bytes",
         Kind::Integer { min: 1 << 20, max: 1 << 40 },
         "67108864",
-        "Disk kept back for cancels and settlement when the disk is full",
+        "Space reserved for cancels and settlement on a full disk",
     ),
     key(
         "scrub_every_s",
         Kind::Integer { min: 1, max: 31_536_000 },
         "3600",
-        "Between two times that the log, the snapshots and the archive are read back from the disk, seconds. What is \
-         damaged is written anew, from memory or from a peer",
+        "Seconds between scrubs of the log, the snapshots and the archive. Corrupt data is rewritten from memory or \
+         from a peer",
     ),
     key(
         "format",
         Kind::Integer { min: format::FIRST as i64, max: format::NEWEST as i64 },
         "11",
-        "Newest format of what cells write and do that this node says it knows. Cells are raised to it when all \
-         nodes do, and no older program can read them then: hold it at the old one until you are sure of an upgrade, \
-         and then take the setting out",
+        "Highest cell format that this node announces. Cells upgrade once all nodes announce a format, and older \
+         versions can then no longer read them. To allow a rollback, pin the old format during an upgrade and remove \
+         the setting afterwards",
     ),
     key(
         "default_non_runners",
         Kind::Word(&["COVERED", "UNCOVERED", "NONE"]),
         "UNCOVERED",
-        "How a new market treats non-runners unless it says so itself; set it alike on all nodes. COVERED reserves \
-         margin for them. With UNCOVERED, two accounts that expect a non-runner can take any amount from the operator. \
+        "Non-runner policy of new markets that specify none; keep it equal on all nodes. COVERED reserves margin for \
+         non-runners. With UNCOVERED, two accounts that expect a non-runner can take any amount from the operator. \
          NONE allows no removal",
     ),
     key(
         "final_after_days",
         Kind::Integer { min: 0, max: 36_500 },
         "30",
-        "How long the result of a settled market can be corrected: then it is made final, and its orders leave the \
-         memory. 0: never by itself",
+        "Days during which a settlement can be corrected. The market then becomes final and its orders are evicted \
+         from memory. 0 disables automatic finalisation",
     ),
     key(
         "drain_ms",
         Kind::Integer { min: 0, max: 600_000 },
         "10000",
-        "How long a stopping node finishes what is in flight",
+        "Milliseconds that a stopping node allows for in-flight requests",
     ),
-    key("log.format", Kind::Word(&["text", "json"]), "text", "How log lines look: text or json"),
+    key("log.format", Kind::Word(&["text", "json"]), "text", "Log format: text or json"),
     key(
         "log.level",
         Kind::Text,
         "info",
-        "Which lines: error, warn, info, debug, or a filter such as info,stakehold::mesh=debug",
+        "Log level: error, warn, info, debug, or a filter such as info,stakehold::server::mesh=debug",
     ),
 ];
 
@@ -189,7 +191,7 @@ pub fn variable(path: &str) -> String {
     format!("STAKEHOLD_{}", path.replace('.', "_").to_uppercase())
 }
 
-/// The valid name that is most like a wrong one, if any is at all.
+/// The valid name closest to a misspelt one, if any is close enough.
 pub fn nearest<'a>(wrong: &str, valid: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let last = |path: &str| path.rsplit('.').next().unwrap_or(path).to_string();
     valid

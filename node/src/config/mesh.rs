@@ -2,7 +2,7 @@
 
 use stakehold_raft::seam::Class;
 
-/// What bounds the mesh's memory. Bytes.
+/// The mesh's memory limits, in bytes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
     pub frame_bytes: usize,

@@ -1,7 +1,7 @@
-//! A node's configuration: defaults, then the file, then the environment, then the flags.
+//! A node's configuration. In rising precedence: defaults, file, environment, flags.
 //!
-//! [`keys`] is the one table of all settings. What must never live here: what the whole cluster has
-//! to agree on (members, cells, replicas); that is in the founding record.
+//! [`keys`] lists all settings. Values that the whole cluster must agree on (members, cells, replicas) belong in the
+//! founding record instead.
 
 pub mod keys;
 pub mod mesh;
@@ -21,13 +21,13 @@ use toml::{Table, Value};
 use self::keys::{KEYS, Key, Kind, PEERS, nearest, variable};
 use crate::sys::files;
 
-/// Beside the largest request of a client, a message between nodes holds others, or entries of a log.
+/// Bytes that a mesh frame needs beyond the largest request body, for the requests or log entries batched with it.
 const BESIDE_A_BODY: usize = 3 << 20;
 
-/// Variables of the other commands, and those that are no settings.
+/// `STAKEHOLD_*` suffixes that are not settings but cause no warning.
 const OTHER_VARIABLES: [&str; 6] = ["CONFIG", "URL", "TOKEN", "CA", "DATA_DIR", "INFO"];
 
-/// What is wrong with a configuration, as a sentence with the next step.
+/// An invalid configuration. The message says how to fix it.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     #[error("The configuration {path} cannot be read ({error}); `stakehold init` writes one for each node.")]
@@ -51,7 +51,7 @@ fn guess(nearest: Option<&str>) -> String {
     }
 }
 
-/// Everything a node is told.
+/// A node's validated settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
     pub node: NodeId,
@@ -60,22 +60,22 @@ pub struct Config {
     pub listen_http: SocketAddr,
     pub listen_quic: SocketAddr,
     pub tls: TlsFiles,
-    /// Whether HTTP has TLS.
+    /// Whether to serve HTTPS.
     pub tls_http: bool,
-    /// Addresses that replace those of the founding record.
+    /// Overrides of the peer addresses in the founding record.
     pub peers: BTreeMap<NodeId, String>,
     pub limits: Limits,
     pub mesh: mesh::Limits,
     pub raft: Raft,
     pub snapshot: Snapshot,
     pub wal: Wal,
-    /// Between two times that the log, the snapshots and the archive are read back.
+    /// Interval between scrubs of the log, the snapshots and the archive.
     pub scrub_every: Duration,
-    /// The newest format of what cells write and do that this node says it knows.
+    /// The highest cell format that this node announces.
     pub format: u16,
-    /// `format` was set, and not left to its default: whoever did so may want to go back to an older program.
+    /// Whether `format` was set explicitly, which means that the operator may want to roll back.
     pub format_held: bool,
-    /// How long the result of a settled market can be corrected, in milliseconds; none: until somebody makes it final.
+    /// Time from settlement until a market becomes final. `None` disables automatic finalisation.
     pub final_after_ms: Option<u64>,
     /// The policy of a new market that names none.
     pub default_non_runners: NonRunners,
@@ -90,7 +90,7 @@ pub struct TlsFiles {
     pub key: PathBuf,
 }
 
-/// What clients may use.
+/// Limits on clients.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Limits {
     pub body_bytes: usize,
@@ -102,7 +102,7 @@ pub struct Limits {
     pub account_feeds: usize,
 }
 
-/// Timing of replication, milliseconds.
+/// Raft timers, in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Raft {
     pub heartbeat_ms: u64,
@@ -135,7 +135,7 @@ pub struct Log {
     pub level: String,
 }
 
-/// The same as it stands in the merged table.
+/// The merged TOML table, before cross-field validation.
 #[derive(Deserialize)]
 struct Raw {
     node: u16,
@@ -180,7 +180,7 @@ struct RawMesh {
     bulk_queue_bytes: usize,
 }
 
-/// A value from outside the file: `path` (dotted), text, and where it came from.
+/// A setting from a flag or variable: its dotted path, its text, and its source for error messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Override {
     pub key: String,
@@ -189,11 +189,11 @@ pub struct Override {
 }
 
 impl Config {
-    /// Reads the file, and the process's environment and flags over it. Also gives the names of
-    /// `STAKEHOLD_…` variables that mean nothing, for the log.
+    /// Reads the file and applies the environment and flags. Also returns the names of unrecognised `STAKEHOLD_*`
+    /// variables, for the log.
     ///
     /// # Errors
-    /// A sentence about the first thing that is wrong.
+    /// The first configuration error.
     pub fn load(
         file: &Path,
         environment: impl Iterator<Item = (String, String)>,
@@ -211,10 +211,10 @@ impl Config {
         Ok((Self::parse(&text, &path, base, &overrides)?, unknown))
     }
 
-    /// The same from text. Relative paths are relative to `base`.
+    /// Parses TOML text and applies the overrides. Relative paths are resolved against `base`.
     ///
     /// # Errors
-    /// A sentence about the first thing that is wrong.
+    /// The first configuration error.
     pub fn parse(text: &str, origin: &str, base: &Path, overrides: &[Override]) -> Result<Self, ConfigError> {
         let given: Table = text
             .parse()
@@ -336,8 +336,8 @@ fn setting_of(name: &str) -> Option<String> {
     KEYS.iter().find(|k| k.variable() == name).map(|k| k.path.to_string()).or(peer)
 }
 
-/// The settings among the variables, and the `STAKEHOLD_…` ones that are none. The latter are no
-/// error: orchestrators set variables of that form for their own reasons.
+/// Splits `STAKEHOLD_*` variables into overrides and unrecognised names. The latter are not errors, because
+/// orchestrators inject such variables.
 pub(crate) fn from_environment(environment: impl Iterator<Item = (String, String)>) -> (Vec<Override>, Vec<String>) {
     let (mut overrides, mut unknown) = (Vec::new(), Vec::new());
     for (name, value) in environment {
@@ -365,7 +365,7 @@ fn take_table(given: &Table, prefix: &str, origin: &str, merged: &mut Table) -> 
             match found {
                 Value::Table(table) if known_table => take_table(table, &path, origin, merged)?,
                 Value::Table(table) if !table.is_empty() => {
-                    // Name a key, not only its table: it says more, and more can be guessed.
+                    // A full key gives a clearer message and a better hint than the table's name.
                     let inner = table.keys().next().map_or(path.clone(), |k| format!("{path}.{k}"));
                     return Err(unknown(&inner, origin));
                 }
@@ -399,7 +399,7 @@ fn expected(kind: Kind) -> String {
     }
 }
 
-/// Checks a value from the file.
+/// Checks a value's type and range.
 fn typed(key: &Key, found: &Value, origin: &str) -> Result<Value, ConfigError> {
     let fits = match (key.kind, found) {
         (Kind::Text | Kind::Path, Value::String(text)) => !text.is_empty(),
@@ -415,7 +415,7 @@ fn typed(key: &Key, found: &Value, origin: &str) -> Result<Value, ConfigError> {
     Err(ConfigError::Value { origin, key: key.path.into(), value, expected: expected(key.kind) })
 }
 
-/// Makes a value of text from the environment, a flag or the table of defaults.
+/// Parses the text of a variable, flag or default.
 fn value(key: &Key, text: &str, origin: &str) -> Result<Value, ConfigError> {
     let parsed = match key.kind {
         Kind::Integer { .. } => text.parse().ok().map(Value::Integer),
@@ -446,7 +446,7 @@ fn peer_value(name: &str, found: &Value, origin: &str) -> Result<Value, ConfigEr
     }
 }
 
-/// Whether a text can be a host and a port.
+/// Whether `text` has the form `host:port`.
 pub fn is_host_port(text: &str) -> bool {
     text.rsplit_once(':').is_some_and(|(host, port)| {
         !host.is_empty() && !host.contains(char::is_whitespace) && port.parse::<u16>().is_ok_and(|p| p > 0)
@@ -474,12 +474,11 @@ fn get<'a>(table: &'a Table, path: &str) -> Option<&'a Value> {
     }
 }
 
-/// All settings as an annotated file, with what `init` decided filled in and the rest commented
-/// out at its default.
+/// Renders an annotated `node.toml`. Settings in `decided` are set; the rest are commented out at their defaults.
 pub fn annotated(decided: &BTreeMap<&str, String>) -> String {
     let mut text = String::from(
-        "# A node of a Stakehold cluster. Every setting is here; those behind a # have the value shown.\n\
-         # Each can also be set in the environment or by a flag, which win over this file.\n",
+        "# A node of a Stakehold cluster. All settings are listed; commented-out ones show their defaults.\n\
+         # Environment variables and flags override this file.\n",
     );
     let mut table = "";
     // Keys without a table have to come before the first table.
@@ -498,9 +497,7 @@ pub fn annotated(decided: &BTreeMap<&str, String>) -> String {
             (None, default) => text.push_str(&format!("# {name} = {}\n", write(default.unwrap_or_default()))),
         }
     }
-    text.push_str(
-        "\n# Where a peer is reached, if not where the founding record says.\n[peers]\n# n2 = \"10.0.0.2:9080\"\n",
-    );
+    text.push_str("\n# Overrides of the peer addresses in the founding record.\n[peers]\n# n2 = \"10.0.0.2:9080\"\n");
     text
 }
 

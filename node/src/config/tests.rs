@@ -1,4 +1,4 @@
-//! What a configuration may say, who wins, and what is said about mistakes.
+//! Tests of parsing, precedence and error messages.
 
 use super::*;
 
@@ -59,7 +59,7 @@ fn paths_are_relative_to_the_file_unless_absolute() {
 
 #[test]
 fn mistakes_are_named_with_the_next_step() {
-    /// File, overrides, what is said.
+    /// File, overrides, expected message.
     type Case = (&'static str, &'static [(&'static str, &'static str)], &'static str);
     let cases: &[Case] = &[
         ("nod = 1", &[], "node.toml sets `nod`, which is no setting; did you mean `node`?"),

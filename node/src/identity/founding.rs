@@ -1,5 +1,5 @@
-//! The founding record: what all nodes of a cluster agree on from its first moment. `init` writes
-//! the same one for every node; it is never changed, and what may change later is in the meta cell.
+//! The founding record: a cluster's initial parameters. `init` writes an identical copy for every node. It is
+//! immutable; mutable cluster state lives in the meta cell.
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -9,7 +9,7 @@ use stakehold_raft::{Cells, NodeId};
 use super::{ClusterId, FORMAT};
 use crate::{config::is_host_port, sys::files};
 
-/// What is wrong with a founding record, as a sentence with the next step.
+/// An unusable founding record.
 #[derive(Debug, thiserror::Error)]
 pub enum FoundingError {
     #[error("The founding record {path} cannot be read ({error}); `stakehold init` writes one for each node.")]
@@ -50,20 +50,22 @@ pub struct Member {
     pub quic: String,
     /// URL where clients reach its HTTP API.
     pub http: String,
-    /// Replicas of a cell are spread over zones. Empty: none known.
+    /// Failure zone, for spreading a cell's replicas. Empty if unknown.
     #[serde(default)]
     pub zone: String,
 }
 
-/// How a token is kept: its hash, in hexadecimal. Tokens are 256 random bits, so that a plain hash
-/// is as good as a slow one.
+/// The stored form of a token: its hash in hexadecimal. Tokens have 256 random bits, so a slow password hash is
+/// unnecessary.
 pub fn token_hash(token: &str) -> String {
     blake3::hash(token.as_bytes()).to_hex().to_string()
 }
 
 impl Founding {
+    /// Reads and validates the record.
+    ///
     /// # Errors
-    /// A sentence when the record is not one this node can start with.
+    /// If it is unreadable, invalid or too new, or `node` is not a member.
     pub fn load(path: &Path, node: NodeId) -> Result<Self, FoundingError> {
         let shown = || path.display().to_string();
         let read = |error: String| FoundingError::Read { path: shown(), error };
@@ -85,8 +87,10 @@ impl Founding {
         Ok(founding)
     }
 
+    /// Validates the cell count, replica count and members.
+    ///
     /// # Errors
-    /// Says what cannot be.
+    /// Describes the first invalid value.
     pub fn check(&self) -> Result<(), String> {
         Cells::new(self.cells.count())?;
         if self.members.is_empty() {
@@ -112,7 +116,7 @@ impl Founding {
         self.members.iter().find(|m| m.id == node)
     }
 
-    /// The addresses of all other members, with the configuration's replacements.
+    /// The QUIC addresses of the other members, with the overrides in `replaced` applied.
     pub fn peers(&self, node: NodeId, replaced: &BTreeMap<NodeId, String>) -> BTreeMap<NodeId, String> {
         let others = self.members.iter().filter(|m| m.id != node);
         others.map(|m| (m.id, replaced.get(&m.id).unwrap_or(&m.quic).clone())).collect()

@@ -1,19 +1,20 @@
-//! Which node of which cluster a data directory belongs to, and whether it may found anything.
+//! Binds a data directory to one node of one cluster, and decides whether that node may found the cluster.
 //!
 //! ```text
 //! data/
-//!   identity.json   format, cluster, node; written when the node founds or joins; the last two never change
-//!   permit.json     the one-shot permit to found, written by `init`, consumed by founding
-//!   LOCK            held by the process that uses the directory, with its pid: `RealDisk`'s
-//!   wal/ …          the log and the snapshots: `raft/`'s business
+//!   identity.json   format, cluster, node; written on founding or joining; cluster and node never change
+//!   permit.json     one-time founding permit; written by `init`, consumed by founding
+//!   LOCK            `RealDisk`'s lock, with the pid of its holder
+//!   wal/ …          log and snapshots, owned by `raft/`
 //! ```
-//! The permit lies in the data directory on purpose: whoever wipes the directory wipes the permit,
-//! and what restores configuration files does not restore it. An empty directory without a permit
-//! can only ask to rejoin, so that wiped nodes never become a second, empty cluster.
 //!
-//! The rule: a directory that is not this node's is refused before anything in it is touched.
+//! The permit is in the data directory so that wiping the data removes it and restoring the configuration does not
+//! bring it back. A node with neither data nor permit can only rejoin, so wiped nodes never form a second, empty
+//! cluster.
 //!
-//! - [`founding`]: the record of what the whole cluster agrees on.
+//! A directory that belongs to another node or program is refused before anything in it is modified.
+//!
+//! - [`founding`]: the cluster's initial parameters.
 //! - [`pki`]: the cluster's certificate authority and node certificates.
 
 pub mod founding;
@@ -33,17 +34,17 @@ use stakehold_raft::{
 
 use crate::sys::files;
 
-/// Version of everything in a data directory that this program writes, and the newest it reads.
+/// The data directory format that this program writes, and the newest that it reads.
 pub const FORMAT: u32 = 1;
 
 pub const IDENTITY: &str = "identity.json";
 const PERMIT: &str = "permit.json";
-/// [`RealDisk`] keeps its lock in it.
+/// The lock file of [`RealDisk`].
 const LOCK: &str = "LOCK";
 /// Where replication keeps its files. Each may be a mount point, and so exist before the first start.
 pub(crate) const SUBDIRECTORIES: [&str; 3] = ["wal", "snapshots", "archive"];
 
-/// Names a cluster for its whole life: 128 random bits, written as 32 hexadecimal digits.
+/// A cluster's permanent id: 128 random bits, written as 32 hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ClusterId(pub u128);
 
@@ -77,7 +78,7 @@ impl<'de> Deserialize<'de> for ClusterId {
 }
 
 impl ClusterId {
-    /// As the log and the hosts of `raft/` know it.
+    /// The zero-padded form used by the log and hosts of `raft/`.
     pub fn bytes(self) -> [u8; 32] {
         let mut bytes = [0; 32];
         bytes[..16].copy_from_slice(&self.0.to_le_bytes());
@@ -85,7 +86,7 @@ impl ClusterId {
     }
 }
 
-/// Why a data directory cannot be used. Each leaves it as it was.
+/// Why a data directory cannot be used. A refused directory is left unchanged.
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     #[error(
@@ -126,7 +127,7 @@ struct Record {
     node: NodeId,
     /// Founding began and may not have finished.
     founding: bool,
-    /// It began with nothing, and the others may not have taken it back in yet.
+    /// The node started without data and may not have rejoined yet.
     #[serde(default)]
     rejoining: bool,
 }
@@ -143,21 +144,21 @@ struct Stored<'a> {
     record: &'a Record,
 }
 
-/// What a node may do with the directory it has.
+/// How a node may start, given its data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
-    /// It holds a permit: it may found its replicas. Call [`DataDir::begin_founding`] first.
+    /// The node has a permit and may found its replicas. Call [`DataDir::begin_founding`] first.
     MayFound,
-    /// Founding began and was cut short: it may found what is not there yet.
+    /// Founding was interrupted. The node may found its remaining replicas.
     Founding,
-    /// It has data; it goes on where it was.
+    /// The node resumes from its data.
     Member,
-    /// It has nothing, or no more than others have given it since, and may found nothing: they have to take it back in.
+    /// The node has no data, or is partly rebuilt. It must not found; its peers have to readmit it.
     RejoinOnly,
 }
 
 impl Standing {
-    /// For the log, once, at the start.
+    /// The message logged at start-up.
     pub fn sentence(self) -> &'static str {
         match self {
             Self::MayFound => "The data directory is new and holds a founding permit: founding the cluster.",
@@ -178,19 +179,19 @@ pub struct DataDir {
     path: PathBuf,
     record: Record,
     standing: Standing,
-    /// Holds the lock for as long as it, or a clone of it, lives.
+    /// Holds the lock until the last clone is dropped.
     disk: RealDisk,
 }
 
 impl DataDir {
-    /// Checks that the directory is this node's (or nobody's yet), and locks it.
+    /// Checks that the directory is unclaimed or belongs to this node, and locks it.
     ///
     /// # Errors
-    /// A sentence; the directory is as it was.
+    /// If it is foreign, damaged, locked or inaccessible.
     pub fn open(path: &Path, cluster: ClusterId, node: NodeId) -> Result<Self, IdentityError> {
         let shown = || path.display().to_string();
         let io = |error| IdentityError::Io { path: shown(), error };
-        // Look before touching anything; look again once nobody else can.
+        // Inspect before modifying anything, and again under the lock.
         inspect(path, cluster, node)?;
         files::make_dir(path).map_err(io)?;
         let disk = RealDisk::open(path.into()).map_err(|error| match error {
@@ -201,7 +202,7 @@ impl DataDir {
         let record = Record { cluster, node, founding: standing == Standing::Founding, rejoining: false };
         let dir = Self { path: path.into(), record, standing, disk };
         if matches!(standing, Standing::Founding | Standing::Member) {
-            // A crash between the record and the permit leaves the permit; it is spent all the same.
+            // A crash in `begin_founding` can leave a spent permit behind.
             files::remove(&path.join(PERMIT)).map_err(io)?;
         }
         Ok(dir)
@@ -220,14 +221,13 @@ impl DataDir {
         self.standing
     }
 
-    /// Consumes the permit, durably: from here on this directory is the node's, and no other may
-    /// ever found in its place.
+    /// Durably claims the directory and consumes the permit, so that the node cannot found a second time.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// On an I/O error.
     ///
     /// # Panics
-    /// Without a permit: the caller asks [`standing`](Self::standing) first.
+    /// Unless the [`standing`](Self::standing) is `MayFound` or `Founding`.
     pub fn begin_founding(&mut self) -> Result<(), IdentityError> {
         assert!(matches!(self.standing, Standing::MayFound | Standing::Founding), "only a permit lets a node found");
         self.record.founding = true;
@@ -237,24 +237,24 @@ impl DataDir {
         Ok(())
     }
 
-    /// The directory is the node's from here on, though there is nothing in it yet: a node that is started again before
-    /// the others have taken it back in must not find a log that might be anybody's.
+    /// Claims the empty directory. Otherwise a restart during the rejoin would find a log without an identity and
+    /// refuse it as foreign.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// On an I/O error.
     ///
     /// # Panics
-    /// Unless there is nothing: the caller asks [`standing`](Self::standing) first.
+    /// Unless the [`standing`](Self::standing) is `RejoinOnly`.
     pub fn begin_rejoining(&mut self) -> Result<(), IdentityError> {
-        assert_eq!(self.standing, Standing::RejoinOnly, "whoever has data or a permit need not rejoin");
+        assert_eq!(self.standing, Standing::RejoinOnly, "a node with data or a permit must not rejoin");
         self.record.rejoining = true;
         self.store()
     }
 
-    /// Everything this node had to found is durable. Also for a node that was taken back in.
+    /// Records that founding or rejoining is complete and durable.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// On an I/O error.
     pub fn settled(&mut self) -> Result<(), IdentityError> {
         (self.record.founding, self.record.rejoining) = (false, false);
         self.store()?;
@@ -273,10 +273,10 @@ impl DataDir {
     }
 }
 
-/// Writes the permit into a new data directory. Only `init` and `dev` do.
+/// Writes the founding permit into a new data directory. Only for `init` and `dev`.
 ///
 /// # Errors
-/// When it cannot be written, or is there already.
+/// If the permit exists or cannot be written.
 pub fn grant_permit(data: &Path, cluster: ClusterId, node: NodeId) -> io::Result<()> {
     files::make_dir(data)?;
     let record = Record { cluster, node, founding: false, rejoining: false };
@@ -286,13 +286,13 @@ pub fn grant_permit(data: &Path, cluster: ClusterId, node: NodeId) -> io::Result
 
 /// Whether a directory holds the identity, the permit or the replicated data of any node.
 pub(crate) fn holds_node_data(path: &Path) -> bool {
-    // A directory that cannot be searched may hold data, and must not be passed over.
+    // Assume that an inaccessible directory holds data.
     let exists = |name| path.join(name).try_exists().unwrap_or_else(|_| path.is_dir());
     let is_used = |name| files::is_unused(&path.join(name)).is_ok_and(|unused| !unused);
     [IDENTITY, PERMIT].into_iter().any(exists) || SUBDIRECTORIES.into_iter().any(is_used)
 }
 
-/// Reads only.
+/// Determines the directory's standing without modifying it.
 pub(crate) fn inspect(path: &Path, cluster: ClusterId, node: NodeId) -> Result<Standing, IdentityError> {
     let shown = || path.display().to_string();
     let names = files::list(path).map_err(|error| IdentityError::Io { path: shown(), error })?.unwrap_or_default();
@@ -308,7 +308,7 @@ pub(crate) fn inspect(path: &Path, cluster: ClusterId, node: NodeId) -> Result<S
     };
     if let Some(record) = check(IDENTITY)? {
         return match record {
-            // Whether the cluster lives elsewhere, only its operator can tell.
+            // Only the operator knows whether the cluster already exists elsewhere.
             Record { rejoining: true, .. } if check(PERMIT)?.is_some() => {
                 Err(IdentityError::LatePermit { path: shown() })
             }
@@ -317,7 +317,7 @@ pub(crate) fn inspect(path: &Path, cluster: ClusterId, node: NodeId) -> Result<S
             _ => Ok(Standing::Member),
         };
     }
-    // What a file system or a first attempt leaves behind does not make a directory somebody's.
+    // Entries left by the file system or an interrupted first start do not make the directory foreign.
     let ours = [PERMIT, LOCK, "identity.json.new"];
     for name in names.iter().map(String::as_str) {
         let entry = path.join(name);
@@ -339,7 +339,7 @@ fn read(path: &Path) -> Result<Option<Record>, IdentityError> {
         return Ok(None);
     };
     let damaged = |e: serde_json::Error| IdentityError::Damaged { path: shown(), error: e.to_string() };
-    // The version first: a newer one may look different in everything else.
+    // Read the version first: a newer format may differ in every other field.
     let Versioned { format } = serde_json::from_slice(&bytes).map_err(damaged)?;
     if format > FORMAT {
         let path = path.parent().unwrap_or(path).display().to_string();

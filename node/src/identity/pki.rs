@@ -1,10 +1,7 @@
-//! The cluster's own certificate authority, the certificates of its nodes, and who a certificate
-//! says its bearer is.
+//! The cluster's certificate authority and node certificates.
 //!
-//! A cluster trusts its own CA and no other. A node's certificate carries the DNS name
-//! `n<id>.<cluster id>.stakehold`, which is what makes it a member in the eyes of its peers, and
-//! the host names and addresses under which clients reach it. What must never live here: file
-//! names, sockets.
+//! A cluster trusts only its own CA. A node's certificate carries the DNS name `n<id>.<cluster id>.stakehold`, which
+//! proves membership to its peers, and the host names and addresses that clients use. This module does no I/O.
 
 use std::{net::IpAddr, sync::Arc, time::Duration};
 
@@ -23,15 +20,15 @@ use stakehold_raft::NodeId;
 
 use crate::identity::ClusterId;
 
-/// How long certificates are valid; `init --renew` makes new ones before.
+/// Certificate lifetime. `init --renew` issues new certificates.
 const VALID_YEARS: i32 = 10;
-/// How long before their end a node speaks of it.
+/// A node warns this many days before expiry.
 const NEAR_DAYS: u64 = 90;
 const DAY_MS: u64 = 86_400_000;
-/// Host names every node's certificate is valid for, so that a laptop needs no configuration.
+/// Names included in every node certificate, so that local use needs no configuration.
 const LOCAL_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 
-/// What is wrong with keys and certificates, as a sentence with the next step.
+/// An unusable key, certificate or host name.
 #[derive(Debug, thiserror::Error)]
 pub enum PkiError {
     #[error("{0:?} is not a host name or an IP address that a certificate can carry.")]
@@ -48,13 +45,13 @@ pub enum PkiError {
     Issue(String),
 }
 
-/// The name in the certificate of a node: its membership.
+/// The DNS name that identifies a node in its certificate.
 pub fn node_name(node: NodeId, cluster: ClusterId) -> String {
     format!("{node}.{cluster}.stakehold")
 }
 
-/// The one crypto provider of this program: ring, which needs nothing but a C compiler. AES-128
-/// comes first: the mesh encrypts everything, and its messages are short.
+/// The program's crypto provider: ring, which needs only a C compiler to build. AES-128 is preferred for speed, since
+/// the mesh encrypts many short messages.
 pub fn provider() -> Arc<CryptoProvider> {
     let mut provider = rustls::crypto::ring::default_provider();
     provider.cipher_suites.sort_by_key(|s| s.suite() != rustls::CipherSuite::TLS13_AES_128_GCM_SHA256);
@@ -65,9 +62,9 @@ pub fn provider() -> Arc<CryptoProvider> {
 pub struct Authority {
     issuer: Issuer<'static, KeyPair>,
     cluster: ClusterId,
-    /// The CA's certificate: what nodes and clients trust.
+    /// The CA certificate, trusted by nodes and clients.
     pub cert_pem: String,
-    /// The CA's key. Whoever has it can add nodes; running nodes do not need it.
+    /// The CA's private key, which can certify new nodes. Running nodes do not need it.
     pub key_pem: String,
 }
 
@@ -91,7 +88,7 @@ impl std::fmt::Debug for Issued {
 }
 
 fn validity(params: &mut CertificateParams, now_ms: u64) {
-    // One day back, for clocks that disagree; whole years are all the calendar this needs.
+    // Backdated by a day to allow for clock skew. Leap days are ignored.
     let start = rcgen::date_time_ymd(1970, 1, 1) + Duration::from_millis(now_ms.saturating_sub(DAY_MS));
     params.not_before = start;
     params.not_after = start + Duration::from_hours(24 * 365 * VALID_YEARS as u64);
@@ -105,17 +102,17 @@ fn named(name: String) -> DistinguishedName {
 }
 
 impl Authority {
-    /// A new CA for a new cluster. `now_ms` is the wall clock.
+    /// Creates the CA of a new cluster. `now_ms` is the wall clock.
     ///
     /// # Errors
-    /// When the system gives no randomness.
+    /// If the system's random number generator fails.
     pub fn create(cluster: ClusterId, now_ms: u64) -> Result<Self, PkiError> {
         let key = KeyPair::generate().map_err(|e| PkiError::Issue(e.to_string()))?;
         Self::with_key(cluster, key, now_ms)
     }
 
-    /// The CA that has this key, with a new certificate. Its name and its key are what it is trusted by: whoever has
-    /// the old certificate accepts what is issued now, and whoever has the new one what was issued before.
+    /// Reissues the CA certificate for an existing key. The trust anchor is the name and key, so the old and new CA
+    /// certificates both validate all node certificates.
     ///
     /// # Errors
     /// When the text holds no key.
@@ -126,7 +123,8 @@ impl Authority {
 
     fn with_key(cluster: ClusterId, key: KeyPair, now_ms: u64) -> Result<Self, PkiError> {
         let mut params = CertificateParams::default();
-        // Otherwise made of the key: two certificates of one CA with the same number are refused by some browsers.
+        // The default serial derives from the key, and some browsers reject two certificates with the same issuer and
+        // serial.
         params.serial_number = Some(now_ms.into());
         params.distinguished_name = named(format!("{cluster} CA"));
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -165,7 +163,7 @@ impl Authority {
         Ok(Issued { cert_pem: cert.pem(), key_pem: key.serialize_pem() })
     }
 
-    /// Another key and certificate for a node, valid for the same hosts as the certificate it has.
+    /// Issues a new key and certificate for the same hosts as `cert_pem`.
     ///
     /// # Errors
     /// When the text holds no certificate, or another node's.
@@ -180,14 +178,14 @@ impl Authority {
     }
 }
 
-/// What a running node proves itself with.
+/// A node's TLS identity and trust roots.
 pub struct Credentials {
     /// The cluster's CA.
     pub roots: Arc<RootCertStore>,
     /// The node's certificate, then intermediates, if any.
     pub chain: Vec<CertificateDer<'static>>,
     pub key: PrivateKeyDer<'static>,
-    /// When the first of all these certificates ends, in milliseconds since the Unix epoch.
+    /// The earliest expiry in the chain and roots, in milliseconds since the Unix epoch.
     pub ends_ms: u64,
 }
 
@@ -203,10 +201,10 @@ impl Clone for Credentials {
     }
 }
 
-/// Reads the CA's certificate(s): what a client trusts.
+/// Parses CA certificates into a trust store.
 ///
 /// # Errors
-/// When there is none in the text.
+/// If the text has no certificate or an invalid one.
 pub fn roots_from_pem(ca_pem: &[u8]) -> Result<RootCertStore, PkiError> {
     let missing = || PkiError::Pem { what: "The CA file", kind: "certificate" };
     let certs: Vec<CertificateDer<'static>> = sections(ca_pem).ok_or_else(missing)?;
@@ -217,13 +215,13 @@ pub fn roots_from_pem(ca_pem: &[u8]) -> Result<RootCertStore, PkiError> {
     Ok(roots)
 }
 
-/// Everything of one kind in a text; `None` if there is nothing of it.
+/// All PEM sections of type `T`. `None` if there are none or the text is malformed.
 fn sections<T: PemObject>(pem: &[u8]) -> Option<Vec<T>> {
     let found: Vec<T> = T::pem_slice_iter(pem).collect::<Result<_, _>>().ok()?;
     (!found.is_empty()).then_some(found)
 }
 
-/// When a certificate ends, in milliseconds since the Unix epoch.
+/// A certificate's expiry, in milliseconds since the Unix epoch.
 fn end_ms(cert: &CertificateDer<'_>) -> Option<u64> {
     let cert = webpki::EndEntityCert::try_from(cert).ok()?;
     // Webpki looks at the time before anything else, and says until when it would have been good.
@@ -234,7 +232,7 @@ fn end_ms(cert: &CertificateDer<'_>) -> Option<u64> {
     }
 }
 
-/// The days that are left until `ends_ms`, once that is near enough to speak of it.
+/// Whole days until `ends_ms`, or `None` if it is too early to warn.
 pub fn days_left(ends_ms: u64, now_ms: u64) -> Option<u64> {
     let days = ends_ms.saturating_sub(now_ms) / DAY_MS;
     (days < NEAR_DAYS).then_some(days)
@@ -256,15 +254,17 @@ fn hosts(cert: &CertificateDer<'_>) -> Vec<String> {
 }
 
 impl Credentials {
+    /// Parses the CA, certificate and key files.
+    ///
     /// # Errors
-    /// When a text holds no certificate or no key, or none that belongs to the certificate.
+    /// If a certificate or key is missing, or no key matches the certificate.
     pub fn from_pem(ca_pem: &[u8], cert_pem: &[u8], key_pem: &[u8]) -> Result<Self, PkiError> {
         let roots = Arc::new(roots_from_pem(ca_pem)?);
         let chain: Vec<CertificateDer<'static>> =
             sections(cert_pem).ok_or(PkiError::Pem { what: "The node's certificate file", kind: "certificate" })?;
         let keys: Vec<PrivateKeyDer<'static>> =
             sections(key_pem).ok_or(PkiError::Pem { what: "The node's key file", kind: "private key" })?;
-        // There are two while certificate and key are renewed, which are two files.
+        // During renewal the key file holds both the old and the new key.
         let belongs =
             |key: &PrivateKeyDer<'static>| CertifiedKey::from_der(chain.clone(), key.clone_key(), &provider()).is_ok();
         let key = keys.into_iter().find(belongs).ok_or(PkiError::Pair)?;
@@ -273,8 +273,7 @@ impl Credentials {
         Ok(Self { roots, chain, key, ends_ms })
     }
 
-    /// Checks that peers will accept this certificate as the given node's, so that a mix-up is
-    /// found at the start and not in their logs.
+    /// Checks that peers will accept this certificate for `node`, so that a mix-up fails at start-up.
     ///
     /// # Errors
     /// When it was issued by another CA, for another node or cluster, or is not valid now.

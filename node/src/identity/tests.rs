@@ -1,4 +1,4 @@
-//! Who may use a data directory, and what is left untouched when it may not be used.
+//! Tests of data directory ownership, founding permits and the founding record.
 
 use super::*;
 use std::collections::BTreeMap;
@@ -33,7 +33,7 @@ fn a_permit_lets_a_node_found_once() {
     assert!(!path.join(PERMIT).exists(), "consumed");
     drop(data);
     let mut data = DataDir::open(&path, OURS, N1).unwrap();
-    assert_eq!(data.standing(), Standing::Founding, "cut short: goes on");
+    assert_eq!(data.standing(), Standing::Founding, "interrupted founding resumes");
     data.settled().unwrap();
     drop(data);
     assert_eq!(DataDir::open(&path, OURS, N1).unwrap().standing(), Standing::Member);
@@ -183,7 +183,7 @@ mod founding_record {
     fn it_survives_and_gives_the_peers() {
         let read = load(|_| {}, 2).unwrap();
         assert_eq!(read, founding());
-        let moved = BTreeMap::from([(NodeId(3), "elsewhere:1".to_string()), (NodeId(9), "nobody:1".into())]);
+        let moved = BTreeMap::from([(NodeId(3), "elsewhere:1".to_string()), (NodeId(9), "unknown:1".into())]);
         let peers = read.peers(NodeId(2), &moved);
         assert_eq!(
             peers.into_iter().collect::<Vec<_>>(),

@@ -1,5 +1,4 @@
-//! The node's exchange as its front ends see it. No HTTP and no exchange rules: only the
-//! translation from one to the other.
+//! Adapts the node's exchange to the front ends. Contains no protocol handling or exchange rules.
 
 use std::sync::Arc;
 
@@ -12,7 +11,7 @@ use stakehold_actors::{
 
 use crate::frontend::service::backend::{Backend, CellGauges, Distribution, Gauges, Lagged, MarketFeed};
 
-/// Makes an [`Exchange`] a [`Backend`].
+/// Implements [`Backend`] for an [`Exchange`].
 #[derive(Debug)]
 pub struct Gateway(pub Arc<Exchange>);
 

@@ -1,7 +1,6 @@
-//! A node without its front ends: all its cells and its exchange, over whatever world it is given.
-//! The program gives it a real one; the simulator runs exactly this over another.
+//! A node without its front ends: its cells and exchange, running on a [`World`].
 //!
-//! What must never live here: sockets, files, processes.
+//! The simulator runs this same code, so it must not use sockets, files or processes directly.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -28,20 +27,19 @@ pub struct Kernel {
     pub exchange: Arc<Exchange>,
 }
 
-/// What is recorded in the meta cell when a cluster is founded, beside what its settings say.
+/// Founding data for the meta cell that is not in the [`HostConfig`].
 #[derive(Clone, Debug)]
 pub struct Record {
     /// BLAKE3 of the operator's token, in hexadecimal.
     pub operator_token_hash: String,
     pub cluster: String,
-    /// With the zone of each.
+    /// The zone of each member.
     pub members: BTreeMap<NodeId, String>,
 }
 
 impl Kernel {
-    /// Opens the log and starts every cell with a replica here; `cell` makes an empty one, the same way
-    /// on every node. What is returned second must be fed
-    /// by the transport, on the same runtime.
+    /// Opens the log and starts the local replicas. `cell` creates an empty cell and must be identical on all nodes.
+    /// The transport must deliver frames to the returned [`Inbound`], on the same runtime.
     ///
     /// # Errors
     /// See [`Host::start`].
@@ -61,8 +59,8 @@ impl Kernel {
         Ok((Self { host, exchange }, inbound))
     }
 
-    /// Returns once the cluster stands, its founding is recorded, and every cell of this node has
-    /// something on disk: from then on an empty directory means that it was lost.
+    /// Waits until the founding is recorded and every local replica has durable state. From then on, an empty data
+    /// directory means data loss.
     pub async fn settle(&self, record: &Record) {
         let pause = || timer::sleep(Duration::from_millis(50));
         let mut failures = 0_u32;

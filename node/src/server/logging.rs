@@ -1,6 +1,6 @@
-//! Log lines: for people as text, for machines as one JSON object each, on standard error.
+//! Logging to standard error, as text or as one JSON object per line.
 //!
-//! A span carries a request's id through everything that is done for it, in both formats.
+//! In both formats, a span attaches the request id to every event of a request.
 //!
 //! A separate thread writes the lines, so a stalled reader of standard error cannot stall the node: see [`queue`].
 
@@ -22,7 +22,7 @@ use tracing_subscriber::{
 use self::queue::Queue;
 use crate::config::{Log, LogFormat};
 
-/// Lines that wait for standard error; further ones are dropped.
+/// Maximum size of the queued lines; further ones are dropped.
 const QUEUE_BYTES_MAX: usize = 4 << 20;
 /// How long the process waits for queued lines when it exits.
 const EXIT_WAIT: Duration = Duration::from_secs(2);
@@ -46,7 +46,7 @@ const TARGET_ALIASES: [(&str, &str); 10] = [
 /// Holds `None` if the writer thread could not be started; lines are then written directly.
 static QUEUE: OnceLock<Option<Arc<Queue>>> = OnceLock::new();
 
-/// What is wrong with the settings of the log.
+/// An invalid `log.level`.
 #[derive(Debug, thiserror::Error)]
 #[error("`log.level` ({level}) is not a level (error, warn, info, debug, trace) or a filter: {error}.")]
 pub struct LogError {
@@ -54,10 +54,10 @@ pub struct LogError {
     error: String,
 }
 
-/// Sets the process's log up, once; later calls change nothing.
+/// Installs the global subscriber. Later calls have no effect.
 ///
 /// # Errors
-/// When the level is none.
+/// If `log.level` is invalid.
 pub fn start(log: &Log) -> Result<(), LogError> {
     let filter = filter(&log.level)?;
     let format = log.format;
@@ -69,9 +69,9 @@ pub fn start(log: &Log) -> Result<(), LogError> {
         .with_env_filter(filter)
         .with_writer(queue.clone().map_or_else(|| BoxMakeWriter::new(io::stderr), BoxMakeWriter::new))
         .with_ansi(io::stderr().is_terminal())
-        // Whoever read the log may be gone; complaining to it about that would end the process.
+        // Standard error may be closed, and reporting that on standard error would panic.
         .log_internal_errors(false);
-    // An error here means that there is a log already, as where several nodes share a process.
+    // Fails only if a subscriber is already installed, as when several nodes share a process.
     let _ = match log.format {
         LogFormat::Text => lines.with_target(false).try_init(),
         LogFormat::Json => lines.json().flatten_event(true).with_current_span(true).with_span_list(false).try_init(),
@@ -137,14 +137,15 @@ fn dropped_notice(format: LogFormat, lines: u64) -> String {
 
 fn filter(level: &str) -> Result<EnvFilter, LogError> {
     let wrong = |error: String| LogError { level: level.into(), error };
-    // The parser takes any word for the name of a module; a single word has to be a level here.
+    // `EnvFilter` would accept a misspelt level as a module name.
     let single = level.chars().all(char::is_alphanumeric);
     if single && level.parse::<tracing::level_filters::LevelFilter>().is_err() {
         return Err(wrong("no such level".into()));
     }
-    // Consensus tells every step of every cell, and every try at a peer that is away; actors have spans for
-    // all they do, which cost more than that. And consensus calls it an error to be asked for something after its end,
-    // as peers do of every node that stops; why it ended is said elsewhere. Whoever wants them asks for them by name.
+    // Two libraries are restricted unless the filter names them. openraft logs every step of every cell and every retry
+    // to an absent peer. Its `raft_inner` also logs an error for each request after shutdown, which peers send to every
+    // stopping node; the cause of the shutdown is logged elsewhere. ractor's spans cost more than the work that they
+    // cover.
     let mut filter = level.to_string();
     for directive in level.split(',').filter_map(resolve_alias) {
         filter.push_str(&format!(",{directive}"));

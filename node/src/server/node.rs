@@ -1,9 +1,7 @@
-//! One node, put together: data directory, mesh, host, exchange, front ends. `serve` runs one in a
-//! process, `dev` three.
+//! Assembles one node: data directory, mesh, host, exchange and front ends. `serve` runs one per process, `dev` three.
 //!
-//! What must never live here: rules of any kind. Order matters, though: whatever can refuse to
-//! start does so before anything of the cluster's is touched, and the way down is the way up
-//! reversed, so that nothing is answered that is not on disk.
+//! This module holds only wiring, but its order matters. Start-up checks run before any cluster data is modified.
+//! Shutdown reverses start-up, so that no response is sent for data that is not durable.
 
 mod check;
 
@@ -46,7 +44,7 @@ use crate::{
     },
 };
 
-/// Why a node did not start: one sentence with the next step.
+/// Why a node failed to start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     #[error(transparent)]
@@ -87,11 +85,11 @@ impl std::fmt::Debug for Node {
 }
 
 impl Node {
-    /// Starts everything on the current runtime. Returns when the node answers; it may still be
-    /// waiting for its peers ([`Exchange::ready`]).
+    /// Starts the node on the current runtime. Returns once it is listening; it may still be waiting for its peers
+    /// ([`Exchange::ready`]).
     ///
     /// # Errors
-    /// One sentence; nothing of the cluster's was changed.
+    /// See [`StartError`]. The cluster's replicated state is unchanged.
     pub async fn start(config: Config) -> Result<Self, StartError> {
         let founding = Founding::load(&config.founding, config.node)?;
         let credentials = credentials(&config)?;
@@ -157,15 +155,15 @@ impl Node {
         Ok(Self { config, kernel, mesh, http, stop, fate: reasons, front })
     }
 
-    /// Where it answers HTTP.
+    /// The bound HTTP address.
     pub fn http(&self) -> SocketAddr {
         self.http
     }
 
-    /// Where it answers QUIC.
+    /// The bound QUIC address.
     ///
     /// # Errors
-    /// When the socket is gone.
+    /// If the socket cannot be queried.
     pub fn quic(&self) -> std::io::Result<SocketAddr> {
         self.mesh.local_addr()
     }
@@ -174,10 +172,10 @@ impl Node {
         &self.kernel.exchange
     }
 
-    /// Runs until `leave` resolves, then drains; or until the node may not go on.
+    /// Runs until `leave` resolves, then drains. A fatal error stops the node without a drain.
     ///
     /// # Errors
-    /// The reason why the node may not go on: a failed fsync, a damaged file.
+    /// The fatal error, such as a failed fsync or a corrupt file.
     pub async fn run(mut self, leave: impl Future<Output = ()>) -> Result<(), String> {
         let reason = tokio::select! {
             biased;
@@ -193,14 +191,14 @@ impl Node {
         Ok(())
     }
 
-    /// Hands leadership over, finishes what is in flight, takes leave. In this order: clients are served to the
-    /// end, by cells that are led elsewhere already and miss nobody when this node stops.
+    /// Transfers leadership, finishes in-flight requests, then closes the mesh. In this order the last requests are
+    /// served by the new leaders, which this node's exit does not disturb.
     async fn drain(self) {
         tracing::info!(node = %self.config.node, "draining");
         self.kernel.host.drain(self.config.drain).await;
         self.stop.cancel();
         for task in self.front {
-            // Front ends bound their own farewell; one that panicked has nothing left to finish.
+            // Front ends limit their own drain time; one that panicked has nothing left to finish.
             let _ = tokio::time::timeout(self.config.drain, task).await;
         }
         self.kernel.host.stop().await;
@@ -209,7 +207,7 @@ impl Node {
     }
 }
 
-/// Once the cluster stands: records what it was founded with, and that this directory is settled.
+/// Waits for founding or rejoining to complete, then records that in the data directory.
 async fn settle(kernel: Kernel, mut data: DataDir, founding: Founding) {
     let record = Record {
         operator_token_hash: founding.operator_token_hash,
@@ -224,7 +222,7 @@ async fn settle(kernel: Kernel, mut data: DataDir, founding: Founding) {
     }
 }
 
-/// Says once that the cluster serves, which a node that has started may have to wait for.
+/// Logs once when the node first becomes ready.
 async fn announce(node: NodeId, exchange: Arc<Exchange>) {
     while exchange.ready().is_err() {
         tokio::time::sleep(Duration::from_millis(100)).await;
@@ -232,7 +230,7 @@ async fn announce(node: NodeId, exchange: Arc<Exchange>) {
     tracing::info!(%node, "ready: all cells whose nodes are up have a leader");
 }
 
-/// Says every day that the node's certificates end soon, while there is time to renew them.
+/// Warns daily once the node's certificates are close to expiry.
 async fn remind(node: NodeId, ends_ms: u64, clock: Arc<dyn Clock>) {
     loop {
         if let Some(days) = pki::days_left(ends_ms, clock.now_ms()) {
@@ -250,7 +248,7 @@ fn host_config(config: &Config, founding: &Founding, found: bool) -> HostConfig 
     host.found = found;
     host.format = config.format;
     host.found_in_newest_format = true;
-    // Of every format there are programs that cannot read what was carried forward.
+    // Keep rollback possible: for every format, some older version cannot read carried-forward log entries.
     host.carry_forward = !config.format_held;
     host.identity = founding.cluster.bytes();
     host.segment_bytes = config.wal.segment_bytes;
@@ -278,7 +276,7 @@ fn http_limits(config: &Config) -> limits::Limits {
     }
 }
 
-/// Whoever holds the data holds the ports too, and is better named than they are.
+/// A process that has locked the data directory probably holds the ports too, so report it instead of the port.
 fn blame(config: &Config, error: StartError) -> StartError {
     match RealDisk::holder(&config.data) {
         Some(pid) => IdentityError::Locked { path: config.data.display().to_string(), pid }.into(),

@@ -1,16 +1,16 @@
-//! File descriptors: a process gets as many as it may have, and clients never the last of them. The log
-//! needs one for its next segment, and a node whose log cannot go on must end.
+//! Raises the file descriptor limit and reserves part of it for the node. If clients used all descriptors, the log
+//! could not open its next segment, which is fatal.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// What a node needs for itself: segments, snapshots, sockets, standard streams.
+/// Descriptors reserved for segments, snapshots, sockets and standard streams.
 const OWN: u64 = 128;
 
-/// How many connections of clients this process can hold, at most `wanted`. What it may open is raised to
-/// what the system allows first: many begin with 1,024.
+/// The number of client connections that this process can hold, at most `wanted`. First raises the soft limit, often
+/// 1,024, to the hard limit.
 pub fn for_clients(wanted: usize) -> usize {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    // Where the system says "unlimited" and means something else, it refuses that.
+    // Some systems report an unlimited hard limit but reject it as the soft limit.
     for raised in [maximum, current.map(|now| now.max(wanted as u64 + OWN))] {
         if current != maximum && setrlimit(Resource::Nofile, Rlimit { current: raised, maximum }).is_ok() {
             break;

@@ -1,5 +1,4 @@
-//! The few things the program does with files before there is a disk behind the seam: keys,
-//! configuration, records. Everything written here is durable when the call returns.
+//! File access outside the seam, for keys, configuration and records. Every write is durable when the call returns.
 
 use std::{
     fs::{self, File, OpenOptions},
@@ -8,19 +7,19 @@ use std::{
     path::Path,
 };
 
-/// Readable by everyone.
+/// World-readable file mode.
 pub const PUBLIC: u32 = 0o644;
-/// Readable by the owner alone: keys and tokens.
+/// Owner-only file mode, for keys and tokens.
 pub const SECRET: u32 = 0o600;
 
 /// Entries that file systems create on an otherwise empty volume.
 pub(crate) const VOLUME_ENTRIES: [&str; 6] =
     ["lost+found", ".snapshot", ".zfs", ".fseventsd", ".Spotlight-V100", ".Trashes"];
 
-/// Writes a file that must not be there yet.
+/// Creates a new file.
 ///
 /// # Errors
-/// When it is there or cannot be written.
+/// If it exists or cannot be written.
 pub fn create(path: &Path, contents: &[u8], mode: u32) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(path)?;
     file.write_all(contents)?;
@@ -28,7 +27,7 @@ pub fn create(path: &Path, contents: &[u8], mode: u32) -> io::Result<()> {
     sync_parent(path)
 }
 
-/// Puts a file in the place of whatever is there, all of it or nothing.
+/// Atomically creates or replaces a file.
 ///
 /// # Errors
 /// When it cannot be written.
@@ -36,10 +35,10 @@ pub fn replace(path: &Path, contents: &[u8], mode: u32) -> io::Result<()> {
     put(path, contents, mode, |_| Ok(()))
 }
 
-/// Gives a file other contents, all of them or nothing. Whose it is and who may use it stays.
+/// Atomically replaces a file's contents, keeping its owner and permissions.
 ///
 /// # Errors
-/// When it is not there or cannot be written.
+/// If it is missing or cannot be written.
 pub fn rewrite(path: &Path, contents: &[u8]) -> io::Result<()> {
     let before = fs::metadata(path)?;
     put(path, contents, SECRET, |file| {
@@ -60,10 +59,10 @@ fn put(path: &Path, contents: &[u8], mode: u32, prepare: impl FnOnce(&File) -> i
     sync_parent(path)
 }
 
-/// Removes a file; absent is fine.
+/// Removes a file if it exists.
 ///
 /// # Errors
-/// When it is there and stays.
+/// If it cannot be removed.
 pub fn remove(path: &Path) -> io::Result<()> {
     match fs::remove_file(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -72,10 +71,10 @@ pub fn remove(path: &Path) -> io::Result<()> {
     sync_parent(path)
 }
 
-/// Reads a whole file; `None` if it is not there.
+/// Reads a whole file. Returns `None` if it is missing.
 ///
 /// # Errors
-/// When it is there and cannot be read.
+/// On any other I/O error.
 pub fn read(path: &Path) -> io::Result<Option<Vec<u8>>> {
     match fs::read(path) {
         Ok(bytes) => Ok(Some(bytes)),
@@ -84,22 +83,22 @@ pub fn read(path: &Path) -> io::Result<Option<Vec<u8>>> {
     }
 }
 
-/// Whether a file can be read.
+/// Checks that a file can be opened for reading.
 ///
 /// # Errors
-/// When it is not there, or belongs to somebody else.
+/// If it is missing or access is denied.
 pub fn check_readable(path: &Path) -> io::Result<()> {
     File::open(path).map(drop)
 }
 
-/// Makes a directory for the owner alone, and those above it.
+/// Creates an owner-only directory and any missing parents.
 ///
 /// # Errors
-/// When something else is in the way.
+/// If one of them cannot be created.
 pub fn make_dir(path: &Path) -> io::Result<()> {
     fs::DirBuilder::new().recursive(true).mode(0o700).create(path)?;
     match sync_parent(path) {
-        // Whoever may only pass through has made nothing there.
+        // The parent grants only search permission, so nothing was created in it that needs a sync.
         Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
         synced => synced,
     }

@@ -1,7 +1,7 @@
-//! SIGTERM and Ctrl-C: the first asks the program to finish, the second ends it at once.
+//! Shutdown signals. The first SIGTERM or SIGINT requests a graceful stop; the second exits immediately.
 //!
-//! Log rotation and service reloads send SIGHUP, SIGUSR1 or SIGUSR2, which are logged and ignored. The exception is a
-//! program that writes to a terminal: there SIGHUP means that the terminal has closed, and the program finishes.
+//! Log rotation and service reloads send SIGHUP, SIGUSR1 or SIGUSR2, which are logged and ignored. If the program
+//! writes to a terminal, SIGHUP means that the terminal has closed, and requests a graceful stop.
 
 use std::{
     io::{self, IsTerminal},
@@ -13,14 +13,14 @@ use tokio::{
     sync::watch,
 };
 
-/// What shells and service managers expect of a program that a signal ended: 128 + SIGINT.
+/// The conventional exit code after an interrupt: 128 + SIGINT.
 const INTERRUPTED: i32 = 130;
 
-/// Takes the signals over from now on, and tells when the first stop came. The second ends the
-/// process on the spot, whatever it is doing.
+/// Installs the signal handlers and returns a handle for awaiting the first shutdown signal. A second one exits the
+/// process. Requires a tokio runtime.
 ///
 /// # Errors
-/// When the system does not let signals be handled. Must be called on a tokio runtime.
+/// If a handler cannot be installed.
 pub fn leave() -> io::Result<Leave> {
     let (tell, told) = watch::channel(false);
     let (term, interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
@@ -63,13 +63,13 @@ async fn watch_signals(mut term: Signal, mut interrupt: Signal, tell: watch::Sen
     }
 }
 
-/// Resolves when the program was asked to finish. Clones resolve together.
+/// A handle for awaiting the shutdown request. All clones observe it.
 #[derive(Clone, Debug)]
 pub struct Leave(watch::Receiver<bool>);
 
 impl Leave {
     pub async fn asked(mut self) {
-        // The sender is gone only when the runtime is.
+        // The sender is dropped only when the runtime shuts down.
         let _ = self.0.wait_for(|asked| *asked).await;
     }
 }

@@ -1,6 +1,6 @@
-//! The real world behind the seam: the system's clock, randomness, a runtime and a way to end the process.
-//! The disk is `stakehold_raft::disk::RealDisk`, the network [`crate::server::mesh::Mesh`].
-#![expect(clippy::disallowed_methods, reason = "the seam's own clock is where the system's is read")]
+//! Production implementations of the seam's clock, entropy and fatal error handler, and the runtime. The disk is
+//! `stakehold_raft::disk::RealDisk`, and the network is [`crate::server::mesh::Mesh`].
+#![expect(clippy::disallowed_methods, reason = "this module implements the seam's clock")]
 
 use std::{
     fmt,
@@ -26,7 +26,7 @@ impl Default for SystemClock {
 
 impl Clock for SystemClock {
     fn now_ms(&self) -> u64 {
-        // A clock before 1970 is a machine that does not know the time yet.
+        // A clock before 1970 has not been set yet.
         SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |d| d.as_millis() as u64)
     }
 
@@ -35,20 +35,20 @@ impl Clock for SystemClock {
     }
 }
 
-/// The operating system's randomness: tokens and cluster ids are made of it.
+/// The operating system's random number generator, used for tokens and cluster ids.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SystemEntropy;
 
 impl Entropy for SystemEntropy {
     /// # Panics
-    /// When the system gives no randomness: a guessable token must not be possible.
+    /// If the generator fails. A fallback could produce guessable tokens.
     fn next_u64(&self) -> u64 {
         SysRng.try_next_u64().expect("the operating system gives randomness")
     }
 }
 
-/// Ends one node: whoever runs it waits for the reason and stops it. In a process of one node that
-/// ends the process; where several run in one, the others go on.
+/// Reports a fatal error to the task that runs the node, which then stops it. Under `serve` the process exits; under
+/// `dev` the other nodes continue.
 pub struct NodeFate {
     tell: Mutex<Option<mpsc::Sender<String>>>,
 }
@@ -60,7 +60,7 @@ impl fmt::Debug for NodeFate {
 }
 
 impl NodeFate {
-    /// The fate, and where its reason arrives. Only the first reason counts.
+    /// Also returns the receiver of the error. Only the first error is delivered.
     pub fn new() -> (Self, mpsc::Receiver<String>) {
         let (sender, receiver) = mpsc::channel(1);
         (Self { tell: Mutex::new(Some(sender)) }, receiver)
@@ -72,17 +72,18 @@ impl Fate for NodeFate {
         tracing::error!(reason, "the node may not go on");
         let sender = self.tell.lock().unwrap_or_else(std::sync::PoisonError::into_inner).take();
         if let Some(sender) = sender {
-            // Room for one is there; a runner that is gone has stopped the node already.
+            // The channel has capacity for this message. If the receiver is gone, the node has already stopped.
             let _ = sender.try_send(reason.to_string());
         }
     }
 }
 
-/// Tasks that a busy node polls before it looks again for what has come in: about a millisecond's work. Whatever
-/// comes meanwhile is taken in at once, and shares a turn of the node's scheduler; with tokio's own 61 a bet costs 3 % more.
+/// Task polls between I/O polls on a busy node: about 1 ms of work. Input that arrives meanwhile is handled as one
+/// batch. With tokio's default of 61, a bet costs 3 % more.
 const POLLS_BETWEEN_LOOKS: u32 = 200;
 
-/// Everything runs on one thread: a node's own work is ordered, and its clients' is not worth more.
+/// Runs `work` on a single-threaded runtime. A node's own work is sequential, and serving clients does not justify more
+/// threads.
 pub(crate) fn on_runtime<T>(work: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread()
         .enable_all()

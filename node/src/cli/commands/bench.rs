@@ -1,4 +1,4 @@
-//! `stakehold bench`: how many bets a second, and what each costs.
+//! `stakehold bench`: measures throughput, latency and resource use per bet.
 
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
@@ -21,19 +21,18 @@ use crate::{
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum ModeArg {
-    /// One connection a client, one call in flight on each.
+    /// One connection per client, with one request in flight on each.
     Http,
     /// The native protocol.
     Quic,
 }
 
-/// Measure a cluster: bets a second, latencies, and what a bet costs.
+/// Measure a cluster's throughput, latency and resource use per bet.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
-Each client sends a bet, waits for the answer, and sends the next: a random wallet, a random market, \
-one of three runners, either side, a price within ten ticks, so that about two thirds match. A bet \
-counts only if it was acknowledged in time and, when its reference is sent again through another \
-node afterwards, the answer is the same order.
+Each client sends a bet and waits for the response before sending the next. Bets use a random wallet, market and \
+side, one of three runners and a price within ten ticks, so about two thirds match. A bet counts only if it is \
+acknowledged in time and a later retry of its reference through another node returns the same order.
 
 At the end, also after an error or Ctrl-C, it voids its markets and withdraws its play money. The \
 closed markets and empty accounts stay in the cluster; use --embedded to leave nothing.
@@ -42,41 +41,41 @@ Examples:
   stakehold bench --embedded --clients 64 --duration 20s
   stakehold bench --target http://127.0.0.1:8081 --wallets 1000 --markets 10 --json")]
 pub struct BenchArgs {
-    /// How the clients talk to the nodes.
+    /// Protocol that the clients use.
     #[arg(long, value_enum, default_value_t = ModeArg::Http)]
     pub mode: ModeArg,
-    /// Bets in one call, all of one wallet in one market.
+    /// Bets per request, all from one wallet in one market.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=200))]
     pub batch: u32,
-    /// Accounts that bet, each with money enough.
+    /// Number of funded accounts that bet.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1..WALLETS_SPAN))]
     pub wallets: u64,
-    /// Markets that are bet on, all of them open.
+    /// Number of open markets to bet on.
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub markets: u32,
-    /// How many send at once, each one call at a time.
+    /// Number of concurrent clients, each with one request in flight.
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub clients: u32,
-    /// How long is measured: 20s, 500ms or 2m.
+    /// Length of the measurement, such as 20s, 500ms or 2m.
     #[arg(long, value_name = "TIME", default_value = "20s", value_parser = some_time)]
     pub duration: Duration,
-    /// The same load before it is measured, so that books are populated.
+    /// Time to run the same load before measuring, to populate the books.
     #[arg(long, value_name = "TIME", default_value = "5s", value_parser = duration)]
     pub warm_up: Duration,
-    /// Decides which bets are sent.
+    /// Seed of the random workload.
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// Start a cluster of three processes for this run alone, with fsync on.
+    /// Start a temporary cluster of three processes, with fsync on.
     #[arg(long)]
     pub embedded: bool,
-    /// Cells of the embedded cluster: a power of two. Few gather more calls into each round, many
-    /// spread over more cores and nodes.
+    /// Cells of the embedded cluster: a power of two. Fewer cells give larger batches; more cells use more cores and
+    /// nodes.
     #[arg(long, default_value_t = FEW_CELLS)]
     pub cells: u16,
-    /// The cluster: one node's URL. Without it, STAKEHOLD_URL or what `dev` left here.
+    /// URL of any node. Defaults to STAKEHOLD_URL, then to the local `dev` cluster.
     #[arg(long, value_name = "URL", conflicts_with = "embedded")]
     pub target: Option<String>,
-    /// The cluster of `dev --data DIR`. Without it, STAKEHOLD_DATA or ./stakehold-data.
+    /// Data directory of a `dev` cluster. Defaults to STAKEHOLD_DATA, then to ./stakehold-data.
     #[arg(long, value_name = "DIR", conflicts_with = "embedded")]
     pub data: Option<PathBuf>,
     /// Print the result as one JSON object.
@@ -100,7 +99,7 @@ fn duration(text: &str) -> Result<Duration, String> {
     if time > Duration::from_secs(86_400) { Err("more than a day is not a benchmark".into()) } else { Ok(time) }
 }
 
-/// As [`duration`], but not none at all: nothing can be measured in it.
+/// Like [`duration`], but rejects zero.
 fn some_time(text: &str) -> Result<Duration, String> {
     match duration(text)? {
         Duration::ZERO => Err("nothing can be measured in no time; write a time such as 20s".into()),
@@ -108,8 +107,10 @@ fn some_time(text: &str) -> Result<Duration, String> {
     }
 }
 
+/// Runs the benchmark and prints its report.
+///
 /// # Errors
-/// A sentence with the next step.
+/// If the run fails, is interrupted or does not pass its final checks.
 pub async fn run(args: &BenchArgs) -> Result<(), String> {
     if args.embedded {
         let work = async {
@@ -143,7 +144,7 @@ async fn bench(args: &BenchArgs, measured: &Measured) -> Result<Report, String> 
         duration: args.duration,
         warm_up: args.warm_up,
         seed: args.seed,
-        // Wallets' numbers must stay below 2^53.
+        // Account ids must stay below 2^53.
         run: run_number() / 1000,
     };
     let bar = progress_bar();
@@ -168,7 +169,7 @@ fn conclude(args: &BenchArgs, report: &Report, withdrawal: Option<&Withdrawal>) 
         (false, ..) => Err("Money is not conserved; see the audit.".into()),
         (true, 1.., _) => Err("Some acknowledged bets were not found again; see the notes.".into()),
         (true, 0, 1..) => {
-            Err("Some acknowledged bets could not be asked for again; start the other nodes and measure anew.".into())
+            Err("Some acknowledged bets could not be asked for again; start the other nodes and run it again.".into())
         }
         (true, 0, 0) => safeguards::check_withdrawn(withdrawal),
     }
@@ -189,7 +190,7 @@ fn measured(target: &Target, mode: ModeArg, cluster: Option<Arc<Cluster>>) -> Re
     })
 }
 
-/// Where the clients of `--mode http` connect.
+/// The `host:port` of each node, for `--mode http`.
 fn plain_addresses(target: &Target) -> Result<Vec<String>, String> {
     let urls: Vec<&str> = if target.nodes.is_empty() {
         vec![target.http.as_str()]

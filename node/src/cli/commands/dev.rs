@@ -1,5 +1,5 @@
-//! `stakehold dev`: a whole cluster on a laptop. Three real nodes over loopback QUIC and real files,
-//! demo accounts, demo markets with odds that move, and the command that places a first bet.
+//! `stakehold dev`: a local cluster of three real nodes, with loopback QUIC and real files. It creates demo accounts
+//! and markets, runs bots that move the odds, and prints the command for a first bet.
 
 mod demo;
 mod nodes;
@@ -31,11 +31,11 @@ use crate::{
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
-  stakehold dev                               demo markets; started again, it goes on where it was
+  stakehold dev                               demo markets; a restart keeps the data
   stakehold dev --replay match.bz2            a recording instead of the demo markets
-  stakehold dev --data /tmp/x --info x.json   elsewhere, and tell a script where and with which tokens")]
+  stakehold dev --data /tmp/x --info x.json   another directory; addresses and tokens in x.json")]
 pub struct DevArgs {
-    /// Where the nodes keep everything; made if it is not there.
+    /// Data directory of the cluster; created if missing.
     #[arg(long, value_name = "DIR", env = DATA_VARIABLE, default_value = DATA_DIR)]
     pub data: PathBuf,
     /// Also write addresses, tokens and accounts as JSON to this file, once ready.
@@ -47,16 +47,16 @@ pub struct DevArgs {
     /// Serve HTTP with TLS (QUIC always has it).
     #[arg(long)]
     pub tls: bool,
-    /// HTTP port of the first node; the others' follow. 0 takes free ones.
+    /// HTTP port of the first node; the others use the next ports. 0 picks free ports.
     #[arg(long, default_value_t = 8081)]
     pub http_port: u16,
-    /// QUIC (UDP) port of the first node; the others' follow. 0 takes free ones.
+    /// QUIC (UDP) port of the first node; the others use the next ports. 0 picks free ports.
     #[arg(long, default_value_t = 9081)]
     pub quic_port: u16,
-    /// Cells of a new cluster: a power of two. Without it few, which are right for one machine.
+    /// Cells of a new cluster: a power of two. The small default suits one machine.
     #[arg(long)]
     pub cells: Option<u16>,
-    /// What to log: error, warn, info, debug, or a filter like `stakehold=debug`.
+    /// Log level: error, warn, info, debug, or a filter such as `stakehold=debug`.
     #[arg(long, default_value = "warn", env = "STAKEHOLD_LOG_LEVEL")]
     pub log_level: String,
 }
@@ -64,15 +64,14 @@ pub struct DevArgs {
 /// Runs until Ctrl-C.
 ///
 /// # Errors
-/// A sentence saying why it did not start, or that a node could not go on.
+/// If start-up fails or a node stops on a fatal error.
 pub fn run(args: &DevArgs) -> Result<(), String> {
     logging::start(&crate::config::Log { format: crate::config::LogFormat::Text, level: args.log_level.clone() })
         .map_err(|e| e.to_string())?;
     logging::queue_panics();
     crate::sys::world::on_runtime(async {
         let leave = signals::leave().map_err(|e| format!("Signals cannot be handled: {e}."))?;
-        // Before anything is founded, so that the next try with another recording or other ports is a first start as
-        // well.
+        // Check the recording and ports before founding, so that a failed attempt leaves no cluster behind.
         if let Some(recording) = &args.replay {
             super::replay::check(recording)?;
         }
@@ -84,14 +83,14 @@ pub fn run(args: &DevArgs) -> Result<(), String> {
             () = leave.clone().asked() => Ok(()),
             played = show(args, &secrets, &cluster) => played,
         };
-        // Nobody has told the nodes to stop: they end with the program, as in a power cut.
+        // On an error the nodes are not drained: they stop with the process, as in a crash.
         played?;
         leave.asked().await;
         cluster.end().await
     })
 }
 
-/// Opens the demo, tells a person and a script where it is, and plays.
+/// Sets up the demo, publishes addresses and tokens, then runs the bots or the recording.
 async fn show(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Running) -> Result<(), String> {
     let target = cluster.target(secrets, args)?;
     let client = Client::http(&target).map_err(|e| e.to_string())?;
@@ -101,7 +100,7 @@ async fn show(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Running
     let info = cluster.info(secrets, args, accounts.clone());
     let text = serde_json::to_vec_pretty(&info).map_err(|e| e.to_string())?;
     let own = args.data.join(INFO_FILE);
-    // Whoever waits for these files may bet at once.
+    // Scripts take these files as the signal that they can bet.
     let tell = || {
         [Some(&own), args.info.as_ref()].into_iter().flatten().try_for_each(|path| {
             files::replace(path, &text, files::SECRET)
@@ -120,7 +119,7 @@ async fn show(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Running
     let new = |market: demo::Shown| Bot::new(exchange.clone(), market.stage, entropy.clone(), run);
     let mut bots: Vec<Bot> = markets.into_iter().map(new).collect();
     for bot in &mut bots {
-        // Before anybody is asked to place a bet. One that gets no answer tries again when it plays.
+        // Fill the books before suggesting a first bet. A bot that fails here retries in `play`.
         if let Err(error) = bot.open().await {
             tracing::debug!(%error, "a bot has not offered anything yet");
         }
@@ -132,7 +131,7 @@ async fn show(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Running
     Ok(())
 }
 
-/// What a person needs to place a first bet.
+/// The start-up banner: addresses, tokens and the command for a first bet.
 fn greeting(args: &DevArgs, info: &Info, first: Option<(&Stage, &KnownAccount)>) -> String {
     let bold = |text: &str| {
         if std::io::stdout().is_terminal() { format!("\x1b[1m{text}\x1b[0m") } else { text.to_owned() }
@@ -172,7 +171,7 @@ fn greeting(args: &DevArgs, info: &Info, first: Option<(&Stage, &KnownAccount)>)
     lines.join("\n")
 }
 
-/// How this program is called: by its path if it was, as by `cargo run`.
+/// The program name for suggested commands: its path if it was started by path, as by `cargo run`.
 fn program() -> String {
     let called = std::env::args_os().next().and_then(|name| name.into_string().ok());
     called.filter(|name| name.contains('/')).unwrap_or_else(|| "stakehold".into())

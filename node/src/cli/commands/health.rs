@@ -1,5 +1,4 @@
-//! `stakehold health`: asks a node whether it is ready. For health checks of containers and scripts
-//! that have nothing else to ask with.
+//! `stakehold health`: a readiness or liveness probe for containers and scripts that have no other HTTP client.
 
 use std::{io, path::Path, sync::Arc, time::Duration};
 
@@ -18,16 +17,16 @@ use crate::client::{
     tls,
 };
 
-/// Where `serve` listens unless told otherwise, and the first node of `dev` and of `init`.
+/// The default address of `serve`, and of the first node of `dev` and `init`.
 const URL: &str = "http://127.0.0.1:8081";
-/// Longer than this is not healthy.
+/// A node that responds more slowly is unhealthy.
 const PATIENCE: Duration = Duration::from_secs(3);
 /// More than the status line needs, and less than any answer has.
 const HEAD_BYTES: u64 = 64;
 /// More than the reason needs why a node is not ready.
 const REASON_BYTES: u64 = 4096;
 
-/// Ask a node whether it is ready: exit code 0 if so, 1 if not.
+/// Check whether a node is ready: exit code 0 if so, 1 if not.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -37,16 +36,18 @@ pub struct HealthArgs {
     /// The node's HTTP address.
     #[arg(long, env = URL_VARIABLE, default_value = URL)]
     url: String,
-    /// For https: the file of the cluster's CA certificate.
+    /// The cluster's CA certificate; required for https.
     #[arg(long, value_name = "FILE", env = CA_VARIABLE)]
     ca: Option<String>,
-    /// Ask only whether the process lives, not whether it can serve.
+    /// Check liveness instead of readiness.
     #[arg(long)]
     live: bool,
 }
 
+/// Probes the node once.
+///
 /// # Errors
-/// A sentence when the node is not ready, or not there.
+/// If the node is unreachable or not ready.
 pub async fn run(args: &HealthArgs) -> Result<(), String> {
     let (address, tls) = match args.url.split_once("://") {
         Some(("http", address)) => (address.trim_end_matches('/'), None),
@@ -158,7 +159,7 @@ mod tests {
         assert_eq!(run(&odd).await.unwrap_err(), "ftp://h: give an address that starts with http:// or https://.");
     }
 
-    /// A node that is ready, behind a certificate of this authority.
+    /// Starts a mock of a ready node, with a certificate issued by `ca`.
     async fn ready(ca: &Ca, now: u64) -> SocketAddr {
         let issued = ca.issue(NodeId(1), &["127.0.0.1".into()], now).unwrap();
         let [ca, chain, key] = [&ca.cert_pem, &issued.cert_pem, &issued.key_pem].map(|pem| pem.as_bytes());
@@ -174,7 +175,7 @@ mod tests {
         let address = listener.local_addr().unwrap();
         tokio::spawn(async move {
             loop {
-                // Whoever does not trust it goes away.
+                // A client that does not trust the CA aborts the handshake.
                 let Ok(mut stream) = tls.accept(listener.accept().await.unwrap().0).await else { continue };
                 let mut request = Vec::new();
                 while !request.ends_with(b"\r\n\r\n") {

@@ -1,13 +1,13 @@
-//! `stakehold init`: everything a new cluster needs before its first start, in one directory.
+//! `stakehold init`: writes everything that a new cluster needs into one directory.
 //!
 //! ```text
-//! D/ca.pem            what nodes and clients trust
-//! D/ca.key            signs new nodes; keep it elsewhere (0600)
-//! D/nK/node.toml      the node's configuration, every setting explained
+//! D/ca.pem            CA certificate, trusted by nodes and clients
+//! D/ca.key            signs node certificates; keep it offline (0600)
+//! D/nK/node.toml      the node's annotated configuration
 //! D/nK/node.pem .key  its certificate and key (0600)
-//! D/nK/ca.pem         the same CA, so that nK/ can be carried to its machine as it is
-//! D/nK/founding.json  what all nodes agree on
-//! D/nK/data/          its data, with the permit to found, once
+//! D/nK/ca.pem         a copy, so that nK/ is self-contained
+//! D/nK/founding.json  the founding record, identical on all nodes
+//! D/nK/data/          its data directory, with the one-time founding permit
 //! ```
 
 mod renew;
@@ -43,9 +43,9 @@ use crate::{
     },
 };
 
-/// Stands for a node's number. Not `{n}`, which clap's help shows as the end of a line.
+/// Placeholder for a node's number. Not `{n}`, which clap's help renders as a line break.
 const NUMBER: &str = "{node}";
-/// Of each cell, where there are nodes for them.
+/// Replicas per cell, if there are enough nodes.
 const REPLICAS: u16 = 3;
 const NODES_MAX: u16 = 99;
 
@@ -58,50 +58,49 @@ Examples:
   One machine per node, n1.example.org to n3.example.org, each at the same ports:
     stakehold init --dir ./cluster --nodes 3 --host 'n{node}.example.org' \\
       --listen 0.0.0.0 --same-ports
-  New keys and certificates for a cluster that is there, with the CA's key in its place:
+  Renew an existing cluster's keys and certificates (needs ca.key in the directory):
     stakehold init --renew --dir ./cluster")]
 pub struct InitArgs {
-    /// Where to write; must not be there yet, or be empty, unless certificates are renewed.
+    /// Output directory. Must be missing or empty, except with --renew.
     #[arg(long, value_name = "DIR")]
     pub dir: PathBuf,
-    /// Give the cluster in --dir certificates for another ten years, and its nodes new keys. All else stays, the CA's
-    /// key too. The old certificates are good until they end, for whoever has their keys.
+    /// Issue new ten-year certificates and node keys for the cluster in --dir. Everything else is kept, including the
+    /// CA's key. Old certificates and keys stay valid until they expire.
     #[arg(long, conflicts_with_all = [
         "nodes", "host", "listen", "http_port", "quic_port", "same_ports", "sans", "cells", "tls", "json",
     ])]
     pub renew: bool,
-    /// How many nodes the cluster has: 3 or more, or 1 that nothing replicates. Cells have three
-    /// replicas, spread over the nodes; an even number of nodes is as good as an odd one.
+    /// Number of nodes: 3 or more, or 1 for no replication. Each cell has three replicas spread over the nodes, so the
+    /// number need not be odd.
     #[arg(long, default_value_t = 3, value_parser = nodes)]
     pub nodes: u16,
-    /// Host name or address under which others reach a node; {node} is its number.
+    /// Host name or address at which peers and clients reach a node; {node} is its number.
     #[arg(long, value_name = "TEMPLATE", default_value = "127.0.0.1")]
     pub host: String,
     /// Address that each node listens on, of the same IP version as --host; :: serves both versions. With --host ::1
     /// the default is ::1.
     #[arg(long, value_name = "IP", default_value = "127.0.0.1", default_value_if("host", "::1", "::1"))]
     pub listen: IpAddr,
-    /// HTTP port of the first node; the others' follow.
+    /// HTTP port of the first node; the others use the next ports.
     #[arg(long, default_value_t = 8081)]
     pub http_port: u16,
-    /// QUIC (UDP) port of the first node; the others' follow.
+    /// QUIC (UDP) port of the first node; the others use the next ports.
     #[arg(long, default_value_t = 9081)]
     pub quic_port: u16,
-    /// All nodes use the same ports, as where each has a machine of its own.
+    /// Use the same ports on all nodes, for one machine per node.
     #[arg(long)]
     pub same_ports: bool,
     /// Further names or addresses that certificates are valid for; {node} is the node's number.
     #[arg(long = "san", value_name = "NAME")]
     pub sans: Vec<String>,
-    /// Cells, the units of replication: a power of two, fixed for the life of the cluster. More
-    /// spread over more nodes and cores; fewer gather more calls into each round. On two cores, 16
-    /// cost twice as much CPU a bet as 4.
+    /// Number of cells (shards): a power of two, fixed for the life of the cluster. More cells use more nodes and
+    /// cores; fewer give larger batches. On two cores, 16 cells cost twice as much CPU per bet as 4.
     #[arg(long, default_value_t = 16)]
     pub cells: u16,
     /// Serve the HTTP API with TLS.
     #[arg(long)]
     pub tls: bool,
-    /// Print what was made as JSON, the operator's token included.
+    /// Print the result as JSON, including the operator's token.
     #[arg(long)]
     pub json: bool,
 }
@@ -114,16 +113,18 @@ fn nodes(text: &str) -> Result<u16, String> {
     }
 }
 
-/// What was made.
+/// The result of [`make`].
 #[derive(Clone, Debug)]
 pub struct Made {
     pub founding: Founding,
-    /// Only here and on the terminal: the record holds its hash.
+    /// Not written to the directory: the founding record holds only its hash.
     pub operator_token: String,
 }
 
+/// Creates or renews a cluster directory and prints the next steps.
+///
 /// # Errors
-/// A sentence with the next step.
+/// If an argument is invalid, or reading, writing or printing fails.
 pub fn run(args: &InitArgs) -> Result<(), String> {
     if args.renew {
         return print(renew::renew(&args.dir, SystemClock::default().now_ms())?);
@@ -141,10 +142,10 @@ pub fn run(args: &InitArgs) -> Result<(), String> {
     })
 }
 
-/// Makes the directory and everything in it.
+/// Creates the cluster directory and its contents.
 ///
 /// # Errors
-/// A sentence with the next step; what was written before the error stays.
+/// If an argument is invalid or a write fails. Files already written are not removed.
 pub fn make(args: &InitArgs, now_ms: u64, entropy: &dyn Entropy) -> Result<Made, String> {
     let dir = &args.dir;
     let failed = |path: &Path, error: std::io::Error| format!("{} cannot be written: {error}.", path.display());
@@ -189,7 +190,7 @@ pub fn make(args: &InitArgs, now_ms: u64, entropy: &dyn Entropy) -> Result<Made,
     };
     founding.check().map_err(|e| format!("--host or --nodes: {e}."))?;
     let authority = Authority::create(cluster, now_ms).map_err(|e| e.to_string())?;
-    // Everything that can be refused has been; from here on it is written.
+    // Issuing validates the host names, so do it before the first write.
     let issued: Vec<_> = (1..=args.nodes)
         .map(|n| authority.issue(NodeId(n), &hosts(args, n), now_ms).map_err(|e| format!("--host or --san: {e}")))
         .collect::<Result<_, _>>()?;
@@ -243,7 +244,7 @@ fn listen_warning(args: &InitArgs) -> Option<String> {
     ))
 }
 
-/// Where a node's files are.
+/// The directory of node `n`.
 pub fn node_dir(dir: &Path, n: u16) -> PathBuf {
     dir.join(format!("n{n}"))
 }
@@ -257,7 +258,7 @@ fn ports(args: &InitArgs, n: u16) -> (u16, u16) {
     (args.http_port + step, args.quic_port + step)
 }
 
-/// An IPv6 address stands in brackets where a port follows.
+/// Puts an IPv6 address in brackets, so that a port can follow.
 fn bracketed(host: &str) -> String {
     if host.parse::<std::net::Ipv6Addr>().is_ok() { format!("[{host}]") } else { host.to_string() }
 }
@@ -327,7 +328,7 @@ fn as_text(args: &InitArgs, made: &Made) -> String {
     text.push_str(&format!(
         "\nThen create the first account:\n  export STAKEHOLD_URL={first} STAKEHOLD_CA={dir}/ca.pem STAKEHOLD_TOKEN={}\n  \
          stakehold ctl cluster status\n  stakehold ctl accounts create --name Ada\n\n\
-         A node on another machine needs only its own directory ({dir}/nK). Keep {dir}/ca.key offline: whoever has it can add nodes.\n",
+         A node on another machine needs only its own directory ({dir}/nK). Keep {dir}/ca.key offline: it can certify new nodes.\n",
         made.operator_token,
     ));
     text

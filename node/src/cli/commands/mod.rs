@@ -1,4 +1,4 @@
-//! One module per subcommand: its flags, its help, and what it does with the rest of the program.
+//! One module per subcommand, with its flags, help and implementation.
 
 pub mod bench;
 pub mod completions;

@@ -1,4 +1,4 @@
-//! `stakehold replay`: recorded markets against a cluster, and recordings to try it with.
+//! `stakehold replay`: replays recorded markets against a cluster, or generates a synthetic recording.
 
 pub(super) mod safeguards;
 
@@ -40,24 +40,23 @@ use crate::{
     },
 };
 
-/// For three nodes that share a machine. The more cells, the fewer calls gather in each round, and the more
-/// bets are paid for from another cell: on two cores 64 clients place 1.1 to 1.4 times as many bets with 2 cells
-/// as with 4, and 1.4 times as many with 4 as with 16. With one, no money would ever cross.
+/// Cell count for three nodes on one machine. More cells mean smaller batches and more cross-cell fundings: on two
+/// cores, 64 clients place 1.1 to 1.4 times as many bets with 2 cells as with 4, and 1.4 times as many with 4 as with
+/// 16. A single cell would never exercise cross-cell transfers.
 pub const FEW_CELLS: u16 = 2;
-/// Above what it takes to find that none of three nodes can be reached.
+/// Longer than three consecutive connection timeouts.
 const FIRST_ANSWER_TIME: Duration = Duration::from_secs(20);
-/// Of the messages that can be reproduced, a replay must reproduce this many percent.
+/// Percentage of the reproducible messages that a successful replay must reproduce.
 const ENOUGH_PERCENT: f64 = 99.0;
 
-/// Replay recorded markets, and check after every message that the cluster's book is the recorded one.
+/// Replay recorded markets, and compare the cluster's book with the recording after every message.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
-Recordings are files of the exchange-stream format: one JSON `mcm` message a line, or a JSON array \
-of them, with one market or several. They may be compressed (gzip, bzip2, xz), and in archives (tar, zip) \
-or directories, where other files are named and skipped. Each market is created anew, made by \
-accounts that the replay creates and funds, and settled with the recorded result. Where only the \
-best offers were recorded, they are the book. Markets of a kind that the exchange does not have are \
-named and skipped, and so are exact copies of a market.
+Recordings use the exchange-stream format: one JSON `mcm` message per line, or a JSON array of them, for one or \
+more markets. They may be compressed (gzip, bzip2, xz) and inside archives (tar, zip) or directories. The replay \
+creates each market, trades it from accounts that it creates and funds, and settles it with the recorded result. \
+If only the best offers were recorded, they form the whole book. Other files, unsupported kinds of market and \
+exact duplicates of a market are reported and skipped.
 
 At the end, also after an error or Ctrl-C, the replay voids its unsettled markets and withdraws its play \
 money. Its accounts, its markets and the commission stay; use --embedded to leave nothing.
@@ -68,25 +67,27 @@ Examples:
   stakehold replay --generate 7 > recording
   stakehold replay --generate 7 | stakehold replay --embedded -
 
-Exit codes: 0 all well, also where markets were skipped, or a damaged file was replayed up to the \
-damage; 1 less than 99 % of a file reproduced (of the messages that change a market, and the lines that \
-cannot be read), a file without any market that could be read, money not conserved, an incomplete \
-withdrawal, or failed; 2 wrong usage.")]
+Exit codes:
+  0  success, even if markets were skipped or a damaged file was replayed only up to the damage
+  1  less than 99 % of a file reproduced (counting messages that change a market and unreadable
+     lines), a file with no readable market, money not conserved, an incomplete withdrawal,
+     or another failure
+  2  usage error")]
 pub struct ReplayArgs {
     /// Recordings, archives or directories, replayed one after the other; `-` is standard input.
     #[arg(value_name = "FILE", required_unless_present = "generate")]
     pub files: Vec<PathBuf>,
-    /// The cluster: one node's URL. Without it, STAKEHOLD_URL or what `dev` left here. Give it again for each
-    /// further node: then a book is read back from one that does not lead it.
+    /// URL of a node. Defaults to STAKEHOLD_URL, then to the local `dev` cluster. Repeat for each node, so that books
+    /// are read back from a node that does not lead the market.
     #[arg(long, value_name = "URL", conflicts_with = "embedded")]
     pub target: Vec<String>,
-    /// The cluster of `dev --data DIR`. Without it, STAKEHOLD_DATA or ./stakehold-data.
+    /// Data directory of a `dev` cluster. Defaults to STAKEHOLD_DATA, then to ./stakehold-data.
     #[arg(long, value_name = "DIR", conflicts_with = "embedded")]
     pub data: Option<PathBuf>,
-    /// Start a cluster of three processes for this replay alone.
+    /// Start a temporary cluster of three processes.
     #[arg(long)]
     pub embedded: bool,
-    /// How many recorded seconds pass in one, or as fast as the cluster answers.
+    /// Multiple of real time, or `max` for as fast as the cluster responds.
     #[arg(long, value_name = "N|max", default_value = "max")]
     pub speed: Speed,
     /// Print the result as one JSON object.
@@ -98,29 +99,31 @@ pub struct ReplayArgs {
     /// Instead of replaying, write a recording made from this seed to standard output.
     #[arg(long, value_name = "SEED", conflicts_with_all = ["files", "target", "data", "embedded", "json"])]
     pub generate: Option<u64>,
-    /// Messages of the recording to generate.
+    /// Number of messages to generate.
     #[arg(long, default_value_t = 1_000, requires = "generate")]
     pub messages: u32,
-    /// Markets of the recording to generate.
+    /// Number of markets to generate.
     #[arg(long, default_value_t = 2, requires = "generate")]
     pub markets: u32,
-    /// Runners of each market to generate.
+    /// Number of runners per generated market.
     #[arg(long, default_value_t = 6, requires = "generate")]
     pub runners: u32,
-    /// Of the recording to generate, only the best three offers of each side.
+    /// Generate only the best three offers on each side.
     #[arg(long, requires = "generate")]
     pub best_only: bool,
 }
 
+/// Replays or generates a recording.
+///
 /// # Errors
-/// A sentence with the next step.
+/// If the run fails, is interrupted or does not pass its final checks.
 pub async fn run(args: &ReplayArgs) -> Result<(), String> {
     if let Some(seed) = args.generate {
         let ReplayArgs { messages, markets, runners, best_only, .. } = *args;
         let shape = Shape { seed, messages, markets, runners, best_only };
         let mut output = BufWriter::new(std::io::stdout().lock());
         return match generate(shape, &mut output).and_then(|()| output.flush()) {
-            // Whoever reads has seen enough of it.
+            // The reader closed the pipe, as `head` does.
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
             written => written.map_err(|error| format!("The recording cannot be written: {error}.")),
         };
@@ -132,7 +135,7 @@ pub async fn run(args: &ReplayArgs) -> Result<(), String> {
     let report = match replayed {
         Ok(report) => report,
         Err(error) => {
-            // Whoever reads the output is told as well, if that can be.
+            // Best effort: also report the error in the JSON output.
             if args.json {
                 let _ = print(ctl::failure(&error));
             }
@@ -187,13 +190,13 @@ async fn replay_and_withdraw(
     Ok((replayed?, Some(withdrawal)))
 }
 
-/// HTTP carries feeds from any node; calls go where the native protocol is known.
+/// Uses QUIC if the CA and a QUIC address are known, otherwise HTTP.
 fn nodes_of(target: &Target) -> Result<Arc<Nodes>, ClientError> {
     let native = target.ca_pem.is_some() && (target.quic.is_some() || !target.nodes.is_empty());
     Nodes::new(target, native)
 }
 
-/// The nodes that are named; where there is at most one, the cluster that [`find_cluster`] finds with it.
+/// Clients for the given URLs. With at most one URL, [`find_cluster`] discovers the nodes.
 async fn find_nodes(urls: &[String], data: Option<&Path>) -> Result<Arc<Nodes>, ClientError> {
     if urls.len() < 2 {
         return nodes_of(&find_cluster(urls.first().map(String::as_str), data).await?);
@@ -209,17 +212,17 @@ async fn find_nodes(urls: &[String], data: Option<&Path>) -> Result<Arc<Nodes>, 
     if clusters.len() > 1 {
         return Err(ClientError::Setup("These nodes belong to different clusters; name those of one.".into()));
     }
-    // What `dev` left names them all.
+    // The `info.json` of `dev` lists all nodes.
     match found.iter().find(|target| !target.nodes.is_empty()) {
         Some(target) => nodes_of(target),
         None => Nodes::by_url(&found),
     }
 }
 
-/// Looks whether a recording can be read, before a cluster is started for it.
+/// Checks that a recording is readable, before a cluster is started for it.
 ///
 /// # Errors
-/// When it cannot.
+/// If it is missing or unreadable.
 pub fn check(file: &Path) -> Result<(), String> {
     if file == Path::new(STDIN) {
         return Ok(());
@@ -231,25 +234,24 @@ pub fn check(file: &Path) -> Result<(), String> {
     readable.map_err(|error| format!("{} cannot be read: {error}.", file.display()))
 }
 
-/// The cluster that [`Target::discover`] finds, if it is there: whoever asks again and again should know that.
+/// Runs [`Target::discover`] and probes the result, so that callers do not keep retrying an absent cluster.
 ///
 /// # Errors
-/// When none is known, none of its nodes can be reached, or it does not accept the token.
+/// If no cluster is configured, no node is reachable, or the token is rejected.
 pub async fn find_cluster(target: Option<&str>, data: Option<&Path>) -> Result<Target, ClientError> {
     let found = Target::discover(target, data)?;
-    // Over HTTP: where nobody listens, it is known at once.
+    // Probe over HTTP, because a closed TCP port fails immediately.
     let nodes = Nodes::new(&found, false)?;
     match timeout(FIRST_ANSWER_TIME, nodes.call(Request::Status)).await {
         Ok(Err(error)) if matches!(error, ClientError::Unreachable { .. }) || !is_transient(&error) => {
             Err(found.explain(error, &data.map_or_else(data_dir, Path::to_owned)))
         }
-        // Whoever is busy or slow is asked again.
+        // The cluster may be busy or slow; the caller retries those errors.
         _ => Ok(found),
     }
 }
 
-/// Replays files at a cluster, with a progress bar where there is a terminal for one. `dev
-/// --replay` uses it as well.
+/// Replays files against a cluster, with a progress bar on a terminal. Used by `dev --replay`.
 ///
 /// # Errors
 /// When the cluster cannot be reached.
@@ -294,15 +296,15 @@ async fn replay_with(
     report
 }
 
-/// Whether a replay went well.
+/// Decides whether a replay succeeded.
 ///
 /// # Errors
-/// A sentence about the first thing that did not.
+/// Describes the first failed check.
 pub fn verdict(report: &Report) -> Result<(), String> {
     if !report.conserved {
         return Err("Money is not conserved; see the audit.".into());
     }
-    // What was skipped was read, and is named: that is no failure.
+    // A skipped market was read and reported, so it is not a failure.
     if let Some(file) = report.files.iter().find(|file| file.markets == 0 && file.skipped.is_empty()) {
         let unreadable = match (&file.error, file.lines_unreadable) {
             (Some(error), _) => return Err(format!("{} cannot be read: {error}.", file.file)),
@@ -319,10 +321,10 @@ pub fn verdict(report: &Report) -> Result<(), String> {
     }
 }
 
-/// Works until it is done or a signal comes: then what was started is taken down again.
+/// Runs `work` until it completes or a shutdown signal arrives. The signal drops it, which cleans up what it started.
 ///
 /// # Errors
-/// Those of the work, or that it was stopped.
+/// If `work` fails or is interrupted.
 pub async fn until_asked_to_leave<T>(work: impl Future<Output = Result<T, String>>) -> Result<T, String> {
     let leave = signals::leave().map_err(|error| format!("Signals cannot be handled: {error}."))?;
     tokio::select! {
@@ -331,22 +333,22 @@ pub async fn until_asked_to_leave<T>(work: impl Future<Output = Result<T, String
     }
 }
 
-/// Three processes of this very program.
+/// Starts a temporary cluster of three processes of the current executable.
 ///
 /// # Errors
-/// A sentence with the next step.
+/// If `cells` is invalid or the cluster does not start.
 pub async fn embedded(cells: u16) -> Result<Cluster, String> {
     Cells::new(cells).map_err(|error| format!("--cells: {error}."))?;
     let program = std::env::current_exe().map_err(|error| format!("This program's own file is not known: {error}."))?;
     Cluster::start_with_cells(&program, 3, Some(cells), &[]).await.map_err(|error| error.to_string())
 }
 
-/// Names what a run creates. It is random, so that runs which start together do not share accounts, and below 2^42.
+/// A run id below 2^42. It is random, so that concurrent runs do not share accounts.
 pub fn run_number() -> u64 {
     (1 << 41) + SystemEntropy.next_u64() % (1 << 41)
 }
 
-/// Shown only on a terminal; elsewhere it is hidden and costs nothing.
+/// A progress bar that is hidden unless standard error is a terminal.
 pub fn progress_bar() -> ProgressBar {
     if !std::io::stderr().is_terminal() {
         return ProgressBar::hidden();
@@ -393,7 +395,7 @@ mod tests {
         assert_eq!(verdict(&of(FileReport { lines_unreadable: 4, ..full.clone() })), too_little);
         full.counts.messages = 302;
         assert_eq!(verdict(&of(full.clone())), Ok(()));
-        // What changed nothing is no merit.
+        // Heartbeats change nothing, so they do not count as reproduced.
         full.counts.heartbeats = 200;
         assert_eq!(verdict(&of(full)), too_little);
     }

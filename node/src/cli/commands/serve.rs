@@ -19,12 +19,12 @@ use crate::{
 
 /// Run one node of a cluster.
 ///
-/// Settings come from the file, then the environment, then these flags; the later wins. SIGTERM or
-/// Ctrl-C hands leadership over, finishes what is in flight and ends with 0; a second one ends at
-/// once. SIGHUP is ignored, unless the node writes to a terminal: then it stops as on SIGTERM.
+/// Flags override the environment, which overrides the file. On SIGTERM or Ctrl-C the node transfers leadership,
+/// finishes in-flight requests and exits with 0; a second signal exits immediately. SIGHUP is ignored, unless the node
+/// writes to a terminal: then it stops as on SIGTERM.
 ///
-/// A relative path in the file is relative to the file. In a flag or a variable it is relative to
-/// the working directory.
+/// A relative path in the file is relative to the file. In a flag or a variable it is relative to the working
+/// directory.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -39,7 +39,7 @@ pub struct ServeArgs {
     /// can be used while the node runs.
     #[arg(long)]
     check: bool,
-    /// Another address for a peer than the founding record has; may be repeated.
+    /// Override a peer's address from the founding record; may be repeated.
     #[arg(long = "peer", value_name = "nK=HOST:PORT")]
     peers: Vec<String>,
     #[command(flatten)]
@@ -87,10 +87,10 @@ impl FromArgMatches for Settings {
 }
 
 impl ServeArgs {
-    /// The configuration, and the variables that mean nothing.
+    /// Returns the configuration and the names of unrecognised `STAKEHOLD_*` variables.
     ///
     /// # Errors
-    /// A sentence about the first thing that is wrong.
+    /// Describes the first configuration error.
     pub fn load(&self, environment: impl Iterator<Item = (String, String)>) -> Result<(Config, Vec<String>), String> {
         self.resolve(environment).map(|loaded| (loaded.config, loaded.unknown_variables))
     }
@@ -117,10 +117,10 @@ struct Loaded {
     warnings: Vec<String>,
 }
 
-/// Runs the node until it is told to stop, or may not go on.
+/// Runs the node until a shutdown signal or a fatal error.
 ///
 /// # Errors
-/// A sentence saying why it did not start, or why it ended.
+/// If start-up fails or the node stops on a fatal error.
 pub fn run(args: &ServeArgs) -> Result<(), String> {
     let Loaded { config, unknown_variables, warnings } = args.resolve(config::environment()?.into_iter())?;
     logging::start(&config.log).map_err(|e| e.to_string())?;
@@ -135,7 +135,7 @@ pub fn run(args: &ServeArgs) -> Result<(), String> {
         return print(on_runtime(node::check(&config)).map_err(|e| e.to_string())?.join("\n"));
     }
     on_runtime(async {
-        // Before anything else, so that a stop during the start is a stop.
+        // Install the handlers first, so that a signal during start-up gives a clean exit.
         let leave = signals::leave().map_err(|e| format!("Signals cannot be handled: {e}."))?;
         let data = config.data.clone();
         let node = tokio::select! {

@@ -1,4 +1,4 @@
-//! Lets peers and clients in, and nobody else.
+//! Accepts QUIC connections, authenticates peers and hands clients to the front end.
 
 use std::{
     collections::VecDeque,
@@ -20,20 +20,20 @@ use super::{
 };
 use crate::identity::pki;
 
-/// Handshakes at a time; beyond it the oldest ends, or whoever never ends his would keep nodes out.
+/// Maximum concurrent handshakes. Beyond it the oldest is aborted, so that stalled handshakes cannot lock peers out.
 const HANDSHAKES: usize = 256;
-/// Beyond so many, who begins one must first show that the address is its own: forged ones cost nothing.
+/// Above this many handshakes, new ones must validate their address with a QUIC Retry, because spoofing is cheap.
 const UNPROVEN: usize = 64;
-/// Two round trips and a signature; who takes longer would keep others out.
+/// Ample for two round trips and a signature. A slower handshake would tie up a slot.
 const HANDSHAKE_TIME: Duration = Duration::from_secs(10);
 
 pub(super) async fn run(mesh: Arc<Mesh>, inbound: Arc<dyn Inbound>) {
-    // Oldest first. Dropped, one ends its handshake; and it is closed when that is over.
+    // Oldest first. Dropping a sender aborts its handshake; a finished handshake closes the channel.
     let mut under_way: VecDeque<oneshot::Sender<Infallible>> = VecDeque::new();
     while let Some(incoming) = mesh.endpoint.accept().await {
         under_way.retain(|place| !place.is_closed());
         if under_way.len() > UNPROVEN && !incoming.remote_address_validated() {
-            // Which fails only where that was shown before.
+            // Fails only if the address is already validated.
             let _ = incoming.retry();
             continue;
         }
@@ -65,7 +65,7 @@ async fn shake(incoming: Incoming) -> Option<(Connection, Vec<u8>)> {
     let connection = match tokio::time::timeout(HANDSHAKE_TIME, incoming.into_future()).await {
         Ok(Ok(connection)) => connection,
         Ok(Err(error)) => {
-            // Certificates of another CA end here.
+            // Includes certificates from another CA.
             debug!(%address, %error, "a handshake failed");
             return None;
         }
@@ -78,7 +78,7 @@ async fn shake(incoming: Incoming) -> Option<(Connection, Vec<u8>)> {
     Some((connection, data.protocol?))
 }
 
-/// Whom the certificate names, among those this node knows.
+/// The known peer that the connection's certificate identifies.
 fn identify(mesh: &Mesh, connection: &Connection) -> Option<NodeId> {
     let chain = connection.peer_identity()?.downcast::<Vec<CertificateDer<'static>>>().ok()?;
     let cert = chain.first()?;

@@ -1,4 +1,4 @@
-//! Dials one lane to one peer, again and again, for as long as the endpoint lives.
+//! Keeps one lane to one peer connected, redialling with back-off until the endpoint closes.
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
@@ -12,11 +12,11 @@ use super::{
     resolve::{Resolver, supports_family},
 };
 
-/// Between the beginnings of two attempts.
+/// Back-off between the starts of consecutive attempts.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
 const BACKOFF_MAX: Duration = Duration::from_millis(500);
-/// An attempt sends at 0, 60, 180 and 420 ms; a fresh one then finds a peer that came up sooner
-/// than the next retransmission would.
+/// An attempt transmits at 0, 60, 180 and 420 ms. After that, a new attempt reaches a restarted peer sooner than the
+/// next retransmission would.
 const ATTEMPT: Duration = Duration::from_millis(750);
 /// How long a peer may be absent without a warning, after this node's start or the peer's orderly stop.
 const GRACE: Duration = Duration::from_secs(60);
@@ -82,7 +82,7 @@ impl Dialler {
                     Ok(greeted) => {
                         let up = Instant::now();
                         self.lane.run(greeted, &self.inbound).await;
-                        // Whoever is greeted and sent away at once is not to come back at once for ever.
+                        // Keep backing off if the peer closes each session right after the greeting.
                         if up.elapsed() >= BACKOFF_MAX {
                             outage = Outage::begin();
                             backoff = BACKOFF_MIN;
@@ -98,7 +98,7 @@ impl Dialler {
         }
     }
 
-    /// One line for each new reason, not one for each attempt.
+    /// Logs a failed attempt. Only a new reason is logged above debug level.
     fn complain(&self, error: &DialError, outage: &mut Outage) {
         let (peer, lane, address) = (self.lane.peer, self.lane.kind, &self.address);
         match outage.level(error, self.lane.was_lost()) {
@@ -112,8 +112,7 @@ impl Dialler {
         self.reach(&resolver.resolve(&self.address).await.map_err(DialError::Unresolved)?).await
     }
 
-    /// Connects to the first of the addresses at which the peer answers: of a name's, some may lead nowhere, or to
-    /// another node.
+    /// Tries the addresses in order. Some may be stale or belong to another node.
     pub async fn reach(&self, addresses: &[SocketAddr]) -> Result<Connection, DialError> {
         let mut failed = DialError::Family;
         let local = self.endpoint.local_addr().ok();

@@ -1,11 +1,12 @@
-//! What travels on a stream between nodes.
+//! The wire format of a stream between nodes.
 //!
 //! ```text
 //! hello   "SHM1"  class u8  zero [3]  life u64          once, at the start of a stream
-//! frame   length u32  body                              ever after
+//! frame   length u32  body                              repeated
 //! ```
-//! Integers are little-endian. `life` is when the sender's process started: the newer one of two
-//! that claim to be the same node wins. A body's meaning is the business of `raft/` and the gateway.
+//!
+//! Integers are little-endian. `life` is the start time of the sender's process: if two processes claim the same node
+//! id, the newer one wins. Bodies are opaque here; `raft/` and the gateway interpret them.
 
 use bytes::{Buf, Bytes, BytesMut};
 use stakehold_raft::seam::Class;
@@ -23,7 +24,7 @@ pub(super) struct Hello {
     pub life: u64,
 }
 
-/// Why a stream's bytes make no sense.
+/// A malformed stream.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum FrameError {
     #[error("the stream does not begin as one of this protocol")]
@@ -42,7 +43,7 @@ impl Hello {
     }
 
     /// # Errors
-    /// When these are not the first bytes of a stream of ours.
+    /// If the magic number, class or padding is invalid.
     pub fn decode(bytes: [u8; HELLO_BYTES]) -> Result<Self, FrameError> {
         let class = Class::ALL.into_iter().find(|c| *c as u8 == bytes[4]);
         match class {
@@ -54,7 +55,7 @@ impl Hello {
     }
 }
 
-/// Cuts a stream back into frames. A frame that lies in one chunk is a slice of it, not a copy.
+/// Splits a stream into frames. A frame within a single chunk is not copied.
 #[derive(Debug)]
 pub(super) struct Deframer {
     frame_max: usize,
@@ -67,8 +68,10 @@ impl Deframer {
         Self { frame_max, partial: BytesMut::new() }
     }
 
+    /// Passes each frame that `chunk` completes to `sink`.
+    ///
     /// # Errors
-    /// When a frame claims to be larger than any may be; the stream is of no use after that.
+    /// If a frame's length exceeds the limit. The stream is then unusable.
     pub fn push(&mut self, mut chunk: Bytes, mut sink: impl FnMut(Bytes)) -> Result<(), FrameError> {
         while !chunk.is_empty() {
             if self.partial.is_empty() && chunk.len() >= LENGTH_BYTES {

@@ -1,7 +1,7 @@
-//! One lane to one peer: a connection with its streams, from greeting to end.
+//! A lane is the main or bulk link to one peer. Each successive connection on it, with its streams, is a session.
 //!
-//! The rule it keeps: whatever is delivered after [`Inbound::disconnected`] belongs to the next
-//! connection. A lane carries one session at a time; a new one ends the old one first.
+//! A new session ends the previous one first, so every frame delivered after [`Inbound::disconnected`] belongs to the
+//! next connection.
 
 use std::{
     sync::{
@@ -32,12 +32,12 @@ use super::{
     queue::SendQueue,
 };
 
-/// How long a peer may take to say hello on all streams.
+/// Time allowed for the peer's hello on all streams.
 const GREETING: Duration = Duration::from_secs(2);
-/// How many chunks are taken from a stream per wake-up.
+/// Maximum chunks read from a stream per wake-up.
 const CHUNKS: usize = 32;
 
-/// Why a connection is closed; the peer sees the number and the words.
+/// QUIC application close codes, sent to the peer with a reason phrase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u32)]
 pub enum CloseCode {
@@ -51,7 +51,7 @@ pub enum CloseCode {
 }
 
 impl CloseCode {
-    /// The code as quinn wants it.
+    /// The code as a QUIC variable-length integer.
     pub fn code(self) -> VarInt {
         VarInt::from_u32(self as u32)
     }
@@ -84,7 +84,7 @@ impl LaneKind {
     }
 }
 
-/// A connection whose other side proved who it is and said hello on every stream.
+/// An authenticated connection with hellos exchanged on every stream.
 #[derive(Debug)]
 pub(super) struct Greeted {
     connection: Connection,
@@ -93,7 +93,7 @@ pub(super) struct Greeted {
     receive: Vec<(Class, RecvStream)>,
 }
 
-/// Why a connection came to nothing.
+/// Why a connection failed or ended.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LaneError {
     #[error(transparent)]
@@ -144,7 +144,7 @@ pub(super) async fn greet(connection: Connection, kind: LaneKind, life: u64) -> 
         let mut send = Vec::with_capacity(classes.len());
         for class in classes {
             let mut stream = connection.open_uni().await?;
-            // Raft before requests, when there is not room for both.
+            // Raft traffic takes priority over requests under congestion.
             let priority = i32::from(*class == Class::Raft);
             stream.set_priority(priority).map_err(|_| LaneError::Stream)?;
             stream.write_all(&Hello { class: *class, life }.encode()).await?;
@@ -173,19 +173,19 @@ pub(super) async fn greet(connection: Connection, kind: LaneKind, life: u64) -> 
     Ok(Greeted { connection, life, send, receive })
 }
 
-/// The lane itself; outlives its connections.
+/// The send queues and current session of a lane. It outlives its connections.
 pub(super) struct Lane {
     pub peer: NodeId,
     pub kind: LaneKind,
     frame_max: usize,
     queues: Vec<(Class, Arc<SendQueue>)>,
-    /// Rises with every session; nothing of an earlier one is delivered.
+    /// Incremented for each session. Frames from earlier generations are discarded.
     generation: AtomicU64,
     up: AtomicBool,
     lost: AtomicBool,
     #[cfg(test)]
     came_up: tokio::sync::Notify,
-    /// Locked while [`Inbound::disconnected`] is told, so nothing that `Inbound` may call locks it.
+    /// Held during [`Inbound::disconnected`], so no method that `Inbound` can call may lock it.
     session: Mutex<Option<Session>>,
 }
 
@@ -241,7 +241,7 @@ impl Lane {
         self.lost.load(Ordering::Acquire)
     }
 
-    /// Returns when there is a session.
+    /// Waits until a session is established.
     #[cfg(test)]
     pub async fn until_up(&self) {
         loop {
@@ -254,7 +254,7 @@ impl Lane {
         }
     }
 
-    /// Starts a session, in place of the one there may be, and returns when it has ended.
+    /// Starts a session, replacing the current one, and waits until it ends.
     pub async fn run(self: &Arc<Self>, greeted: Greeted, inbound: &Arc<dyn Inbound>) {
         let connection = greeted.connection.clone();
         if self.start(greeted, inbound) {
@@ -262,7 +262,7 @@ impl Lane {
         }
     }
 
-    /// False if the session there is belongs to a newer life of the peer.
+    /// Returns false if the current session belongs to a newer process of the peer.
     fn start(self: &Arc<Self>, greeted: Greeted, inbound: &Arc<dyn Inbound>) -> bool {
         let Greeted { connection, life, send, receive } = greeted;
         let mut slot = self.session.lock().unwrap_or_else(PoisonError::into_inner);
@@ -320,7 +320,7 @@ impl Lane {
         close(connection, CloseCode::Protocol, &error.to_string());
     }
 
-    /// Writes and reads until something breaks.
+    /// Runs a task for each stream until one of them fails.
     async fn carry(
         self: &Arc<Self>,
         generation: u64,
@@ -370,7 +370,7 @@ impl Lane {
     }
 }
 
-/// Everything queued goes out in one call; while QUIC has no room, more gathers.
+/// Writes all queued frames in one call. The next batch accumulates while QUIC applies backpressure.
 async fn write(queue: Arc<SendQueue>, generation: u64, mut stream: SendStream) -> LaneError {
     loop {
         let mut taken = queue.take(generation).await;

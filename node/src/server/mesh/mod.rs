@@ -1,14 +1,13 @@
-//! The mesh: framed messages between nodes over QUIC with mutual TLS, and the door for clients.
+//! The mesh: framed messages between nodes over QUIC with mutual TLS. QUIC clients connect to the same UDP port.
 //!
-//! One UDP port serves both. Of two nodes the one with the lower id dials, so that there is one
-//! connection per pair (and one for bulk), whose packets carry data and acknowledgements of both
-//! directions. The dialling side's keep-alive finds a dead peer; a restarted dialler simply dials
-//! again, and its new connection takes the old one's place; a restarted acceptor answers the next
-//! packet with a reset, because its reset key comes from the node's key.
+//! The node with the lower id dials, so each pair has one main and one bulk connection, whose packets carry data and
+//! acknowledgements for both directions. The dialler's keep-alive detects a dead peer. A restarted dialler reconnects
+//! and replaces its old connection. A restarted acceptor answers the next packet with a stateless reset, which is valid
+//! because the reset key derives from the node's private key.
 //!
-//! Identity is the certificate: a peer is whoever its certificate of this cluster's CA names.
-//! Streams: [`lane`]; queues: [`queue`]; wire: [`frames`]; settings with reasons: [`tls`].
-//! What must never live here: what a frame means.
+//! A peer is identified by its certificate from the cluster's CA. The mesh never interprets frames.
+//!
+//! See [`lane`] for sessions, [`queue`] for send queues, [`frames`] for the wire format and [`tls`] for QUIC tuning.
 
 mod accept;
 mod dial;
@@ -46,14 +45,14 @@ use crate::identity::{
     pki::{Credentials, PkiError},
 };
 
-/// Client connections that wait to be taken over; beyond it new ones are turned away.
+/// Accept backlog for client connections; further ones are refused.
 const CLIENTS_WAITING: usize = 256;
-/// Asked of the kernel, which gives what it allows.
+/// Requested socket buffer size in bytes. The operating system may grant less.
 const SOCKET_BUFFER: usize = 4 << 20;
-/// How long closing may take to reach the peers.
+/// Time allowed for close frames to reach the peers.
 const FAREWELL: Duration = Duration::from_millis(500);
 
-/// Why a node has no mesh.
+/// Why the mesh failed to start.
 #[derive(Debug, thiserror::Error)]
 pub enum MeshError {
     #[error("The UDP address {address} is taken; stop the process that uses it or set `listen.quic` to another.")]
@@ -75,22 +74,22 @@ impl MeshError {
     }
 }
 
-/// Who this node is in the mesh.
+/// This node's identity, address and limits.
 #[derive(Clone, Debug)]
 pub struct MeshConfig {
     pub node: NodeId,
     pub cluster: ClusterId,
-    /// When this process started, in milliseconds since the Unix epoch: of two processes that
-    /// claim to be the same node, the newer one is believed.
+    /// Process start time, in milliseconds since the Unix epoch. If two processes claim the same node id, peers keep
+    /// the newer one.
     pub life: u64,
     pub listen: SocketAddr,
     pub limits: Limits,
 }
 
-/// A client's connection that finished its handshake: the gateway speaks on its streams.
+/// A client connection that has completed its handshake, for the QUIC front end.
 pub type ClientConnection = Connection;
 
-/// The node's endpoint. Bind it, build what receives, then [`start`](Mesh::start).
+/// The node's QUIC endpoint. Bind it, create the [`Inbound`], then call [`start`](Mesh::start).
 pub struct Mesh {
     config: MeshConfig,
     credentials: Credentials,
@@ -106,25 +105,25 @@ impl std::fmt::Debug for Mesh {
 }
 
 impl Mesh {
-    /// Takes the UDP port. Nobody is let in or dialled before [`start`](Self::start). Must be
-    /// called on a tokio runtime; `now_ms` is the wall clock.
+    /// Binds the UDP port. No connection is accepted or dialled before [`start`](Self::start). Requires a tokio
+    /// runtime; `now_ms` is the wall clock.
     ///
     /// # Errors
-    /// When the port is not to be had, or the certificate is not this node's.
+    /// If the port is unavailable, or the certificate is not this node's.
     pub fn bind(config: MeshConfig, credentials: Credentials, now_ms: u64) -> Result<Arc<Self>, MeshError> {
-        // A certificate of another node is worth saying first, whoever has the port.
+        // Report a wrong certificate in preference to a port conflict.
         credentials.check(config.node, config.cluster, now_ms)?;
         let address = config.listen;
         let failed = |error| MeshError::binding(address, error);
         let socket = UdpSocket::bind(address).map_err(failed)?;
-        // Best effort: a kernel that gives less costs retransmissions, not correctness.
+        // Best effort: smaller buffers only cause more retransmissions.
         let _ = rustix::net::sockopt::set_socket_recv_buffer_size(&socket, SOCKET_BUFFER);
         let _ = rustix::net::sockopt::set_socket_send_buffer_size(&socket, SOCKET_BUFFER);
         let socket = TokioRuntime.wrap_udp_socket(socket).map_err(failed)?;
         Self::on(socket, config, credentials)
     }
 
-    /// On a socket that is there already. As [`bind`](Self::bind) otherwise.
+    /// Like [`bind`](Self::bind), on an existing socket.
     ///
     /// # Errors
     /// When the certificate is not this node's, or the socket cannot be used.
@@ -151,15 +150,15 @@ impl Mesh {
         Ok(Arc::new(Self { config, credentials, endpoint, lanes, clients }))
     }
 
-    /// The address that was taken; tells the port when 0 was asked for.
+    /// The bound address, with the actual port if 0 was requested.
     ///
     /// # Errors
-    /// When the socket is gone.
+    /// If the socket cannot be queried.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.endpoint.local_addr()
     }
 
-    /// Lets peers in and dials those with higher ids. `peers` are `host:port` each, without this
+    /// Starts accepting connections and dials the peers with higher ids. `peers` has the `host:port` of every other
     /// node; all addresses of a host name are tried (see [`resolve`]).
     ///
     /// # Errors
@@ -197,20 +196,19 @@ impl Mesh {
         Ok(())
     }
 
-    /// Where connections of clients arrive from now on, ready to open streams on. When nobody
-    /// takes them, clients are turned away.
+    /// Returns the channel of new client connections. Clients are refused while it is full or has no receiver.
     pub fn accept_clients(&self) -> mpsc::Receiver<ClientConnection> {
         let (sender, receiver) = mpsc::channel(CLIENTS_WAITING);
         *self.clients.lock().unwrap_or_else(PoisonError::into_inner) = Some(sender);
         receiver
     }
 
-    /// Bytes queued for a peer, all classes together: for metrics.
+    /// Bytes queued for a peer across all classes, for metrics.
     pub fn queued_bytes(&self, peer: NodeId) -> usize {
         [LaneKind::Main, LaneKind::Bulk].iter().filter_map(|kind| self.lane(peer, *kind)).map(|l| l.held()).sum()
     }
 
-    /// Takes leave of everyone; nothing is sent or received afterwards.
+    /// Closes all connections. Nothing is sent or received afterwards.
     pub async fn close(&self) {
         self.endpoint.close(CloseCode::Draining.code(), b"the node is stopping");
         let _ = tokio::time::timeout(FAREWELL, self.endpoint.wait_idle()).await;

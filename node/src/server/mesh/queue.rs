@@ -1,22 +1,21 @@
-//! The bounded queue between whoever sends a frame and the task that writes a stream.
+//! The bounded queue between senders and a stream's writer task.
 //!
-//! Frames are laid out for the wire as they are queued, small ones behind each other in one
-//! buffer, so that the writer hands everything that gathered to QUIC in one call. What must never
-//! happen here: waiting, and growing beyond the bound.
+//! Frames are encoded as they are queued, with small ones coalesced into one buffer, so the writer passes the whole
+//! backlog to QUIC in one call. A push never waits: it fails if it would exceed the limit.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::{BufMut, Bytes, BytesMut};
 use tokio::sync::Notify;
 
-/// Frames from this size on are queued as they are; below, copying beats another chunk.
+/// Frames below this size in bytes are copied, which is cheaper than a separate chunk.
 const COPY_BELOW: usize = 8 * 1024;
-/// A gathered buffer is closed at this size: no reallocation ever copies more.
+/// Size of a coalescing buffer. It bounds the bytes that a reallocation copies.
 const BUFFER_BYTES: usize = 64 * 1024;
-/// Bytes in front of each frame: its length.
+/// Size of a frame's length prefix.
 pub(super) const LENGTH_BYTES: usize = 4;
 
-/// What [`SendQueue::take`] took; give it back to [`SendQueue::written`].
+/// A batch from [`SendQueue::take`]. Pass it to [`SendQueue::written`] to release its capacity.
 #[derive(Debug)]
 pub(super) struct Taken {
     pub chunks: Vec<Bytes>,
@@ -24,10 +23,10 @@ pub(super) struct Taken {
     bytes: usize,
 }
 
-/// One peer's queue of one class. Closed while there is no connection.
+/// The queue for one peer and class. Closed while there is no connection.
 #[derive(Debug)]
 pub(super) struct SendQueue {
-    /// Bytes queued or being written, lengths included, that it holds at most.
+    /// Maximum bytes queued or being written, including length prefixes.
     limit: usize,
     frame_max: usize,
     state: Mutex<State>,
@@ -40,7 +39,7 @@ struct State {
     generation: u64,
     closed_chunks: Vec<Bytes>,
     buffer: BytesMut,
-    /// Bytes queued, plus those the writer took and QUIC has not taken yet.
+    /// Bytes queued or being written.
     held: usize,
 }
 
@@ -62,11 +61,11 @@ impl SendQueue {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        // Nothing in here panics half-way through a change.
+        // No update panics part-way, so the state is consistent even if the lock is poisoned.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Queues a frame; false if there is no connection, no room, or the frame is too large.
+    /// Queues a frame. Returns false if the queue is closed or full, or the frame is too large.
     pub fn push(&self, frame: Bytes) -> bool {
         let bytes = frame.len() + LENGTH_BYTES;
         let mut state = self.lock();
@@ -93,7 +92,7 @@ impl SendQueue {
         true
     }
 
-    /// Everything queued, once there is something. Only for the writer of `generation`.
+    /// Waits for frames and takes all of them. A writer with a stale `generation` gets none.
     pub async fn take(&self, generation: u64) -> Taken {
         loop {
             {
@@ -109,7 +108,7 @@ impl SendQueue {
         }
     }
 
-    /// QUIC has taken what `take` took: there is room again.
+    /// Releases a batch's capacity once QUIC has accepted it.
     pub fn written(&self, taken: &Taken) {
         let mut state = self.lock();
         if state.generation == taken.generation {
@@ -117,12 +116,12 @@ impl SendQueue {
         }
     }
 
-    /// A connection is up: starts empty.
+    /// Opens the queue, empty, for a new connection.
     pub fn open(&self, generation: u64) {
         *self.lock() = State { open: true, generation, ..State::default() };
     }
 
-    /// The connection is gone, and with it whatever was queued.
+    /// Closes the queue and discards its frames.
     pub fn close(&self) {
         let mut state = self.lock();
         *state = State { generation: state.generation, ..State::default() };
@@ -185,7 +184,7 @@ mod tests {
         queue.open(2);
         assert!(queue.push(Bytes::from_static(b"new")));
         queue.written(&taken);
-        assert_eq!(queue.held(), 7, "an old writer's word changes nothing");
+        assert_eq!(queue.held(), 7, "a stale writer releases nothing");
         assert_eq!(queue.take(2).await.chunks.concat(), b"\x03\0\0\0new");
     }
 }

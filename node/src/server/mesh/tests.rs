@@ -54,7 +54,7 @@ fn address(mesh: &Mesh) -> String {
     mesh.local_addr().unwrap().to_string()
 }
 
-/// Sends a frame as soon as there is a connection that takes it.
+/// Sends a frame, waiting for a connection if necessary.
 async fn deliver(mesh: &Mesh, peer: u16, frame: &'static [u8]) {
     while !mesh.send(NodeId(peer), Raft, Bytes::from_static(frame)) {
         up(mesh, peer).await;
@@ -141,7 +141,7 @@ async fn a_full_queue_refuses_and_other_classes_go_on() {
     let limits = Limits { request_queue_bytes: 10_000, ..Limits::default() };
     let Pair { one, mut at_two, .. } = pair(limits).await;
     let frame = Bytes::from_static(&[1; 996]);
-    // Nothing is written while this task does not wait, so the tenth fills the queue.
+    // The writer cannot run until this task yields, so the tenth frame fills the queue.
     let taken = (0..20).filter(|_| one.send(NodeId(2), Request, frame.clone())).count();
     assert_eq!(taken, 10);
     assert_eq!(one.queued_bytes(NodeId(2)), 10_000);
@@ -149,7 +149,7 @@ async fn a_full_queue_refuses_and_other_classes_go_on() {
     for _ in 0..11 {
         assert!(matches!(next(&mut at_two).await, Event::Frame(..)));
     }
-    assert!(one.send(NodeId(2), Request, frame), "room again");
+    assert!(one.send(NodeId(2), Request, frame), "capacity was released");
 }
 
 #[tokio::test]
@@ -164,8 +164,8 @@ async fn nobody_is_reached_who_is_not_connected() {
     assert!(!one.connected(NodeId(2)));
 }
 
-/// One node on a thread and runtime of its own, up until told to stop: then its runtime, and with it
-/// every task and socket, is dropped without a farewell.
+/// A node on its own thread and runtime. Stopping it drops all tasks and sockets without closing connections, like a
+/// crash.
 struct Life {
     stop: tokio::sync::oneshot::Sender<()>,
     thread: std::thread::JoinHandle<()>,
@@ -225,7 +225,7 @@ async fn a_peer_that_restarts_is_back_within_two_seconds_whichever_side_dialled(
 #[tokio::test]
 async fn a_silent_peer_is_noticed_and_said_once_per_lane() {
     let Pair { one, two, mut at_one, credentials, .. } = pair(Limits::default()).await;
-    // Its socket is exchanged for one nobody talks to: as if the cable were cut.
+    // Rebinding both sockets simulates a cut cable.
     let nowhere = UdpSocket::bind("127.0.0.1:0").unwrap();
     let since = Instant::now();
     two.endpoint.rebind(nowhere).unwrap();
@@ -244,7 +244,7 @@ async fn a_silent_peer_is_noticed_and_said_once_per_lane() {
 #[tokio::test]
 async fn who_loses_the_connection_for_bulk_keeps_the_other() {
     let Pair { one, two, mut at_one, mut at_two, credentials } = pair(Limits::default()).await;
-    // Another one takes its place.
+    // Replace the bulk connection.
     let config = tls::dialler(&credentials[0], ALPN_BULK).unwrap();
     let name = crate::identity::pki::node_name(NodeId(2), CLUSTER);
     let connection = one.endpoint.connect_with(config, two.local_addr().unwrap(), &name).unwrap().await.unwrap();
@@ -269,7 +269,7 @@ async fn of_a_names_addresses_the_one_that_leads_to_the_peer_is_found() {
         lane: Arc::new(Lane::new(NodeId(2), LaneKind::Main, &Limits::default())),
         inbound: Arc::new(Recorder(unbounded_channel().0)),
     };
-    // As after a move: what was its address is another node's by now.
+    // The peer has moved, and its old address now belongs to another node.
     let found = [&three, &two].map(|mesh| mesh.local_addr().unwrap());
     assert_eq!(dialler.reach(&found).await.unwrap().remote_address(), found[1]);
     let ipv6 = (std::net::Ipv6Addr::LOCALHOST, found[1].port()).into();
@@ -298,7 +298,7 @@ async fn three_nodes_all_reach_each_other_and_know_who_speaks() {
     }
 }
 
-/// Dials `target` raw, with whatever it has, and says how that ended.
+/// Dials `target` with the given TLS configuration and returns the reason for the rejection.
 async fn intrude(target: &Mesh, mut tls: rustls::ClientConfig, alpn: &[u8]) -> quinn::ConnectionError {
     tls.alpn_protocols = vec![alpn.to_vec()];
     let tls = quinn::crypto::rustls::QuicClientConfig::try_from(tls).unwrap();
@@ -354,10 +354,10 @@ async fn strangers_are_refused() {
         assert_eq!(code(&higher), Some(CloseCode::WrongDirection as u64), "the lower dials: {higher}");
     }
     let client = intrude(&two, tls(&own, None), ALPN_CLIENT).await;
-    assert_eq!(code(&client), Some(CloseCode::Busy as u64), "nobody serves clients: {client}");
+    assert_eq!(code(&client), Some(CloseCode::Busy as u64), "no client receiver: {client}");
     let odd = intrude(&two, tls(&own, None), b"h3").await;
     assert!(matches!(odd, quinn::ConnectionError::ConnectionClosed(_)), "no common protocol: {odd}");
-    assert!(events.try_recv().is_err(), "and nothing of it was told to the node");
+    assert!(events.try_recv().is_err(), "rejected connections produce no events");
 }
 
 #[tokio::test]

@@ -1,8 +1,6 @@
-//! How QUIC is set between nodes, and why.
+//! QUIC and TLS settings of the mesh: authentication, failure detection, flow control and packet size.
 //!
-//! quinn's defaults are made for browsers on the internet: a node that restarts would be talked
-//! past for half a minute. What is decided here: who is let in, how soon a dead peer is noticed,
-//! how much may be in flight, how large a packet may be.
+//! quinn's defaults suit internet clients. With them, peers would take half a minute to notice a node's restart.
 
 use std::{sync::Arc, time::Duration};
 
@@ -21,38 +19,38 @@ use crate::identity::pki::{self, Credentials};
 
 /// Raft, messages between cells, forwarded requests.
 pub const ALPN_MESH: &[u8] = b"stakehold-mesh/1";
-/// What a node catches up with: streams of one connection share congestion control, so bulk has its own.
+/// Catch-up traffic. It has its own connection because streams of one connection share congestion control.
 pub const ALPN_BULK: &[u8] = b"stakehold-bulk/1";
 /// Clients of the exchange.
 pub const ALPN_CLIENT: &[u8] = b"stakehold-client/1";
 
-/// A peer that says nothing for this long is gone.
+/// Idle timeout after which a peer is considered down.
 const PEER_IDLE: Duration = Duration::from_millis(1_500);
-/// The dialling side says something at least this often, and learns of a restart by the answer.
+/// The dialler's keep-alive interval. The response also reveals a restart of the peer.
 const PEER_KEEP_ALIVE: Duration = Duration::from_millis(200);
-/// What the accepting side allows; the lower of both sides' counts, so this is for clients.
+/// The acceptor's idle timeout. QUIC uses the lower of both sides' values, so this affects only clients.
 const CLIENT_IDLE: Duration = Duration::from_secs(30);
 const CLIENT_KEEP_ALIVE: Duration = Duration::from_secs(5);
-/// Until the first measurement: decides how soon a lost first packet is sent again.
+/// RTT estimate before the first sample. It determines when a lost initial packet is retransmitted.
 const INITIAL_RTT: Duration = Duration::from_millis(20);
-/// In flight per stream and per connection between nodes: 100 MB/s at a round trip of 80 ms.
+/// Flow control windows in bytes, per stream and per peer connection. A stream sustains 100 MB/s at an RTT of 80 ms.
 const STREAM_WINDOW: u32 = 8 << 20;
 pub(super) const PEER_WINDOW: u32 = 32 << 20;
 const PEER_SEND_WINDOW: u64 = 32 << 20;
-/// A client gets less: there are many of them, and what they have in flight is our memory.
+/// Clients get smaller windows, because there are many and their in-flight data uses this node's memory.
 const CLIENT_WINDOW: u32 = 1 << 20;
 pub(super) const CLIENT_SEND_WINDOW: u64 = 4 << 20;
-/// Nodes and clients use one; what came on others would be kept, and read by nobody.
+/// A client uses one bidirectional stream. Data on further streams would be buffered but never read.
 const CLIENT_STREAMS: u32 = 1;
-/// Packets grow to this where the path lets them (loopback, jumbo frames). Ten of them, which is
-/// what one call to the kernel takes, are still less than its 64 KiB.
+/// Upper bound for MTU discovery in bytes, reached on loopback or with jumbo frames. A GSO batch of ten packets stays
+/// under the operating system's 64 KiB limit.
 const MTU_MAX: u16 = 6_500;
 /// Only for the side that dials a peer. The accepting side must choose its congestion controller before the handshake
 /// tells a peer from a client on an unknown path, so it keeps quinn's default.
 const PEER_INITIAL_WINDOW: u64 = 512 << 10;
 const CONNECTION_ID_BYTES: usize = 8;
-/// Packets per acknowledgement, and how long one may wait: on a busy stream acknowledging every
-/// other packet is a good part of all work.
+/// Packets per acknowledgement, and its maximum delay. On a busy stream, acknowledging every second packet takes a
+/// large share of the CPU time.
 const ACK_EVERY: u32 = 12;
 const ACK_DELAY: Duration = Duration::from_millis(5);
 
@@ -85,8 +83,8 @@ fn transport(
     Arc::new(config)
 }
 
-/// Lets in whoever has a certificate of this cluster, and clients without one; which of the two
-/// it is shows in the ALPN, and [`super::accept`] refuses the wrong combinations.
+/// Accepts a certificate from this cluster's CA, or none. The ALPN distinguishes peers from clients, and
+/// [`super::accept`] refuses peers without a certificate.
 pub(super) fn server(credentials: &Credentials) -> Result<quinn::ServerConfig, MeshError> {
     let credentials = credentials.clone();
     let verifier = WebPkiClientVerifier::builder_with_provider(credentials.roots, pki::provider())
@@ -98,7 +96,7 @@ pub(super) fn server(credentials: &Credentials) -> Result<quinn::ServerConfig, M
         .and_then(|b| b.with_client_cert_verifier(verifier).with_single_cert(credentials.chain, credentials.key))
         .map_err(|e| MeshError::Tls(e.to_string()))?;
     tls.alpn_protocols = [ALPN_MESH, ALPN_BULK, ALPN_CLIENT].map(<[u8]>::to_vec).into();
-    // No resumption: identity is proven anew on every connection, and connections live long.
+    // No session resumption: every connection authenticates in full, and connections are long-lived.
     tls.send_tls13_tickets = 0;
     let tls = QuicServerConfig::try_from(tls).map_err(|e| MeshError::Tls(e.to_string()))?;
     let mut config = quinn::ServerConfig::with_crypto(Arc::new(tls));
@@ -107,7 +105,7 @@ pub(super) fn server(credentials: &Credentials) -> Result<quinn::ServerConfig, M
     Ok(config)
 }
 
-/// For dialling peers with the given ALPN.
+/// The configuration for dialling peers with the given ALPN.
 pub(super) fn dialler(credentials: &Credentials, alpn: &[u8]) -> Result<quinn::ClientConfig, MeshError> {
     let credentials = credentials.clone();
     let mut tls = rustls::ClientConfig::builder_with_provider(pki::provider())
@@ -126,8 +124,8 @@ pub(super) fn dialler(credentials: &Credentials, alpn: &[u8]) -> Result<quinn::C
     Ok(config)
 }
 
-/// The endpoint's own secrets come from the node's key, so that the process that comes after this
-/// one can tell peers, with the first packet, that their connection is gone.
+/// Derives the endpoint's secrets from the node's key, so that a restarted process can send valid stateless resets for
+/// its predecessor's connections.
 pub(super) fn endpoint(credentials: &Credentials, life: u64) -> EndpointConfig {
     let key = credentials.key.secret_der();
     let mut config = EndpointConfig::new(Arc::new(ResetKey(blake3::derive_key("stakehold mesh reset key 1", key))));
@@ -139,9 +137,8 @@ pub(super) fn endpoint(credentials: &Credentials, life: u64) -> EndpointConfig {
     config
 }
 
-/// Connection ids that no two lives of this node share. They are not checked when a packet comes
-/// in (quinn's default does, with a key of its own per process): an id of an earlier life must be
-/// answered by a reset, not by silence.
+/// Generates connection ids that are unique across restarts. Unlike quinn's default, it does not validate incoming ids
+/// with a per-process key: an id from an earlier process must get a stateless reset and not be ignored.
 struct ConnectionIds {
     secret: [u8; 32],
     issued: u64,

@@ -14,104 +14,102 @@ use crate::{
 
 #[derive(Debug, Subcommand)]
 pub enum AccountsCommand {
-    /// Create an account and print its token, which is shown this once.
+    /// Create an account and print its token. The token is shown only once.
     #[command(after_help = "Example:\n  stakehold ctl accounts create --name Ada --deposit 100.00")]
     Create {
-        /// Whose it is.
+        /// The account holder's name.
         #[arg(long, value_parser = NonEmptyStringValueParser::new())]
         name: String,
-        /// Its number; the server chooses one if left out.
+        /// The account's number. By default the server chooses one.
         #[arg(long, value_parser = parse::account)]
         id: Option<AccountId>,
-        /// Pay this in at once.
+        /// Initial deposit.
         #[arg(long, value_name = "AMOUNT", value_parser = parse::positive, allow_negative_numbers = true)]
         deposit: Option<Minor>,
     },
-    /// All accounts, by their numbers.
+    /// List all accounts, ordered by number.
     List,
     /// Show an account and its wallet.
     Show {
-        /// Its number; the token's own account if left out.
+        /// The account's number. Defaults to the token's account.
         #[arg(value_parser = parse::account)]
         account: Option<AccountId>,
     },
-    /// Pay into a wallet.
+    /// Deposit money into a wallet.
     #[command(after_help = "Example:\n  stakehold ctl accounts deposit 1000000001 100.00")]
     Deposit {
         /// The account's number.
         #[arg(value_parser = parse::account)]
         account: AccountId,
-        /// How much, such as 100.00.
+        /// The amount, such as 100.00.
         #[arg(value_parser = parse::positive, allow_negative_numbers = true)]
         amount: Minor,
-        /// Makes a retry safe: the same reference pays only once.
+        /// Idempotency key: a retry with the same reference takes effect only once.
         #[arg(long, value_parser = parse::reference)]
         reference: Option<Reference>,
     },
-    /// Pay out of a wallet.
+    /// Withdraw money from a wallet.
     Withdraw {
         /// The account's number.
         #[arg(value_parser = parse::account)]
         account: AccountId,
-        /// How much, such as 100.00.
+        /// The amount, such as 100.00.
         #[arg(value_parser = parse::positive, allow_negative_numbers = true)]
         amount: Minor,
-        /// Makes a retry safe: the same reference pays only once.
+        /// Idempotency key: a retry with the same reference takes effect only once.
         #[arg(long, value_parser = parse::reference)]
         reference: Option<Reference>,
     },
-    /// Limit what an account may have in all markets together.
+    /// Limit an account's total exposure across all markets.
     #[command(after_help = "Examples:\n  stakehold ctl accounts cap 1000000001 500.00\n  \
                             stakehold ctl accounts cap 1000000001 --lift")]
     Cap {
         /// The account's number.
         #[arg(value_parser = parse::account)]
         account: AccountId,
-        /// The most, such as 500.00.
+        /// The limit, such as 500.00.
         #[arg(value_parser = parse::amount, required_unless_present = "lift")]
         cap: Option<Minor>,
-        /// Have no limit any more.
+        /// Remove the limit.
         #[arg(long, conflicts_with = "cap")]
         lift: bool,
-        /// Makes a retry safe: the same reference sets only once.
+        /// Idempotency key: a retry with the same reference takes effect only once.
         #[arg(long, value_parser = parse::reference)]
         reference: Option<Reference>,
     },
-    /// Take something off the commission an account pays.
+    /// Set an account's commission discount.
     #[command(after_help = format!("{DISCOUNT}\n\n\
                             Example:\n  stakehold ctl accounts discount 1000000001 25     (a quarter off)"))]
     Discount {
         /// The account's number.
         #[arg(value_parser = parse::account)]
         account: AccountId,
-        /// Of the commission, in per cent: 100 is all of it.
+        /// Percentage of the commission to waive, from 0 to 100.
         #[arg(value_name = "PER CENT", value_parser = parse::basis_points)]
         discount: u32,
-        /// Makes a retry safe: the same reference sets only once.
+        /// Idempotency key: a retry with the same reference takes effect only once.
         #[arg(long, value_parser = parse::reference)]
         reference: Option<Reference>,
     },
-    /// Make another token for an account and print it, which is shown this once.
-    #[command(
-        after_help = "Example, when a token may have got into the wrong hands:\n  stakehold ctl accounts token 1000000001 --only"
-    )]
+    /// Issue another token for an account. The token is shown only once.
+    #[command(after_help = "Example, to replace a leaked token:\n  stakehold ctl accounts token 1000000001 --only")]
     Token {
         /// The account's number.
         #[arg(value_parser = parse::account)]
         account: AccountId,
-        /// End all tokens that the account has had so far.
+        /// Revoke all of the account's earlier tokens.
         #[arg(long)]
         only: bool,
     },
-    /// What moved in a wallet, newest first, back to its first line.
+    /// Show a wallet's transactions, newest first. The whole history is available.
     Statement {
-        /// Its number; the token's own account if left out.
+        /// The account's number. Defaults to the token's account.
         #[arg(value_parser = parse::account)]
         account: Option<AccountId>,
-        /// How many lines at most.
+        /// Maximum number of lines.
         #[arg(long, default_value_t = 20)]
         limit: u32,
-        /// Only lines with a smaller number.
+        /// Show only lines numbered below this one.
         #[arg(long)]
         before: Option<u64>,
     },
@@ -125,7 +123,7 @@ pub async fn run(session: &Session<'_>, command: AccountsCommand) -> Result<Outp
             let account = session.account(account, "stakehold ctl accounts show ACCOUNT")?;
             show(session, Request::GetAccount { account }).await
         }
-        // Without a cap there is --lift: the command line needs one of them.
+        // clap requires a cap or --lift, so `None` means --lift.
         AccountsCommand::Cap { account, cap, lift: _, reference } => {
             let reference = session.reference(reference);
             show(session, Request::SetAccountCap { account, cap, reference }).await
@@ -188,10 +186,10 @@ async fn first_deposit(session: &Session<'_>, account: AccountId, amount: Minor)
     outcome.map(drop).map_err(|error| Failure::advise(&error, &session.writes(), Some(retry)))
 }
 
-/// Whoever does not get to see it asks for another: the operator's own token stays.
+/// Revoking before printing is safe: if the output is lost, the operator can issue another token.
 async fn token(session: &Session<'_>, account: AccountId, only: bool) -> Result<Output, ClientError> {
     let mut old = session.accounts.iter().find(|known| only && known.id == account);
-    // What `dev` has left may be another cluster's that had this address.
+    // The files of `dev` may belong to an earlier cluster at the same address.
     if let Some(known) = old
         && session.client.with_token(Some(&known.token)).call(Request::GetAccount { account }).await.is_err()
     {
@@ -218,7 +216,7 @@ async fn token(session: &Session<'_>, account: AccountId, only: bool) -> Result<
     Ok(Output { text: String::new(), json: String::new(), failed: false })
 }
 
-/// Asked for a page at a time: there may be very many.
+/// Fetches all accounts, one page at a time.
 async fn list(session: &Session<'_>) -> Result<Output, ClientError> {
     let mut accounts: Vec<AccountSummary> = Vec::new();
     loop {
@@ -235,7 +233,7 @@ async fn list(session: &Session<'_>) -> Result<Output, ClientError> {
     }
 }
 
-/// A call that answers with the account.
+/// Sends a request that returns an account, and formats the account.
 async fn show(session: &Session<'_>, request: Request) -> Result<Output, ClientError> {
     match session.call(request).await? {
         Response::Account(view) => Ok(Output::new(wallet(&view), Response::Account(view))),

@@ -15,14 +15,13 @@ use crate::{
 
 #[derive(Debug, Subcommand)]
 pub enum ClusterCommand {
-    /// Nodes, cells, leaders, lag and outboxes. Before the first quorum: the node's own state, and exit code 1.
+    /// Show nodes, cells, leaders, lag and outboxes. Before the first quorum, show the node's own state and exit with
+    /// 1.
     Status,
-    /// Make another token for the operator and print it, which is shown this once.
-    #[command(
-        after_help = "Example, when a token may have got into the wrong hands:\n  stakehold ctl cluster token --only"
-    )]
+    /// Issue another operator token. The token is shown only once.
+    #[command(after_help = "Example, to replace a leaked token:\n  stakehold ctl cluster token --only")]
     Token {
-        /// End all tokens that the operator has had so far, the one that this is asked with, too.
+        /// Revoke all earlier operator tokens, including the one used for this command.
         #[arg(long)]
         only: bool,
     },
@@ -30,7 +29,7 @@ pub enum ClusterCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum LedgerCommand {
-    /// Sum all accounts of all cells at one consistent cut, while bets flow. Fails unless it is zero.
+    /// Sum all ledger accounts at a consistent cut, without pausing bets. Fails unless the sum is zero.
     Audit,
 }
 
@@ -41,7 +40,7 @@ pub async fn run(session: &Session<'_>, command: ClusterCommand) -> Result<Outpu
     }
 }
 
-/// The new token is told before the others end: then it may be the only one that is left.
+/// Prints the new token before revoking the others, so that a failed print cannot lock the operator out.
 async fn token(session: &Session<'_>, only: bool) -> Result<Output, ClientError> {
     let token = session.writer().issue_operator_token().await?;
     let issued = OperatorToken { token: token.clone() };
@@ -51,7 +50,7 @@ async fn token(session: &Session<'_>, only: bool) -> Result<Output, ClientError>
     let new = Output::token("the operator", &issued, &token, "");
     (session.tell)(&new).map_err(|sentence| ClientError::Setup(format!("{sentence} {STAY}")))?;
     let data = session.data.display();
-    // Before the old one ends: `dev` does not start without one.
+    // Save it before revoking the old one: `dev` cannot start without a valid token.
     let kept = match renew_token(session.data, session.token, &token) {
         Ok(true) => format!("{data} has the new one. Start `stakehold dev` again, or its demo stands still."),
         Ok(false) => format!("Put the new one wherever the old one is kept, such as {TOKEN_VARIABLE}."),
@@ -142,7 +141,7 @@ fn row(cell: &CellView) -> Vec<Cell> {
     ]
 }
 
-/// The most cells that an outbox is broken down by; of more there is only the sum.
+/// Maximum number of destination cells listed for an outbox. Above it, only the total is shown.
 const OUTBOX_NAMED: usize = 3;
 
 fn outbox(messages: &[(String, u64)]) -> Vec<String> {
@@ -186,7 +185,7 @@ fn books(audit: &AuditView) -> String {
     )
 }
 
-/// Minor units as `12.34`, however many there are.
+/// Formats minor units as `12.34`.
 fn units(minor: i128) -> String {
     let (sign, minor) = (if minor < 0 { "-" } else { "" }, minor.unsigned_abs());
     format!("{sign}{}.{:02}", minor / 100, minor % 100)

@@ -33,7 +33,7 @@ pub(super) struct Retry {
 /// The writes that a command has sent so far.
 #[derive(Debug, Default)]
 pub(super) struct Writes {
-    /// Includes calls that are no [`Request`], such as issuing a token.
+    /// Includes calls that are not a [`Request`], such as issuing a token.
     pub any: bool,
     /// Whether one has succeeded, as the first of `markets create --open` may have.
     pub succeeded: bool,

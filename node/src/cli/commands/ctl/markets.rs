@@ -28,24 +28,24 @@ pub enum MarketsCommand {
                             --commission 5 --open"
     )]
     Create(Box<CreateArgs>),
-    /// All markets that are not final.
+    /// List all markets that are not final.
     List,
-    /// A market with its state and runners.
+    /// Show a market's state and runners.
     Show {
         /// The market's number.
         #[arg(value_parser = parse::market)]
         market: MarketId,
     },
-    /// What is on offer.
+    /// Show a market's order book.
     Book {
         /// The market's number.
         #[arg(value_parser = parse::market)]
         market: MarketId,
-        /// Levels to show on each side; 3 if left out, and all with --json.
+        /// Price levels to show on each side. Defaults to 3, or to all with --json.
         #[arg(long)]
         depth: Option<usize>,
     },
-    /// Open a market, or open it again.
+    /// Open or reopen a market.
     Open {
         /// The market's number.
         #[arg(value_parser = parse::market)]
@@ -62,7 +62,7 @@ pub enum MarketsCommand {
         /// The market's number.
         #[arg(value_parser = parse::market)]
         market: MarketId,
-        /// Seconds a new order waits; the definition's if left out.
+        /// Bet delay for new orders. Defaults to the delay in the market's definition.
         #[arg(long, value_name = "SECONDS")]
         bet_delay: Option<u16>,
     },
@@ -72,12 +72,12 @@ pub enum MarketsCommand {
     Settle(SettleArgs),
     /// Correct a settlement that is not final.
     Resettle(SettleArgs),
-    /// Give everyone back what they put in.
+    /// Void the market and refund all bets.
     Void {
         /// The market's number.
         #[arg(value_parser = parse::market)]
         market: MarketId,
-        /// Makes a retry safe: the same reference voids only once.
+        /// Idempotency key: a retry with the same reference takes effect only once.
         #[arg(long, value_parser = parse::reference)]
         reference: Option<Reference>,
     },
@@ -94,14 +94,14 @@ pub enum MarketsCommand {
         /// The runner's number in this market.
         #[arg(value_parser = parse::runner)]
         runner: RunnerId,
-        /// What is taken off the odds of bets matched before, such as 16.2.
+        /// Reduction applied to the odds of bets already matched, such as 16.2.
         #[arg(long, value_name = "PER CENT", value_parser = parse::thousandths)]
         factor: u32,
-        /// Makes a retry safe: the same reference removes only once.
+        /// Idempotency key: a retry with the same reference takes effect only once.
         #[arg(long, value_parser = parse::reference)]
         reference: Option<Reference>,
     },
-    /// Make a settlement final: it can be corrected no more. Nodes do so by themselves after 30 days.
+    /// Make a settlement final, so that it can no longer be corrected. By default, nodes do this after 30 days.
     Finalise {
         /// The market's number.
         #[arg(value_parser = parse::market)]
@@ -111,28 +111,29 @@ pub enum MarketsCommand {
 
 #[derive(Debug, Args)]
 pub struct CreateArgs {
-    /// What people call it.
+    /// The market's name.
     #[arg(long)]
     name: String,
-    /// Number of the event. Its markets live in one cell and share its cap: give each event its own.
+    /// The event's number. Markets with the same number share a cell and an event cap, so use a different one for each
+    /// event.
     #[arg(long, default_value_t = 1)]
     event: u64,
-    /// What people call the event.
+    /// The event's name.
     #[arg(long, default_value = "")]
     event_name: String,
-    /// What is bet on, in a word, such as MATCH_ODDS.
+    /// The market's type, such as MATCH_ODDS.
     #[arg(long, default_value = "WIN")]
     market_type: String,
     /// NAME, or NUMBER=NAME; once for each runner.
     #[arg(long = "runner", required = true, value_parser = parse::named_runner)]
     runners: Vec<(Option<RunnerId>, String)>,
-    /// How many runners win.
+    /// Number of winning runners.
     #[arg(long, default_value_t = 1)]
     winners: u16,
     /// A runner that is not listed may win.
     #[arg(long)]
     incomplete: bool,
-    /// Seconds a new order waits in play.
+    /// Bet delay for new orders while the market is in play.
     #[arg(long, default_value_t = 0, value_name = "SECONDS")]
     bet_delay: u16,
     #[arg(help = format!("The smallest stake of an order. {MINIMUM_STAKE}"))]
@@ -141,10 +142,10 @@ pub struct CreateArgs {
     /// The largest stake of an order.
     #[arg(long, default_value = "10000000000.00", value_parser = parse::amount)]
     max_stake: Minor,
-    /// Of a positive net, in per cent.
+    /// Commission on net winnings.
     #[arg(long, default_value = "0", value_name = "PER CENT", value_parser = parse::basis_points)]
     commission: u32,
-    /// When it suspends itself, such as 2026-12-31T15:00Z, or in milliseconds since the Unix epoch.
+    /// Start time, at which the market is suspended: such as 2026-12-31T15:00Z, or milliseconds since the Unix epoch.
     #[arg(long, value_name = "TIME", value_parser = parse::start)]
     start: Option<u64>,
     /// Largest exposure of an account in this market.
@@ -154,13 +155,13 @@ pub struct CreateArgs {
     #[arg(long, value_parser = parse::amount)]
     event_cap: Option<Minor>,
     /// COVERED: margins include a reserve for non-runners. UNCOVERED: the operator bears the debts that they cause.
-    /// NONE: no runner can be removed. The cluster's `default_non_runners` if left out.
+    /// NONE: no runner can be removed. Defaults to the cluster's `default_non_runners`.
     #[arg(long, value_name = "POLICY")]
     non_runners: Option<NonRunners>,
-    /// Open it at once.
+    /// Open the market immediately.
     #[arg(long)]
     open: bool,
-    /// Makes a retry safe: the same reference creates only once.
+    /// Idempotency key: a retry with the same reference takes effect only once.
     #[arg(long, value_parser = parse::reference)]
     reference: Option<Reference>,
 }
@@ -172,7 +173,7 @@ pub struct SettleArgs {
     market: MarketId,
     #[command(flatten)]
     result: ResultArgs,
-    /// Makes a retry safe: the same reference settles only once.
+    /// Idempotency key: a retry with the same reference takes effect only once.
     #[arg(long, value_parser = parse::reference)]
     reference: Option<Reference>,
 }
@@ -180,13 +181,13 @@ pub struct SettleArgs {
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 struct ResultArgs {
-    /// This runner won outright; all that are not named lost. Several for several places.
+    /// An outright winner; repeat for several places. All other runners lose.
     #[arg(long = "winner", value_name = "RUNNER", value_parser = parse::runner)]
     winners: Vec<RunnerId>,
     /// RUNNER=SHARE such as 3=1/2, for each runner, in a dead heat.
     #[arg(long = "fraction", value_name = "RUNNER=SHARE", value_parser = parse::fraction)]
     fractions: Vec<(RunnerId, WinFraction)>,
-    /// Give everyone back what they put in.
+    /// Void the market and refund all bets.
     #[arg(long)]
     void: bool,
 }
@@ -254,7 +255,8 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
     Ok(Output::detailed(market(view, details.non_runners), response, details))
 }
 
-/// A market whose start has passed would suspend itself at once. The exchange takes it, as recordings have such.
+/// Rejects a start in the past, which would suspend the market immediately. The exchange itself allows one, because
+/// recordings need it.
 fn check_start(start: Option<u64>) -> Result<(), ClientError> {
     match start {
         Some(start) if start <= SystemClock::default().now_ms() => Err(ClientError::Setup(format!(

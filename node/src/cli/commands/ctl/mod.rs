@@ -1,10 +1,10 @@
-//! `stakehold ctl`: everything a person does with a running cluster.
+//! `stakehold ctl`: the command-line client of a running cluster.
 //!
-//! - [`accounts`], [`markets`], [`orders`], [`cluster`]: the commands. [`parse`]: amounts, prices
-//!   and percentages as people write them. [`show`]: tables and JSON.
+//! - [`accounts`], [`markets`], [`orders`], [`cluster`]: the commands.
+//! - [`parse`]: argument parsers. [`show`]: tables and JSON.
 //! - [`mod@failure`], [`invocation`]: errors, and the command that retries. [`local_status`]: status without a quorum.
 //!
-//! A command makes its calls and gives an [`Output`]; only [`run`] writes to the terminal.
+//! A command sends its requests and returns an [`Output`]; only [`run`] writes to the terminal.
 
 mod accounts;
 mod cluster;
@@ -51,9 +51,9 @@ use crate::{
 /// Act on a running cluster: accounts, markets, orders, status and audit.
 #[derive(Debug, Args)]
 #[command(after_help = format!("\
-The cluster is found by --target, else --data, else STAKEHOLD_URL, else what `stakehold dev` wrote into \
-STAKEHOLD_DATA or ./stakehold-data (info.json); STAKEHOLD_TOKEN and STAKEHOLD_CA (a PEM file) go before what that \
-file says.
+The cluster's address comes from the first of: --target, --data, STAKEHOLD_URL, and the info.json that \
+`stakehold dev` wrote in STAKEHOLD_DATA or ./stakehold-data. STAKEHOLD_TOKEN and STAKEHOLD_CA (a PEM file) \
+override info.json.
 
 When the outcome of a write is unknown, ctl prints its reference and the command that retries it safely. \
 {REFERENCE_SCOPE}
@@ -93,26 +93,26 @@ pub enum CtlCommand {
     /// The nodes and cells of the cluster.
     #[command(subcommand)]
     Cluster(cluster::ClusterCommand),
-    /// The books of the whole cluster.
+    /// The cluster-wide ledger.
     #[command(subcommand)]
     Ledger(cluster::LedgerCommand),
 }
 
-/// What there is to say of the tokens from before.
+/// Notices about earlier tokens, printed with a new one.
 const ENDED: &str = "No other one is valid any more.";
 const STAY: &str = "Those from before stay valid.";
 
 /// How long a command runs before its reference is printed, in case it is interrupted.
 const NOTICE_AFTER: Duration = Duration::from_secs(2);
 
-/// What a command found out.
+/// The result of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Output {
-    /// For people.
+    /// Human-readable form.
     pub text: String,
-    /// For machines, one line, or nothing where all of it was told before.
+    /// One line of JSON. Empty if the result was already printed through [`Tell`].
     pub json: String,
-    /// Whether what was found should fail a script: a refused order, books that do not add up.
+    /// Whether to exit with 1, for example after a refused order or a failed audit.
     pub failed: bool,
 }
 
@@ -130,23 +130,23 @@ impl Output {
         if json { show::json(&self.json) } else { self.text.trim_end().to_owned() }
     }
 
-    /// A new token, and what has become of those from before.
+    /// A new token. `others` says whether the earlier ones remain valid.
     fn token(whose: &str, issued: &impl serde::Serialize, token: &str, others: &str) -> Self {
         let json = String::from_utf8_lossy(&crate::protocol::json::bytes(issued)).into_owned();
         Self { text: format!("A new token of {whose}, shown this once:\n  {token}\n\n{others}"), json, failed: false }
     }
 }
 
-/// What commands work with.
+/// The client and context of one command.
 struct Session<'a> {
     client: HttpClient,
     url: &'a str,
     token: &'a str,
-    /// Whose token it is, by its own word.
+    /// The principal that the token claims; not verified.
     who: Option<Principal>,
-    /// The data directory of the `dev` that may be meant.
+    /// Data directory of `dev`. It may belong to another cluster than the target.
     data: &'a Path,
-    /// The accounts whose tokens it keeps.
+    /// The accounts whose tokens are stored in `data`.
     accounts: &'a [KnownAccount],
     entropy: &'a dyn Entropy,
     tell: &'a Tell<'a>,
@@ -154,7 +154,7 @@ struct Session<'a> {
     writes: RefCell<Writes>,
 }
 
-/// Prints what must have arrived before a command goes on, or says why it has not.
+/// Prints output that must be delivered before the command continues, such as a new token.
 pub type Tell<'a> = dyn Fn(&Output) -> Result<(), String> + 'a;
 
 impl<'a> Session<'a> {
@@ -214,7 +214,7 @@ impl<'a> Session<'a> {
         })
     }
 
-    /// The account that was given, or the token's; `usage` is how to give one.
+    /// The given account, or else the token's. `usage` is the syntax to suggest if there is neither.
     fn account(&self, given: Option<AccountId>, usage: &str) -> Result<AccountId, ClientError> {
         match (given, self.who) {
             (Some(account), _) | (None, Some(Principal::Account(account))) => Ok(account),
@@ -223,7 +223,7 @@ impl<'a> Session<'a> {
     }
 }
 
-/// Runs a command and prints what it found. `entropy` makes references.
+/// Runs a command and prints its result. `entropy` generates references.
 pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
     let json = args.json;
     let tell = |output: &Output| cli::tell(output.shown(json));
@@ -237,7 +237,7 @@ pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
         Err(error) => Err(Failure::plain(&error)),
     };
     let printed = match &found {
-        // All there is to read was told before; what has gone wrong since is for standard error.
+        // The result is already printed, so a later failure goes to standard error.
         Ok(output) if output.shown(json).is_empty() && output.failed => Err(output.text.trim().to_owned()),
         Ok(output) if output.shown(json).is_empty() => Ok(()),
         Ok(output) => cli::print(output.shown(json))
@@ -283,10 +283,10 @@ async fn attempt(
     }
 }
 
-/// Runs a command. `data` is the directory of the `dev` that the target may be.
+/// Runs a command. If the target is a `dev` cluster, `data` is its data directory.
 ///
 /// # Errors
-/// When the cluster refused or could not be asked.
+/// If the cluster refuses the request or does not respond.
 pub async fn execute(
     target: &Target,
     data: &Path,
@@ -298,7 +298,7 @@ pub async fn execute(
     Session::new(target, data, entropy, tell, invocation)?.execute(command).await
 }
 
-/// An error in the shape that the API gives it.
+/// Formats an error as the API's JSON error object.
 pub fn failure(error: &ClientError) -> String {
     Failure::plain(error).json()
 }

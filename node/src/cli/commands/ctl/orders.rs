@@ -35,15 +35,15 @@ pub enum OrdersCommand {
                             stakehold ctl orders cancel --all --account 1000000001"
     )]
     Cancel(CancelArgs),
-    /// The orders of an account, by their numbers, in every market that it has not left.
+    /// List an account's orders in all its current markets, ordered by number.
     List {
-        /// Whose; the token's own account if left out.
+        /// The account's number. Defaults to the token's account.
         #[arg(long, value_parser = parse::account)]
         account: Option<AccountId>,
         /// Only in this market.
         #[arg(long, value_parser = parse::market)]
         market: Option<MarketId>,
-        /// Only those of which something is unmatched and in the market.
+        /// Only orders with an unmatched part in the book.
         #[arg(long)]
         open: bool,
     },
@@ -54,7 +54,7 @@ pub struct PlaceArgs {
     /// The market's number.
     #[arg(value_parser = parse::market)]
     market: MarketId,
-    /// For whom; the token's own account if left out.
+    /// The account's number. Defaults to the token's account.
     #[arg(long, value_parser = parse::account)]
     account: Option<AccountId>,
     /// The runner's number in this market.
@@ -65,19 +65,19 @@ pub struct PlaceArgs {
     /// Decimal odds, such as 3.50.
     #[arg(long, value_parser = parse::price)]
     price: u32,
-    /// Keep the unmatched rest when the market turns in-play.
+    /// Keep the unmatched part when the market turns in-play.
     #[arg(long)]
     persist: bool,
     /// Match at once or not at all.
     #[arg(long)]
     fill_or_kill: bool,
-    /// With --fill-or-kill: the least that must match.
+    /// With --fill-or-kill: the minimum stake that must match.
     #[arg(long, requires = "fill_or_kill", value_parser = parse::amount)]
     min_fill: Option<Minor>,
     /// Refuse the order if it would match at once.
     #[arg(long, conflicts_with = "fill_or_kill")]
     post_only: bool,
-    /// Makes a retry safe: the same reference places only once.
+    /// Idempotency key: a retry with the same reference takes effect only once.
     #[arg(long, value_parser = parse::reference)]
     reference: Option<Reference>,
 }
@@ -101,13 +101,13 @@ pub struct CancelArgs {
     /// The market's number.
     #[arg(long, value_parser = parse::market, required_unless_present = "all")]
     market: Option<MarketId>,
-    /// Whose; the token's own account if left out.
+    /// The account's number. Defaults to the token's account.
     #[arg(long, value_parser = parse::account)]
     account: Option<AccountId>,
-    /// Every unmatched order, in one market or everywhere.
+    /// Cancel every unmatched order, in --market or else in all markets.
     #[arg(long)]
     all: bool,
-    /// Take only this much off each.
+    /// Reduce each order's unmatched stake by this amount instead.
     #[arg(long, value_name = "AMOUNT", value_parser = parse::amount, conflicts_with = "all")]
     reduce: Option<Minor>,
 }
@@ -167,7 +167,7 @@ async fn place(session: &Session<'_>, args: PlaceArgs) -> Result<Output, ClientE
     }
 }
 
-/// The bound that a refused order did not keep, where there is one and it can be found out.
+/// Describes the limit that a refused order violated, if there is one and it can be read.
 async fn bound(
     session: &Session<'_>,
     account: AccountId,
@@ -234,17 +234,17 @@ async fn cancel(session: &Session<'_>, args: CancelArgs) -> Result<Output, Clien
     };
     match session.call(request).await? {
         Response::Cancelled { reports, funds_pending } => {
-            // A report comes in its order's place, and has no number where there is no such order.
+            // Reports are in request order. The report for an unknown order has no id.
             let asked = args.orders.iter().copied().map(Some).chain(std::iter::repeat(None));
             let mut text: String = reports.iter().zip(asked).map(|(report, asked)| cancelled(report, asked)).collect();
             text += &match (funds_pending, reports.is_empty()) {
-                // Each market cancels for itself, and has not yet.
+                // The markets cancel asynchronously and have not reported yet.
                 (true, true) if everywhere => format!(
                     "Everything unmatched of account {account} is being cancelled in its markets; \
                      `orders list --account {account}` shows what is left.\n"
                 ),
                 (true, _) => "The money is on its way back to the wallet.\n".to_owned(),
-                // What is in its bet delay, or waits for its money, has no number yet and is in no report.
+                // Orders in their bet delay or awaiting funding have no id yet, so no report lists them.
                 (false, true) => "No order is in a book, and any that was on its way there is cancelled.\n".to_owned(),
                 (false, false) => String::new(),
             };

@@ -1,11 +1,11 @@
-//! Amounts, prices, percentages and times as people write them: exact decimals, no floats anywhere.
+//! Argument parsers for amounts, prices, percentages and times. Decimals are parsed exactly, without floating point.
 
 use stakehold_actors::domain::types::{AccountId, MarketId, Minor, OrderId, Reference, RunnerId, WinFraction};
 
 use super::show;
 use crate::protocol::json::time::{self, PLAUSIBLE_MS};
 
-/// A decimal with at most `places` digits after the point, as a count of its last place.
+/// Parses a decimal with at most `places` fractional digits, scaled by 10^`places`.
 fn decimal(text: &str, places: u32) -> Result<u64, String> {
     let example = if places == 2 { "12.34" } else { "12.345" };
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
@@ -29,14 +29,14 @@ pub fn amount(text: &str) -> Result<Minor, String> {
     }
 }
 
-/// An amount that is paid or bet. One below zero is understood, to say what is wrong with it.
+/// An amount above zero. A minus sign is recognised only to give a better error.
 pub fn positive(text: &str) -> Result<Minor, String> {
     let below = text.strip_prefix('-');
     let amount = amount(below.unwrap_or(text))?;
     if below.is_none() && amount.is_positive() { Ok(amount) } else { Err("it has to be more than 0.00".into()) }
 }
 
-/// `3.50` is 350 hundredths. Whether it is on the ladder is for the exchange to say.
+/// `3.50` is 350 hundredths. The exchange checks that the price is on the ladder.
 pub fn price(text: &str) -> Result<u32, String> {
     decimal(text, 2)?.try_into().map_err(|_| format!("{text:?} is no price: they end at 1000"))
 }
@@ -55,7 +55,7 @@ pub fn thousandths(text: &str) -> Result<u32, String> {
     decimal(text, 3)?.try_into().map_err(|_| format!("{text:?} per cent is too large"))
 }
 
-/// When a market starts, in milliseconds since the epoch: that number, or a date with its time.
+/// A market's start in milliseconds since the Unix epoch, from that number or from a date and time.
 pub fn start(text: &str) -> Result<u64, String> {
     let like = "write it like 2026-12-31T15:00Z";
     match text.parse::<u64>().ok().or_else(|| time::parse(text)) {

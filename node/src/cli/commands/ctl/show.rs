@@ -1,13 +1,13 @@
-//! How things look on a terminal: tables, times, prices. Colours only where there is a terminal.
+//! Formats tables, times and prices. Colours are used only on a terminal.
 
 use comfy_table::{Cell, CellAlignment, Color, ColumnConstraint, Table, Width, presets::UTF8_HORIZONTAL_ONLY};
 use stakehold_actors::domain::types::{MarketStatus, Minor};
 
-/// The widest column, with its padding. Only sentences are longer: they go on in the next line.
+/// Maximum column width, including padding. Only prose is longer, and it wraps.
 const COLUMN_MAX: ColumnConstraint = ColumnConstraint::UpperBoundary(Width::Fixed(72));
 
-/// A table with a header; columns named in `right` are aligned so. It is not fitted to the terminal,
-/// which would break numbers and times apart.
+/// A table with a header and the columns in `right` right-aligned. It ignores the terminal's width, which would wrap
+/// numbers and times.
 pub fn table(header: &[&str], right: &[&str]) -> Table {
     let mut table = Table::new();
     table.load_style(UTF8_HORIZONTAL_ONLY).set_header(header.iter().copied());
@@ -20,17 +20,16 @@ pub fn table(header: &[&str], right: &[&str]) -> Table {
     table
 }
 
-/// Pairs of name and value, one a line.
+/// Aligned name-value pairs, one per line.
 pub fn facts(facts: &[(&str, String)]) -> String {
     let width = facts.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
     facts.iter().map(|(name, value)| format!("{name:<width$}  {value}\n")).collect()
 }
 
-/// Characters of a name that a table has room for.
+/// Maximum length of a name in a table, in characters.
 const NAME_CHARS: usize = 40;
 
-/// A name that somebody has chosen, as a terminal may be given it: what would move its cursor,
-/// colour it or turn its text around is escaped.
+/// Escapes the characters of an untrusted name that could control the terminal or change the text direction.
 pub fn name(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     for c in text.chars() {
@@ -55,7 +54,7 @@ pub fn json(text: &str) -> String {
     shown
 }
 
-/// A name in a table: cut where it would push everything else aside.
+/// Like [`name`], but truncated to fit a table.
 pub fn short_name(text: &str) -> String {
     let shown = name(text);
     match shown.char_indices().nth(NAME_CHARS) {

@@ -1,4 +1,4 @@
-//! The commands as a person types them, against a server with the fake backend.
+//! Runs `ctl` command lines against a server with the fake backend.
 
 mod failures;
 

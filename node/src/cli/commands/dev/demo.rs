@@ -1,5 +1,5 @@
-//! What there is to bet on in `dev`: a few accounts with money, a few markets. Made once; every
-//! call carries a reference, so that a second start finds what the first one made.
+//! The demo accounts and markets of `dev`. Requests use fixed references, so a restart reuses what the first start
+//! created.
 
 use std::path::Path;
 
@@ -22,15 +22,15 @@ use crate::{
     tools::{bots::Stage, replay::run::Speed},
 };
 
-/// People who may bet with the printed tokens, and what each starts with (minor units).
+/// The accounts whose tokens are printed, and their opening balance in minor units.
 const PEOPLE: [(u64, &str); 3] = [(1001, "Alice"), (1002, "Bob"), (1003, "Carol")];
 const POCKET: Minor = Minor(100_000);
-/// The bots, and what they start with.
+/// The bots' accounts and their opening balance.
 const MAKER: (u64, &str) = (9001, "Demo maker");
 const TAKER: (u64, &str) = (9002, "Demo taker");
 const BANKROLL: Minor = Minor(100_000_000);
 
-/// (event, event's name, market's name, type, runners with their first prices)
+/// (event id, event name, market name, market type, runners with their initial prices)
 type Demo = (u64, &'static str, &'static str, &'static str, &'static [(&'static str, u32)]);
 const MARKETS: [Demo; 3] = [
     (1, "Rovers v United", "Match odds", "MATCH_ODDS", &[("Rovers", 240), ("United", 320), ("The draw", 345)]),
@@ -74,7 +74,7 @@ async fn open(client: &Client, (number, name): (u64, &str), money: Minor) -> Res
     Ok(account)
 }
 
-/// The people's accounts with their tokens, kept between starts.
+/// Creates or loads the demo accounts. Their tokens persist across restarts.
 pub async fn accounts(client: &Client, data: &Path) -> Result<Vec<KnownAccount>, String> {
     let path = data.join(ACCOUNTS_FILE);
     let failed = |error: std::io::Error| format!("{} cannot be used: {error}.", path.display());
@@ -84,7 +84,7 @@ pub async fn accounts(client: &Client, data: &Path) -> Result<Vec<KnownAccount>,
         for known in &mut kept.accounts {
             let Client::Http(http) = client else { break };
             let own = http.with_token(Some(&known.token)).call(Request::GetAccount { account: known.id }).await;
-            // Somebody has ended it since.
+            // The token has been revoked.
             if matches!(own, Err(ClientError::Unauthorized(_))) {
                 let token = client.issue_token(known.id).await.map_err(|e| e.to_string())?;
                 renew_token(data, &known.token, &token).map_err(failed)?;
@@ -105,14 +105,13 @@ pub async fn accounts(client: &Client, data: &Path) -> Result<Vec<KnownAccount>,
     Ok(kept.accounts)
 }
 
-/// A market of the demo as it stands.
+/// A demo market and its current status.
 pub struct Shown {
     pub stage: Stage,
     pub status: MarketStatus,
 }
 
-/// The demo markets, open unless someone has done something else with them. For each that was
-/// settled there is another one, so that there is always something to bet on.
+/// Creates or finds the demo markets. A suspended market stays suspended; a settled one is replaced by a new one.
 pub async fn markets(client: &Client) -> Result<Vec<Shown>, String> {
     let (maker, taker) = (open(client, MAKER, BANKROLL).await?, open(client, TAKER, BANKROLL).await?);
     let mut shown = Vec::new();
@@ -137,7 +136,7 @@ pub async fn markets(client: &Client) -> Result<Vec<Shown>, String> {
     Ok(shown)
 }
 
-/// The first market of this name that is not settled: made, or found again, and opened.
+/// Finds or creates the first unsettled market in the reference series `name`, and opens it if it is inactive.
 async fn market(client: &Client, definition: &MarketDefinition, name: &str) -> Result<MarketSummary, String> {
     let ask = async |request| match client.call(request).await {
         Ok(Response::Market(view)) => Ok(view.summary),
@@ -157,7 +156,7 @@ async fn market(client: &Client, definition: &MarketDefinition, name: &str) -> R
     }
 }
 
-/// Runs a recording in the cluster, at its own pace.
+/// Replays a recording in real time.
 pub async fn replay(recording: &Path, target: &Target) -> Result<(), String> {
     let report = replay_at(target, &[recording.to_owned()], Speed::Times(1.0)).await.map_err(|e| e.to_string())?;
     print(report.to_string().trim_end())?;
@@ -165,7 +164,7 @@ pub async fn replay(recording: &Path, target: &Target) -> Result<(), String> {
     if report.files.iter().all(|file| file.markets == 0) {
         return verdict;
     }
-    // The markets are there to be looked at, however much of them was reproduced.
+    // Keep running after an imperfect replay, so that the user can inspect the markets.
     if let Err(sentence) = verdict {
         crate::server::logging::print_error(&sentence);
     }

@@ -1,5 +1,4 @@
-//! The three nodes of `dev`: founded once, each on a thread and a runtime of its own, so that one
-//! that may not go on ends alone.
+//! Founds and runs the three nodes of `dev`. Each has its own thread and runtime, so a fatal error stops only one node.
 
 use std::{
     collections::BTreeMap,
@@ -34,18 +33,18 @@ use crate::{
 };
 
 const NODES: u16 = 3;
-/// How long the cluster may take until every cell has a leader.
+/// Time allowed for every cell to elect a leader.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// How long it may refuse its operator: nodes that have just started may not have heard of a new token yet.
+/// How long a rejected operator token is retried. A node that has just started may not have applied a new token yet.
 const REFUSED_MAX: Duration = Duration::from_secs(5);
 
-/// What only `dev` keeps in the clear, readable by its owner alone.
+/// Secrets that only `dev` stores in plain text, in an owner-only file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Secrets {
     pub operator_token: String,
 }
 
-/// Makes keys and configurations at the first start; finds them at every other.
+/// Creates keys and configurations on the first start. Returns the stored secrets.
 pub fn found_once(args: &DevArgs) -> Result<Secrets, String> {
     let path = args.data.join(SECRETS_FILE);
     let failed = |error: std::io::Error| format!("{} cannot be used: {error}.", path.display());
@@ -54,7 +53,7 @@ pub fn found_once(args: &DevArgs) -> Result<Secrets, String> {
             logging::print_error(&sentence);
         }
         return serde_json::from_slice(&text).map_err(|e| {
-            format!("{} is damaged ({e}); move {} away to begin anew.", path.display(), args.data.display())
+            format!("{} is damaged ({e}); move {} away to start over.", path.display(), args.data.display())
         });
     }
     if files::list(&args.data).map_err(failed)?.is_some_and(|names| names.iter().any(|name| name == IDENTITY)) {
@@ -66,7 +65,7 @@ pub fn found_once(args: &DevArgs) -> Result<Secrets, String> {
     let dir = args.data.join("cluster");
     if !files::is_unused(&dir).map_err(failed)? {
         return Err(format!(
-            "{} was made by a first start that did not finish; remove {} to begin anew.",
+            "{} was made by a first start that did not finish; remove {} to start over.",
             dir.display(),
             args.data.display()
         ));
@@ -93,10 +92,10 @@ pub fn found_once(args: &DevArgs) -> Result<Secrets, String> {
     Ok(secrets)
 }
 
-/// What to say when other cells are asked for than there are.
+/// A warning if `--cells` differs from the existing cluster's cell count.
 fn other_cells(args: &DevArgs) -> Option<String> {
     let asked = args.cells?;
-    // What is wrong with the record, the nodes say.
+    // The nodes report an invalid record when they start.
     let founding = Founding::load(&args.data.join("cluster/n1/founding.json"), NodeId(1)).ok()?;
     let (data, cells) = (args.data.display(), founding.cells.count());
     (cells != asked).then(|| format!("{data} has {cells} cells, and that is fixed; --cells {asked} is ignored."))
@@ -109,11 +108,10 @@ fn first(port: u16, otherwise: u16) -> u16 {
 /// HTTP and QUIC port of each node.
 pub type Ports = BTreeMap<u16, (u16, u16)>;
 
-/// The ports that the nodes will take; nobody holds them now. Between this and their use somebody
-/// else could take one; the node that finds it taken says so.
+/// Chooses ports that are free now. If another process binds one first, the affected node reports it at start-up.
 ///
 /// # Errors
-/// Names the port that is not to be had, and the flag that chooses others.
+/// Names the unavailable port and the flag that changes it.
 pub fn choose_ports(args: &DevArgs) -> Result<Ports, String> {
     let (mut ports, mut held) = (Ports::new(), Vec::new());
     for n in 1..=NODES {
@@ -125,13 +123,13 @@ pub fn choose_ports(args: &DevArgs) -> Result<Ports, String> {
             address.map(|address| address.port()).map_err(|e| format!("No free port is to be had: {e}."))
         };
         ports.insert(n, (port(tcp.local_addr())?, port(udp.local_addr())?));
-        // Held until all are chosen, so that free ones are different ones.
+        // Keep the sockets open until all are chosen, so that ephemeral ports are distinct.
         held.push((tcp, udp));
     }
     Ok(ports)
 }
 
-/// Takes the `n`-th port from `first` on, or a free one if that is 0.
+/// Binds the `n`-th port counting from `first`, or an ephemeral port if `first` is 0.
 fn bind<T>(flag: &str, first: u16, n: u16, take: fn(SocketAddr) -> std::io::Result<T>) -> Result<T, String> {
     let port = match first {
         0 => 0,
@@ -147,7 +145,7 @@ fn bind<T>(flag: &str, first: u16, n: u16, take: fn(SocketAddr) -> std::io::Resu
     })
 }
 
-/// Whoever holds the data holds the ports too, and is better named than they are.
+/// A process that has locked the data directory probably holds the ports too, so report it instead of the port.
 fn blame(args: &DevArgs, sentence: String) -> String {
     match RealDisk::holder(&args.data.join("cluster/n1/data")) {
         Some(pid) => format!(
@@ -165,13 +163,13 @@ struct Thread {
     ended: oneshot::Receiver<Result<(), String>>,
 }
 
-/// The nodes while they run.
+/// Handles to the running nodes.
 pub struct Running {
     threads: Vec<Thread>,
 }
 
 impl Running {
-    /// Starts all nodes; they drain when `leave` is asked.
+    /// Starts all nodes. They drain when `leave` resolves.
     pub async fn start(args: &DevArgs, ports: &Ports, leave: &Leave) -> Result<Self, String> {
         let mut starting = Vec::new();
         for n in 1..=NODES {
@@ -182,7 +180,7 @@ impl Running {
             thread::Builder::new()
                 .name(format!("node-{n}"))
                 .spawn(move || {
-                    // Whoever listens may have given up: then there is nobody to tell.
+                    // The receiver is dropped if `dev` has already failed.
                     let _ = end.send(crate::sys::world::on_runtime(live(config, leave, started)));
                 })
                 .map_err(|e| format!("A thread for node {n} cannot be started: {e}."))?;
@@ -201,7 +199,7 @@ impl Running {
         Ok(Self { threads })
     }
 
-    /// How to reach the cluster as its operator.
+    /// A target with the operator's credentials.
     pub fn target(&self, secrets: &Secrets, args: &DevArgs) -> Result<Target, String> {
         let info = self.info(secrets, args, Vec::new());
         let ca = args.data.join("cluster/ca.pem");
@@ -220,7 +218,7 @@ impl Running {
         })
     }
 
-    /// What is written for scripts and for the other commands.
+    /// The contents of `info.json`, for scripts and other commands.
     pub fn info(&self, secrets: &Secrets, args: &DevArgs, accounts: Vec<KnownAccount>) -> Info {
         let scheme = if args.tls { "https" } else { "http" };
         let nodes: Vec<NodeAddress> = self
@@ -242,7 +240,7 @@ impl Running {
         }
     }
 
-    /// Waits until the cluster answers its operator.
+    /// Waits until the cluster serves an operator request.
     pub async fn ready(&self, client: &Client, args: &DevArgs) -> Result<(), String> {
         let begun = Instant::now();
         let mut refused: Option<Instant> = None;
@@ -276,9 +274,9 @@ async fn live(config: Config, leave: Leave, started: oneshot::Sender<(SocketAddr
     let id = config.node;
     let node = Node::start(config).await.map_err(|e| e.to_string())?;
     let quic = node.quic().map_err(|e| e.to_string())?;
-    // Nobody waits when another node did not start; then `leave` follows.
+    // The receiver is dropped if another node failed to start.
     let _ = started.send((node.http(), quic));
-    // What nodes that all leave find out about each other concerns nobody.
+    // All nodes stop together, so suppress their log lines about losing each other.
     let mut quiet = None;
     let asked = async {
         leave.asked().await;

@@ -1,8 +1,8 @@
-//! `stakehold init --renew`: new keys and certificates for the nodes of a cluster that is there.
+//! `stakehold init --renew`: new keys and certificates for the nodes of an existing cluster.
 //!
-//! The CA keeps its name and its key, which are what it is trusted by: nodes with old and with new certificates accept
-//! each other, and can be restarted one after the other. Its own certificate is made anew as well, because clients
-//! look at when that ends, though nodes do not.
+//! The CA keeps its name and key, which form the trust anchor. Nodes with old and new certificates therefore accept
+//! each other, which allows a rolling restart. The CA's certificate is reissued too: clients check its expiry, though
+//! nodes do not.
 
 use std::path::{Path, PathBuf};
 
@@ -17,10 +17,10 @@ use crate::{
     sys::files,
 };
 
-/// Renews what is in `dir`, for the nodes whose directories are there, and says what to do with it.
+/// Renews the CA and every node that has a directory in `dir`. Returns instructions for the operator.
 ///
 /// # Errors
-/// A sentence with the next step. Every node has a key that belongs to its certificate even then.
+/// If a file is missing, invalid or not writable. Every node still has a key that matches its certificate.
 pub fn renew(dir: &Path, now_ms: u64) -> Result<String, String> {
     let nodes: Vec<(NodeId, PathBuf)> =
         (1..=NODES_MAX).map(|n| (NodeId(n), node_dir(dir, n))).filter(|(_, node)| node.is_dir()).collect();
@@ -33,18 +33,18 @@ pub fn renew(dir: &Path, now_ms: u64) -> Result<String, String> {
     let issue = |(id, node): &(NodeId, PathBuf)| -> Result<(String, Issued), String> {
         let (cert, key) = (read(&node.join("node.pem"))?, read(&node.join("node.key"))?);
         let issued = authority.reissue(*id, &cert, now_ms).map_err(|e| format!("{}: {e}", node.display()))?;
-        // The others trust the CA's certificate that they have now.
+        // Verify against the old CA certificate, which the running peers trust.
         Credentials::from_pem(ca_pem.as_bytes(), issued.cert_pem.as_bytes(), issued.key_pem.as_bytes())
             .and_then(|credentials| credentials.check(*id, founding.cluster, now_ms))
             .map_err(|_| format!("{0}/ca.key is not the key of {0}/ca.pem; put that there.", dir.display()))?;
         Ok((key, issued))
     };
     let renewed: Vec<(String, Issued)> = nodes.iter().map(issue).collect::<Result<_, _>>()?;
-    // Everything that can be refused has been; from here on it is written.
+    // Validation is complete; nothing was written before this point.
     for ((_, node), (old_key, issued)) in nodes.iter().zip(&renewed) {
         let key = node.join("node.key");
-        // Two files cannot be replaced at once. Until the certificate is, the old key stays beside the new one: a node
-        // takes the one that belongs to its certificate.
+        // Two files cannot be replaced atomically, so the key file holds both keys until the certificate is replaced. A
+        // node uses the key that matches its certificate.
         write(&key, &format!("{old_key}\n{}", issued.key_pem))?;
         write(&node.join("node.pem"), &issued.cert_pem)?;
         write(&key, &issued.key_pem)?;

@@ -1,4 +1,4 @@
-//! What `init` writes, and what it refuses.
+//! Tests of the output and validation of `init`.
 
 use std::os::unix::fs::PermissionsExt;
 
@@ -56,7 +56,7 @@ fn each_node_can_start_from_its_directory_alone_and_keys_are_private() {
     assert_eq!(std::fs::metadata(&dir).unwrap().permissions().mode() & 0o777, 0o700);
 }
 
-/// Every file below a directory: what it holds, and its mode.
+/// The contents and mode of every file below a directory.
 fn tree(dir: &Path) -> BTreeMap<PathBuf, (Vec<u8>, u32)> {
     let mut found = BTreeMap::new();
     for entry in std::fs::read_dir(dir).unwrap().map(Result::unwrap) {
@@ -77,7 +77,7 @@ fn keys_and_certificates_are_renewed_and_nothing_else() {
     let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("c");
     let cluster = make(&args(&dir, ""), NOW, &SystemEntropy).unwrap().founding.cluster;
-    // For a group that the node's user is in.
+    // An operator may give the node access through a group.
     std::fs::set_permissions(dir.join("n2/node.key"), std::fs::Permissions::from_mode(0o660)).unwrap();
     let before = tree(&dir);
     let now = NOW + 9 * 365 * DAY_MS;
