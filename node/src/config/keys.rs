@@ -4,6 +4,7 @@
 use std::{collections::BTreeMap, sync::LazyLock};
 
 use stakehold_actors::domain::format;
+use strsim::levenshtein;
 
 /// The type of a setting's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -195,26 +196,10 @@ pub fn variable(path: &str) -> String {
 pub fn nearest<'a>(wrong: &str, valid: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let last = |path: &str| path.rsplit('.').next().unwrap_or(path).to_string();
     valid
-        .map(|name| (distance(wrong, name).min(distance(&last(wrong), &last(name)) + 1), name))
+        .map(|name| (levenshtein(wrong, name).min(levenshtein(&last(wrong), &last(name)) + 1), name))
         .min()
         .filter(|(distance, name)| *distance <= (name.len() / 3).max(2))
         .map(|(_, name)| name)
-}
-
-/// Letters to insert, delete or exchange to make one word of the other.
-fn distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, x) in a.chars().enumerate() {
-        let mut corner = row[0];
-        row[0] = i + 1;
-        for (j, y) in b.iter().enumerate() {
-            let here = if x == *y { corner } else { 1 + corner.min(row[j]).min(row[j + 1]) };
-            corner = row[j + 1];
-            row[j + 1] = here;
-        }
-    }
-    row[b.len()]
 }
 
 #[cfg(test)]

@@ -17,6 +17,7 @@ use rustls::{
 };
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime, pem::PemObject};
 use stakehold_raft::NodeId;
+use x509_parser::{extensions::GeneralName, parse_x509_certificate};
 
 use crate::identity::ClusterId;
 
@@ -223,13 +224,9 @@ fn sections<T: PemObject>(pem: &[u8]) -> Option<Vec<T>> {
 
 /// A certificate's expiry, in milliseconds since the Unix epoch.
 fn end_ms(cert: &CertificateDer<'_>) -> Option<u64> {
-    let cert = webpki::EndEntityCert::try_from(cert).ok()?;
-    // Webpki looks at the time before anything else, and says until when it would have been good.
-    let never = UnixTime::since_unix_epoch(Duration::MAX);
-    match cert.verify_for_usage(&[], &[], &[], never, webpki::KeyUsage::server_auth(), None, None) {
-        Err(webpki::Error::CertExpired { not_after, .. }) => Some(not_after.as_secs().saturating_mul(1_000)),
-        _ => None,
-    }
+    let (_, cert) = parse_x509_certificate(cert).ok()?;
+    let seconds = u64::try_from(cert.validity().not_after.timestamp()).ok()?;
+    Some(seconds.saturating_mul(1_000))
 }
 
 /// Whole days until `ends_ms`, or `None` if it is too early to warn.
@@ -240,17 +237,21 @@ pub fn days_left(ends_ms: u64, now_ms: u64) -> Option<u64> {
 
 /// The names and addresses that a certificate is valid for.
 fn hosts(cert: &CertificateDer<'_>) -> Vec<String> {
-    let Ok(known) = webpki::EndEntityCert::try_from(cert) else { return Vec::new() };
-    // Webpki lists the names only, but can be asked about an address. In a certificate each has a tag and its length
-    // before it; what merely looks like one is none that the certificate is valid for.
-    let addresses = (0..cert.len()).filter_map(|at| match &cert[at..] {
-        [0x87, 4, rest @ ..] => Some(IpAddr::from(*rest.first_chunk::<4>()?)),
-        [0x87, 16, rest @ ..] => Some(IpAddr::from(*rest.first_chunk::<16>()?)),
+    // webpki omits malformed DNS names, which could not be reissued, but it cannot list addresses.
+    let Ok(parsed) = webpki::EndEntityCert::try_from(cert) else { return Vec::new() };
+    parsed.valid_dns_names().map(String::from).chain(ip_addresses(cert).iter().map(IpAddr::to_string)).collect()
+}
+
+/// The IP addresses among a certificate's subject alternative names.
+fn ip_addresses(cert: &CertificateDer<'_>) -> Vec<IpAddr> {
+    let Ok((_, cert)) = parse_x509_certificate(cert) else { return Vec::new() };
+    let Ok(Some(names)) = cert.subject_alternative_name() else { return Vec::new() };
+    let address = |name: &GeneralName<'_>| match *name {
+        GeneralName::IPAddress(&[a, b, c, d]) => Some(IpAddr::from([a, b, c, d])),
+        GeneralName::IPAddress(octets) => <[u8; 16]>::try_from(octets).ok().map(IpAddr::from),
         _ => None,
-    });
-    let valid = |address: &IpAddr| known.verify_is_valid_for_subject_name(&ServerName::from(*address)).is_ok();
-    let addresses = addresses.filter(valid).map(|address| address.to_string());
-    known.valid_dns_names().map(String::from).chain(addresses).collect()
+    };
+    names.value.general_names.iter().filter_map(address).collect()
 }
 
 impl Credentials {

@@ -1,6 +1,9 @@
 //! Formats tables, times and prices. Colours are used only on a terminal.
 
+use std::time::Duration;
+
 use comfy_table::{Cell, CellAlignment, Color, ColumnConstraint, Table, Width, presets::UTF8_HORIZONTAL_ONLY};
+use jiff::civil;
 use stakehold_actors::domain::types::{MarketStatus, Minor};
 
 /// Maximum column width, including padding. Only prose is longer, and it wraps.
@@ -90,23 +93,11 @@ pub fn status(status: MarketStatus, in_play: bool) -> Cell {
 
 /// Milliseconds since the epoch as UTC.
 pub fn time(ms: u64) -> String {
-    let (seconds, days) = (ms / 1000 % 86_400, ms / 86_400_000);
-    let (year, month, day) = civil(days);
-    let (hour, minute, second) = (seconds / 3600, seconds / 60 % 60, seconds % 60);
-    format!("{year:04}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}Z")
-}
-
-/// The proleptic Gregorian date of a day since 1970-01-01, counted in eras of 400 years that
-/// begin on a 1st of March.
-fn civil(days: u64) -> (u64, u64, u64) {
-    let days = days + 719_468;
-    let (era, day_of_era) = (days / 146_097, days % 146_097);
-    let year_of_era = (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let shifted = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * shifted + 2) / 5 + 1;
-    let month = if shifted < 10 { shifted + 3 } else { shifted - 9 };
-    (year_of_era + era * 400 + u64::from(month <= 2), month, day)
+    // jiff stops at the year 9999, but `ms` is not bounded. The calendar repeats every 400 years.
+    const CYCLE_MS: u64 = 146_097 * 86_400_000;
+    let time = civil::datetime(1970, 1, 1, 0, 0, 0, 0) + Duration::from_millis(ms % CYCLE_MS);
+    let year = u64::from(time.year().unsigned_abs()) + ms / CYCLE_MS * 400;
+    format!("{year}-{}", time.strftime("%m-%d %H:%M:%SZ"))
 }
 
 #[cfg(test)]
@@ -121,6 +112,8 @@ mod tests {
             (1_700_000_000_999, "2023-11-14 22:13:20Z"),
             (4_107_542_399_000, "2100-02-28 23:59:59Z"),
             (4_107_542_400_000, "2100-03-01 00:00:00Z"),
+            (253_402_300_799_999, "9999-12-31 23:59:59Z"),
+            (u64::MAX, "584556019-04-03 14:25:51Z"),
         ] {
             assert_eq!(time(ms), text);
         }
