@@ -202,6 +202,11 @@ impl HttpClient {
         tokio::time::timeout(ANSWER_TIME, whole).await.unwrap_or(late)
     }
 
+    /// Sends a GET and returns as soon as the headers arrive. The caller must bound the wait and the body's size.
+    pub(crate) async fn get_streaming(&self, path: &str) -> Result<hyper::Response<Incoming>, ClientError> {
+        self.send(Method::GET, path, Bytes::new(), None).await.map(|(response, _)| response)
+    }
+
     /// Subscribes to a market's feed, resuming after sequence number `last` if the node still can.
     ///
     /// # Errors
@@ -306,7 +311,7 @@ impl HttpClient {
     {
         let (sender, connection) =
             http1::handshake(TokioIo::new(stream)).await.map_err(|error| self.unreachable(&error))?;
-        // The task ends when the sender is dropped. Its errors surface through the sender.
+        // The task ends once the sender is dropped and its response is done. Errors surface through those two.
         tokio::spawn(connection);
         Ok(sender)
     }

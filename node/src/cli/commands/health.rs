@@ -1,30 +1,23 @@
 //! `stakehold health`: a readiness or liveness probe for containers and scripts that have no other HTTP client.
 
-use std::{io, path::Path, sync::Arc, time::Duration};
+use std::{path::Path, time::Duration};
 
 use clap::Args;
-use hyper::http::uri::Authority;
-use rustls_pki_types::ServerName;
-use tokio::{
-    io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
-    net::TcpStream,
-    time::timeout,
-};
-use tokio_rustls::TlsConnector;
+use http_body_util::BodyExt as _;
+use hyper::{StatusCode, body::Incoming};
+use tokio::time::timeout;
 
 use crate::client::{
+    ClientError, HttpClient, Target,
     target::{CA_VARIABLE, URL_VARIABLE, pem},
-    tls,
 };
 
 /// The default address of `serve`, and of the first node of `dev` and `init`.
 const URL: &str = "http://127.0.0.1:8081";
 /// A node that responds more slowly is unhealthy.
-const PATIENCE: Duration = Duration::from_secs(3);
-/// More than the status line needs, and less than any answer has.
-const HEAD_BYTES: u64 = 64;
-/// More than the reason needs why a node is not ready.
-const REASON_BYTES: u64 = 4096;
+const TIMEOUT: Duration = Duration::from_secs(3);
+/// Limit on the part of a 503 response's body that is read.
+const REASON_BYTES_MAX: usize = 4096;
 
 /// Check whether a node is ready: exit code 0 if so, 1 if not.
 #[derive(Debug, Args)]
@@ -49,67 +42,64 @@ pub struct HealthArgs {
 /// # Errors
 /// If the node is unreachable or not ready.
 pub async fn run(args: &HealthArgs) -> Result<(), String> {
-    let (address, tls) = match args.url.split_once("://") {
-        Some(("http", address)) => (address.trim_end_matches('/'), None),
-        Some(("https", address)) => (address.trim_end_matches('/'), Some(connector(args.ca.as_deref())?)),
-        _ => return Err(format!("{}: give an address that starts with http:// or https://.", args.url)),
-    };
-    let (plain, path) = (tls.is_none(), if args.live { "/livez" } else { "/readyz" });
-    let ask = async {
-        let stream = TcpStream::connect(address).await?;
-        match tls {
-            None => answer(stream, address, path).await,
-            Some(tls) => answer(tls.connect(server_name(address)?, stream).await?, address, path).await,
-        }
-    };
     let url = &args.url;
-    let answer = match timeout(PATIENCE, ask).await {
-        Ok(Ok(answer)) => answer,
-        Ok(Err(error)) => return Err(format!("{url} does not answer: {error}.")),
-        Err(_) => return Err(format!("{url} did not answer within {} seconds.", PATIENCE.as_secs())),
+    let ca_pem = match url.split_once("://") {
+        Some(("http", _)) => None,
+        Some(("https", _)) => Some(read_ca(args.ca.as_deref())?),
+        _ => return Err(format!("{url}: give an address that starts with http:// or https://.")),
     };
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap_or((answer.as_str(), ""));
-    match (head.split(' ').nth(1), body.lines().next()) {
-        (Some("200"), _) => Ok(()),
-        (Some("503"), Some(why)) => Err(format!("{url} is not ready: {}.", why.trim_end_matches('.'))),
-        _ if plain && !head.is_empty() && !head.starts_with("HTTP/") => Err(tls::not_http(address)),
-        _ => Err(format!("{url} is not ready: {path} answered {}.", head.lines().next().unwrap_or("nothing"))),
-    }
+    let target = Target { http: url.clone(), ca_pem, ..Target::default() };
+    let client = HttpClient::new(&target).map_err(|error| error.to_string())?;
+    let path = if args.live { "/livez" } else { "/readyz" };
+    timeout(TIMEOUT, probe(&client, url, path))
+        .await
+        .map_err(|_| format!("{url} did not answer within {} seconds.", TIMEOUT.as_secs()))?
 }
 
-/// What the node answers; of a good answer, the beginning.
-async fn answer(mut stream: impl AsyncRead + AsyncWrite + Unpin, address: &str, path: &str) -> io::Result<String> {
-    let request = format!("GET {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\n\r\n");
-    stream.write_all(request.as_bytes()).await?;
-    let mut answer = Vec::new();
-    (&mut stream).take(HEAD_BYTES).read_to_end(&mut answer).await?;
-    if !answer.starts_with(b"HTTP/1.1 200") {
-        // However the connection ends: what has come is all there is to tell.
-        let _ = stream.take(REASON_BYTES).read_to_end(&mut answer).await;
-    }
-    Ok(String::from_utf8_lossy(&answer).into_owned())
+async fn probe(client: &HttpClient, url: &str, path: &str) -> Result<(), String> {
+    let response = client.get_streaming(path).await.map_err(|error| match error {
+        ClientError::Unreachable { reason, .. } => format!("{url} does not answer: {reason}."),
+        ClientError::Untrusted { .. } => format!("{url} does not answer: invalid peer certificate: UnknownIssuer."),
+        ClientError::Lost { .. } => format!("{url} is not ready: {path} answered nothing."),
+        other => other.to_string(),
+    })?;
+    let (head, body) = response.into_parts();
+    let reason = match head.status {
+        StatusCode::OK => return Ok(()),
+        StatusCode::SERVICE_UNAVAILABLE => first_line(body).await,
+        _ => None,
+    };
+    let reason = reason.unwrap_or_else(|| format!("{path} answered {:?} {}", head.version, head.status));
+    Err(format!("{url} is not ready: {}.", reason.trim_end_matches('.')))
 }
 
-fn connector(ca: Option<&str>) -> Result<TlsConnector, String> {
+/// The first line of a body, even if the connection fails before the body ends.
+async fn first_line(mut body: Incoming) -> Option<String> {
+    let mut text = Vec::new();
+    while text.len() < REASON_BYTES_MAX
+        && let Some(Ok(frame)) = body.frame().await
+    {
+        text.extend_from_slice(&frame.into_data().unwrap_or_default());
+    }
+    text.truncate(REASON_BYTES_MAX);
+    String::from_utf8_lossy(&text).lines().next().map(str::to_owned)
+}
+
+fn read_ca(ca: Option<&str>) -> Result<String, String> {
     let ca =
         ca.ok_or_else(|| format!("For https the cluster's CA is needed; name its file with --ca or {CA_VARIABLE}."))?;
-    let config = pem(ca, Path::new(".")).and_then(|ca| tls::config(&ca, &[b"http/1.1"]));
-    config.map(|config| TlsConnector::from(Arc::new(config))).map_err(|error| error.to_string())
-}
-
-/// Whom the node's certificate has to name.
-fn server_name(address: &str) -> io::Result<ServerName<'static>> {
-    let authority: Authority = address.parse().map_err(io::Error::other)?;
-    let host = authority.host().trim_start_matches('[').trim_end_matches(']');
-    ServerName::try_from(host.to_owned()).map_err(io::Error::other)
+    pem(ca, Path::new(".")).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]
 mod tests {
-    use std::net::SocketAddr;
+    use std::{net::SocketAddr, sync::Arc};
 
     use stakehold_raft::{NodeId, seam::Clock as _};
-    use tokio::net::TcpListener;
+    use tokio::{
+        io::{AsyncReadExt as _, AsyncWriteExt as _},
+        net::TcpListener,
+    };
 
     use super::*;
     use crate::{
