@@ -10,7 +10,6 @@ use stakehold_actors::{
 use super::{Session, show};
 use crate::{
     client::ClientError,
-    frontend::http::answer::reference_of,
     protocol::{diagnosis, problem::code_of},
 };
 
@@ -44,7 +43,7 @@ pub(super) struct Writes {
 impl Writes {
     pub fn record(&mut self, request: &Request) {
         self.any = true;
-        self.reference = reference_of(request).cloned().or(self.reference.take());
+        self.reference = request.spec().reference.cloned().or(self.reference.take());
         self.last = Some(request.clone());
     }
 }

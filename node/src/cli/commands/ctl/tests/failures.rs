@@ -3,7 +3,6 @@
 use serde_json::Value;
 
 use super::*;
-use crate::frontend::http::answer::reference_of;
 
 /// A shell in which each command draws new references.
 struct Shell {
@@ -64,9 +63,9 @@ async fn the_printed_command_repeats_the_same_call() {
         assert!(text.contains(retry) && json["error"]["code"] == "OUTCOME_UNKNOWN", "{text}");
         shell.run(retry).await;
         let calls = shell.served.fake.calls.lock().unwrap();
-        let writes: Vec<_> = calls.iter().map(|call| &call.request).filter(|r| reference_of(r).is_some()).collect();
+        let writes: Vec<_> = calls.iter().map(|call| &call.request).filter(|r| r.spec().reference.is_some()).collect();
         assert_eq!(writes, [writes[0], writes[0]], "{retry}");
-        assert_eq!(json["error"]["reference"], reference_of(writes[0]).unwrap().as_str());
+        assert_eq!(json["error"]["reference"], writes[0].spec().reference.unwrap().as_str());
     }
 }
 
