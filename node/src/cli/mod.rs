@@ -70,7 +70,7 @@ pub fn run() -> ExitCode {
         // `use_stderr` is false for --help and --version.
         Err(error) if error.use_stderr() && std::env::args_os().any(|argument| argument == "--json") => {
             // If printing fails, the exit code still reports the error.
-            let _ = print(wrong_usage(&error));
+            let _ = print(usage_error(&error));
             return ExitCode::from(2);
         }
         Err(error) => error.exit(),
@@ -101,7 +101,7 @@ pub fn run() -> ExitCode {
 pub fn print(text: impl Display) -> Result<(), String> {
     match write(text) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-        written => written.map_err(unprinted),
+        written => written.map_err(print_failure),
     }
 }
 
@@ -110,7 +110,7 @@ pub fn print(text: impl Display) -> Result<(), String> {
 /// # Errors
 /// On any write error, including a closed pipe.
 pub fn tell(text: impl Display) -> Result<(), String> {
-    write(text).map_err(unprinted)
+    write(text).map_err(print_failure)
 }
 
 fn write(text: impl Display) -> io::Result<()> {
@@ -119,12 +119,12 @@ fn write(text: impl Display) -> io::Result<()> {
     output.flush()
 }
 
-fn unprinted(error: io::Error) -> String {
+fn print_failure(error: io::Error) -> String {
     format!("The result cannot be printed: {error}.")
 }
 
 /// Formats a usage error as the API's JSON error object.
-fn wrong_usage(error: &clap::Error) -> serde_json::Value {
+fn usage_error(error: &clap::Error) -> serde_json::Value {
     let text = error.render().to_string();
     // Omit the usage text that follows the message.
     let message = text.split("\nUsage:").next().and_then(|text| text.split("\nFor more").next()).unwrap_or_default();

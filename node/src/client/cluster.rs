@@ -46,13 +46,13 @@ pub fn is_transient(error: &ClientError) -> bool {
 }
 
 /// Initial time for which an unresponsive node is tried last. It doubles with each further failure.
-const AVOIDED_MIN: Duration = Duration::from_secs(5);
-const AVOIDED_MAX: Duration = Duration::from_secs(60);
+const BACKOFF_MIN: Duration = Duration::from_secs(5);
+const BACKOFF_MAX: Duration = Duration::from_secs(60);
 
 /// A round-robin client over the known nodes of a cluster.
 #[derive(Debug, Default)]
 pub struct Nodes {
-    nodes: Vec<Known>,
+    nodes: Vec<NodeClient>,
     next: AtomicUsize,
     /// The leader of each cell, from the latest status response.
     leaders: Mutex<BTreeMap<u16, u16>>,
@@ -60,36 +60,36 @@ pub struct Nodes {
 }
 
 #[derive(Debug)]
-struct Known {
+struct NodeClient {
     /// The node id, if known.
     id: Option<u16>,
     client: Client,
-    avoided: Mutex<Avoided>,
+    backoff: Mutex<Backoff>,
 }
 
 /// Exponential back-off for an unresponsive node, where every request would cost a timeout.
 #[derive(Debug)]
-struct Avoided {
+struct Backoff {
     until: Option<Instant>,
-    again: Duration,
+    next_delay: Duration,
 }
 
-impl Known {
+impl NodeClient {
     fn new(id: Option<u16>, client: Client) -> Self {
-        Self { id, client, avoided: Mutex::new(Avoided { until: None, again: AVOIDED_MIN }) }
+        Self { id, client, backoff: Mutex::new(Backoff { until: None, next_delay: BACKOFF_MIN }) }
     }
 
-    fn avoided(&self) -> MutexGuard<'_, Avoided> {
-        self.avoided.lock().unwrap_or_else(PoisonError::into_inner)
+    fn backoff(&self) -> MutexGuard<'_, Backoff> {
+        self.backoff.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn is_avoided(&self) -> bool {
-        self.avoided().until.is_some_and(|until| Instant::now() < until)
+    fn in_backoff(&self) -> bool {
+        self.backoff().until.is_some_and(|until| Instant::now() < until)
     }
 
     /// Updates the back-off from a request's outcome.
-    fn heard<T>(&self, answer: &Result<T, ClientError>) {
-        let mut avoided = self.avoided();
+    fn record_outcome<T>(&self, answer: &Result<T, ClientError>) {
+        let mut backoff = self.backoff();
         match answer {
             Err(
                 ClientError::Unreachable { .. }
@@ -99,12 +99,12 @@ impl Known {
             ) => {
                 let now = Instant::now();
                 // Concurrent requests fail together and count as one failure.
-                if avoided.until.is_none_or(|until| now >= until) {
-                    avoided.until = Some(now + avoided.again);
-                    avoided.again = (avoided.again * 2).min(AVOIDED_MAX);
+                if backoff.until.is_none_or(|until| now >= until) {
+                    backoff.until = Some(now + backoff.next_delay);
+                    backoff.next_delay = (backoff.next_delay * 2).min(BACKOFF_MAX);
                 }
             }
-            _ if avoided.until.is_some() => *avoided = Avoided { until: None, again: AVOIDED_MIN },
+            _ if backoff.until.is_some() => *backoff = Backoff { until: None, next_delay: BACKOFF_MIN },
             _ => {}
         }
     }
@@ -112,10 +112,10 @@ impl Known {
     /// Whether this node leads `cell`. Compares its id with `leader`, or reads its metrics if the id is unknown.
     async fn leads(&self, cell: Option<u16>, leader: Option<u16>) -> bool {
         match (&self.client, cell) {
-            (Client::Http(client), Some(cell)) if self.id.is_none() && !self.is_avoided() => {
-                let figures = client.exchange(Method::GET, "/metrics", Bytes::new()).await;
-                self.heard(&figures);
-                figures.is_ok_and(|figures| says_it_leads(&figures, CellId(cell)))
+            (Client::Http(client), Some(cell)) if self.id.is_none() && !self.in_backoff() => {
+                let metrics = client.exchange(Method::GET, "/metrics", Bytes::new()).await;
+                self.record_outcome(&metrics);
+                metrics.is_ok_and(|metrics| reports_leadership(&metrics, CellId(cell)))
             }
             _ => self.id.is_some() && self.id == leader,
         }
@@ -123,9 +123,9 @@ impl Known {
 }
 
 /// Whether a node's `/metrics` output shows it leading `cell`.
-fn says_it_leads(figures: &[u8], cell: CellId) -> bool {
+fn reports_leadership(metrics: &[u8], cell: CellId) -> bool {
     let line = format!("stakehold_leader{{cell=\"{cell}\"}} 1");
-    figures.split(|byte| *byte == b'\n').any(|said| said == line.as_bytes())
+    metrics.split(|byte| *byte == b'\n').any(|sample| sample == line.as_bytes())
 }
 
 impl Nodes {
@@ -138,10 +138,10 @@ impl Nodes {
         let mut nodes = Vec::new();
         for node in &target.nodes {
             let node_target = Target { http: node.http.clone(), quic: Some(node.quic.clone()), ..target.clone() };
-            nodes.push(Known::new(Some(node.id), client(&node_target)?));
+            nodes.push(NodeClient::new(Some(node.id), client(&node_target)?));
         }
         if nodes.is_empty() {
-            nodes.push(Known::new(None, client(target)?));
+            nodes.push(NodeClient::new(None, client(target)?));
         }
         Ok(Arc::new(Self { nodes, ..Self::default() }))
     }
@@ -151,8 +151,8 @@ impl Nodes {
     /// # Errors
     /// As [`Nodes::new`].
     pub fn by_url(targets: &[Target]) -> Result<Arc<Self>, ClientError> {
-        let known = |target| Client::http(target).map(|client| Known::new(None, client));
-        let nodes = targets.iter().map(known).collect::<Result<_, _>>()?;
+        let node_client = |target| Client::http(target).map(|client| NodeClient::new(None, client));
+        let nodes = targets.iter().map(node_client).collect::<Result<_, _>>()?;
         Ok(Arc::new(Self { nodes, ..Self::default() }))
     }
 
@@ -162,19 +162,19 @@ impl Nodes {
     }
 
     /// The nodes in round-robin order, with those in back-off last.
-    fn in_turn(&self) -> Vec<&Known> {
+    fn round_robin(&self) -> Vec<&NodeClient> {
         let first = self.next.fetch_add(1, Ordering::Relaxed);
-        let mut order: Vec<&Known> =
+        let mut order: Vec<&NodeClient> =
             (0..self.nodes.len()).map(|n| &self.nodes[(first + n) % self.nodes.len()]).collect();
-        order.sort_by_key(|node| node.is_avoided());
+        order.sort_by_key(|node| node.in_backoff());
         order
     }
 
     async fn call_any(&self, request: Request) -> Result<Response, ClientError> {
         let mut failed = None;
-        for node in self.in_turn() {
+        for node in self.round_robin() {
             let answer = node.client.call(request.clone()).await;
-            node.heard(&answer);
+            node.record_outcome(&answer);
             match answer {
                 // The request was not sent, so it is safe to try the next node.
                 Err(error @ (ClientError::Unreachable { .. } | ClientError::Untrusted { .. })) => {
@@ -189,15 +189,15 @@ impl Nodes {
     async fn feed_from_a_follower(&self, market: MarketId) -> Result<Feed, ClientError> {
         let leader = self.leader_of(market).await;
         let mut order = Vec::new();
-        for node in self.in_turn() {
+        for node in self.round_robin() {
             order.push((node, node.leads(market.cell(), leader).await));
         }
         // Prefer responsive nodes, then non-leaders.
-        order.sort_by_key(|(node, leads)| (node.is_avoided(), *leads));
+        order.sort_by_key(|(node, leads)| (node.in_backoff(), *leads));
         let mut failed = None;
         for (node, leads) in order {
             let feed = node.client.feed(market).await;
-            node.heard(&feed);
+            node.record_outcome(&feed);
             match feed {
                 Ok(feed) => {
                     self.feeds_of_leaders.fetch_add(u64::from(leads), Ordering::Relaxed);
@@ -216,7 +216,7 @@ impl Nodes {
         if self.nodes.len() > 1
             && let Ok(Response::Status(status)) = self.call_any(Request::Status).await
         {
-            self.learn(&status);
+            self.update_leaders(&status);
         }
         self.leaders().get(&cell).copied()
     }
@@ -225,7 +225,7 @@ impl Nodes {
         self.leaders.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn learn(&self, status: &ClusterStatus) {
+    fn update_leaders(&self, status: &ClusterStatus) {
         let mut leaders = self.leaders();
         for cell in &status.cells {
             let number = cell.cell.strip_prefix('c').and_then(|digits| digits.parse().ok());
@@ -250,50 +250,50 @@ impl Exchange for Nodes {
 mod tests {
     use super::*;
 
-    fn known() -> Known {
+    fn node_client() -> NodeClient {
         let target = Target { http: "http://127.0.0.1:1".into(), ..Target::default() };
-        Known::new(Some(1), Client::http(&target).unwrap())
+        NodeClient::new(Some(1), Client::http(&target).unwrap())
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_node_that_does_not_answer_is_left_alone_longer_and_longer() {
-        let node = known();
+    async fn an_unresponsive_node_gets_exponential_backoff() {
+        let node = node_client();
         let silent: Result<(), _> = Err(ClientError::TimedOut { seconds: 1 });
-        assert!(!node.is_avoided());
+        assert!(!node.in_backoff());
         for seconds in [5, 10, 20, 40, 60, 60] {
             // Concurrent failures count once.
-            (0..5).for_each(|_| node.heard(&silent));
+            (0..5).for_each(|_| node.record_outcome(&silent));
             tokio::time::advance(Duration::from_secs(seconds) - Duration::from_millis(1)).await;
-            assert!(node.is_avoided(), "{seconds}");
+            assert!(node.in_backoff(), "{seconds}");
             tokio::time::advance(Duration::from_millis(1)).await;
-            assert!(!node.is_avoided(), "{seconds}");
+            assert!(!node.in_backoff(), "{seconds}");
         }
-        node.heard(&Ok(()));
-        node.heard(&silent);
-        tokio::time::advance(AVOIDED_MIN).await;
-        assert!(!node.is_avoided());
-        node.heard::<()>(&Err(ClientError::Api(ApiError::Unavailable)));
-        assert!(!node.is_avoided(), "it answered");
+        node.record_outcome(&Ok(()));
+        node.record_outcome(&silent);
+        tokio::time::advance(BACKOFF_MIN).await;
+        assert!(!node.in_backoff());
+        node.record_outcome::<()>(&Err(ClientError::Api(ApiError::Unavailable)));
+        assert!(!node.in_backoff(), "it answered");
     }
 
     #[test]
-    fn a_nodes_figures_say_which_cells_it_leads() {
-        let figures = br#"stakehold_leader{cell="c1"} 1
+    fn metrics_show_which_cells_a_node_leads() {
+        let metrics = br#"stakehold_leader{cell="c1"} 1
 stakehold_leader{cell="c2"} 0
 stakehold_owed{cell="c2"} 1
 "#;
-        assert_eq!([1, 2, 3, 11].map(|cell| says_it_leads(figures, CellId(cell))), [true, false, false, false]);
+        assert_eq!([1, 2, 3, 11].map(|cell| reports_leadership(metrics, CellId(cell))), [true, false, false, false]);
     }
 
     #[tokio::test]
-    async fn nodes_take_turns_and_those_that_are_avoided_come_last() {
+    async fn round_robin_puts_nodes_in_backoff_last() {
         let mut nodes = Nodes::default();
         for id in 1..=3 {
-            nodes.nodes.push(Known { id: Some(id), ..known() });
+            nodes.nodes.push(NodeClient { id: Some(id), ..node_client() });
         }
-        let order = || nodes.in_turn().iter().map(|node| node.id.unwrap()).collect::<Vec<_>>();
+        let order = || nodes.round_robin().iter().map(|node| node.id.unwrap()).collect::<Vec<_>>();
         assert_eq!([order(), order(), order()], [[1, 2, 3], [2, 3, 1], [3, 1, 2]]);
-        nodes.nodes[1].heard::<()>(&Err(ClientError::TimedOut { seconds: 1 }));
+        nodes.nodes[1].record_outcome::<()>(&Err(ClientError::TimedOut { seconds: 1 }));
         assert_eq!([order(), order(), order()], [[1, 3, 2], [3, 1, 2], [3, 1, 2]]);
     }
 }

@@ -28,19 +28,19 @@ use tokio::{
 use tokio_rustls::TlsConnector;
 
 use super::{
-    CONNECT_TIME, ClientError, Feed, FeedEvent, Target, reach, rest,
+    CONNECT_TIMEOUT, ClientError, Feed, FeedEvent, Target, connect_any, rest,
     target::{checked_token, trim},
     tls,
 };
 use crate::protocol::json::{Empty, accounts, books};
 
 /// Longer than a node's longest response time, including a bet delay.
-const ANSWER_TIME: Duration = Duration::from_secs(95);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(95);
 
 /// Longer than a node takes to fetch a market's book.
-const FEED_TIME: Duration = Duration::from_secs(15);
+const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(15);
 /// A feed sends a heartbeat every 15 s, so a silence this long means that the node is down or frozen.
-const SILENCE_MAX: Duration = Duration::from_secs(50);
+const FEED_IDLE_TIMEOUT: Duration = Duration::from_secs(50);
 
 /// An HTTP client for one node. Clones share the connection pool.
 #[derive(Clone)]
@@ -195,11 +195,11 @@ impl HttpClient {
             let (response, sender) = self.send(method, path, body, None).await?;
             let status = response.status();
             let body = response.into_body().collect().await.map_err(|error| self.lost(&error))?.to_bytes();
-            self.keep(sender);
+            self.return_to_pool(sender);
             Ok((status, body))
         };
-        let late = Err(ClientError::TimedOut { seconds: ANSWER_TIME.as_secs() });
-        tokio::time::timeout(ANSWER_TIME, whole).await.unwrap_or(late)
+        let late = Err(ClientError::TimedOut { seconds: RESPONSE_TIMEOUT.as_secs() });
+        tokio::time::timeout(RESPONSE_TIMEOUT, whole).await.unwrap_or(late)
     }
 
     /// Sends a GET and returns as soon as the headers arrive. The caller must bound the wait and the body's size.
@@ -222,8 +222,8 @@ impl HttpClient {
             let body = response.into_body().collect().await.map_err(|error| self.lost(&error))?.to_bytes();
             Err(rest::failure(status.as_u16(), &body))
         };
-        let late = Err(ClientError::TimedOut { seconds: FEED_TIME.as_secs() });
-        let (response, sender) = tokio::time::timeout(FEED_TIME, begun).await.unwrap_or(late)?;
+        let late = Err(ClientError::TimedOut { seconds: SUBSCRIBE_TIMEOUT.as_secs() });
+        let (response, sender) = tokio::time::timeout(SUBSCRIBE_TIMEOUT, begun).await.unwrap_or(late)?;
         let state =
             Some(Events { body: response.into_body(), text: BytesMut::new(), client: self.clone(), _sender: sender });
         let events = stream::unfold(state, |state| async move {
@@ -275,7 +275,7 @@ impl HttpClient {
         }
     }
 
-    fn keep(&self, sender: Sender) {
+    fn return_to_pool(&self, sender: Sender) {
         if !sender.is_closed() {
             self.shared.idle.lock().unwrap_or_else(PoisonError::into_inner).push(sender);
         }
@@ -284,28 +284,28 @@ impl HttpClient {
     async fn connect(&self) -> Result<Sender, ClientError> {
         let connecting = async {
             let found = lookup_host(&self.shared.address).await.map_err(|error| self.unreachable(&error))?;
-            let stream = reach(&self.shared.address, found, |address| async move {
+            let stream = connect_any(&self.shared.address, found, |address| async move {
                 TcpStream::connect(address).await.map_err(|error| self.unreachable(&error))
             });
             let stream = stream.await?;
             stream.set_nodelay(true).map_err(|error| self.unreachable(&error))?;
             match &self.shared.tls {
-                None => self.shake(stream).await,
+                None => self.handshake(stream).await,
                 Some((connector, name)) => {
                     let stream = connector.connect(name.clone(), stream).await;
                     let stream = stream.map_err(|error| match tls::is_foreign(&error) {
                         true => ClientError::Untrusted { address: self.shared.address.clone() },
                         false => self.unreachable(&error),
                     });
-                    self.shake(stream?).await
+                    self.handshake(stream?).await
                 }
             }
         };
         let late = Err(self.unreachable(&"it does not answer"));
-        tokio::time::timeout(CONNECT_TIME, connecting).await.unwrap_or(late)
+        tokio::time::timeout(CONNECT_TIMEOUT, connecting).await.unwrap_or(late)
     }
 
-    async fn shake<S>(&self, stream: S) -> Result<Sender, ClientError>
+    async fn handshake<S>(&self, stream: S) -> Result<Sender, ClientError>
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
@@ -355,7 +355,7 @@ impl Events {
                 continue;
             }
             searched = self.text.len().saturating_sub(1);
-            let frame = tokio::time::timeout(SILENCE_MAX, self.body.frame()).await;
+            let frame = tokio::time::timeout(FEED_IDLE_TIMEOUT, self.body.frame()).await;
             match frame.map_err(|_| self.client.lost(&"nothing came for too long"))? {
                 Some(Ok(frame)) => self.text.extend_from_slice(frame.data_ref().map_or(&[], |data| data)),
                 Some(Err(error)) => return Err(self.client.lost(&error)),

@@ -27,7 +27,7 @@ use stakehold_actors::{
 pub use self::{http::HttpClient, quic::QuicClient, target::Target};
 
 /// Time allowed to establish a connection.
-const CONNECT_TIME: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Why a request failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -139,14 +139,14 @@ impl Client {
 
 /// Tries a node's addresses in order. The timeout is split evenly, so that an unresponsive address cannot use all of
 /// it.
-async fn reach<T, C: Future<Output = Result<T, ClientError>>>(
+async fn connect_any<T, C: Future<Output = Result<T, ClientError>>>(
     node: &str,
     addresses: impl Iterator<Item = SocketAddr>,
     connect: impl Fn(SocketAddr) -> C,
 ) -> Result<T, ClientError> {
     let unreachable = |reason: &str| ClientError::Unreachable { address: node.into(), reason: reason.into() };
     let addresses: Vec<SocketAddr> = addresses.collect();
-    let share = CONNECT_TIME / addresses.len().max(1) as u32;
+    let share = CONNECT_TIMEOUT / addresses.len().max(1) as u32;
     let mut failed = unreachable("the name has no address");
     for address in addresses {
         match tokio::time::timeout(share, connect(address)).await {

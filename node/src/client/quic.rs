@@ -23,12 +23,12 @@ use tokio::{
     time::Instant,
 };
 
-use super::{CONNECT_TIME, ClientError, Feed, FeedEvent, Target, reach, target::trim, tls};
+use super::{CONNECT_TIMEOUT, ClientError, Feed, FeedEvent, Target, connect_any, target::trim, tls};
 use crate::protocol::frames::{ALPN, FrameReader, FrameWriter, FromClient, FromServer};
 
 /// Maximum number of in-flight requests; further ones wait. Equals the server's default limit.
 const IN_FLIGHT_MAX: usize = 1_024;
-const ANSWER_TIME: Duration = Duration::from_secs(95);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(95);
 /// Deltas buffered per feed. A reader that falls further behind gets a new image.
 const FEED_QUEUE: usize = 4_096;
 const READ_MAX: usize = 64 << 10;
@@ -47,21 +47,21 @@ struct Shared {
     address: String,
     token: String,
     endpoint: quinn::Endpoint,
-    current: tokio::sync::Mutex<Current>,
+    current: tokio::sync::Mutex<ConnectState>,
     permits: Semaphore,
     next_id: AtomicU64,
 }
 
 /// The results of the latest connection attempts.
 #[derive(Default)]
-struct Current {
-    live: Option<Arc<Live>>,
+struct ConnectState {
+    session: Option<Arc<Session>>,
     /// Time and cause of the last failure.
     failed: Option<(Instant, ClientError)>,
 }
 
 /// An established connection and its pending requests.
-struct Live {
+struct Session {
     connection: quinn::Connection,
     outgoing: mpsc::UnboundedSender<FromClient>,
     waiting: Mutex<Waiting>,
@@ -70,12 +70,12 @@ struct Live {
 #[derive(Default)]
 struct Waiting {
     calls: BTreeMap<u64, oneshot::Sender<FromServer>>,
-    feeds: BTreeMap<u64, Follower>,
+    feeds: BTreeMap<u64, Subscriber>,
     /// Set once, when the connection closes.
     ended: Option<ClientError>,
 }
 
-struct Follower {
+struct Subscriber {
     events: mpsc::Sender<FromServer>,
     /// The queue overflowed. Deltas are dropped until the next image.
     lagging: bool,
@@ -122,9 +122,9 @@ impl QuicClient {
     /// # Errors
     /// [`ClientError::Api`] if the exchange returned an error; otherwise the reason why it gave no response.
     pub async fn call(&self, request: Request) -> Result<Response, ClientError> {
-        match self.ask(|id| FromClient::Call { id, request }).await? {
+        match self.round_trip(|id| FromClient::Call { id, request }).await? {
             FromServer::Answer { outcome, .. } => outcome.map_err(ClientError::Api),
-            _ => Err(odd()),
+            _ => Err(unexpected_message()),
         }
     }
 
@@ -133,19 +133,19 @@ impl QuicClient {
     /// # Errors
     /// As for [`Self::call`].
     pub async fn call_detailed(&self, request: Request) -> Result<(Response, Details), ClientError> {
-        match self.ask(|id| FromClient::CallDetailed { id, request }).await? {
+        match self.round_trip(|id| FromClient::CallDetailed { id, request }).await? {
             FromServer::Detailed { response, details, .. } => Ok((response, details)),
             FromServer::Answer { outcome: Err(error), .. } => Err(error.into()),
-            _ => Err(odd()),
+            _ => Err(unexpected_message()),
         }
     }
 
     /// # Errors
     /// As for [`QuicClient::call`].
     pub async fn issue_token(&self, account: AccountId) -> Result<String, ClientError> {
-        match self.ask(|id| FromClient::IssueToken { id, account }).await? {
+        match self.round_trip(|id| FromClient::IssueToken { id, account }).await? {
             FromServer::Token { outcome, .. } => outcome.map_err(ClientError::Api),
-            _ => Err(odd()),
+            _ => Err(unexpected_message()),
         }
     }
 
@@ -154,18 +154,18 @@ impl QuicClient {
     /// # Errors
     /// When the market does not exist or the node cannot be reached.
     pub async fn feed(&self, market: MarketId) -> Result<Feed, ClientError> {
-        let live = self.live().await?;
+        let session = self.session().await?;
         let id = self.0.next_id.fetch_add(1, Ordering::Relaxed);
         let (sender, mut events) = mpsc::channel(FEED_QUEUE);
         {
-            let mut waiting = lock(&live.waiting);
+            let mut waiting = lock(&session.waiting);
             if let Some(error) = &waiting.ended {
                 return Err(error.clone());
             }
-            waiting.feeds.insert(id, Follower { events: sender, lagging: false });
+            waiting.feeds.insert(id, Subscriber { events: sender, lagging: false });
         }
-        let follow = live.outgoing.send(FromClient::Follow { id, market });
-        let guard = Following { live, id, market };
+        let follow = session.outgoing.send(FromClient::Follow { id, market });
+        let guard = Subscription { session, id, market };
         let first = match (follow, events.recv().await) {
             (Ok(()), Some(first)) => event(first)?,
             _ => return Err(guard.ended()),
@@ -173,7 +173,7 @@ impl QuicClient {
         let rest = stream::unfold(Some((events, guard)), |state| async move {
             let (mut events, guard) = state?;
             if events.is_empty() {
-                guard.ask_again_if_lagging();
+                guard.resubscribe_if_lagging();
             }
             match events.recv().await.map(event) {
                 Some(Ok(next)) => Some((Ok(next), Some((events, guard)))),
@@ -184,55 +184,55 @@ impl QuicClient {
         Ok(stream::once(std::future::ready(Ok(first))).chain(rest).boxed())
     }
 
-    async fn ask(&self, message: impl FnOnce(u64) -> FromClient) -> Result<FromServer, ClientError> {
+    async fn round_trip(&self, message: impl FnOnce(u64) -> FromClient) -> Result<FromServer, ClientError> {
         let whole = async {
-            let _permit = self.0.permits.acquire().await.map_err(|_| odd())?;
-            let live = self.live().await?;
+            let _permit = self.0.permits.acquire().await.map_err(|_| unexpected_message())?;
+            let session = self.session().await?;
             let id = self.0.next_id.fetch_add(1, Ordering::Relaxed);
             let (sender, answer) = oneshot::channel();
             {
-                let mut waiting = lock(&live.waiting);
+                let mut waiting = lock(&session.waiting);
                 if let Some(error) = &waiting.ended {
                     return Err(error.clone());
                 }
                 waiting.calls.insert(id, sender);
             }
             // Removes the pending entry if the caller is cancelled.
-            let _asked = Asked { live: &live, id };
-            let _ = live.outgoing.send(message(id));
-            answer.await.map_err(|_| live.ended())
+            let _guard = PendingGuard { session: &session, id };
+            let _ = session.outgoing.send(message(id));
+            answer.await.map_err(|_| session.ended())
         };
-        let late = Err(ClientError::TimedOut { seconds: ANSWER_TIME.as_secs() });
-        tokio::time::timeout(ANSWER_TIME, whole).await.unwrap_or(late)
+        let late = Err(ClientError::TimedOut { seconds: RESPONSE_TIMEOUT.as_secs() });
+        tokio::time::timeout(RESPONSE_TIMEOUT, whole).await.unwrap_or(late)
     }
 
-    async fn live(&self) -> Result<Arc<Live>, ClientError> {
+    async fn session(&self) -> Result<Arc<Session>, ClientError> {
         let asked = Instant::now();
         let mut current = self.0.current.lock().await;
-        if let Some(live) = current.live.as_ref().filter(|live| lock(&live.waiting).ended.is_none()) {
-            return Ok(Arc::clone(live));
+        if let Some(session) = current.session.as_ref().filter(|session| lock(&session.waiting).ended.is_none()) {
+            return Ok(Arc::clone(session));
         }
         // Callers that queued behind a failed attempt share its error.
         if let Some((_, error)) = current.failed.as_ref().filter(|(failed, _)| *failed > asked) {
             return Err(error.clone());
         }
         let late = Err(self.unreachable("it does not answer"));
-        let live = tokio::time::timeout(CONNECT_TIME, self.connect()).await.unwrap_or(late);
-        match &live {
-            Ok(live) => current.live = Some(Arc::clone(live)),
+        let session = tokio::time::timeout(CONNECT_TIMEOUT, self.connect()).await.unwrap_or(late);
+        match &session {
+            Ok(session) => current.session = Some(Arc::clone(session)),
             Err(error) => current.failed = Some((Instant::now(), error.clone())),
         }
-        live
+        session
     }
 
-    async fn connect(&self) -> Result<Arc<Live>, ClientError> {
+    async fn connect(&self) -> Result<Arc<Session>, ClientError> {
         let shared = &self.0;
         let host = shared.address.rsplit_once(':').map_or(shared.address.as_str(), |(host, _)| host);
         let host = host.trim_start_matches('[').trim_end_matches(']');
         let found =
             tokio::net::lookup_host(&shared.address).await.map_err(|error| self.unreachable(&error.to_string()))?;
-        let connection = reach(&shared.address, found, |address| async move {
-            let connecting = shared.endpoint.connect(dual(address, &shared.endpoint), host);
+        let connection = connect_any(&shared.address, found, |address| async move {
+            let connecting = shared.endpoint.connect(map_to_socket_family(address, &shared.endpoint), host);
             let connecting = connecting.map_err(|error| self.unreachable(&error.to_string()))?;
             connecting.await.map_err(|error| self.refused(&error))
         });
@@ -249,7 +249,7 @@ impl QuicClient {
         }
     }
 
-    async fn greet(&self, connection: quinn::Connection) -> Result<Arc<Live>, ClientError> {
+    async fn greet(&self, connection: quinn::Connection) -> Result<Arc<Session>, ClientError> {
         // No request has been sent yet, so failures are `Unreachable` and not `Lost`.
         let lost = |error: String| self.unreachable(&error);
         let (mut send, mut recv) = connection.open_bi().await.map_err(|error| lost(error.to_string()))?;
@@ -261,13 +261,13 @@ impl QuicClient {
         match messages.next() {
             Some(FromServer::Welcome { .. }) => {}
             Some(FromServer::Goodbye { sentence }) => return Err(ClientError::Unauthorized(sentence)),
-            _ => return Err(odd()),
+            _ => return Err(unexpected_message()),
         }
         let (outgoing, queue) = mpsc::unbounded_channel();
-        let live = Arc::new(Live { connection, outgoing, waiting: Mutex::default() });
+        let session = Arc::new(Session { connection, outgoing, waiting: Mutex::default() });
         tokio::spawn(write(send, queue));
-        tokio::spawn(receive(Arc::downgrade(&live), recv, reader, self.0.address.clone()));
-        Ok(live)
+        tokio::spawn(receive(Arc::downgrade(&session), recv, reader, self.0.address.clone()));
+        Ok(session)
     }
 
     fn unreachable(&self, reason: &str) -> ClientError {
@@ -276,14 +276,14 @@ impl QuicClient {
 }
 
 /// Converts an IPv4 address to its IPv4-mapped form if the socket is IPv6.
-fn dual(address: std::net::SocketAddr, endpoint: &quinn::Endpoint) -> std::net::SocketAddr {
+fn map_to_socket_family(address: std::net::SocketAddr, endpoint: &quinn::Endpoint) -> std::net::SocketAddr {
     match (address, endpoint.local_addr()) {
         (std::net::SocketAddr::V4(v4), Ok(std::net::SocketAddr::V6(_))) => (v4.ip().to_ipv6_mapped(), v4.port()).into(),
         _ => address,
     }
 }
 
-fn odd() -> ClientError {
+fn unexpected_message() -> ClientError {
     ClientError::Protocol("The node's answer does not fit the question; is it another version?".into())
 }
 
@@ -292,45 +292,45 @@ fn event(message: FromServer) -> Result<FeedEvent, ClientError> {
         FromServer::Image { book, .. } => Ok(FeedEvent::Image(book)),
         FromServer::Delta { delta, .. } => Ok(FeedEvent::Delta(delta)),
         FromServer::Ended { error, .. } => Err(ClientError::Api(error)),
-        _ => Err(odd()),
+        _ => Err(unexpected_message()),
     }
 }
 
-struct Asked<'a> {
-    live: &'a Live,
+struct PendingGuard<'a> {
+    session: &'a Session,
     id: u64,
 }
 
-impl Drop for Asked<'_> {
+impl Drop for PendingGuard<'_> {
     fn drop(&mut self) {
-        lock(&self.live.waiting).calls.remove(&self.id);
+        lock(&self.session.waiting).calls.remove(&self.id);
     }
 }
 
 /// Unsubscribes when the stream is dropped.
-struct Following {
-    live: Arc<Live>,
+struct Subscription {
+    session: Arc<Session>,
     id: u64,
     market: MarketId,
 }
 
-impl Following {
+impl Subscription {
     fn ended(&self) -> ClientError {
-        self.live.ended()
+        self.session.ended()
     }
 
-    fn ask_again_if_lagging(&self) {
-        let waiting = lock(&self.live.waiting);
-        if waiting.feeds.get(&self.id).is_some_and(|follower| follower.lagging) {
-            let _ = self.live.outgoing.send(FromClient::Follow { id: self.id, market: self.market });
+    fn resubscribe_if_lagging(&self) {
+        let waiting = lock(&self.session.waiting);
+        if waiting.feeds.get(&self.id).is_some_and(|subscriber| subscriber.lagging) {
+            let _ = self.session.outgoing.send(FromClient::Follow { id: self.id, market: self.market });
         }
     }
 }
 
-impl Drop for Following {
+impl Drop for Subscription {
     fn drop(&mut self) {
-        lock(&self.live.waiting).feeds.remove(&self.id);
-        let _ = self.live.outgoing.send(FromClient::Unfollow { id: self.id });
+        lock(&self.session.waiting).feeds.remove(&self.id);
+        let _ = self.session.outgoing.send(FromClient::Unfollow { id: self.id });
     }
 }
 
@@ -343,19 +343,19 @@ impl Waiting {
                 }
             }
             FromServer::Image { id, .. } => {
-                if let Some(follower) = self.feeds.get_mut(id) {
-                    follower.lagging = follower.events.try_send(message).is_err();
+                if let Some(subscriber) = self.feeds.get_mut(id) {
+                    subscriber.lagging = subscriber.events.try_send(message).is_err();
                 }
             }
             FromServer::Delta { id, .. } => {
-                if let Some(follower) = self.feeds.get_mut(id).filter(|follower| !follower.lagging) {
-                    follower.lagging = follower.events.try_send(message).is_err();
+                if let Some(subscriber) = self.feeds.get_mut(id).filter(|subscriber| !subscriber.lagging) {
+                    subscriber.lagging = subscriber.events.try_send(message).is_err();
                 }
             }
             FromServer::Ended { id, .. } => {
                 // Even if the queue is full, dropping the sender ends the reader's stream.
-                if let Some(follower) = self.feeds.remove(id) {
-                    let _ = follower.events.try_send(message);
+                if let Some(subscriber) = self.feeds.remove(id) {
+                    let _ = subscriber.events.try_send(message);
                 }
             }
             FromServer::Welcome { .. } | FromServer::Goodbye { .. } => {}
@@ -363,7 +363,7 @@ impl Waiting {
     }
 }
 
-impl Live {
+impl Session {
     fn ended(&self) -> ClientError {
         let address = self.connection.remote_address().to_string();
         let reason = "the node ended this feed".to_owned();
@@ -371,7 +371,7 @@ impl Live {
     }
 }
 
-impl Drop for Live {
+impl Drop for Session {
     fn drop(&mut self) {
         self.connection.close(VarInt::from_u32(0), b"done");
     }
@@ -405,18 +405,18 @@ async fn read(recv: &mut RecvStream, reader: &mut FrameReader) -> Result<Vec<Fro
     }
 }
 
-async fn receive(live: std::sync::Weak<Live>, mut recv: RecvStream, mut reader: FrameReader, address: String) {
+async fn receive(session: std::sync::Weak<Session>, mut recv: RecvStream, mut reader: FrameReader, address: String) {
     let reason = loop {
         let messages = match read(&mut recv, &mut reader).await {
             Ok(messages) => messages,
             Err(reason) => break reason,
         };
-        let Some(live) = live.upgrade() else { return };
-        let mut waiting = lock(&live.waiting);
+        let Some(session) = session.upgrade() else { return };
+        let mut waiting = lock(&session.waiting);
         messages.into_iter().for_each(|message| waiting.deliver(message));
     };
-    if let Some(live) = live.upgrade() {
-        let mut waiting = lock(&live.waiting);
+    if let Some(session) = session.upgrade() {
+        let mut waiting = lock(&session.waiting);
         waiting.ended = Some(ClientError::Lost { address, reason });
         waiting.calls.clear();
         waiting.feeds.clear();

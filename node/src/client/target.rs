@@ -114,7 +114,7 @@ impl Target {
         let mut found = match (info, &url) {
             (Some(path), _) => Self::from_info(&path)?,
             (None, Some(_)) => Self::default(),
-            (None, None) => return Err(nothing_in(data)),
+            (None, None) => return Err(no_cluster_error(data)),
         };
         if let Some(url) = url {
             found.point_at(trim(&url).trim_end_matches('/'))?;
@@ -224,7 +224,7 @@ pub fn renew_token(data: &Path, old: &str, new: &str) -> std::io::Result<bool> {
     Ok(found)
 }
 
-fn nothing_in(data: Option<&Path>) -> ClientError {
+fn no_cluster_error(data: Option<&Path>) -> ClientError {
     let place = data.map_or_else(|| "here".into(), |data| format!("in {}", data.display()));
     ClientError::Setup(format!(
         "No cluster is known {place}: start one with `stakehold dev`, or say where it is with --data, --target or {URL_VARIABLE}."
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn the_flag_goes_before_the_environment_and_both_before_the_file() {
+    fn the_flag_overrides_the_environment_and_both_override_the_file() {
         let dir = tempfile::tempdir().unwrap();
         let file = Some(data(dir.path()));
         let found = Target::from_sources(Sources { found: file.clone(), ..Sources::default() }).unwrap();
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_on_this_machine_is_known_by_its_name_too() {
+    fn localhost_matches_a_loopback_node() {
         let dir = tempfile::tempdir().unwrap();
         let found = Some(data(dir.path()));
         let at = |url| Target::from_sources(Sources { target: Some(url), found: found.clone(), ..Sources::default() });
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_token_nobody_is_the_operator() {
+    fn an_empty_token_does_not_fall_back_to_the_operators() {
         let dir = tempfile::tempdir().unwrap();
         let empty = Sources { token: Some(String::new()), found: Some(data(dir.path())), ..Sources::default() };
         assert!(Target::from_sources(empty).unwrap_err().to_string().starts_with("STAKEHOLD_TOKEN is set but empty; "));
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_from_the_file_never_goes_to_a_stranger() {
+    fn a_token_from_the_file_is_not_used_for_another_server() {
         let dir = tempfile::tempdir().unwrap();
         let sources =
             Sources { target: Some("http://example.org"), found: Some(data(dir.path())), ..Sources::default() };
@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn a_directory_that_is_named_goes_before_the_environment() {
+    fn the_data_flag_overrides_the_environment() {
         let dir = tempfile::tempdir().unwrap();
         let named = data(dir.path());
         let elsewhere = || Sources { url: Some("http://127.0.0.1:9".into()), ..Sources::default() };
@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_said() {
+    fn errors_name_the_missing_input() {
         let text = |sources| Target::from_sources(sources).unwrap_err().to_string();
         assert!(text(Sources::default()).contains("stakehold dev"));
         assert!(text(Sources { target: Some("localhost:80"), ..Sources::default() }).contains("is not an address"));

@@ -116,7 +116,7 @@ async fn every_request_arrives_and_every_answer_comes_back() {
 }
 
 #[tokio::test]
-async fn every_failure_comes_back_as_what_it_was() {
+async fn every_error_round_trips() {
     let bridged = bridged(Limits::default()).await;
     for client in both(&bridged, OPERATOR_TOKEN) {
         for error in [
@@ -262,7 +262,7 @@ async fn both_clients_follow_a_market() {
 }
 
 #[tokio::test]
-async fn a_lost_connection_fails_what_was_in_flight_and_is_made_anew() {
+async fn a_lost_connection_fails_in_flight_requests_and_feeds() {
     let bridged = bridged(Limits::default()).await;
     let [_, quic] = both(&bridged, ADA_TOKEN);
     let mut feed = quic.feed(MARKET).await.unwrap();
@@ -282,7 +282,7 @@ async fn a_lost_connection_fails_what_was_in_flight_and_is_made_anew() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_attempt_to_reach_a_frozen_node_answers_everybody_who_waits() {
+async fn waiting_callers_share_one_failed_connection_attempt() {
     // A socket that receives but never responds.
     let frozen = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     let ca = crate::identity::pki::Authority::create(crate::identity::ClusterId(1), 1_700_000_000_000).unwrap();
@@ -300,7 +300,7 @@ async fn one_attempt_to_reach_a_frozen_node_answers_everybody_who_waits() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_silent_address_leaves_the_next_one_its_time() {
+async fn the_connect_timeout_is_split_between_addresses() {
     let [silent, there] = [1, 2].map(|last| SocketAddr::from(([10, 0, 0, last], 7_000)));
     let connect = |address: SocketAddr| async move {
         if address == silent {
@@ -308,12 +308,12 @@ async fn a_silent_address_leaves_the_next_one_its_time() {
         }
         Ok(address)
     };
-    let reached = tokio::time::timeout(CONNECT_TIME, reach("n1", [silent, there].into_iter(), connect)).await;
+    let reached = tokio::time::timeout(CONNECT_TIMEOUT, connect_any("n1", [silent, there].into_iter(), connect)).await;
     assert_eq!(reached, Ok(Ok(there)));
 }
 
 #[tokio::test]
-async fn nobody_there_is_said_so() {
+async fn unreachable_and_incomplete_targets_are_reported() {
     let nowhere = Target {
         http: "http://127.0.0.1:1".into(),
         quic: None,

@@ -207,7 +207,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_typing_error_finds_what_was_meant() {
+    fn a_typo_suggests_the_nearest_setting() {
         let paths = || KEYS.iter().map(|k| k.path);
         for (wrong, meant) in [
             ("listen.htp", Some("listen.http")),
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_says_that_it_knows_what_it_knows() {
+    fn the_default_format_is_the_newest() {
         assert_eq!(Key::find("format").unwrap().default, Some(format::NEWEST.to_string().as_str()));
     }
 

@@ -22,7 +22,7 @@ use self::keys::{KEYS, Key, Kind, PEERS, nearest, variable};
 use crate::sys::files;
 
 /// Bytes that a mesh frame needs beyond the largest request body, for the requests or log entries batched with it.
-const BESIDE_A_BODY: usize = 3 << 20;
+const FRAME_HEADROOM_BYTES: usize = 3 << 20;
 
 /// `STAKEHOLD_*` suffixes that are not settings but cause no warning.
 const OTHER_VARIABLES: [&str; 6] = ["CONFIG", "URL", "TOKEN", "CA", "DATA_DIR", "INFO"];
@@ -34,7 +34,7 @@ pub enum ConfigError {
     Read { path: String, error: String },
     #[error("{path} is not valid TOML: {error}")]
     Syntax { path: String, error: String },
-    #[error("{origin} sets `{key}`, which is no setting; {}", guess(.nearest.as_deref()))]
+    #[error("{origin} sets `{key}`, which is no setting; {}", hint(.nearest.as_deref()))]
     Unknown { origin: String, key: String, nearest: Option<String> },
     #[error("{origin} sets `{key}` to {value}; it has to be {expected}.")]
     Value { origin: String, key: String, value: String, expected: String },
@@ -44,7 +44,7 @@ pub enum ConfigError {
     Conflict { key: String, value: String, expected: String },
 }
 
-fn guess(nearest: Option<&str>) -> String {
+fn hint(nearest: Option<&str>) -> String {
     match nearest {
         Some(name) => format!("did you mean `{name}`?"),
         None => "`stakehold serve --help` lists them.".into(),
@@ -225,7 +225,7 @@ impl Config {
                 put(&mut merged, key.path, value(key, default, "The default")?);
             }
         }
-        take_table(&given, "", origin, &mut merged)?;
+        merge_table(&given, "", origin, &mut merged)?;
         for o in overrides {
             let parsed = match (Key::find(&o.key), o.key.strip_prefix("peers.")) {
                 (Some(key), _) => value(key, &o.value, &o.origin)?,
@@ -276,9 +276,9 @@ impl Config {
         if raw.mesh.frame_bytes > smallest {
             return Err(wrong("mesh.frame_bytes", raw.mesh.frame_bytes.to_string(), "no larger than any mesh queue"));
         }
-        let least = raw.limits.body_bytes + BESIDE_A_BODY;
+        let least = raw.limits.body_bytes + FRAME_HEADROOM_BYTES;
         if raw.mesh.frame_bytes < least {
-            let expected = format!("at least {least}: {BESIDE_A_BODY} more than `limits.body_bytes`");
+            let expected = format!("at least {least}: {FRAME_HEADROOM_BYTES} more than `limits.body_bytes`");
             return Err(wrong("mesh.frame_bytes", raw.mesh.frame_bytes.to_string(), &expected));
         }
         let mut peers = BTreeMap::new();
@@ -353,17 +353,17 @@ pub(crate) fn from_environment(environment: impl Iterator<Item = (String, String
     (overrides, unknown)
 }
 
-fn take_table(given: &Table, prefix: &str, origin: &str, merged: &mut Table) -> Result<(), ConfigError> {
+fn merge_table(given: &Table, prefix: &str, origin: &str, merged: &mut Table) -> Result<(), ConfigError> {
     for (name, found) in given {
         let path = if prefix.is_empty() { name.clone() } else { format!("{prefix}.{name}") };
         if prefix == PEERS {
             put(merged, &path, peer_value(name, found, origin)?);
         } else if let Some(key) = Key::find(&path) {
-            put(merged, &path, typed(key, found, origin)?);
+            put(merged, &path, check_value(key, found, origin)?);
         } else {
             let known_table = path == PEERS || KEYS.iter().any(|k| k.path.starts_with(&format!("{path}.")));
             match found {
-                Value::Table(table) if known_table => take_table(table, &path, origin, merged)?,
+                Value::Table(table) if known_table => merge_table(table, &path, origin, merged)?,
                 Value::Table(table) if !table.is_empty() => {
                     // A full key gives a clearer message and a better hint than the table's name.
                     let inner = table.keys().next().map_or(path.clone(), |k| format!("{path}.{k}"));
@@ -400,7 +400,7 @@ fn expected(kind: Kind) -> String {
 }
 
 /// Checks a value's type and range.
-fn typed(key: &Key, found: &Value, origin: &str) -> Result<Value, ConfigError> {
+fn check_value(key: &Key, found: &Value, origin: &str) -> Result<Value, ConfigError> {
     let fits = match (key.kind, found) {
         (Kind::Text | Kind::Path, Value::String(text)) => !text.is_empty(),
         (Kind::Integer { min, max }, Value::Integer(n)) => (min..=max).contains(n),
@@ -422,7 +422,7 @@ fn value(key: &Key, text: &str, origin: &str) -> Result<Value, ConfigError> {
         Kind::Boolean => text.parse().ok().map(Value::Boolean),
         Kind::Text | Kind::Path | Kind::Word(_) => None,
     };
-    typed(key, &parsed.unwrap_or_else(|| Value::String(text.into())), origin)
+    check_value(key, &parsed.unwrap_or_else(|| Value::String(text.into())), origin)
 }
 
 fn peer_id(name: &str) -> Option<NodeId> {

@@ -11,7 +11,7 @@ fn parse(text: &str, overrides: &[(&str, &str)]) -> Result<Config, String> {
 }
 
 #[test]
-fn a_format_is_held_by_whoever_names_it_and_not_by_what_init_writes() {
+fn only_an_explicit_setting_pins_the_format() {
     let held = |text: &str, flags: &[(&str, &str)]| parse(text, flags).unwrap().format_held;
     assert!(held("node = 1\nformat = 7", &[]) && held("node = 1", &[("format", "5")]));
     assert!(!held("node = 1\nlog.format = \"json\"", &[("log.format", "text")]));
@@ -58,7 +58,7 @@ fn paths_are_relative_to_the_file_unless_absolute() {
 }
 
 #[test]
-fn mistakes_are_named_with_the_next_step() {
+fn errors_name_the_setting_and_the_fix() {
     /// File, overrides, expected message.
     type Case = (&'static str, &'static [(&'static str, &'static str)], &'static str);
     let cases: &[Case] = &[
@@ -131,7 +131,7 @@ fn mistakes_are_named_with_the_next_step() {
 }
 
 #[test]
-fn the_annotated_file_says_what_was_decided_and_nothing_else() {
+fn the_annotated_file_sets_only_the_given_values() {
     let decided = BTreeMap::from([("node", "3".to_string()), ("listen.http", "0.0.0.0:80".into())]);
     let text = annotated(&decided);
     let config = parse(&text, &[]).unwrap();

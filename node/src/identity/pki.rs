@@ -24,7 +24,7 @@ use crate::identity::ClusterId;
 /// Certificate lifetime. `init --renew` issues new certificates.
 const VALID_YEARS: i32 = 10;
 /// A node warns this many days before expiry.
-const NEAR_DAYS: u64 = 90;
+const EXPIRY_WARNING_DAYS: u64 = 90;
 const DAY_MS: u64 = 86_400_000;
 /// Names included in every node certificate, so that local use needs no configuration.
 const LOCAL_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
@@ -223,7 +223,7 @@ fn sections<T: PemObject>(pem: &[u8]) -> Option<Vec<T>> {
 }
 
 /// A certificate's expiry, in milliseconds since the Unix epoch.
-fn end_ms(cert: &CertificateDer<'_>) -> Option<u64> {
+fn expiry_ms(cert: &CertificateDer<'_>) -> Option<u64> {
     let (_, cert) = parse_x509_certificate(cert).ok()?;
     let seconds = u64::try_from(cert.validity().not_after.timestamp()).ok()?;
     Some(seconds.saturating_mul(1_000))
@@ -232,7 +232,7 @@ fn end_ms(cert: &CertificateDer<'_>) -> Option<u64> {
 /// Whole days until `ends_ms`, or `None` if it is too early to warn.
 pub fn days_left(ends_ms: u64, now_ms: u64) -> Option<u64> {
     let days = ends_ms.saturating_sub(now_ms) / DAY_MS;
-    (days < NEAR_DAYS).then_some(days)
+    (days < EXPIRY_WARNING_DAYS).then_some(days)
 }
 
 /// The names and addresses that a certificate is valid for.
@@ -270,7 +270,7 @@ impl Credentials {
             |key: &PrivateKeyDer<'static>| CertifiedKey::from_der(chain.clone(), key.clone_key(), &provider()).is_ok();
         let key = keys.into_iter().find(belongs).ok_or(PkiError::Pair)?;
         let trusted: Vec<CertificateDer<'static>> = sections(ca_pem).unwrap_or_default();
-        let ends_ms = chain.iter().chain(&trusted).filter_map(end_ms).min().unwrap_or(u64::MAX);
+        let ends_ms = chain.iter().chain(&trusted).filter_map(expiry_ms).min().unwrap_or(u64::MAX);
         Ok(Self { roots, chain, key, ends_ms })
     }
 
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_is_one_nodes_of_one_cluster() {
+    fn a_certificate_identifies_one_node_of_one_cluster() {
         let (one, two) = (ClusterId(1), ClusterId(2));
         let ca = Authority::create(one, NOW).unwrap();
         let other = Authority::create(two, NOW).unwrap();
@@ -348,7 +348,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_says_when_it_ends_and_a_node_speaks_of_it_in_time() {
+    fn the_earliest_expiry_is_reported_90_days_ahead() {
         let (cluster, year) = (ClusterId(1), 365 * DAY_MS);
         let ca = Authority::create(cluster, NOW).unwrap();
         let ends_ms = credentials(&ca, &ca, 1).ends_ms;
@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_is_issued_anew_for_the_same_hosts() {
+    fn a_reissued_certificate_keeps_its_hosts() {
         let ca = Authority::create(ClusterId(1), NOW).unwrap();
         let given = ["bets.example.org", "203.0.113.7", "2001:db8::1:0:0:7"].map(String::from);
         let old = ca.issue(NodeId(1), &given, NOW).unwrap();
@@ -389,7 +389,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_keys_the_one_that_belongs_to_the_certificate_is_taken() {
+    fn the_key_that_matches_the_certificate_is_chosen() {
         let ca = Authority::create(ClusterId(1), NOW).unwrap();
         let [old, new] = [(); 2].map(|()| ca.issue(NodeId(1), &[], NOW).unwrap());
         let read = |issued: &Issued, keys: &str| {
@@ -405,7 +405,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_a_key_or_a_host_is_said() {
+    fn invalid_hosts_and_pem_files_are_reported() {
         let ca = Authority::create(ClusterId(1), NOW).unwrap();
         let error = ca.issue(NodeId(1), &["no spaces".into()], NOW).unwrap_err();
         assert_eq!(

@@ -67,7 +67,7 @@ fn a_wiped_directory_can_only_rejoin_and_the_others_data_stays() {
 }
 
 #[test]
-fn a_wiped_node_that_is_started_again_before_it_is_back_goes_on_with_that() {
+fn an_interrupted_rejoin_resumes() {
     let dir = tempfile::tempdir().unwrap();
     let mut data = DataDir::open(dir.path(), OURS, N1).unwrap();
     data.begin_rejoining().unwrap();
@@ -100,7 +100,7 @@ fn nothing_is_founded_without_a_permit() {
 }
 
 #[test]
-fn what_is_not_this_nodes_is_refused_and_left_untouched() {
+fn a_foreign_directory_is_refused_and_left_untouched() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("data");
     grant_permit(&path, OURS, N1).unwrap();
@@ -135,7 +135,7 @@ fn what_is_not_this_nodes_is_refused_and_left_untouched() {
 }
 
 #[test]
-fn a_second_process_is_told_who_holds_the_directory() {
+fn the_lock_error_names_the_holding_process() {
     let dir = tempfile::tempdir().unwrap();
     let held = DataDir::open(dir.path(), OURS, N1).unwrap();
     let error = DataDir::open(dir.path(), OURS, N1).unwrap_err().to_string();
@@ -180,7 +180,7 @@ mod founding_record {
     }
 
     #[test]
-    fn it_survives_and_gives_the_peers() {
+    fn the_record_round_trips_and_lists_the_peers() {
         let read = load(|_| {}, 2).unwrap();
         assert_eq!(read, founding());
         let moved = BTreeMap::from([(NodeId(3), "elsewhere:1".to_string()), (NodeId(9), "unknown:1".into())]);
@@ -192,7 +192,7 @@ mod founding_record {
     }
 
     #[test]
-    fn what_cannot_be_is_said() {
+    fn invalid_records_are_explained() {
         let cases: [(&str, serde_json::Value, &str); 7] = [
             (
                 "/cells",

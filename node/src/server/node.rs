@@ -95,7 +95,7 @@ impl Node {
         let credentials = credentials(&config)?;
         let clock = Arc::new(SystemClock::default());
         let now = clock.now_ms();
-        let listener = listen(config.listen_http).await.map_err(|error| blame(&config, error))?;
+        let listener = listen(config.listen_http).await.map_err(|error| prefer_lock_error(&config, error))?;
         let http =
             listener.local_addr().map_err(|error| StartError::HttpBind { address: config.listen_http, error })?;
         let mesh_config = MeshConfig {
@@ -107,7 +107,8 @@ impl Node {
         };
         let tls = if config.tls_http { Some(http_tls(&credentials)?) } else { None };
         let ends_ms = credentials.ends_ms;
-        let mesh = Mesh::bind(mesh_config, credentials, now).map_err(|error| blame(&config, error.into()))?;
+        let mesh =
+            Mesh::bind(mesh_config, credentials, now).map_err(|error| prefer_lock_error(&config, error.into()))?;
         let mut data = DataDir::open(&config.data, founding.cluster, config.node)?;
         tracing::info!(node = %config.node, data = %config.data.display(), "{}", data.standing().sentence());
         match data.standing() {
@@ -140,7 +141,7 @@ impl Node {
         let api =
             Api::new(Arc::new(Gateway(kernel.exchange.clone())), clock, Arc::new(SystemEntropy), limits, stop.clone());
         api.metrics.certificates_end(ends_ms);
-        tokio::spawn(stop.clone().run_until_cancelled_owned(remind(config.node, ends_ms, api.clock.clone())));
+        tokio::spawn(stop.clone().run_until_cancelled_owned(warn_of_expiry(config.node, ends_ms, api.clock.clone())));
         let serving = api.clone();
         let front = vec![
             tokio::spawn(async move {
@@ -151,7 +152,7 @@ impl Node {
             tokio::spawn(quic::serve(api, mesh.accept_clients())),
         ];
         tokio::spawn(settle(kernel.clone(), data, founding));
-        tokio::spawn(stop.clone().run_until_cancelled_owned(announce(config.node, kernel.exchange.clone())));
+        tokio::spawn(stop.clone().run_until_cancelled_owned(log_when_ready(config.node, kernel.exchange.clone())));
         Ok(Self { config, kernel, mesh, http, stop, fate: reasons, front })
     }
 
@@ -223,7 +224,7 @@ async fn settle(kernel: Kernel, mut data: DataDir, founding: Founding) {
 }
 
 /// Logs once when the node first becomes ready.
-async fn announce(node: NodeId, exchange: Arc<Exchange>) {
+async fn log_when_ready(node: NodeId, exchange: Arc<Exchange>) {
     while exchange.ready().is_err() {
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
@@ -231,7 +232,7 @@ async fn announce(node: NodeId, exchange: Arc<Exchange>) {
 }
 
 /// Warns daily once the node's certificates are close to expiry.
-async fn remind(node: NodeId, ends_ms: u64, clock: Arc<dyn Clock>) {
+async fn warn_of_expiry(node: NodeId, ends_ms: u64, clock: Arc<dyn Clock>) {
     loop {
         if let Some(days) = pki::days_left(ends_ms, clock.now_ms()) {
             tracing::warn!(%node, days, "certificates end soon: `stakehold init --renew` makes new ones");
@@ -277,7 +278,7 @@ fn http_limits(config: &Config) -> limits::Limits {
 }
 
 /// A process that has locked the data directory probably holds the ports too, so report it instead of the port.
-fn blame(config: &Config, error: StartError) -> StartError {
+fn prefer_lock_error(config: &Config, error: StartError) -> StartError {
     match RealDisk::holder(&config.data) {
         Some(pid) => IdentityError::Locked { path: config.data.display().to_string(), pid }.into(),
         None => error,

@@ -17,15 +17,15 @@ use libmimalloc_sys::{
 };
 
 /// Alignment in bytes of every block of at least this size.
-const NATURAL: usize = 16;
+const NATURAL_ALIGN: usize = 16;
 
 #[derive(Debug)]
 pub struct Allocator;
 
 /// The index of mimalloc's `purge_delay` option, which the bindings do not export. A test checks it.
-const PURGE_DELAY: c_int = 15;
+const PURGE_DELAY_OPTION: c_int = 15;
 /// How long freed memory is retained.
-const KEPT_MS: c_long = 60_000;
+const PURGE_DELAY_MS: c_long = 60_000;
 
 unsafe extern "C" {
     fn mi_option_set_default(option: c_int, value: c_long);
@@ -36,13 +36,13 @@ unsafe extern "C" {
 /// starting any thread.
 pub fn keep_free_memory() {
     // SAFETY: mimalloc checks the option's index and sets one integer.
-    unsafe { mi_option_set_default(PURGE_DELAY, KEPT_MS) }
+    unsafe { mi_option_set_default(PURGE_DELAY_OPTION, PURGE_DELAY_MS) }
 }
 
 /// Whether the natural alignment of a block of `size` bytes satisfies `align`.
 #[inline]
 fn is_natural(size: usize, align: usize) -> bool {
-    align <= NATURAL && align <= size
+    align <= NATURAL_ALIGN && align <= size
 }
 
 // SAFETY: mimalloc returns disjoint blocks of the requested size and alignment, and can free any of them.
@@ -83,15 +83,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_the_delay_that_is_changed() {
+    fn the_option_index_is_that_of_purge_delay() {
         unsafe extern "C" {
             fn mi_option_get(option: c_int) -> c_long;
         }
         // SAFETY: mimalloc checks the option's index and reads one integer.
-        let delay = || unsafe { mi_option_get(PURGE_DELAY) };
+        let delay = || unsafe { mi_option_get(PURGE_DELAY_OPTION) };
         assert_eq!(delay(), 1_000, "not the default of `purge_delay`: check its index in mimalloc.h");
         keep_free_memory();
-        assert_eq!(delay(), KEPT_MS);
+        assert_eq!(delay(), PURGE_DELAY_MS);
     }
 
     #[test]

@@ -4,29 +4,30 @@
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// Descriptors reserved for segments, snapshots, sockets and standard streams.
-const OWN: u64 = 128;
+const RESERVED: u64 = 128;
 
 /// The number of client connections that this process can hold, at most `wanted`. First raises the soft limit, often
 /// 1,024, to the hard limit.
 pub fn for_clients(wanted: usize) -> usize {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     // Some systems report an unlimited hard limit but reject it as the soft limit.
-    for raised in [maximum, current.map(|now| now.max(wanted as u64 + OWN))] {
+    for raised in [maximum, current.map(|now| now.max(wanted as u64 + RESERVED))] {
         if current != maximum && setrlimit(Resource::Nofile, Rlimit { current: raised, maximum }).is_ok() {
             break;
         }
     }
-    let room = room(getrlimit(Resource::Nofile).current, wanted);
-    if room < wanted {
+    let capacity = capacity(getrlimit(Resource::Nofile).current, wanted);
+    if capacity < wanted {
         tracing::warn!(
-            "this process may open so few files that it serves {room} connections and not {wanted}: raise `ulimit -n`"
+            "this process may open so few files that it serves {capacity} connections and not {wanted}: \
+             raise `ulimit -n`"
         );
     }
-    room
+    capacity
 }
 
-fn room(limit: Option<u64>, wanted: usize) -> usize {
-    let left = limit.map_or(u64::MAX, |limit| limit.saturating_sub(OWN).max(limit / 2));
+fn capacity(limit: Option<u64>, wanted: usize) -> usize {
+    let left = limit.map_or(u64::MAX, |limit| limit.saturating_sub(RESERVED).max(limit / 2));
     wanted.min(usize::try_from(left).unwrap_or(usize::MAX))
 }
 
@@ -39,7 +40,7 @@ mod tests {
         for (limit, wanted, expected) in
             [(None, 8_192, 8_192), (Some(20_000), 8_192, 8_192), (Some(1_024), 8_192, 896), (Some(64), 8_192, 32)]
         {
-            assert_eq!(room(limit, wanted), expected, "of {limit:?}");
+            assert_eq!(capacity(limit, wanted), expected, "of {limit:?}");
         }
         let before = getrlimit(Resource::Nofile).current;
         assert_eq!(for_clients(1), 1);

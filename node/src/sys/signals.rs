@@ -22,7 +22,7 @@ const INTERRUPTED: i32 = 130;
 /// # Errors
 /// If a handler cannot be installed.
 pub fn leave() -> io::Result<Leave> {
-    let (tell, told) = watch::channel(false);
+    let (sender, receiver) = watch::channel(false);
     let (term, interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
     let on_terminal = io::stdout().is_terminal() || io::stderr().is_terminal();
     for (name, kind, stops) in [
@@ -30,10 +30,10 @@ pub fn leave() -> io::Result<Leave> {
         ("SIGUSR1", SignalKind::user_defined1(), false),
         ("SIGUSR2", SignalKind::user_defined2(), false),
     ] {
-        tokio::spawn(watch_reload(name, signal(kind)?, stops.then(|| tell.clone())));
+        tokio::spawn(watch_reload(name, signal(kind)?, stops.then(|| sender.clone())));
     }
-    tokio::spawn(watch_signals(term, interrupt, tell));
-    Ok(Leave(told))
+    tokio::spawn(watch_signals(term, interrupt, sender));
+    Ok(Leave(receiver))
 }
 
 /// Never counts as a second signal: a closing terminal and its shell may each send SIGHUP.
@@ -47,7 +47,7 @@ async fn watch_reload(name: &str, mut signal: Signal, stop: Option<watch::Sender
     }
 }
 
-async fn watch_signals(mut term: Signal, mut interrupt: Signal, tell: watch::Sender<bool>) {
+async fn watch_signals(mut term: Signal, mut interrupt: Signal, sender: watch::Sender<bool>) {
     for first in [true, false] {
         tokio::select! {
             biased;
@@ -56,7 +56,7 @@ async fn watch_signals(mut term: Signal, mut interrupt: Signal, tell: watch::Sen
         }
         if first {
             tracing::info!("stopping: finishing what is in flight; a second signal ends the program at once");
-            tell.send_replace(true);
+            sender.send_replace(true);
         } else {
             process::exit(INTERRUPTED);
         }

@@ -50,7 +50,7 @@ impl Entropy for SystemEntropy {
 /// Reports a fatal error to the task that runs the node, which then stops it. Under `serve` the process exits; under
 /// `dev` the other nodes continue.
 pub struct NodeFate {
-    tell: Mutex<Option<mpsc::Sender<String>>>,
+    sender: Mutex<Option<mpsc::Sender<String>>>,
 }
 
 impl fmt::Debug for NodeFate {
@@ -63,14 +63,14 @@ impl NodeFate {
     /// Also returns the receiver of the error. Only the first error is delivered.
     pub fn new() -> (Self, mpsc::Receiver<String>) {
         let (sender, receiver) = mpsc::channel(1);
-        (Self { tell: Mutex::new(Some(sender)) }, receiver)
+        (Self { sender: Mutex::new(Some(sender)) }, receiver)
     }
 }
 
 impl Fate for NodeFate {
     fn end(&self, reason: &str) {
         tracing::error!(reason, "the node may not go on");
-        let sender = self.tell.lock().unwrap_or_else(std::sync::PoisonError::into_inner).take();
+        let sender = self.sender.lock().unwrap_or_else(std::sync::PoisonError::into_inner).take();
         if let Some(sender) = sender {
             // The channel has capacity for this message. If the receiver is gone, the node has already stopped.
             let _ = sender.try_send(reason.to_string());
@@ -80,14 +80,14 @@ impl Fate for NodeFate {
 
 /// Task polls between I/O polls on a busy node: about 1 ms of work. Input that arrives meanwhile is handled as one
 /// batch. With tokio's default of 61, a bet costs 3 % more.
-const POLLS_BETWEEN_LOOKS: u32 = 200;
+const EVENT_INTERVAL: u32 = 200;
 
 /// Runs `work` on a single-threaded runtime. A node's own work is sequential, and serving clients does not justify more
 /// threads.
 pub(crate) fn on_runtime<T>(work: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
-        .event_interval(POLLS_BETWEEN_LOOKS)
+        .event_interval(EVENT_INTERVAL)
         .build()
         .expect("the system gives a runtime")
         .block_on(work)
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_ends_once_for_the_first_reason() {
+    fn only_the_first_fatal_error_is_delivered() {
         let (fate, mut reasons) = NodeFate::new();
         fate.end("an fsync failed");
         fate.end("and then everything else did");

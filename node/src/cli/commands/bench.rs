@@ -11,7 +11,7 @@ use crate::{
     tools::{
         bench::{
             report::Report,
-            run::{Mode, Options, Target as Measured, run as measure},
+            run::{Mode, Options, Target as BenchTarget, run as measure},
             workload::WALLETS_SPAN,
         },
         harness::{Cluster, Usage},
@@ -57,7 +57,7 @@ pub struct BenchArgs {
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub clients: u32,
     /// Length of the measurement, such as 20s, 500ms or 2m.
-    #[arg(long, value_name = "TIME", default_value = "20s", value_parser = some_time)]
+    #[arg(long, value_name = "TIME", default_value = "20s", value_parser = nonzero_duration)]
     pub duration: Duration,
     /// Time to run the same load before measuring, to populate the books.
     #[arg(long, value_name = "TIME", default_value = "5s", value_parser = duration)]
@@ -100,7 +100,7 @@ fn duration(text: &str) -> Result<Duration, String> {
 }
 
 /// Like [`duration`], but rejects zero.
-fn some_time(text: &str) -> Result<Duration, String> {
+fn nonzero_duration(text: &str) -> Result<Duration, String> {
     match duration(text)? {
         Duration::ZERO => Err("nothing can be measured in no time; write a time such as 20s".into()),
         time => Ok(time),
@@ -115,12 +115,12 @@ pub async fn run(args: &BenchArgs) -> Result<(), String> {
     if args.embedded {
         let work = async {
             let cluster = Arc::new(embedded(args.cells).await?);
-            bench(args, &measured(&cluster.target(), args.mode, Some(cluster))?).await
+            bench(args, &bench_target(&cluster.target(), args.mode, Some(cluster))?).await
         };
         return conclude(args, &until_asked_to_leave(work).await?, None);
     }
     let target = find_cluster(args.target.as_deref(), args.data.as_deref()).await.map_err(|error| error.to_string())?;
-    let mut measured = measured(&target, args.mode, None)?;
+    let mut measured = bench_target(&target, args.mode, None)?;
     if args.target.is_none() && args.data.is_none() {
         safeguards::confirm(&target, args.yes, false)?;
     }
@@ -131,7 +131,7 @@ pub async fn run(args: &BenchArgs) -> Result<(), String> {
     conclude(args, &report?, Some(&withdrawal))
 }
 
-async fn bench(args: &BenchArgs, measured: &Measured) -> Result<Report, String> {
+async fn bench(args: &BenchArgs, measured: &BenchTarget) -> Result<Report, String> {
     let options = Options {
         mode: match args.mode {
             ModeArg::Http => Mode::Http,
@@ -175,10 +175,10 @@ fn conclude(args: &BenchArgs, report: &Report, withdrawal: Option<&Withdrawal>) 
     }
 }
 
-fn measured(target: &Target, mode: ModeArg, cluster: Option<Arc<Cluster>>) -> Result<Measured, String> {
+fn bench_target(target: &Target, mode: ModeArg, cluster: Option<Arc<Cluster>>) -> Result<BenchTarget, String> {
     let token = target.token.clone().ok_or("The operator's token is needed; set STAKEHOLD_TOKEN.")?;
     let native = target.ca_pem.is_some() && (target.quic.is_some() || !target.nodes.is_empty());
-    Ok(Measured {
+    Ok(BenchTarget {
         nodes: if mode == ModeArg::Http { plain_addresses(target)? } else { Vec::new() },
         token,
         exchange: Nodes::new(target, native).map_err(|error| error.to_string())?,
@@ -209,19 +209,19 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_number_of_cells_that_cannot_be_is_refused_before_anything_starts() {
+    async fn an_invalid_cell_count_is_refused_before_start_up() {
         let says = "--cells: 3 cells: choose a power of two between 1 and 1024.";
         assert_eq!(embedded(3).await.unwrap_err(), says);
     }
 
     #[tokio::test]
-    async fn tls_is_in_the_way_of_http_only() {
+    async fn only_http_mode_rejects_a_tls_target() {
         let (http, token) = ("https://127.0.0.1:1".to_owned(), Some("sh_op_x".to_owned()));
         let ca = crate::identity::pki::Authority::create(crate::identity::ClusterId(1), 1_790_000_000_000).unwrap();
         let quic = Some("127.0.0.1:2".to_owned());
         let target = Target { http, token, quic, ca_pem: Some(ca.cert_pem), ..Target::default() };
-        assert!(measured(&target, ModeArg::Quic, None).is_ok());
-        assert!(measured(&target, ModeArg::Http, None).unwrap_err().contains("use --mode quic"));
+        assert!(bench_target(&target, ModeArg::Quic, None).is_ok());
+        assert!(bench_target(&target, ModeArg::Http, None).unwrap_err().contains("use --mode quic"));
     }
 
     #[test]
@@ -229,8 +229,8 @@ mod tests {
         for (text, millis) in [("20s", 20_000), ("500ms", 500), ("2m", 120_000), ("7", 7_000)] {
             assert_eq!(duration(text), Ok(Duration::from_millis(millis)), "{text}");
         }
-        assert!(duration("0s").is_ok() && some_time("0s").is_err() && some_time("0").is_err());
-        assert_eq!(some_time("1s"), Ok(Duration::from_secs(1)));
+        assert!(duration("0s").is_ok() && nonzero_duration("0s").is_err() && nonzero_duration("0").is_err());
+        assert_eq!(nonzero_duration("1s"), Ok(Duration::from_secs(1)));
         for text in ["", "s", "1h", "-1s", "1.5s", "1 s", "99999999m"] {
             assert!(duration(text).is_err(), "{text}");
         }

@@ -81,7 +81,7 @@ pub fn run(args: &DevArgs) -> Result<(), String> {
         let played = tokio::select! {
             biased;
             () = leave.clone().asked() => Ok(()),
-            played = show(args, &secrets, &cluster) => played,
+            played = run_demo(args, &secrets, &cluster) => played,
         };
         // On an error the nodes are not drained: they stop with the process, as in a crash.
         played?;
@@ -91,7 +91,7 @@ pub fn run(args: &DevArgs) -> Result<(), String> {
 }
 
 /// Sets up the demo, publishes addresses and tokens, then runs the bots or the recording.
-async fn show(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Running) -> Result<(), String> {
+async fn run_demo(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Running) -> Result<(), String> {
     let target = cluster.target(secrets, args)?;
     let client = Client::http(&target).map_err(|e| e.to_string())?;
     cluster.ready(&client, args).await?;
@@ -101,22 +101,22 @@ async fn show(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Running
     let text = serde_json::to_vec_pretty(&info).map_err(|e| e.to_string())?;
     let own = args.data.join(INFO_FILE);
     // Scripts take these files as the signal that they can bet.
-    let tell = || {
+    let write_info = || {
         [Some(&own), args.info.as_ref()].into_iter().flatten().try_for_each(|path| {
             files::replace(path, &text, files::SECRET)
                 .map_err(|e| format!("{} cannot be written: {e}.", path.display()))
         })
     };
     if let Some(recording) = &args.replay {
-        tell()?;
-        print(greeting(args, &info, None))?;
+        write_info()?;
+        print(banner(args, &info, None))?;
         return demo::replay(recording, &target).await;
     }
     let entropy: Arc<dyn Entropy> = Arc::new(SystemEntropy);
     let markets = demo::markets(&client).await?;
     let open = markets.iter().find(|market| market.status == MarketStatus::Open).map(|market| market.stage.clone());
     let run = entropy.next_u64();
-    let new = |market: demo::Shown| Bot::new(exchange.clone(), market.stage, entropy.clone(), run);
+    let new = |market: demo::DemoMarket| Bot::new(exchange.clone(), market.stage, entropy.clone(), run);
     let mut bots: Vec<Bot> = markets.into_iter().map(new).collect();
     for bot in &mut bots {
         // Fill the books before suggesting a first bet. A bot that fails here retries in `play`.
@@ -124,15 +124,15 @@ async fn show(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Running
             tracing::debug!(%error, "a bot has not offered anything yet");
         }
     }
-    tell()?;
-    print(greeting(args, &info, open.as_ref().zip(accounts.first())))?;
+    write_info()?;
+    print(banner(args, &info, open.as_ref().zip(accounts.first())))?;
     let stop = CancellationToken::new();
     futures::future::join_all(bots.into_iter().map(|bot| bot.play(stop.clone()))).await;
     Ok(())
 }
 
 /// The start-up banner: addresses, tokens and the command for a first bet.
-fn greeting(args: &DevArgs, info: &Info, first: Option<(&Stage, &KnownAccount)>) -> String {
+fn banner(args: &DevArgs, info: &Info, first: Option<(&Stage, &KnownAccount)>) -> String {
     let bold = |text: &str| {
         if std::io::stdout().is_terminal() { format!("\x1b[1m{text}\x1b[0m") } else { text.to_owned() }
     };

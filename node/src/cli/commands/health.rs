@@ -112,7 +112,7 @@ mod tests {
     };
 
     #[test]
-    fn it_asks_where_a_node_listens() {
+    fn the_default_url_matches_the_default_listen_address() {
         let listens = KEYS.iter().find(|key| key.path == "listen.http").and_then(|key| key.default).unwrap();
         assert_eq!(URL, format!("http://{listens}"));
     }
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn over_tls_a_node_has_to_be_of_the_cluster() {
+    async fn https_requires_a_certificate_from_the_clusters_ca() {
         let now = SystemClock::default().now_ms();
         let [ours, others] = [1, 2].map(|number| Ca::create(ClusterId(number), now).unwrap());
         let url = format!("https://{}", ready(&ours, now).await);

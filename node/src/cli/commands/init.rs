@@ -208,7 +208,7 @@ pub fn make(args: &InitArgs, now_ms: u64, entropy: &dyn Entropy) -> Result<Made,
         write(&node.join("node.pem"), &certificate.cert_pem, files::PUBLIC)?;
         write(&node.join("node.key"), &certificate.key_pem, files::SECRET)?;
         write(&node.join("founding.json"), &record, files::PUBLIC)?;
-        write(&node.join("node.toml"), &annotated(&decided(args, n)), files::PUBLIC)?;
+        write(&node.join("node.toml"), &annotated(&settings(args, n)), files::PUBLIC)?;
         let data = node.join("data");
         grant_permit(&data, cluster, NodeId(n)).map_err(|error| failed(&data, error))?;
     }
@@ -279,19 +279,19 @@ fn hosts(args: &InitArgs, n: u16) -> Vec<String> {
     std::iter::once(&args.host).chain(&args.sans).map(|template| numbered(template, n)).collect()
 }
 
-fn decided(args: &InitArgs, n: u16) -> BTreeMap<&'static str, String> {
+fn settings(args: &InitArgs, n: u16) -> BTreeMap<&'static str, String> {
     let (http, quic) = ports(args, n);
     let listen = bracketed(&args.listen.to_string());
-    let mut decided = BTreeMap::from([
+    let mut settings = BTreeMap::from([
         ("node", n.to_string()),
         ("default_non_runners", "COVERED".into()),
         ("listen.http", format!("{listen}:{http}")),
         ("listen.quic", format!("{listen}:{quic}")),
     ]);
     if args.tls {
-        decided.insert("tls.http", "true".into());
+        settings.insert("tls.http", "true".into());
     }
-    decided
+    settings
 }
 
 fn as_json(args: &InitArgs, made: &Made) -> String {

@@ -45,9 +45,9 @@ use crate::{
 /// 16. A single cell would never exercise cross-cell transfers.
 pub const FEW_CELLS: u16 = 2;
 /// Longer than three consecutive connection timeouts.
-const FIRST_ANSWER_TIME: Duration = Duration::from_secs(20);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Percentage of the reproducible messages that a successful replay must reproduce.
-const ENOUGH_PERCENT: f64 = 99.0;
+const REPRODUCED_PERCENT_MIN: f64 = 99.0;
 
 /// Replay recorded markets, and compare the cluster's book with the recording after every message.
 #[derive(Clone, Debug, Args)]
@@ -242,7 +242,7 @@ pub async fn find_cluster(target: Option<&str>, data: Option<&Path>) -> Result<T
     let found = Target::discover(target, data)?;
     // Probe over HTTP, because a closed TCP port fails immediately.
     let nodes = Nodes::new(&found, false)?;
-    match timeout(FIRST_ANSWER_TIME, nodes.call(Request::Status)).await {
+    match timeout(PROBE_TIMEOUT, nodes.call(Request::Status)).await {
         Ok(Err(error)) if matches!(error, ClientError::Unreachable { .. }) || !is_transient(&error) => {
             Err(found.explain(error, &data.map_or_else(data_dir, Path::to_owned)))
         }
@@ -313,9 +313,9 @@ pub fn verdict(report: &Report) -> Result<(), String> {
         };
         return Err(format!("{} holds no message of a market{unreadable}.", file.file));
     }
-    match report.files.iter().find(|file| file.markets > 0 && file.percent() < ENOUGH_PERCENT) {
+    match report.files.iter().find(|file| file.markets > 0 && file.percent() < REPRODUCED_PERCENT_MIN) {
         Some(file) => {
-            Err(format!("Less than {ENOUGH_PERCENT} % of {} was reproduced; see the reasons above.", file.file))
+            Err(format!("Less than {REPRODUCED_PERCENT_MIN} % of {} was reproduced; see the reasons above.", file.file))
         }
         None => Ok(()),
     }
@@ -373,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_with_nothing_to_replay_is_no_success() {
+    fn a_file_with_nothing_to_replay_fails() {
         let of = |file| Report { conserved: true, files: vec![file], ..Report::default() };
         let empty = FileReport { file: "f".into(), lines_unreadable: 2, ..FileReport::default() };
         let says = "f holds no message of a market, and 2 of its lines could not be read.";
@@ -401,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_markets_that_are_not_supported_is_no_failure() {
+    fn a_file_of_unsupported_markets_succeeds() {
         let skipped = [("1.1".into(), "it is an each-way market".into())].into();
         let file = FileReport { file: "f".into(), messages_skipped: 2, skipped, ..FileReport::default() };
         let report = Report { conserved: true, files: vec![file], ..Report::default() };

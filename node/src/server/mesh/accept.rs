@@ -21,32 +21,32 @@ use super::{
 use crate::identity::pki;
 
 /// Maximum concurrent handshakes. Beyond it the oldest is aborted, so that stalled handshakes cannot lock peers out.
-const HANDSHAKES: usize = 256;
+const HANDSHAKES_MAX: usize = 256;
 /// Above this many handshakes, new ones must validate their address with a QUIC Retry, because spoofing is cheap.
-const UNPROVEN: usize = 64;
+const RETRY_THRESHOLD: usize = 64;
 /// Ample for two round trips and a signature. A slower handshake would tie up a slot.
-const HANDSHAKE_TIME: Duration = Duration::from_secs(10);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) async fn run(mesh: Arc<Mesh>, inbound: Arc<dyn Inbound>) {
     // Oldest first. Dropping a sender aborts its handshake; a finished handshake closes the channel.
-    let mut under_way: VecDeque<oneshot::Sender<Infallible>> = VecDeque::new();
+    let mut in_progress: VecDeque<oneshot::Sender<Infallible>> = VecDeque::new();
     while let Some(incoming) = mesh.endpoint.accept().await {
-        under_way.retain(|place| !place.is_closed());
-        if under_way.len() > UNPROVEN && !incoming.remote_address_validated() {
+        in_progress.retain(|slot| !slot.is_closed());
+        if in_progress.len() > RETRY_THRESHOLD && !incoming.remote_address_validated() {
             // Fails only if the address is already validated.
             let _ = incoming.retry();
             continue;
         }
-        if under_way.len() >= HANDSHAKES {
-            under_way.pop_front();
+        if in_progress.len() >= HANDSHAKES_MAX {
+            in_progress.pop_front();
         }
-        let (place, gives_way) = oneshot::channel();
-        under_way.push_back(place);
+        let (slot, evicted) = oneshot::channel();
+        in_progress.push_back(slot);
         let (mesh, inbound) = (mesh.clone(), inbound.clone());
         tokio::spawn(async move {
             let handshake = tokio::select! {
-                done = shake(incoming) => done,
-                _ = gives_way => None,
+                done = complete_handshake(incoming) => done,
+                _ = evicted => None,
             };
             if let Some((connection, alpn)) = handshake {
                 match alpn.as_slice() {
@@ -60,9 +60,9 @@ pub(super) async fn run(mesh: Arc<Mesh>, inbound: Arc<dyn Inbound>) {
     }
 }
 
-async fn shake(incoming: Incoming) -> Option<(Connection, Vec<u8>)> {
+async fn complete_handshake(incoming: Incoming) -> Option<(Connection, Vec<u8>)> {
     let address = incoming.remote_address();
-    let connection = match tokio::time::timeout(HANDSHAKE_TIME, incoming.into_future()).await {
+    let connection = match tokio::time::timeout(HANDSHAKE_TIMEOUT, incoming.into_future()).await {
         Ok(Ok(connection)) => connection,
         Ok(Err(error)) => {
             // Includes certificates from another CA.

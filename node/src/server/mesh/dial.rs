@@ -17,7 +17,7 @@ const BACKOFF_MIN: Duration = Duration::from_millis(20);
 const BACKOFF_MAX: Duration = Duration::from_millis(500);
 /// An attempt transmits at 0, 60, 180 and 420 ms. After that, a new attempt reaches a restarted peer sooner than the
 /// next retransmission would.
-const ATTEMPT: Duration = Duration::from_millis(750);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(750);
 /// How long a peer may be absent without a warning, after this node's start or the peer's orderly stop.
 const GRACE: Duration = Duration::from_secs(60);
 
@@ -88,10 +88,10 @@ impl Dialler {
                             backoff = BACKOFF_MIN;
                         }
                     }
-                    Err(error) => self.complain(&error.into(), &mut outage),
+                    Err(error) => self.log_failure(&error.into(), &mut outage),
                 },
                 Err(DialError::Connect(ConnectError::EndpointStopping)) => return,
-                Err(error) => self.complain(&error, &mut outage),
+                Err(error) => self.log_failure(&error, &mut outage),
             }
             sleep_until(started + backoff).await;
             backoff = (backoff * 2).min(BACKOFF_MAX);
@@ -99,7 +99,7 @@ impl Dialler {
     }
 
     /// Logs a failed attempt. Only a new reason is logged above debug level.
-    fn complain(&self, error: &DialError, outage: &mut Outage) {
+    fn log_failure(&self, error: &DialError, outage: &mut Outage) {
         let (peer, lane, address) = (self.lane.peer, self.lane.kind, &self.address);
         match outage.level(error, self.lane.was_lost()) {
             Level::WARN => warn!(%peer, ?lane, address, %error, "cannot connect; trying on"),
@@ -109,11 +109,11 @@ impl Dialler {
     }
 
     async fn dial(&self, resolver: &mut Resolver) -> Result<Connection, DialError> {
-        self.reach(&resolver.resolve(&self.address).await.map_err(DialError::Unresolved)?).await
+        self.connect_any(&resolver.resolve(&self.address).await.map_err(DialError::Unresolved)?).await
     }
 
     /// Tries the addresses in order. Some may be stale or belong to another node.
-    pub async fn reach(&self, addresses: &[SocketAddr]) -> Result<Connection, DialError> {
+    pub async fn connect_any(&self, addresses: &[SocketAddr]) -> Result<Connection, DialError> {
         let mut failed = DialError::Family;
         let local = self.endpoint.local_addr().ok();
         for address in addresses.iter().filter(|to| local.is_none_or(|from| supports_family(from.ip(), to.ip()))) {
@@ -127,7 +127,7 @@ impl Dialler {
 
     async fn connect(&self, address: SocketAddr) -> Result<Connection, DialError> {
         let connecting = self.endpoint.connect_with(self.tls.clone(), address, &self.name)?;
-        match timeout(ATTEMPT, connecting).await {
+        match timeout(ATTEMPT_TIMEOUT, connecting).await {
             Ok(connected) => Ok(connected.map_err(LaneError::from)?),
             Err(_) => Err(DialError::Silent),
         }

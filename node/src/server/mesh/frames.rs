@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_that_claims_too_much_is_refused_before_it_is_held() {
+    fn an_oversized_frame_is_refused_before_it_is_buffered() {
         for cut in 1..5 {
             let mut deframer = Deframer::new(64);
             let bytes = Bytes::from(wire(&[vec![0; 65]]));
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_hello_is_a_hello() {
+    fn a_corrupt_hello_is_refused() {
         let hello = Hello { class: Class::Bulk, life: 1_700_000_000_000 };
         assert_eq!(Hello::decode(hello.encode()), Ok(hello));
         for at in [0, 3, 4, 5, 7] {

@@ -33,9 +33,9 @@ use super::{
 };
 
 /// Time allowed for the peer's hello on all streams.
-const GREETING: Duration = Duration::from_secs(2);
+const HELLO_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum chunks read from a stream per wake-up.
-const CHUNKS: usize = 32;
+const READ_CHUNKS_MAX: usize = 32;
 
 /// QUIC application close codes, sent to the peer with a reason phrase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,8 +57,8 @@ impl CloseCode {
     }
 }
 
-pub(super) fn close(connection: &Connection, code: CloseCode, words: &str) {
-    connection.close(code.code(), words.as_bytes());
+pub(super) fn close(connection: &Connection, code: CloseCode, reason: &str) {
+    connection.close(code.code(), reason.as_bytes());
 }
 
 /// Which classes share a connection.
@@ -166,7 +166,7 @@ pub(super) async fn greet(connection: Connection, kind: LaneKind, life: u64) -> 
         }
         Ok((send, receive, peer_life.unwrap_or_default()))
     };
-    let (send, receive, life) = match timeout(GREETING, greeting).await {
+    let (send, receive, life) = match timeout(HELLO_TIMEOUT, greeting).await {
         Ok(greeted) => greeted?,
         Err(_) => return Err(LaneError::Slow),
     };
@@ -286,7 +286,7 @@ impl Lane {
         let task = tokio::spawn({
             let (lane, inbound, connection) = (self.clone(), inbound.clone(), connection.clone());
             async move {
-                let error = lane.carry(generation, send, receive, &inbound).await;
+                let error = lane.run_streams(generation, send, receive, &inbound).await;
                 lane.ended(generation, &connection, &error, &inbound);
             }
         })
@@ -321,7 +321,7 @@ impl Lane {
     }
 
     /// Runs a task for each stream until one of them fails.
-    async fn carry(
+    async fn run_streams(
         self: &Arc<Self>,
         generation: u64,
         send: Vec<(Class, SendStream)>,
@@ -350,7 +350,7 @@ impl Lane {
         inbound: Arc<dyn Inbound>,
     ) -> LaneError {
         let mut deframer = Deframer::new(self.frame_max);
-        let mut chunks = [const { Bytes::new() }; CHUNKS];
+        let mut chunks = [const { Bytes::new() }; READ_CHUNKS_MAX];
         loop {
             let count = match stream.read_chunks(&mut chunks).await {
                 Ok(Some(count)) => count,
@@ -373,10 +373,10 @@ impl Lane {
 /// Writes all queued frames in one call. The next batch accumulates while QUIC applies backpressure.
 async fn write(queue: Arc<SendQueue>, generation: u64, mut stream: SendStream) -> LaneError {
     loop {
-        let mut taken = queue.take(generation).await;
-        if let Err(error) = stream.write_all_chunks(&mut taken.chunks).await {
+        let mut batch = queue.take(generation).await;
+        if let Err(error) = stream.write_all_chunks(&mut batch.chunks).await {
             return error.into();
         }
-        queue.written(&taken);
+        queue.written(&batch);
     }
 }

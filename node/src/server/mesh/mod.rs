@@ -46,11 +46,11 @@ use crate::identity::{
 };
 
 /// Accept backlog for client connections; further ones are refused.
-const CLIENTS_WAITING: usize = 256;
+const CLIENT_BACKLOG: usize = 256;
 /// Requested socket buffer size in bytes. The operating system may grant less.
 const SOCKET_BUFFER: usize = 4 << 20;
 /// Time allowed for close frames to reach the peers.
-const FAREWELL: Duration = Duration::from_millis(500);
+const CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Why the mesh failed to start.
 #[derive(Debug, thiserror::Error)]
@@ -120,7 +120,7 @@ impl Mesh {
         let _ = rustix::net::sockopt::set_socket_recv_buffer_size(&socket, SOCKET_BUFFER);
         let _ = rustix::net::sockopt::set_socket_send_buffer_size(&socket, SOCKET_BUFFER);
         let socket = TokioRuntime.wrap_udp_socket(socket).map_err(failed)?;
-        Self::on(socket, config, credentials)
+        Self::from_socket(socket, config, credentials)
     }
 
     /// Like [`bind`](Self::bind), on an existing socket.
@@ -134,10 +134,10 @@ impl Mesh {
         now_ms: u64,
     ) -> Result<Arc<Self>, MeshError> {
         credentials.check(config.node, config.cluster, now_ms)?;
-        Self::on(socket, config, credentials)
+        Self::from_socket(socket, config, credentials)
     }
 
-    fn on(
+    fn from_socket(
         socket: Arc<dyn AsyncUdpSocket>,
         config: MeshConfig,
         credentials: Credentials,
@@ -198,7 +198,7 @@ impl Mesh {
 
     /// Returns the channel of new client connections. Clients are refused while it is full or has no receiver.
     pub fn accept_clients(&self) -> mpsc::Receiver<ClientConnection> {
-        let (sender, receiver) = mpsc::channel(CLIENTS_WAITING);
+        let (sender, receiver) = mpsc::channel(CLIENT_BACKLOG);
         *self.clients.lock().unwrap_or_else(PoisonError::into_inner) = Some(sender);
         receiver
     }
@@ -211,7 +211,7 @@ impl Mesh {
     /// Closes all connections. Nothing is sent or received afterwards.
     pub async fn close(&self) {
         self.endpoint.close(CloseCode::Draining.code(), b"the node is stopping");
-        let _ = tokio::time::timeout(FAREWELL, self.endpoint.wait_idle()).await;
+        let _ = tokio::time::timeout(CLOSE_TIMEOUT, self.endpoint.wait_idle()).await;
     }
 
     fn lane(&self, peer: NodeId, kind: LaneKind) -> Option<&Arc<Lane>> {

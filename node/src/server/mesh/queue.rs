@@ -17,7 +17,7 @@ pub(super) const LENGTH_BYTES: usize = 4;
 
 /// A batch from [`SendQueue::take`]. Pass it to [`SendQueue::written`] to release its capacity.
 #[derive(Debug)]
-pub(super) struct Taken {
+pub(super) struct Batch {
     pub chunks: Vec<Bytes>,
     generation: u64,
     bytes: usize,
@@ -93,7 +93,7 @@ impl SendQueue {
     }
 
     /// Waits for frames and takes all of them. A writer with a stale `generation` gets none.
-    pub async fn take(&self, generation: u64) -> Taken {
+    pub async fn take(&self, generation: u64) -> Batch {
         loop {
             {
                 let mut state = self.lock();
@@ -101,7 +101,7 @@ impl SendQueue {
                     state.close_buffer();
                     let chunks = std::mem::take(&mut state.closed_chunks);
                     let bytes = chunks.iter().map(Bytes::len).sum();
-                    return Taken { chunks, generation, bytes };
+                    return Batch { chunks, generation, bytes };
                 }
             }
             self.filled.notified().await;
@@ -109,10 +109,10 @@ impl SendQueue {
     }
 
     /// Releases a batch's capacity once QUIC has accepted it.
-    pub fn written(&self, taken: &Taken) {
+    pub fn written(&self, batch: &Batch) {
         let mut state = self.lock();
-        if state.generation == taken.generation {
-            state.held -= taken.bytes;
+        if state.generation == batch.generation {
+            state.held -= batch.bytes;
         }
     }
 
@@ -149,10 +149,10 @@ mod tests {
             expected.extend_from_slice(frame);
             assert!(queue.push(frame.clone()));
         }
-        let taken = queue.take(1).await;
-        assert_eq!(taken.chunks.concat(), expected);
+        let batch = queue.take(1).await;
+        assert_eq!(batch.chunks.concat(), expected);
         assert_eq!(queue.held(), expected.len());
-        queue.written(&taken);
+        queue.written(&batch);
         assert_eq!(queue.held(), 0);
     }
 
@@ -164,26 +164,26 @@ mod tests {
         assert!(queue.push(frame.clone()));
         assert!(queue.push(frame.clone()));
         assert!(!queue.push(Bytes::new()), "full to the byte");
-        let taken = queue.take(1).await;
+        let batch = queue.take(1).await;
         assert!(!queue.push(frame.clone()), "still held: the writer is not done");
-        queue.written(&taken);
+        queue.written(&batch);
         assert!(queue.push(frame.clone()));
         assert!(!queue.push(Bytes::from(vec![0; 501])), "larger than a frame may be");
     }
 
     #[tokio::test]
-    async fn a_closed_queue_takes_nothing_and_forgets() {
+    async fn a_closed_queue_refuses_and_discards_frames() {
         let queue = SendQueue::new(1_000, 500);
         assert!(!queue.push(Bytes::from_static(b"early")));
         queue.open(1);
         assert!(queue.push(Bytes::from_static(b"lost")));
-        let taken = queue.take(1).await;
+        let batch = queue.take(1).await;
         assert!(queue.push(Bytes::from_static(b"lost too")));
         queue.close();
         assert!(!queue.push(Bytes::from_static(b"late")));
         queue.open(2);
         assert!(queue.push(Bytes::from_static(b"new")));
-        queue.written(&taken);
+        queue.written(&batch);
         assert_eq!(queue.held(), 7, "a stale writer releases nothing");
         assert_eq!(queue.take(2).await.chunks.concat(), b"\x03\0\0\0new");
     }

@@ -153,7 +153,7 @@ async fn a_full_queue_refuses_and_other_classes_go_on() {
 }
 
 #[tokio::test]
-async fn nobody_is_reached_who_is_not_connected() {
+async fn sending_to_an_unconnected_peer_fails() {
     let ca = Authority::create(CLUSTER, NOW).unwrap();
     let one = bind(1, &credentials(&ca, &ca, 1), "127.0.0.1:0", NOW, Limits::default());
     assert!(!one.send(NodeId(2), Raft, Bytes::new()), "not started");
@@ -166,13 +166,20 @@ async fn nobody_is_reached_who_is_not_connected() {
 
 /// A node on its own thread and runtime. Stopping it drops all tasks and sockets without closing connections, like a
 /// crash.
-struct Life {
+struct NodeThread {
     stop: tokio::sync::oneshot::Sender<()>,
     thread: std::thread::JoinHandle<()>,
     address: String,
 }
 
-fn live(node: u16, own: Credentials, listen: &str, life: u64, peer: (u16, String), greeting: &'static str) -> Life {
+fn spawn_node(
+    node: u16,
+    own: Credentials,
+    listen: &str,
+    life: u64,
+    peer: (u16, String),
+    greeting: &'static str,
+) -> NodeThread {
     let (stop, stopped) = tokio::sync::oneshot::channel();
     let (tell, told) = std::sync::mpsc::channel();
     let listen = listen.to_string();
@@ -185,10 +192,10 @@ fn live(node: u16, own: Credentials, listen: &str, life: u64, peer: (u16, String
             let _ = stopped.await;
         });
     });
-    Life { stop, thread, address: told.recv_timeout(LONG).unwrap() }
+    NodeThread { stop, thread, address: told.recv_timeout(LONG).unwrap() }
 }
 
-impl Life {
+impl NodeThread {
     fn end(self) {
         self.stop.send(()).unwrap();
         self.thread.join().unwrap();
@@ -203,14 +210,14 @@ async fn a_peer_that_restarts_is_back_within_two_seconds_whichever_side_dialled(
         let stays = 3 - restarted;
         let here = bind(stays, &credentials(&ca, &ca, stays), "127.0.0.1:0", NOW, Limits::default());
         let (own, peer) = (credentials(&ca, &ca, restarted), (stays, address(&here)));
-        let first = live(restarted, own.clone(), &ports.address(0).to_string(), NOW, peer.clone(), "first");
+        let first = spawn_node(restarted, own.clone(), &ports.address(0).to_string(), NOW, peer.clone(), "first");
         let socket = first.address.clone();
         let mut events = start(&here, &[(restarted, socket.clone())]);
         let says = |words: &'static str| Event::Frame(NodeId(restarted), Raft, Bytes::from_static(words.as_bytes()));
         assert_eq!(next(&mut events).await, says("first"));
         first.end();
         let since = Instant::now();
-        let second = live(restarted, own, &socket, NOW + 1, peer, "second");
+        let second = spawn_node(restarted, own, &socket, NOW + 1, peer, "second");
         let told = next(&mut events).await;
         let gone = matches!(&told, Event::Disconnected(peer, _) if *peer == NodeId(restarted));
         assert!(gone, "{told:?} came before that");
@@ -223,7 +230,7 @@ async fn a_peer_that_restarts_is_back_within_two_seconds_whichever_side_dialled(
 }
 
 #[tokio::test]
-async fn a_silent_peer_is_noticed_and_said_once_per_lane() {
+async fn a_silent_peer_is_reported_once_per_lane() {
     let Pair { one, two, mut at_one, credentials, .. } = pair(Limits::default()).await;
     // Rebinding both sockets simulates a cut cable.
     let nowhere = UdpSocket::bind("127.0.0.1:0").unwrap();
@@ -242,7 +249,7 @@ async fn a_silent_peer_is_noticed_and_said_once_per_lane() {
 }
 
 #[tokio::test]
-async fn who_loses_the_connection_for_bulk_keeps_the_other() {
+async fn losing_the_bulk_lane_keeps_the_main_lane() {
     let Pair { one, two, mut at_one, mut at_two, credentials } = pair(Limits::default()).await;
     // Replace the bulk connection.
     let config = tls::dialler(&credentials[0], ALPN_BULK).unwrap();
@@ -255,7 +262,7 @@ async fn who_loses_the_connection_for_bulk_keeps_the_other() {
 }
 
 #[tokio::test]
-async fn of_a_names_addresses_the_one_that_leads_to_the_peer_is_found() {
+async fn the_dialler_skips_addresses_of_other_nodes() {
     let ca = Authority::create(CLUSTER, NOW).unwrap();
     let [one, two, three] =
         [1, 2, 3].map(|n| bind(n, &credentials(&ca, &ca, n), "127.0.0.1:0", NOW, Limits::default()));
@@ -271,13 +278,13 @@ async fn of_a_names_addresses_the_one_that_leads_to_the_peer_is_found() {
     };
     // The peer has moved, and its old address now belongs to another node.
     let found = [&three, &two].map(|mesh| mesh.local_addr().unwrap());
-    assert_eq!(dialler.reach(&found).await.unwrap().remote_address(), found[1]);
+    assert_eq!(dialler.connect_any(&found).await.unwrap().remote_address(), found[1]);
     let ipv6 = (std::net::Ipv6Addr::LOCALHOST, found[1].port()).into();
-    assert!(matches!(dialler.reach(&[ipv6]).await, Err(dial::DialError::Family)));
+    assert!(matches!(dialler.connect_any(&[ipv6]).await, Err(dial::DialError::Family)));
 }
 
 #[tokio::test]
-async fn three_nodes_all_reach_each_other_and_know_who_speaks() {
+async fn three_nodes_connect_and_identify_senders() {
     let ca = Authority::create(CLUSTER, NOW).unwrap();
     let meshes: Vec<_> =
         (1..=3u16).map(|n| bind(n, &credentials(&ca, &ca, n), "127.0.0.1:0", NOW, Limits::default())).collect();
@@ -299,7 +306,7 @@ async fn three_nodes_all_reach_each_other_and_know_who_speaks() {
 }
 
 /// Dials `target` with the given TLS configuration and returns the reason for the rejection.
-async fn intrude(target: &Mesh, mut tls: rustls::ClientConfig, alpn: &[u8]) -> quinn::ConnectionError {
+async fn dial_rejected(target: &Mesh, mut tls: rustls::ClientConfig, alpn: &[u8]) -> quinn::ConnectionError {
     tls.alpn_protocols = vec![alpn.to_vec()];
     let tls = quinn::crypto::rustls::QuicClientConfig::try_from(tls).unwrap();
     let endpoint = Endpoint::client("127.0.0.1:0".parse().unwrap()).unwrap();
@@ -328,7 +335,7 @@ fn code(error: &quinn::ConnectionError) -> Option<u64> {
 }
 
 #[tokio::test]
-async fn strangers_are_refused() {
+async fn non_members_are_refused() {
     let ca = Authority::create(CLUSTER, NOW).unwrap();
     let other = Authority::create(ClusterId(0xbad), NOW).unwrap();
     let twin = Authority::create(CLUSTER, NOW).unwrap();
@@ -336,26 +343,26 @@ async fn strangers_are_refused() {
     let two = bind(2, &own, "127.0.0.1:0", NOW, Limits::default());
     let mut events = start(&two, &[(1, "127.0.0.1:1".into()), (3, "127.0.0.1:1".into())]);
     for alpn in [ALPN_MESH, ALPN_BULK] {
-        let anonymous = intrude(&two, tls(&own, None), alpn).await;
+        let anonymous = dial_rejected(&two, tls(&own, None), alpn).await;
         assert_eq!(code(&anonymous), Some(CloseCode::NotAMember as u64), "no certificate: {anonymous}");
         for stranger in [&other, &twin] {
             let cert = credentials(stranger, stranger, 1);
-            let foreign = intrude(&two, tls(&own, Some(&cert)), alpn).await;
+            let foreign = dial_rejected(&two, tls(&own, Some(&cert)), alpn).await;
             assert!(
                 matches!(&foreign, quinn::ConnectionError::ConnectionClosed(c) if c.to_string().contains("cryptographic")),
                 "another CA: {foreign}"
             );
         }
-        let unknown = intrude(&two, tls(&own, Some(&credentials(&ca, &ca, 7))), alpn).await;
+        let unknown = dial_rejected(&two, tls(&own, Some(&credentials(&ca, &ca, 7))), alpn).await;
         assert_eq!(code(&unknown), Some(CloseCode::NotAMember as u64), "no member: {unknown}");
-        let itself = intrude(&two, tls(&own, Some(&own)), alpn).await;
+        let itself = dial_rejected(&two, tls(&own, Some(&own)), alpn).await;
         assert_eq!(code(&itself), Some(CloseCode::NotAMember as u64), "not a peer of itself: {itself}");
-        let higher = intrude(&two, tls(&own, Some(&credentials(&ca, &ca, 3))), alpn).await;
+        let higher = dial_rejected(&two, tls(&own, Some(&credentials(&ca, &ca, 3))), alpn).await;
         assert_eq!(code(&higher), Some(CloseCode::WrongDirection as u64), "the lower dials: {higher}");
     }
-    let client = intrude(&two, tls(&own, None), ALPN_CLIENT).await;
+    let client = dial_rejected(&two, tls(&own, None), ALPN_CLIENT).await;
     assert_eq!(code(&client), Some(CloseCode::Busy as u64), "no client receiver: {client}");
-    let odd = intrude(&two, tls(&own, None), b"h3").await;
+    let odd = dial_rejected(&two, tls(&own, None), b"h3").await;
     assert!(matches!(odd, quinn::ConnectionError::ConnectionClosed(_)), "no common protocol: {odd}");
     assert!(events.try_recv().is_err(), "rejected connections produce no events");
 }
@@ -374,7 +381,7 @@ async fn nodes_with_old_and_with_renewed_certificates_reach_each_other() {
 }
 
 #[tokio::test]
-async fn a_dialler_does_not_talk_to_another_node_than_it_meant() {
+async fn the_dialler_rejects_another_nodes_certificate() {
     let ca = Authority::create(CLUSTER, NOW).unwrap();
     let one = bind(1, &credentials(&ca, &ca, 1), "127.0.0.1:0", NOW, Limits::default());
     let three = bind(3, &credentials(&ca, &ca, 3), "127.0.0.1:0", NOW, Limits::default());
@@ -414,7 +421,7 @@ async fn clients_need_no_certificate_and_are_handed_over() {
 }
 
 #[tokio::test]
-async fn the_newer_of_two_processes_with_one_certificate_is_believed() {
+async fn the_newer_of_two_processes_with_one_certificate_wins() {
     let Pair { one, two, mut at_two, credentials, .. } = pair(Limits::default()).await;
     let older = bind(1, &credentials[0], "127.0.0.1:0", NOW - 1, Limits::default());
     let mut at_older = start(&older, &[(2, address(&two))]);
@@ -433,7 +440,7 @@ async fn the_newer_of_two_processes_with_one_certificate_is_believed() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_bound_is_said_in_one_sentence() {
+async fn bind_errors_are_explained() {
     let ca = Authority::create(CLUSTER, NOW).unwrap();
     let own = credentials(&ca, &ca, 1);
     let first = bind(1, &own, "127.0.0.1:0", NOW, Limits::default());

@@ -6,7 +6,7 @@ use stakehold_actors::{
     domain::types::{AccountId, Minor, Reference},
 };
 
-use super::{ENDED, Failure, Output, STAY, Session, parse, show, unexpected};
+use super::{Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, parse, show, unexpected};
 use crate::{
     client::{ClientError, target::renew_token},
     protocol::{bounds::ACCOUNTS_MAX, json::accounts::IssuedToken, rule_texts::DISCOUNT},
@@ -134,11 +134,11 @@ pub async fn run(session: &Session<'_>, command: AccountsCommand) -> Result<Outp
         }
         AccountsCommand::Deposit { account, amount, reference } => {
             let reference = session.reference(reference);
-            moved(session, Request::Deposit { account, amount, reference }, "Paid in").await
+            transfer(session, Request::Deposit { account, amount, reference }, "Paid in").await
         }
         AccountsCommand::Withdraw { account, amount, reference } => {
             let reference = session.reference(reference);
-            moved(session, Request::Withdraw { account, amount, reference }, "Paid out").await
+            transfer(session, Request::Withdraw { account, amount, reference }, "Paid out").await
         }
         AccountsCommand::Token { account, only } => token(session, account, only).await,
         AccountsCommand::Statement { account, limit, before } => {
@@ -199,7 +199,7 @@ async fn token(session: &Session<'_>, account: AccountId, only: bool) -> Result<
         session.writer().revoke_tokens(Some(account)).await?;
     }
     let token = session.writer().issue_token(account).await?;
-    let mut others = String::from(if only { ENDED } else { STAY });
+    let mut others = String::from(if only { TOKENS_REVOKED } else { TOKENS_KEPT });
     if let Some(old) = old {
         let data = session.data.display();
         match renew_token(session.data, &old.token, &token) {
@@ -211,8 +211,8 @@ async fn token(session: &Session<'_>, account: AccountId, only: bool) -> Result<
         }
     }
     let issued = IssuedToken { account, token: token.clone() };
-    let told = Output::token(&format!("account {account}"), &issued, &token, &others);
-    (session.tell)(&told).map_err(ClientError::Setup)?;
+    let output = Output::token(&format!("account {account}"), &issued, &token, &others);
+    (session.tell)(&output).map_err(ClientError::Setup)?;
     Ok(Output { text: String::new(), json: String::new(), failed: false })
 }
 
@@ -241,7 +241,7 @@ async fn show(session: &Session<'_>, request: Request) -> Result<Output, ClientE
     }
 }
 
-async fn moved(session: &Session<'_>, request: Request, verb: &str) -> Result<Output, ClientError> {
+async fn transfer(session: &Session<'_>, request: Request, verb: &str) -> Result<Output, ClientError> {
     match session.call(request).await? {
         Response::Wallet(receipt) => {
             let text = format!(

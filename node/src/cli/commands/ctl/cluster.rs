@@ -4,7 +4,7 @@ use clap::Subcommand;
 use comfy_table::{Cell, Color};
 use stakehold_actors::api::{ApiError, AuditView, CellView, ClusterStatus, LedgerView, Request, Response};
 
-use super::{ENDED, Failure, Output, STAY, Session, local_status, show, unexpected};
+use super::{Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, local_status, show, unexpected};
 use crate::{
     client::{
         ClientError,
@@ -45,10 +45,10 @@ async fn token(session: &Session<'_>, only: bool) -> Result<Output, ClientError>
     let token = session.writer().issue_operator_token().await?;
     let issued = OperatorToken { token: token.clone() };
     if !only {
-        return Ok(Output::token("the operator", &issued, &token, STAY));
+        return Ok(Output::token("the operator", &issued, &token, TOKENS_KEPT));
     }
     let new = Output::token("the operator", &issued, &token, "");
-    (session.tell)(&new).map_err(|sentence| ClientError::Setup(format!("{sentence} {STAY}")))?;
+    (session.tell)(&new).map_err(|sentence| ClientError::Setup(format!("{sentence} {TOKENS_KEPT}")))?;
     let data = session.data.display();
     // Save it before revoking the old one: `dev` cannot start without a valid token.
     let kept = match renew_token(session.data, session.token, &token) {
@@ -58,7 +58,7 @@ async fn token(session: &Session<'_>, only: bool) -> Result<Output, ClientError>
     };
     let ended = session.client.with_token(Some(&token)).revoke_tokens(None).await;
     let others = match &ended {
-        Ok(()) => ENDED.to_owned(),
+        Ok(()) => TOKENS_REVOKED.to_owned(),
         Err(error) => format!(
             "Others may still be valid: {}\nTo end them, run this again with {TOKEN_VARIABLE} set to the new one.",
             Failure::advise(error, &session.writes(), None).text()
@@ -80,7 +80,7 @@ pub async fn audit(session: &Session<'_>, LedgerCommand::Audit: LedgerCommand) -
     match session.call(Request::Audit).await? {
         Response::Audit(audit) => {
             let failed = !audit.conserved || audit.sum != 0 || !audit.problems.is_empty();
-            Ok(Output { failed, ..Output::new(books(&audit), Response::Audit(audit)) })
+            Ok(Output { failed, ..Output::new(audit_text(&audit), Response::Audit(audit)) })
         }
         other => Err(unexpected(&other)),
     }
@@ -142,18 +142,18 @@ fn row(cell: &CellView) -> Vec<Cell> {
 }
 
 /// Maximum number of destination cells listed for an outbox. Above it, only the total is shown.
-const OUTBOX_NAMED: usize = 3;
+const OUTBOX_LISTED_MAX: usize = 3;
 
 fn outbox(messages: &[(String, u64)]) -> Vec<String> {
     let waiting: Vec<_> = messages.iter().filter(|(_, count)| *count > 0).collect();
-    if waiting.len() <= OUTBOX_NAMED {
+    if waiting.len() <= OUTBOX_LISTED_MAX {
         return waiting.iter().map(|(to, count)| format!("→{to}: {count}")).collect();
     }
     let all: u64 = waiting.iter().map(|(_, count)| count).sum();
     vec![format!("{all} to {} cells", waiting.len())]
 }
 
-fn books(audit: &AuditView) -> String {
+fn audit_text(audit: &AuditView) -> String {
     let lines = [
         ("Available in wallets", audit.available),
         ("Margin in markets", audit.margin),

@@ -346,8 +346,8 @@ fn market(view: &MarketView, non_runners: NonRunners) -> String {
     let (summary, definition) = (&view.summary, &view.definition);
     let settled = match (&view.result, view.finalised) {
         (None, _) => "no".to_owned(),
-        (Some(MarketResult::Void), last) => format!("void, version {}{}", view.settlement, final_(last)),
-        (Some(MarketResult::Fractions(_)), last) => format!("version {}{}", view.settlement, final_(last)),
+        (Some(MarketResult::Void), last) => format!("void, version {}{}", view.settlement, final_suffix(last)),
+        (Some(MarketResult::Fractions(_)), last) => format!("version {}{}", view.settlement, final_suffix(last)),
     };
     let commission = u64::from(definition.commission_bp);
     let mut text = show::facts(&[
@@ -392,7 +392,7 @@ fn market(view: &MarketView, non_runners: NonRunners) -> String {
     text + &table.to_string()
 }
 
-fn final_(last: bool) -> &'static str {
+fn final_suffix(last: bool) -> &'static str {
     if last { ", final" } else { "" }
 }
 

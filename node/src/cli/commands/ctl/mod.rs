@@ -99,8 +99,8 @@ pub enum CtlCommand {
 }
 
 /// Notices about earlier tokens, printed with a new one.
-const ENDED: &str = "No other one is valid any more.";
-const STAY: &str = "Those from before stay valid.";
+const TOKENS_REVOKED: &str = "No other one is valid any more.";
+const TOKENS_KEPT: &str = "Those from before stay valid.";
 
 /// How long a command runs before its reference is printed, in case it is interrupted.
 const NOTICE_AFTER: Duration = Duration::from_secs(2);
@@ -126,7 +126,7 @@ impl Output {
         Self { text, json: String::from_utf8_lossy(&json).into_owned(), failed: false }
     }
 
-    fn shown(&self, json: bool) -> String {
+    fn render(&self, json: bool) -> String {
         if json { show::json(&self.json) } else { self.text.trim_end().to_owned() }
     }
 
@@ -143,7 +143,7 @@ struct Session<'a> {
     url: &'a str,
     token: &'a str,
     /// The principal that the token claims; not verified.
-    who: Option<Principal>,
+    principal: Option<Principal>,
     /// Data directory of `dev`. It may belong to another cluster than the target.
     data: &'a Path,
     /// The accounts whose tokens are stored in `data`.
@@ -166,8 +166,19 @@ impl<'a> Session<'a> {
         invocation: Invocation,
     ) -> Result<Self, ClientError> {
         let (client, token) = (HttpClient::new(target)?, target.token.as_deref().unwrap_or_default());
-        let (url, who, accounts) = (target.http.as_str(), auth::claimed(token), target.accounts.as_slice());
-        Ok(Self { client, url, token, who, data, accounts, entropy, tell, invocation, writes: RefCell::default() })
+        let (url, principal, accounts) = (target.http.as_str(), auth::claimed(token), target.accounts.as_slice());
+        Ok(Self {
+            client,
+            url,
+            token,
+            principal,
+            data,
+            accounts,
+            entropy,
+            tell,
+            invocation,
+            writes: RefCell::default(),
+        })
     }
 
     async fn execute(&self, command: CtlCommand) -> Result<Output, ClientError> {
@@ -216,7 +227,7 @@ impl<'a> Session<'a> {
 
     /// The given account, or else the token's. `usage` is the syntax to suggest if there is neither.
     fn account(&self, given: Option<AccountId>, usage: &str) -> Result<AccountId, ClientError> {
-        match (given, self.who) {
+        match (given, self.principal) {
             (Some(account), _) | (None, Some(Principal::Account(account))) => Ok(account),
             _ => Err(ClientError::Setup(format!("Say which account with `{usage}`; the operator has none."))),
         }
@@ -226,7 +237,7 @@ impl<'a> Session<'a> {
 /// Runs a command and prints its result. `entropy` generates references.
 pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
     let json = args.json;
-    let tell = |output: &Output| cli::tell(output.shown(json));
+    let tell = |output: &Output| cli::tell(output.render(json));
     let found = match Target::discover(args.target.as_deref(), args.data.as_deref()) {
         Ok(target) => {
             let notice = |retry: &Retry| {
@@ -238,9 +249,9 @@ pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
     };
     let printed = match &found {
         // The result is already printed, so a later failure goes to standard error.
-        Ok(output) if output.shown(json).is_empty() && output.failed => Err(output.text.trim().to_owned()),
-        Ok(output) if output.shown(json).is_empty() => Ok(()),
-        Ok(output) => cli::print(output.shown(json))
+        Ok(output) if output.render(json).is_empty() && output.failed => Err(output.text.trim().to_owned()),
+        Ok(output) if output.render(json).is_empty() => Ok(()),
+        Ok(output) => cli::print(output.render(json))
             .map_err(|sentence| format!("{sentence} The cluster has answered; look before you ask for it again.")),
         Err(failure) if json => cli::tell(show::json(&failure.json())).map_err(|_| failure.text()),
         Err(failure) => Err(failure.text()),

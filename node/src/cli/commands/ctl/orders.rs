@@ -157,7 +157,7 @@ async fn place(session: &Session<'_>, args: PlaceArgs) -> Result<Output, ClientE
             }
             let refusal = reports.iter().find_map(|report| report.outcome.as_ref().err().copied());
             if let Some(refusal) = refusal {
-                text.extend(bound(session, account, market, &order, refusal).await);
+                text.extend(violated_limit(session, account, market, &order, refusal).await);
             }
             let text = format!("{} Reference {reference}.", text.join(" "));
             let failed = refusal.is_some();
@@ -168,7 +168,7 @@ async fn place(session: &Session<'_>, args: PlaceArgs) -> Result<Output, ClientE
 }
 
 /// Describes the limit that a refused order violated, if there is one and it can be read.
-async fn bound(
+async fn violated_limit(
     session: &Session<'_>,
     account: AccountId,
     market: MarketId,

@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_amount_is_refused() {
+    fn malformed_amounts_are_refused() {
         for bad in
             ["", ".", "1.", ".5", "-1", "+1", "1,5", "1e3", "1.005", "ten", "10000000000.01", "99999999999999999999"]
         {
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_start_is_a_moment_that_has_not_long_passed() {
+    fn a_start_must_be_a_plausible_timestamp() {
         let ms = 1_798_729_200_000;
         for text in ["1798729200000", "2026-12-31T15:00Z", "2026-12-31T15:00:00.0Z", "2026-12-31T16:30+01:30"] {
             assert_eq!(start(text), Ok(ms), "{text}");

@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn only_sentences_are_broken_in_a_table() {
+    fn only_prose_wraps_in_a_table() {
         let (order, reference) = ("1099511627777", "r".repeat(64));
         let mut table = table(&["Order", "Placed", "Reference", "Note"], &["Order"]);
         table.set_width(20).add_row([order, &time(0), &reference, &"word ".repeat(20)]);
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn names_do_nothing_to_the_terminal_and_leave_room() {
+    fn names_are_escaped_and_truncated() {
         assert_eq!(name("a\u{1b}[31m\n\u{202e}é"), "a\\u{1b}[31m\\n\\u{202e}é");
         let long = "ä".repeat(NAME_CHARS);
         assert_eq!(short_name(&long), long);

@@ -25,20 +25,22 @@ struct Program {
     ctl: CtlArgs,
 }
 
-async fn typed(served: &Served, token: &str, line: &str) -> Result<Output, ClientError> {
-    let told = RefCell::new(None::<Output>);
+async fn run_line(served: &Served, token: &str, line: &str) -> Result<Output, ClientError> {
+    let printed = RefCell::new(None::<Output>);
     let tell = |output: &Output| {
-        *told.borrow_mut() = Some(output.clone());
+        *printed.borrow_mut() = Some(output.clone());
         Ok(())
     };
-    let rest = typed_to(served, token, line, &tell).await?;
-    Ok(match told.take() {
-        Some(told) => Output { text: told.text + &rest.text, json: told.json + &rest.json, failed: rest.failed },
+    let rest = run_line_with(served, token, line, &tell).await?;
+    Ok(match printed.take() {
+        Some(printed) => {
+            Output { text: printed.text + &rest.text, json: printed.json + &rest.json, failed: rest.failed }
+        }
         None => rest,
     })
 }
 
-async fn typed_to(served: &Served, token: &str, line: &str, tell: &Tell<'_>) -> Result<Output, ClientError> {
+async fn run_line_with(served: &Served, token: &str, line: &str, tell: &Tell<'_>) -> Result<Output, ClientError> {
     let words = std::iter::once("ctl").chain(line.split_whitespace());
     let program = Program::try_parse_from(words).unwrap_or_else(|error| panic!("{line}: {error}"));
     let target = Target {
@@ -52,7 +54,7 @@ async fn typed_to(served: &Served, token: &str, line: &str, tell: &Tell<'_>) -> 
 }
 
 async fn operator(served: &Served, line: &str) -> Output {
-    typed(served, OPERATOR_TOKEN, line).await.unwrap_or_else(|error| panic!("{line}: {error}"))
+    run_line(served, OPERATOR_TOKEN, line).await.unwrap_or_else(|error| panic!("{line}: {error}"))
 }
 
 #[test]
@@ -87,15 +89,15 @@ async fn an_order_goes_out_exactly_as_typed() {
 #[tokio::test]
 async fn a_refused_order_fails_the_command() {
     let served = served().await;
-    let output = typed(&served, ADA_TOKEN, "orders place 100000001 --runner 1 --back 5 --price 1").await.unwrap();
+    let output = run_line(&served, ADA_TOKEN, "orders place 100000001 --runner 1 --back 5 --price 1").await.unwrap();
     assert!(output.failed && output.text.starts_with("Refused: "), "{}", output.text);
-    let error = typed(&served, ADA_TOKEN, "accounts withdraw 7 5.00").await.unwrap_err();
+    let error = run_line(&served, ADA_TOKEN, "accounts withdraw 7 5.00").await.unwrap_err();
     assert_eq!(error, ClientError::Api(ApiError::Refused(Refusal::InsufficientFunds)));
     assert!(failure(&error).contains(r#""code":"INSUFFICIENT_FUNDS""#));
 }
 
 #[tokio::test]
-async fn a_refused_order_is_told_the_bound() {
+async fn a_refused_order_reports_the_violated_limit() {
     let served = served().await;
     for (refusal, order, says) in [
         (Refusal::InvalidOdds, "--back 5 --price 3.51", "Next to it are 3.50 and 3.55."),
@@ -107,13 +109,13 @@ async fn a_refused_order_is_told_the_bound() {
         let reference = Reference::new("r-1").unwrap();
         let reports = vec![PlaceReport { index: 0, outcome: Err(refusal) }];
         served.fake.answer_next(Ok(Response::Placed { market: MARKET, reference, reports }));
-        let output = typed(&served, ADA_TOKEN, &format!("orders place 100000001 --runner 1 {order}")).await.unwrap();
+        let output = run_line(&served, ADA_TOKEN, &format!("orders place 100000001 --runner 1 {order}")).await.unwrap();
         assert!(output.failed && output.text.ends_with(&format!("{says} Reference r-1.")), "{}", output.text);
     }
 }
 
 #[tokio::test]
-async fn all_accounts_are_listed_however_many() {
+async fn the_account_list_includes_every_page() {
     let served = served().await;
     let page = vec![account_summary(AccountId(6), "Bob".into()); 1_000];
     served.fake.answer_next(Ok(Response::Accounts(page)));
@@ -127,17 +129,17 @@ async fn all_accounts_are_listed_however_many() {
 }
 
 #[tokio::test]
-async fn a_market_does_not_start_before_it_is_there() {
+async fn a_start_in_the_past_is_refused() {
     let served = served().await;
     let create = "markets create --name W --runner A --start";
-    let error = typed(&served, OPERATOR_TOKEN, &format!("{create} 2020-02-01T15:00Z")).await.unwrap_err();
+    let error = run_line(&served, OPERATOR_TOKEN, &format!("{create} 2020-02-01T15:00Z")).await.unwrap_err();
     assert!(error.to_string().starts_with("2020-02-01 15:00:00Z has passed, "), "{error}");
     assert_eq!(served.fake.asked(), 0);
     operator(&served, &format!("{create} 9999-12-31T15:00Z")).await;
 }
 
 #[tokio::test]
-async fn what_a_cancel_says_is_what_has_happened() {
+async fn cancel_output_matches_the_outcome() {
     let served = served().await;
     let unknown = CancelReport { order: None, outcome: Err(Refusal::UnknownOrder) };
     for (line, reports, funds_pending, says) in [
@@ -185,8 +187,8 @@ async fn an_accounts_token_needs_no_account() {
         ("orders list", "`--account ACCOUNT`"),
         ("orders cancel --all", "`--account ACCOUNT`"),
     ] {
-        typed(&served, ADA_TOKEN, line).await.unwrap_or_else(|error| panic!("{line}: {error}"));
-        let error = typed(&served, OPERATOR_TOKEN, line).await.unwrap_err();
+        run_line(&served, ADA_TOKEN, line).await.unwrap_or_else(|error| panic!("{line}: {error}"));
+        let error = run_line(&served, OPERATOR_TOKEN, line).await.unwrap_err();
         assert!(error.to_string().contains(usage), "{line}: {error}");
     }
 }
@@ -229,10 +231,10 @@ async fn every_command_shows_something_and_gives_json() {
 }
 
 #[tokio::test]
-async fn no_token_ends_before_the_new_one_was_told() {
+async fn no_token_is_revoked_before_the_new_one_is_printed() {
     let served = served().await;
     let full = |_: &Output| Err("There is no room.".to_owned());
-    let error = typed_to(&served, OPERATOR_TOKEN, "cluster token --only", &full).await.unwrap_err();
+    let error = run_line_with(&served, OPERATOR_TOKEN, "cluster token --only", &full).await.unwrap_err();
     assert_eq!(error.to_string(), "There is no room. Those from before stay valid.");
     operator(&served, "cluster status").await;
 }
@@ -245,8 +247,8 @@ async fn dev_keeps_an_accounts_only_token() {
         std::fs::write(file, ADA_TOKEN).unwrap();
     }
     let output = operator(&served, &format!("accounts token 7 --only --data {}", data.path().display())).await;
-    let told: serde_json::Value = serde_json::from_str(&output.json).unwrap();
-    assert!(files.iter().all(|file| std::fs::read_to_string(file).unwrap() == told["token"]), "{}", output.text);
+    let printed: serde_json::Value = serde_json::from_str(&output.json).unwrap();
+    assert!(files.iter().all(|file| std::fs::read_to_string(file).unwrap() == printed["token"]), "{}", output.text);
     assert!(output.text.ends_with(" has the new one."), "{}", output.text);
 }
 
@@ -259,15 +261,15 @@ async fn dev_keeps_the_operators_only_token() {
     }
     let output = operator(&served, &format!("cluster token --only --data {}", data.path().display())).await;
     assert!(output.text.contains("No other one is valid") && output.text.contains("again"), "{}", output.text);
-    let told: serde_json::Value = serde_json::from_str(&output.json).unwrap();
-    let kept = format!(r#"{{"operator_token":{}}}"#, told["token"]);
+    let printed: serde_json::Value = serde_json::from_str(&output.json).unwrap();
+    let kept = format!(r#"{{"operator_token":{}}}"#, printed["token"]);
     assert!(files.iter().all(|file| std::fs::read_to_string(file).unwrap() == kept), "{kept}");
-    let refused = typed(&served, OPERATOR_TOKEN, "cluster status").await;
+    let refused = run_line(&served, OPERATOR_TOKEN, "cluster status").await;
     assert!(matches!(refused, Err(ClientError::Unauthorized(_))), "{refused:?}");
 }
 
 #[tokio::test]
-async fn what_is_typed_is_what_is_asked() {
+async fn arguments_map_to_request_fields() {
     let served = served().await;
     operator(&served, "markets settle 100000001 --winner 2").await;
     let Request::Settle { result, .. } = served.fake.last().request else { panic!() };
@@ -294,7 +296,7 @@ async fn what_is_typed_is_what_is_asked() {
         let json: serde_json::Value = serde_json::from_str(&book.json).unwrap();
         assert_eq!(json["runners"][0]["to_back"].as_array().unwrap().len(), levels);
     }
-    let unknown = typed(&served, OPERATOR_TOKEN, "markets settle 100000001 --winner 9").await.unwrap_err();
+    let unknown = run_line(&served, OPERATOR_TOKEN, "markets settle 100000001 --winner 9").await.unwrap_err();
     assert!(unknown.to_string().contains("no runner 9"), "{unknown}");
 }
 

@@ -23,8 +23,8 @@ use crate::{
 };
 
 /// The accounts whose tokens are printed, and their opening balance in minor units.
-const PEOPLE: [(u64, &str); 3] = [(1001, "Alice"), (1002, "Bob"), (1003, "Carol")];
-const POCKET: Minor = Minor(100_000);
+const BETTORS: [(u64, &str); 3] = [(1001, "Alice"), (1002, "Bob"), (1003, "Carol")];
+const OPENING_BALANCE: Minor = Minor(100_000);
 /// The bots' accounts and their opening balance.
 const MAKER: (u64, &str) = (9001, "Demo maker");
 const TAKER: (u64, &str) = (9002, "Demo taker");
@@ -45,7 +45,7 @@ const MARKETS: [Demo; 3] = [
 ];
 
 #[derive(Serialize, Deserialize)]
-struct Kept {
+struct StoredAccounts {
     accounts: Vec<KnownAccount>,
 }
 
@@ -79,9 +79,9 @@ pub async fn accounts(client: &Client, data: &Path) -> Result<Vec<KnownAccount>,
     let path = data.join(ACCOUNTS_FILE);
     let failed = |error: std::io::Error| format!("{} cannot be used: {error}.", path.display());
     if let Some(text) = files::read(&path).map_err(failed)? {
-        let mut kept: Kept =
+        let mut stored: StoredAccounts =
             serde_json::from_slice(&text).map_err(|e| format!("{} is damaged: {e}.", path.display()))?;
-        for known in &mut kept.accounts {
+        for known in &mut stored.accounts {
             let Client::Http(http) = client else { break };
             let own = http.with_token(Some(&known.token)).call(Request::GetAccount { account: known.id }).await;
             // The token has been revoked.
@@ -91,30 +91,30 @@ pub async fn accounts(client: &Client, data: &Path) -> Result<Vec<KnownAccount>,
                 known.token = token;
             }
         }
-        return Ok(kept.accounts);
+        return Ok(stored.accounts);
     }
     let mut accounts = Vec::new();
-    for person in PEOPLE {
-        let id = open(client, person, POCKET).await?;
+    for person in BETTORS {
+        let id = open(client, person, OPENING_BALANCE).await?;
         let token = client.issue_token(id).await.map_err(|e| e.to_string())?;
         accounts.push(KnownAccount { id, token });
     }
-    let kept = Kept { accounts };
-    let text = serde_json::to_vec_pretty(&kept).map_err(|e| e.to_string())?;
+    let stored = StoredAccounts { accounts };
+    let text = serde_json::to_vec_pretty(&stored).map_err(|e| e.to_string())?;
     files::create(&path, &text, files::SECRET).map_err(failed)?;
-    Ok(kept.accounts)
+    Ok(stored.accounts)
 }
 
 /// A demo market and its current status.
-pub struct Shown {
+pub struct DemoMarket {
     pub stage: Stage,
     pub status: MarketStatus,
 }
 
 /// Creates or finds the demo markets. A suspended market stays suspended; a settled one is replaced by a new one.
-pub async fn markets(client: &Client) -> Result<Vec<Shown>, String> {
+pub async fn markets(client: &Client) -> Result<Vec<DemoMarket>, String> {
     let (maker, taker) = (open(client, MAKER, BANKROLL).await?, open(client, TAKER, BANKROLL).await?);
-    let mut shown = Vec::new();
+    let mut markets = Vec::new();
     for (event, event_name, name, market_type, runners) in MARKETS {
         let runners: Vec<_> =
             runners.iter().zip(1..).map(|((name, price), id)| (RunnerId(id), *name, *price)).collect();
@@ -131,9 +131,10 @@ pub async fn markets(client: &Client) -> Result<Vec<Shown>, String> {
         };
         let market = market(client, &definition, &format!("dev-market-{event}")).await?;
         let runners = runners.into_iter().map(|(id, _, price)| (id, price)).collect();
-        shown.push(Shown { stage: Stage { market: market.market, runners, maker, taker }, status: market.status });
+        markets
+            .push(DemoMarket { stage: Stage { market: market.market, runners, maker, taker }, status: market.status });
     }
-    Ok(shown)
+    Ok(markets)
 }
 
 /// Finds or creates the first unsettled market in the reference series `name`, and opens it if it is inactive.

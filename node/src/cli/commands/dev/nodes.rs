@@ -34,9 +34,9 @@ use crate::{
 
 const NODES: u16 = 3;
 /// Time allowed for every cell to elect a leader.
-const PATIENCE: Duration = Duration::from_secs(60);
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a rejected operator token is retried. A node that has just started may not have applied a new token yet.
-const REFUSED_MAX: Duration = Duration::from_secs(5);
+const UNAUTHORIZED_GRACE: Duration = Duration::from_secs(5);
 
 /// Secrets that only `dev` stores in plain text, in an owner-only file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -49,7 +49,7 @@ pub fn found_once(args: &DevArgs) -> Result<Secrets, String> {
     let path = args.data.join(SECRETS_FILE);
     let failed = |error: std::io::Error| format!("{} cannot be used: {error}.", path.display());
     if let Some(text) = files::read(&path).map_err(failed)? {
-        if let Some(sentence) = other_cells(args) {
+        if let Some(sentence) = cell_count_warning(args) {
             logging::print_error(&sentence);
         }
         return serde_json::from_slice(&text).map_err(|e| {
@@ -77,8 +77,8 @@ pub fn found_once(args: &DevArgs) -> Result<Secrets, String> {
         nodes: NODES,
         host: Ipv4Addr::LOCALHOST.to_string(),
         listen: Ipv4Addr::LOCALHOST.into(),
-        http_port: first(args.http_port, 8081),
-        quic_port: first(args.quic_port, 9081),
+        http_port: port_or(args.http_port, 8081),
+        quic_port: port_or(args.quic_port, 9081),
         same_ports: false,
         sans: Vec::new(),
         cells: args.cells.unwrap_or(FEW_CELLS),
@@ -93,7 +93,7 @@ pub fn found_once(args: &DevArgs) -> Result<Secrets, String> {
 }
 
 /// A warning if `--cells` differs from the existing cluster's cell count.
-fn other_cells(args: &DevArgs) -> Option<String> {
+fn cell_count_warning(args: &DevArgs) -> Option<String> {
     let asked = args.cells?;
     // The nodes report an invalid record when they start.
     let founding = Founding::load(&args.data.join("cluster/n1/founding.json"), NodeId(1)).ok()?;
@@ -101,7 +101,7 @@ fn other_cells(args: &DevArgs) -> Option<String> {
     (cells != asked).then(|| format!("{data} has {cells} cells, and that is fixed; --cells {asked} is ignored."))
 }
 
-fn first(port: u16, otherwise: u16) -> u16 {
+fn port_or(port: u16, otherwise: u16) -> u16 {
     if port == 0 { otherwise } else { port }
 }
 
@@ -116,9 +116,9 @@ pub fn choose_ports(args: &DevArgs) -> Result<Ports, String> {
     let (mut ports, mut held) = (Ports::new(), Vec::new());
     for n in 1..=NODES {
         let tcp = bind("--http-port", args.http_port, n, TcpListener::bind::<SocketAddr>)
-            .map_err(|sentence| blame(args, sentence))?;
+            .map_err(|sentence| prefer_lock_error(args, sentence))?;
         let udp = bind("--quic-port", args.quic_port, n, UdpSocket::bind::<SocketAddr>)
-            .map_err(|sentence| blame(args, sentence))?;
+            .map_err(|sentence| prefer_lock_error(args, sentence))?;
         let port = |address: std::io::Result<SocketAddr>| {
             address.map(|address| address.port()).map_err(|e| format!("No free port is to be had: {e}."))
         };
@@ -146,7 +146,7 @@ fn bind<T>(flag: &str, first: u16, n: u16, take: fn(SocketAddr) -> std::io::Resu
 }
 
 /// A process that has locked the data directory probably holds the ports too, so report it instead of the port.
-fn blame(args: &DevArgs, sentence: String) -> String {
+fn prefer_lock_error(args: &DevArgs, sentence: String) -> String {
     match RealDisk::holder(&args.data.join("cluster/n1/data")) {
         Some(pid) => format!(
             "{} is in use by process {pid}; stop that first, or choose another directory with --data and other ports.",
@@ -181,7 +181,7 @@ impl Running {
                 .name(format!("node-{n}"))
                 .spawn(move || {
                     // The receiver is dropped if `dev` has already failed.
-                    let _ = end.send(crate::sys::world::on_runtime(live(config, leave, started)));
+                    let _ = end.send(crate::sys::world::on_runtime(run_node(config, leave, started)));
                 })
                 .map_err(|e| format!("A thread for node {n} cannot be started: {e}."))?;
             starting.push((n, start, ended));
@@ -248,12 +248,14 @@ impl Running {
             match client.call(stakehold_actors::api::Request::ListMarkets).await {
                 Ok(_) => return Ok(()),
                 Err(ClientError::Unauthorized(_))
-                    if refused.get_or_insert_with(Instant::now).elapsed() > REFUSED_MAX =>
+                    if refused.get_or_insert_with(Instant::now).elapsed() > UNAUTHORIZED_GRACE =>
                 {
                     let path = args.data.join(SECRETS_FILE);
                     return Err(format!("{} holds a token that has ended; put a valid one there.", path.display()));
                 }
-                Err(error) if begun.elapsed() > PATIENCE => return Err(format!("The cluster is not ready: {error}")),
+                Err(error) if begun.elapsed() > READY_TIMEOUT => {
+                    return Err(format!("The cluster is not ready: {error}"));
+                }
                 Err(_) => tokio::time::sleep(Duration::from_millis(50)).await,
             }
         }
@@ -270,7 +272,11 @@ impl Running {
     }
 }
 
-async fn live(config: Config, leave: Leave, started: oneshot::Sender<(SocketAddr, SocketAddr)>) -> Result<(), String> {
+async fn run_node(
+    config: Config,
+    leave: Leave,
+    started: oneshot::Sender<(SocketAddr, SocketAddr)>,
+) -> Result<(), String> {
     let id = config.node;
     let node = Node::start(config).await.map_err(|e| e.to_string())?;
     let quic = node.quic().map_err(|e| e.to_string())?;
@@ -320,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn cells_that_cannot_be_had_are_said_to_be_ignored() {
+    fn a_different_cell_count_is_ignored_with_a_warning() {
         let home = tempfile::tempdir().unwrap();
         let data = home.path().join("data").display().to_string();
         let asked = |flags: &str| {
@@ -328,9 +334,9 @@ mod tests {
             Line::parse_from(line).dev
         };
         found_once(&asked("--cells 4")).unwrap();
-        assert_eq!((other_cells(&asked("--tls")), other_cells(&asked("--cells 4"))), (None, None));
+        assert_eq!((cell_count_warning(&asked("--tls")), cell_count_warning(&asked("--cells 4"))), (None, None));
         let says = format!("{data} has 4 cells, and that is fixed; --cells 8 is ignored.");
-        assert_eq!(other_cells(&asked("--cells 8")), Some(says));
+        assert_eq!(cell_count_warning(&asked("--cells 8")), Some(says));
     }
 
     #[test]

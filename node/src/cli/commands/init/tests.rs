@@ -169,7 +169,7 @@ fn the_examples_of_the_help_can_be_copied() {
 }
 
 #[test]
-fn what_cannot_be_is_refused_before_anything_is_written() {
+fn invalid_arguments_are_refused_before_any_write() {
     let home = tempfile::tempdir().unwrap();
     let dir = home.path().join("c");
     for (flags, says) in [
