@@ -50,7 +50,7 @@ pub struct Member {
     pub quic: String,
     /// URL where clients reach its HTTP API.
     pub http: String,
-    /// Failure zone, for spreading a cell's replicas. Empty if unknown.
+    /// Failure zone; empty if unknown. It is recorded in the meta cell but does not affect placement.
     #[serde(default)]
     pub zone: String,
 }

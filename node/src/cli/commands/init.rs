@@ -328,7 +328,8 @@ fn as_text(args: &InitArgs, made: &Made) -> String {
     text.push_str(&format!(
         "\nThen create the first account:\n  export STAKEHOLD_URL={first} STAKEHOLD_CA={dir}/ca.pem STAKEHOLD_TOKEN={}\n  \
          stakehold ctl cluster status\n  stakehold ctl accounts create --name Ada\n\n\
-         A node on another machine needs only its own directory ({dir}/nK). Keep {dir}/ca.key offline: it can certify new nodes.\n",
+         A node on another machine needs only its own directory ({dir}/nK). \
+         Keep {dir}/ca.key offline: it can certify new nodes.\n",
         made.operator_token,
     ));
     text

@@ -233,9 +233,9 @@ async fn every_command_shows_something_and_gives_json() {
 #[tokio::test]
 async fn no_token_is_revoked_before_the_new_one_is_printed() {
     let served = served().await;
-    let full = |_: &Output| Err("There is no room.".to_owned());
+    let full = |_: &Output| Err("The disk is full.".to_owned());
     let error = run_line_with(&served, OPERATOR_TOKEN, "cluster token --only", &full).await.unwrap_err();
-    assert_eq!(error.to_string(), "There is no room. Those from before stay valid.");
+    assert_eq!(error.to_string(), "The disk is full. Those from before stay valid.");
     operator(&served, "cluster status").await;
 }
 
