@@ -44,6 +44,11 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The disk of {{ $labels.instance }} has not kept what was written. The node's log names the files. Replace the disk."
+      - alert: ActorPanicked
+        expr: increase(stakehold_actor_restarts_total[1h]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "A {{ $labels.actor }} actor on {{ $labels.instance }} panicked and was restarted. The node's log has the cause."
       - alert: AccountsOweMore
         expr: sum(max by (cell) (stakehold_owed) - max by (cell) (stakehold_owed offset 10m)) > 0
         labels: {severity: ticket}

@@ -81,6 +81,10 @@ impl Backend for Gateway {
         true
     }
 
+    fn actor_restarts(&self) -> Vec<(&'static str, u64)> {
+        self.0.actor_restarts().into()
+    }
+
     fn gauges(&self) -> Gauges {
         let load = self.0.load();
         let latency = self.0.commit_latency();
