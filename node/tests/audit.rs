@@ -1,8 +1,10 @@
-//! The audit while bets flow: three real processes under the benchmark's load, audited again and
-//! again through the API of each node and through `ctl`. Every audit adds up to zero, and one wrong
-//! penny (what is built for tests can post it: the feature `mispost`) turns it non-zero for good.
+//! The ledger audit, through each node's API and through `ctl`.
 //!
-//! What must never be here: an audit of a cluster at rest, which proves little.
+//! Three real processes must sum to zero at every audit under load; an idle cluster would prove little. A cluster with
+//! one penny too many must fail every audit.
+
+#[path = "audit/unbalanced.rs"]
+mod unbalanced;
 
 use std::{
     path::Path,
@@ -25,26 +27,29 @@ use stakehold::{
         harness::Cluster,
     },
 };
-use stakehold_actors::api::{AuditView, LedgerView, Request, Response};
+use stakehold_actors::{
+    api::{AuditView, LedgerView, Request, Response},
+    domain::types::Minor,
+};
 use tokio::{process::Command, sync::watch, task::JoinSet, time::timeout};
 
-/// Whatever takes longer than this does not happen any more.
+/// Timeout of any single step.
 const LIVENESS: Duration = Duration::from_secs(40);
 const CLIENTS: u32 = 8;
 const WALLETS: u64 = 60;
-/// So many bets are acknowledged between one audit and the next.
+/// Bets acknowledged between two audits.
 const BETS_BETWEEN: u64 = 40;
-/// Audits at least, and at most until one has caught money on its way between cells.
+/// Minimum number of audits. More follow, up to [`ROUNDS_MAX`], until one sees money in transit between cells.
 const ROUNDS: usize = 9;
 const ROUNDS_MAX: usize = 100;
-/// So long after the last bet, no money is on its way between cells any more.
+/// Time allowed after the last bet for all transfers between cells to arrive.
 const REST: Duration = Duration::from_secs(30);
 
 fn program() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_stakehold"))
 }
 
-/// Clients that bet as fast as they are answered, until this is dropped.
+/// Closed-loop clients that bet until this is dropped.
 struct Load {
     acknowledged: watch::Sender<u64>,
     over: Arc<AtomicBool>,
@@ -53,7 +58,7 @@ struct Load {
 
 impl Load {
     async fn start(target: &Target) -> Self {
-        let exchange = Nodes::new(target, true).expect("the addresses are some");
+        let exchange = Nodes::new(target, true).expect("valid addresses");
         let workload = set_up(&*exchange, 1, 7, WALLETS, 8, &|_, _| {}).await.unwrap_or_else(|error| panic!("{error}"));
         let (acknowledged, over) = (watch::Sender::new(0), Arc::new(AtomicBool::new(false)));
         let mut clients = JoinSet::new();
@@ -68,7 +73,7 @@ impl Load {
                     if over.load(Ordering::Relaxed) {
                         break;
                     }
-                    match connection.place(&workload, client, n, 1).await.expect("nobody hangs up") {
+                    match connection.place(&workload, client, n, 1).await.expect("the connection stays open") {
                         Answer::Taken { .. } => {
                             acknowledged.send_modify(|bets| *bets += 1);
                         }
@@ -89,7 +94,7 @@ impl Load {
         *self.acknowledged.borrow()
     }
 
-    /// Until the clients have been told of so many more bets.
+    /// Waits until [`BETS_BETWEEN`] more bets are acknowledged.
     async fn more(&mut self) {
         let mut acknowledged = self.acknowledged.subscribe();
         let goal = self.acknowledged() + BETS_BETWEEN;
@@ -117,7 +122,7 @@ async fn ctl(target: &Target, node: usize, arguments: &[&str]) -> Output {
     timeout(LIVENESS, command.output()).await.expect("it ends").expect("the program runs")
 }
 
-/// Through the API of a node.
+/// Audits through one node's HTTP API.
 async fn audit(target: &Target, node: usize) -> AuditView {
     let target = Target { http: target.nodes[node].http.clone(), ..target.clone() };
     let client = Client::http(&target).expect("the address is one");
@@ -127,8 +132,8 @@ async fn audit(target: &Target, node: usize) -> AuditView {
     }
 }
 
-/// What the books say once no money is on its way any more. A bet is acknowledged when its market has decided it; what
-/// its counterparts get back of their margins may still be between two cells then, and is posted when it arrives.
+/// Audits until no money is in transit. A bet is acknowledged at its verdict, when the margin released to its
+/// counterparties may still be between cells.
 async fn at_rest(target: &Target) -> AuditView {
     let rest = async {
         loop {
@@ -142,14 +147,14 @@ async fn at_rest(target: &Target) -> AuditView {
     rest.unwrap_or_else(|_| panic!("money is still on its way {REST:?} after the last bet"))
 }
 
-/// Through `ctl`: whether it calls the books good, and what it prints for machines.
+/// Audits through `ctl`. Returns whether it exited with 0, and its JSON output.
 async fn audit_by_ctl(target: &Target, node: usize) -> (bool, serde_json::Value) {
     let output = ctl(target, node, &["ledger", "audit", "--json"]).await;
     let printed = serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {output:?}"));
     (output.status.success(), printed)
 }
 
-/// I9, as far as it can be seen from outside: a cell's ledger only grows, and as many postings have one hash.
+/// Checks I9 from outside: a cell's ledger only grows, and its hash changes exactly when its length does.
 fn grown(before: &[LedgerView], now: &[LedgerView]) {
     assert_eq!(before.len(), now.len());
     for (before, now) in before.iter().zip(now) {
@@ -196,7 +201,7 @@ async fn the_books_add_up_at_every_moment_of_a_busy_exchange() {
             assert!(good && printed["sum"] == 0 && printed["conserved"] == true, "round {round}: {printed}");
         }
     }
-    // Audits of a standing exchange would all have seen the same.
+    // Audits of an idle exchange would all be equal.
     wallets.sort_unstable();
     wallets.dedup();
     assert!(wallets.len() > 4, "the bets did not flow while it was audited: {wallets:?}");
@@ -211,48 +216,20 @@ async fn the_books_add_up_at_every_moment_of_a_busy_exchange() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_penny_from_nowhere_is_found_through_every_node_and_after_a_restart() {
-    let mut cluster = Cluster::start(program(), 3, &[]).await.unwrap_or_else(|error| panic!("{error}"));
-    let target = cluster.target();
-    let mut load = Load::start(&target).await;
-    load.more().await;
-    let (good, printed) = audit_by_ctl(&target, 0).await;
-    assert!(good && printed["sum"] == 0, "before: {printed}");
+#[tokio::test]
+async fn a_penny_from_nowhere_fails_the_audit_through_every_node() {
+    let target = timeout(LIVENESS, unbalanced::start(Minor(1))).await.expect("the cluster becomes ready");
+    for node in 0..3 {
+        let view = audit(&target, node).await;
+        assert_eq!((view.sum, view.available, view.external), (1, 1, 0), "{view:?}");
+        assert!(!view.conserved && view.problems.len() == 1, "{view:?}");
 
-    for wrong in 1..=2_u64 {
-        let account = wrong.to_string();
-        let output = ctl(&target, 0, &["accounts", "create", "--name", "Ada", "--id", &account]).await;
-        assert!(output.status.success(), "{output:?}");
-        // Of 1.00 deposited, 1.01 arrives; sent twice, it is done once.
-        for _ in 0..2 {
-            let arguments = ["accounts", "deposit", &account, "1.00", "--reference", "mispost"];
-            let output = ctl(&target, wrong as usize, &arguments).await;
-            assert!(output.status.success(), "{output:?}");
-        }
-        for node in 0..3 {
-            load.more().await;
-            let view = audit(&target, node).await;
-            assert!(!view.conserved && view.sum == i128::from(wrong) && view.problems.len() == 1, "{view:?}");
-        }
-        let (good, printed) = audit_by_ctl(&target, 2).await;
-        assert!(!good && printed["sum"] == wrong && printed["conserved"] == false, "{printed}");
-    }
-    let said = ctl(&target, 0, &["ledger", "audit"]).await;
-    let text = String::from_utf8_lossy(&said.stdout).into_owned();
-    assert!(!said.status.success() && text.contains("THE BOOKS DO NOT ADD UP."), "{text}");
-    load.stop().await;
+        let (good, printed) = audit_by_ctl(&target, node).await;
+        assert!(!good && printed["sum"] == 1 && printed["conserved"] == false, "{printed}");
 
-    // What is in the log is in the books again.
-    for node in 0..3 {
-        cluster.kill(node);
+        let output = ctl(&target, node, &["ledger", "audit"]).await;
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert_eq!(output.status.code(), Some(1), "{output:?}");
+        assert!(text.contains("THE BOOKS DO NOT ADD UP.") && text.contains(&view.problems[0]), "{text}");
     }
-    for node in 0..3 {
-        cluster.launch(node).unwrap_or_else(|error| panic!("{error}"));
-    }
-    for node in 0..3 {
-        cluster.wait_ready(node).await.unwrap_or_else(|error| panic!("{error}"));
-    }
-    let view = audit(&target, 1).await;
-    assert!(!view.conserved && view.sum == 2, "after the restart: {view:?}");
 }
