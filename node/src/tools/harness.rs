@@ -8,22 +8,24 @@ mod ports;
 mod usage;
 
 use std::{
-    fs,
-    io::{self, Read as _, Write as _},
-    net::{SocketAddr, TcpStream},
+    fs, io,
+    net::SocketAddr,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     time::Duration,
 };
 
-use tokio::time::{Instant, sleep};
+use bytes::Bytes;
+use hyper::Method;
+use tokio::time::{Instant, sleep, timeout};
 
 pub use self::{ports::Ports, usage::Usage};
-use crate::client::{Target, target::NodeAddress};
+use crate::client::{HttpClient, Target, target::NodeAddress};
 
 /// How long nodes may take until they are ready.
 const READY_PATIENCE: Duration = Duration::from_secs(60);
 const READY_POLL: Duration = Duration::from_millis(25);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a node may take to drain before it is killed.
 const DRAIN_PATIENCE: Duration = Duration::from_secs(20);
 /// What the names of the settings are prefixed with in the environment.
@@ -85,16 +87,11 @@ impl Node {
         &self.log
     }
 
-    fn ready(&self) -> bool {
-        let ask = || -> io::Result<bool> {
-            let mut stream = TcpStream::connect_timeout(&self.http, Duration::from_millis(200))?;
-            stream.set_read_timeout(Some(Duration::from_secs(1)))?;
-            stream.write_all(b"GET /readyz HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")?;
-            let mut head = [0; 12];
-            stream.read_exact(&mut head)?;
-            Ok(&head == b"HTTP/1.1 200")
-        };
-        ask().unwrap_or(false)
+    /// Probes on a new connection, so that none stays open while the node is drained or measured.
+    async fn ready(&self) -> bool {
+        let target = Target { http: format!("http://{}", self.http), ..Target::default() };
+        let Ok(client) = HttpClient::new(&target) else { return false };
+        matches!(timeout(PROBE_TIMEOUT, client.exchange(Method::GET, "/readyz", Bytes::new())).await, Ok(Ok(_)))
     }
 }
 
@@ -277,7 +274,7 @@ impl Cluster {
                 let tail = lines[lines.len().saturating_sub(5)..].join(" | ");
                 return Err(HarnessError::Ended { node: n + 1, log: node.log.clone(), tail });
             }
-            if node.ready() {
+            if node.ready().await {
                 return Ok(());
             }
             if Instant::now() > deadline {

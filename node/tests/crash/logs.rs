@@ -67,17 +67,7 @@ fn note(line: &Value, bets: &mut BTreeMap<(u64, u64, String, u64), Funding>) {
 
 /// Microseconds since the epoch of `2026-01-31T23:59:59.123456Z`.
 fn micros(text: &str) -> Option<u64> {
-    let (date, time) = text.strip_suffix('Z')?.split_once('T')?;
-    let mut date = date.split('-').map(|part| part.parse::<u64>().ok());
-    let (year, month, day) = (date.next()??, date.next()??, date.next()??);
-    let (time, fraction) = time.split_once('.').unwrap_or((time, "0"));
-    let mut time = time.split(':').map(|part| part.parse::<u64>().ok());
-    let seconds = time.next()?? * 3600 + time.next()?? * 60 + time.next()??;
-    let fraction: u64 = format!("{fraction:0<6}").get(..6)?.parse().ok()?;
-    // Days since 1970-01-01, with the year beginning in March.
-    let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
-    let days = year * 365 + year / 4 - year / 100 + year / 400 + (month * 153 + 2) / 5 + day - 1 - 719_468;
-    Some((days * 86_400 + seconds) * 1_000_000 + fraction)
+    text.parse::<jiff::Timestamp>().ok()?.as_microsecond().try_into().ok()
 }
 
 #[test]
