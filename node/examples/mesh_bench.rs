@@ -1,5 +1,4 @@
-//! How many frames a second the mesh carries: 200 bytes there and back between two nodes, each on
-//! a thread of its own, over loopback with mutual TLS.
+//! Measures mesh throughput: two nodes, each on its own thread, echo 200-byte frames over loopback with mutual TLS.
 //!
 //! `cargo run --profile dist --example mesh_bench [seconds per figure]`
 #![expect(clippy::disallowed_methods, reason = "a measurement takes real time")]
@@ -92,7 +91,7 @@ fn main() {
         while !echoes.iter().all(|e| e.mesh.connected(NodeId(1)) || e.mesh.connected(NodeId(2))) {
             std::thread::yield_now();
         }
-        // Whoever reaches n2 is n1.
+        // The nodes report in any order; n1 is the one connected to n2.
         let first = echoes.iter().find(|e| e.mesh.connected(NodeId(2))).expect("connected");
         for _ in 0..outstanding {
             assert!(first.mesh.send(NodeId(2), Class::Raft, Bytes::from_static(&[0x5a; 200])));
@@ -108,7 +107,7 @@ fn main() {
             1e6 * outstanding as f64 / rate,
             cpu as f64 / count as f64 / 2.0
         );
-        // Let these two idle: their frames stop with the connection.
+        // Closing the connection stops this pair's traffic before the next measurement.
         let stop = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         for echo in &echoes {
             stop.block_on(echo.mesh.close());

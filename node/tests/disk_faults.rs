@@ -1,10 +1,10 @@
-//! Disks that fail while a node runs: one that is full, one whose fsync reports an error or takes far too long, and one
-//! that loses its power under the whole cluster. Real processes on real file systems; nothing in the program knows of
-//! it. A full disk is a small tmpfs, for which the test has to be allowed to mount. A bad fsync is a library that is
-//! loaded before the C library, and hits the files of one node once it is told to. Power is lost by an ext4 in a file,
-//! which is told to write nothing more, not even its own journal: what nobody asked it to keep is gone.
+//! Disk faults under running nodes, with real processes and file systems and no hooks in the program.
 //!
-//! What a node makes of a disk that it finds damaged when it starts is in `disks.rs`.
+//! - A full disk is a small tmpfs, so the test needs permission to mount.
+//! - A failing or slow fsync comes from an `LD_PRELOAD` shim, which a flag file enables for one node.
+//! - A cluster-wide power cut shuts down a loop-mounted ext4 without flushing its journal, losing all unsynced data.
+//!
+//! `disks.rs` covers damage that a node finds at start-up.
 #![cfg(target_os = "linux")]
 
 #[path = "support/metrics.rs"]
@@ -35,7 +35,7 @@ use tokio::{
 };
 
 const LIVENESS: Duration = Duration::from_secs(60);
-/// Each fills a disk or writes a program, which the other should not see half done.
+/// Serialises the tests: each fills a disk or writes an executable, which could disturb the others.
 static ONE_AT_A_TIME: Mutex<()> = Mutex::const_new(());
 
 fn program() -> &'static Path {
@@ -51,7 +51,7 @@ fn reference(text: &str) -> Reference {
     Reference::new(text).expect("short visible ASCII")
 }
 
-/// Until it is done, whatever may be down or full for a moment.
+/// Retries a request until it succeeds.
 async fn insist(client: &Client, request: Request) -> Response {
     let started = Instant::now();
     loop {
@@ -63,7 +63,7 @@ async fn insist(client: &Client, request: Request) -> Response {
     }
 }
 
-/// Accounts 1 to `accounts` with 10,000.00 each, and an open market.
+/// Creates accounts 1 to `accounts` with 10,000.00 each, and an open market.
 async fn found(client: &Client, accounts: u64) -> MarketId {
     for account in (1..=accounts).map(AccountId) {
         insist(client, Request::CreateAccount { account, name: format!("account {account}") }).await;
@@ -76,7 +76,7 @@ async fn found(client: &Client, accounts: u64) -> MarketId {
     view.summary.market
 }
 
-/// A bet that rests: all are on the same side.
+/// A bet that never matches, since all are backs.
 fn bet(account: u64, market: MarketId, name: &str) -> Request {
     let order = NewOrder::plain(RunnerId(1), Side::Back, 300, Minor(100));
     Request::Place { account: AccountId(account), market, reference: reference(name), orders: vec![order] }
@@ -89,7 +89,7 @@ fn placed(response: Response) -> OrderId {
     }
 }
 
-/// What the account has in the market, as the cluster says.
+/// Lists the account's orders in the market.
 async fn orders(client: &Client, account: u64, market: MarketId) -> Vec<OrderId> {
     match insist(client, Request::ListOrders { account: AccountId(account), market: Some(market) }).await {
         Response::Orders(orders) => orders.iter().map(|order| order.order).collect(),
@@ -117,7 +117,7 @@ fn run(command: &mut Command) -> Result<(), String> {
     if output.status.success() { Ok(()) } else { Err(format!("{command:?}: {}", said.trim())) }
 }
 
-/// A file system of its own on a directory, taken away when this is dropped, in use or not.
+/// A mounted file system. Dropping it unmounts it, even if it is in use.
 struct Mount(PathBuf);
 
 impl Mount {
@@ -127,13 +127,14 @@ impl Mount {
         Ok(Self(at.to_owned()))
     }
 
-    /// The ext4 in a file.
+    /// Mounts an ext4 image.
     fn image(at: &Path, file: &Path) -> Result<Self, String> {
         run(Command::new("mount").args(["-o", "loop"]).arg(file).arg(at))?;
         Ok(Self(at.to_owned()))
     }
 
-    /// Moves what is in the directory onto a file system that `mount` puts there; None, and says so, if it cannot.
+    /// Moves the directory's contents onto the file system that `mount` puts there. If mounting fails, reports the test
+    /// as skipped and returns `None`.
     fn under(at: &Path, what: &str, mount: impl FnOnce() -> Result<Self, String>) -> Option<Self> {
         let aside = at.with_extension("aside");
         fs::rename(at, &aside).expect("it can be moved");
@@ -146,7 +147,7 @@ impl Mount {
             }
             Err(why) => {
                 use io::Write as _;
-                // Past the capture of what passing tests print.
+                // Not `eprintln!`, which the test runner hides for a passing test.
                 let _ = writeln!(io::stderr(), "Skipped, not tested: {what}; nothing can be mounted here ({why}).");
                 None
             }
@@ -156,12 +157,12 @@ impl Mount {
 
 impl Drop for Mount {
     fn drop(&mut self) {
-        // Lazily: the node may still be running. If it cannot be done, nothing here can help.
+        // Best effort, and lazy because the node may still be running.
         let _ = run(Command::new("umount").arg("-l").arg(&self.0));
     }
 }
 
-/// Writes until there is no room for another byte.
+/// Writes until the disk is completely full.
 fn fill(path: &Path) {
     use io::Write as _;
     let mut file = fs::File::create(path).expect("there is room for a name");
@@ -210,7 +211,7 @@ async fn a_full_disk_refuses_bets_with_its_reason_and_goes_on_when_there_is_room
     };
     println!("{} bets were taken before the disk was full", acknowledged.len());
 
-    // To people: the sentence, the reason in the status, and a node that is there all the same.
+    // `ctl`, the status and the metrics report the full disk, and the node stays ready.
     let mut ctl = Command::new(program());
     ctl.args(["ctl", "orders", "place", &market.to_string(), "--account", "1", "--runner", "1"]);
     ctl.args(["--back", "1.00", "--price", "3.00"]).env("STAKEHOLD_URL", &target.http);
@@ -223,7 +224,7 @@ async fn a_full_disk_refuses_bets_with_its_reason_and_goes_on_when_there_is_room
     assert!(metrics::of(&target.http).await.contains("stakehold_trouble{kind=\"disk_full\"} 1"));
     cluster.wait_ready(0).await.unwrap_or_else(|error| panic!("{error}"));
 
-    // What needs no room, or must get through: reads, cancels, payments, settlement, the audit.
+    // Cancels, reads, deposits and audits still work.
     let first = CancelOrder { which: WhichOrder::Id(acknowledged[0]), reduction: None };
     match client.call(Request::Cancel { account: AccountId(1), market, orders: vec![first] }).await {
         Ok(Response::Cancelled { reports, .. }) => assert_eq!(reports[0].outcome, Ok(Minor(100)), "{reports:?}"),
@@ -242,7 +243,7 @@ async fn a_full_disk_refuses_bets_with_its_reason_and_goes_on_when_there_is_room
     let again = client.call(bet(2, market, "still-full")).await;
     assert!(matches!(again, Err(ClientError::Api(ApiError::DiskFull { .. }))), "{again:?}");
 
-    // Room again: it goes on by itself, with what was refused before.
+    // Once space is freed, the node recovers by itself and accepts the refused bet.
     fs::remove_file(&filler).expect("it is there");
     acknowledged.push(placed(insist(&client, bet(1, market, &refused)).await));
     for n in 0..20 {
@@ -250,7 +251,7 @@ async fn a_full_disk_refuses_bets_with_its_reason_and_goes_on_when_there_is_room
     }
     assert_eq!(status(&client).await.nodes[0].note, None, "nothing is wrong any more");
 
-    // And none of it was only in memory.
+    // Everything acknowledged survives a kill.
     cluster.kill(0);
     cluster.launch(0).unwrap_or_else(|error| panic!("{error}"));
     cluster.wait_ready(0).await.unwrap_or_else(|error| panic!("{error}"));
@@ -259,7 +260,7 @@ async fn a_full_disk_refuses_bets_with_its_reason_and_goes_on_when_there_is_room
     conserved(&client, 2_000_500).await;
 }
 
-/// The same compiler that the program's own C parts need.
+/// Compiles C with the compiler that the program's dependencies already need.
 fn compile(source: &str, options: &[&str], to: &Path) {
     let file = to.with_extension("c");
     fs::write(&file, source).expect("it can be written");
@@ -267,7 +268,7 @@ fn compile(source: &str, options: &[&str], to: &Path) {
     run(Command::new(cc).args(options).arg("-o").arg(to).arg(file)).unwrap_or_else(|why| panic!("{why}"));
 }
 
-/// Does `FAULT` in fsync and fdatasync, for files whose path has in it what `$FAILING_DISK` holds.
+/// Runs `FAULT` in fsync and fdatasync, for paths that contain the contents of the file `$FAILING_DISK`.
 const SHIM: &str = r#"
 #define _GNU_SOURCE
 #include <errno.h>
@@ -305,7 +306,7 @@ int fsync(int fd) {
 }
 "#;
 
-/// The program with the shim before its C library, and the file that tells whose disk has the `fault`, which is C.
+/// Returns a wrapper that runs the program with the shim, and the flag file that selects the disk. `fault` is C code.
 fn program_on_a_failing_disk(directory: &Path, fault: &str) -> (PathBuf, PathBuf) {
     let [shim, flag, wrapper] = ["shim.so", "flag", "stakehold"].map(|name| directory.join(name));
     compile(SHIM, &["-shared", "-fPIC", &format!("-DFAULT={fault}")], &shim);
@@ -327,7 +328,7 @@ async fn a_node_whose_disk_is_slow_says_so_and_leads_nothing_until_it_is_quick_a
     const ALARM: &str = "stakehold_trouble{kind=\"disk_slow\"} 1";
     let _alone = ONE_AT_A_TIME.lock().await;
     let directory = tempfile::tempdir().expect("a directory");
-    // Longer than a heartbeat, and too short for anybody to be elected in its place.
+    // Longer than a heartbeat, but too short to trigger an election.
     let (program, flag) = program_on_a_failing_disk(directory.path(), "usleep(150000)");
     let cluster = Cluster::start(&program, 3, &[]).await.unwrap_or_else(|error| panic!("{error}"));
     let target = cluster.target();
@@ -369,12 +370,12 @@ async fn a_failed_fsync_ends_the_node_with_a_sentence_and_the_others_go_on() {
     let market = found(&first, 8).await;
     let mut acknowledged = Vec::new();
 
-    // From here on the second node's disk keeps nothing it is asked to keep.
+    // From here on, every fsync of the second node fails.
     hit_the_second_node(&flag);
     let started = Instant::now();
     let (log, tail) = loop {
         assert!(started.elapsed() < LIVENESS, "its fsync fails, and the node runs on");
-        // Each wallet's cell and the market's have something to write, on every replica.
+        // Make every replica of each wallet's cell and of the market's cell write.
         for account in 1..=8_u64 {
             let name = format!("failing-{}", acknowledged.len());
             acknowledged.push((account, placed(insist(&first, bet(account, market, &name)).await)));
@@ -395,14 +396,14 @@ async fn a_failed_fsync_ends_the_node_with_a_sentence_and_the_others_go_on() {
     assert!(!whole.contains("panicked"), "{whole}");
     println!("{sentence}");
 
-    // Two of three have everything, and take more.
+    // The remaining majority keeps accepting bets.
     for n in 0..24_u64 {
         let order = placed(insist(&third, bet(1 + n % 8, market, &format!("without-{n}"))).await);
         acknowledged.push((1 + n % 8, order));
     }
     conserved(&third, 8_000_000).await;
 
-    // With a good disk it comes back and catches up.
+    // With a healthy disk, the node restarts and catches up.
     fs::remove_file(&flag).expect("it is there");
     cluster.launch(1).unwrap_or_else(|error| panic!("{error}"));
     cluster.wait_ready(1).await.unwrap_or_else(|error| panic!("{error}"));
@@ -425,7 +426,7 @@ async fn a_failed_fsync_ends_the_node_with_a_sentence_and_the_others_go_on() {
     conserved(&second, 8_000_000).await;
 }
 
-/// Takes the power from the ext4 of a directory (EXT4_IOC_SHUTDOWN, without a flush of its journal).
+/// Simulates a power cut on a directory's ext4: `EXT4_IOC_SHUTDOWN` without a journal flush.
 const CUT: &str = r#"
 #include <fcntl.h>
 #include <stdio.h>
@@ -440,9 +441,9 @@ int main(int count, char **names) {
 }
 "#;
 
-/// Accounts that bet while the power goes.
+/// Number of accounts that bet during a power cut.
 const BETTING: u64 = 8;
-/// Bets that are acknowledged before it goes, each time.
+/// Bets acknowledged before each power cut.
 const BEFORE_A_CUT: [usize; 4] = [150, 400, 90, 250];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -451,7 +452,7 @@ async fn what_was_acknowledged_outlives_a_power_cut_of_the_whole_cluster() {
     let directory = tempfile::tempdir().expect("a directory");
     let [cut, image] = ["cut", "disk"].map(|name| directory.path().join(name));
     compile(CUT, &[], &cut);
-    // So small that the power also goes while files are made, named and removed.
+    // Small limits, so that cuts also hit the creation, renaming and removal of files.
     let settings = [
         ("WAL_SEGMENT_BYTES", "1048576"),
         ("WAL_RESERVE_BYTES", "3145728"),
@@ -486,7 +487,7 @@ async fn what_was_acknowledged_outlives_a_power_cut_of_the_whole_cluster() {
                             orders.push((account, placed(response)));
                             taken.fetch_add(1, Ordering::Relaxed);
                         }
-                        // The power, or a cell without a leader for a moment.
+                        // The power cut, or a leader election.
                         Err(_) => sleep(Duration::from_millis(5)).await,
                     }
                 }

@@ -1,6 +1,6 @@
-//! What a node makes of a disk that is not as it left it: torn, rotten, wiped, somebody else's, in
-//! use. Real processes and real files; the log's own tests try every byte, these show what people
-//! and the rest of the cluster see of it.
+//! Real nodes on data directories that are torn, corrupt, wiped, foreign or locked.
+//!
+//! The log's own tests cover every byte position. These check what the operator and the rest of the cluster see.
 
 #[path = "support/metrics.rs"]
 mod metrics;
@@ -45,7 +45,7 @@ fn client(cluster: &Cluster, node: usize) -> Client {
     Client::http(&target).expect("the address is one")
 }
 
-/// Until it is answered, whatever may be down for a moment.
+/// Retries a request until it succeeds.
 async fn insist(client: &Client, request: Request) -> Response {
     let started = Instant::now();
     loop {
@@ -71,7 +71,7 @@ async fn available(client: &Client, account: u64) -> Minor {
     }
 }
 
-/// Some accounts, so that every cell has something in the log; each with one deposit.
+/// Creates enough accounts, each with one deposit, that every cell has log entries.
 async fn fill(client: &Client) {
     for account in 1..=40 {
         insist(client, Request::CreateAccount { account: AccountId(account), name: format!("account {account}") })
@@ -100,7 +100,7 @@ fn segments(data: &Path) -> Vec<PathBuf> {
     segments
 }
 
-/// The last segment with batches in it, and where they begin; the last number is where they end.
+/// The last non-empty segment, with the offset of each batch followed by the end offset.
 fn batches(data: &Path) -> (PathBuf, Vec<usize>) {
     let written = segments(data).into_iter().rfind(|path| fs::read(path).is_ok_and(|bytes| bytes.starts_with(BATCH)));
     let path = written.expect("something was written");
@@ -111,7 +111,7 @@ fn batches(data: &Path) -> (PathBuf, Vec<usize>) {
     (path, places)
 }
 
-/// What is in a directory, by path.
+/// The contents of all files below `dir`, by relative path.
 fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = BTreeMap::new();
     let mut open = vec![dir.to_owned()];
@@ -131,7 +131,7 @@ fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     files
 }
 
-/// Gives every segment of a node's log a second name, so that nothing is gone that gets unlinked.
+/// Hard-links every log segment, so that purged ones can be restored.
 fn hold(data: &Path) -> PathBuf {
     let held = data.with_file_name("held");
     fs::create_dir(&held).expect("it can be created");
@@ -141,7 +141,7 @@ fn hold(data: &Path) -> PathBuf {
     held
 }
 
-/// Ends that, and puts back the segments that were unlinked meanwhile, if asked to.
+/// Removes the links made by [`hold`]. With `put_back`, first restores the segments purged since.
 fn let_go(data: &Path, held: &Path, put_back: bool) {
     for entry in fs::read_dir(held).expect("it can be listed") {
         let entry = entry.expect("it can be listed");
@@ -153,11 +153,11 @@ fn let_go(data: &Path, held: &Path, put_back: bool) {
     fs::remove_dir_all(held).expect("it can be removed");
 }
 
-/// Has node 3 write what nobody else learns of, and kills it. The others are frozen when this
-/// returns. Gives the references under which it was asked for deposits to all accounts.
+/// Makes node 3 write unreplicated deposits to all accounts, then kills it. Returns their references, and leaves the
+/// other nodes frozen.
 ///
-/// A leader takes proposals for one election timeout after it last heard from a majority. On a busy
-/// machine that may be over before they have come in; then it is tried again, with all nodes.
+/// A leader accepts proposals for one election timeout after it last heard from a majority. On a busy machine the
+/// deposits can miss that window; the nodes are then thawed for another attempt.
 async fn written_by_one_alone(cluster: &mut Cluster, round: usize) -> Vec<String> {
     let first = client(cluster, 0);
     let third = client(cluster, 2);
@@ -184,12 +184,12 @@ async fn written_by_one_alone(cluster: &mut Cluster, round: usize) -> Vec<String
         }
         let (segment, places) = batches(&data);
         let bytes = fs::read(&segment).expect("it can be read");
-        // What says so was written when the others were frozen, and so was all that follows it.
+        // A batch with this reference was written after the freeze, and so were all later ones.
         let written = bytes[..places[places.len() - 1]].windows(text.len()).any(|part| part == text.as_bytes());
         references.push(text);
         if written {
             cluster.kill(2);
-            // A write that was stopped has not yet made any segment superfluous.
+            // A write that was really torn could not have led to any segment being purged.
             let_go(&data, &held, true);
             return references;
         }
@@ -211,7 +211,7 @@ async fn a_log_that_was_cut_in_its_last_write_goes_on() {
         let data = cluster.data(2);
         let (segment, places) = batches(&data);
         let (begin, end) = (places[places.len() - 2], places[places.len() - 1]);
-        // As if the process had ended while it wrote, and before it noted how far it had come.
+        // Simulate a crash in the middle of the write, before the durability mark was updated.
         let cut = begin + (end - begin) * (round + 1) / 7 + round * 13;
         let mut bytes = fs::read(&segment).expect("it can be read");
         bytes[cut..].fill(0);
@@ -223,7 +223,7 @@ async fn a_log_that_was_cut_in_its_last_write_goes_on() {
         cluster.wait_ready(2).await.unwrap_or_else(|error| panic!("round {round}, cut at {cut}: {error}"));
         let status = until(&first, "the node with the cut log agrees with the others", |status| status.agrees(3)).await;
         assert!(status.nodes.iter().all(|node| node.note.is_none()), "round {round}, cut at {cut}: {:?}", status.nodes);
-        // Whether they had come through or not: said again, each is there once.
+        // Whether or not the deposits survived, after a retry each is applied exactly once.
         for reference in &references {
             deposits += 1;
             for account in 1..=40 {
@@ -245,7 +245,7 @@ async fn a_follower_that_lost_what_it_had_acknowledged_takes_nobody_down_with_it
     for round in 0..4 {
         until(&first, "all agree", |status| status.agrees(3)).await;
         cluster.kill(2);
-        // The last batch and every trace of it, as on a disk that said yes and did nothing.
+        // Erase the last batch and the mark, like a disk that acknowledged a write and dropped it.
         let data = cluster.data(2);
         let (segment, places) = batches(&data);
         let mut bytes = fs::read(&segment).expect("it can be read");
@@ -266,7 +266,7 @@ async fn a_follower_that_lost_what_it_had_acknowledged_takes_nobody_down_with_it
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_rotten_byte_is_named_and_its_replica_does_not_vote_as_before() {
-    // Of a batch in the middle: a byte of its header, one of its body; one in the very last batch.
+    // Corrupt the header of a middle batch, its body, or the last batch.
     for (what, middle, offset) in [("header", true, 20), ("body", true, 90), ("last batch", false, 85)] {
         let mut cluster = cluster(3).await;
         let first = client(&cluster, 0);
@@ -295,7 +295,7 @@ async fn one_rotten_byte_is_named_and_its_replica_does_not_vote_as_before() {
             .collect();
         let reborn = status.nodes.iter().any(|node| node.node == 3 && node.incarnation > 0);
         assert!(!damaged.is_empty() || reborn, "{what}: all replicas vote as if nothing had been: {status:#?}");
-        // The others have everything and go on.
+        // The other nodes have all the data and keep serving.
         for account in 1..=40 {
             deposit(&first, account, "after").await;
             assert_eq!(available(&first, account).await, Minor(200), "{what}");
@@ -344,11 +344,11 @@ async fn two_wiped_nodes_refuse_and_the_third_keeps_its_data() {
         if name.eq_ignore_ascii_case("lock") || name == "mark" {
             continue;
         }
-        // A log grows at its end, into zeros; what was written stays as it was.
+        // The log may grow into its zeroed tail, but existing bytes must not change.
         let written = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
         assert!(now.len() >= bytes.len() && now[..written] == bytes[..written], "{} was changed", path.display());
     }
-    // With the others' data back, everything is there.
+    // Restoring the two directories recovers everything.
     for (node, aside) in asides.iter().enumerate() {
         fs::remove_dir_all(cluster.data(node)).expect("it is there");
         fs::rename(aside, cluster.data(node)).expect("it can be moved");
@@ -397,7 +397,7 @@ async fn copies_of_frozen_nodes_are_a_backup() {
     }
 }
 
-/// Runs `serve` on a configuration until it refuses, and gives what it said.
+/// Runs `serve`, which must fail, and returns its output.
 async fn refusal(config: &Path, changes: &[(&str, &str)]) -> String {
     let mut command = Command::new(program());
     command.arg("serve").arg("--config").arg(config).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -408,7 +408,7 @@ async fn refusal(config: &Path, changes: &[(&str, &str)]) -> String {
     let started = Instant::now();
     while child.try_wait().expect("it is ours").is_none() {
         if started.elapsed() > LIVENESS {
-            // Nothing can be done if it ends just now.
+            // Fails only if the process has just exited.
             let _ = child.kill();
             panic!("it runs, though it should refuse: {command:?}");
         }
@@ -427,7 +427,7 @@ async fn what_is_not_this_nodes_own_is_refused_in_a_sentence_and_left_alone() {
     insist(&client(&ours, 0), Request::CreateAccount { account: AccountId(7), name: "Ada".into() }).await;
     deposit(&client(&ours, 0), 7, "first").await;
 
-    // In use.
+    // A locked data directory.
     let said = refusal(&config(&ours), &ANY_PORTS).await;
     let pid = ours.nodes()[0].pid().expect("it runs").to_string();
     assert!(said.contains(&format!("in use by process {pid}")), "{said}");
@@ -441,7 +441,7 @@ async fn what_is_not_this_nodes_own_is_refused_in_a_sentence_and_left_alone() {
     let taken = udp.local_addr().expect("it has one").to_string();
     let said = refusal(&config(&theirs), &[("--listen-http", "127.0.0.1:0"), ("--listen-quic", &taken)]).await;
     assert!(said.contains(&taken), "{said}");
-    // Another cluster's, and a newer program's.
+    // Data from another cluster, and from a newer release.
     assert!(ours.stop(0).await);
     let before = contents(&ours.data(0));
     let data = ours.data(0).display().to_string();
@@ -453,7 +453,7 @@ async fn what_is_not_this_nodes_own_is_refused_in_a_sentence_and_left_alone() {
     fs::write(&identity, text.replace("\"format\": 1", "\"format\": 99")).expect("it can be written");
     let said = refusal(&config(&ours), &ANY_PORTS).await;
     assert!(said.contains("newer version") && said.contains("99"), "{said}");
-    // And as it was, it goes on.
+    // With the original identity file, the node starts.
     fs::write(&identity, text).expect("it can be written");
     assert!(contents(&ours.data(0)) == before, "refused data was touched");
     ours.launch(0).expect("it can be started");
@@ -474,7 +474,7 @@ async fn a_node_without_peers_refuses_a_rotten_log_and_throws_nothing_away() {
     };
 
     flip();
-    // Whoever watches over it starts it again.
+    // A supervisor would restart the node, which must refuse again.
     for _ in 0..2 {
         let said = refusal(&cluster.founded().join("n1/node.toml"), &ANY_PORTS).await;
         assert!(said.contains(&format!("offset {place}")) && said.contains("no other node has it"), "{said}");
@@ -487,7 +487,7 @@ async fn a_node_without_peers_refuses_a_rotten_log_and_throws_nothing_away() {
     }
 }
 
-/// Three nodes, of which none has all of account 7's hundred deposits in its log.
+/// Starts three nodes and makes 100 deposits to account 7, so that the oldest survive only in snapshots.
 async fn with_snapshots(scrub_every_s: &str) -> Cluster {
     let settings = [
         ("WAL_SEGMENT_BYTES", "4194304"),
@@ -516,14 +516,14 @@ async fn nodes_that_are_started_without_their_logs_or_snapshots_keep_the_rest() 
         for node in 0..3 {
             let (place, aside) = (cluster.data(node).join(half), cluster.data(node).with_extension("aside"));
             fs::rename(&place, &aside).expect("it can be moved");
-            // As where a volume is not mounted.
+            // An empty directory, as when a volume is not mounted.
             fs::create_dir(&place).expect("it can be created");
             let config = cluster.founded().join(format!("n{}/node.toml", node + 1));
             let said = refusal(&config, &ANY_PORTS).await;
             assert!(said.contains(missing), "{said}");
             assert_eq!(fs::read_dir(&place).expect("it is there").count(), 0, "nothing is begun in place of {half}");
             if half == "wal" {
-                // As a copy that was broken off leaves it, or an older program that was started here.
+                // Only a superblock, as left by an interrupted copy or by starting an older release here.
                 fs::copy(aside.join("superblock"), place.join("superblock")).expect("it can be copied");
             }
             let said = refusal(&config, &ANY_PORTS).await;
@@ -537,7 +537,7 @@ async fn nodes_that_are_started_without_their_logs_or_snapshots_keep_the_rest() 
     assert_eq!(available(&client(&cluster, 2), 7).await, Minor(100 * 100));
 }
 
-/// Changes a byte under a node that runs, unless the file has been unlinked.
+/// Inverts one byte in place, unless the running node has removed the file.
 fn rot(file: &Path, at: u64) {
     let Ok(file) = fs::File::options().read(true).write(true).open(file) else { return };
     let mut byte = [0];

@@ -1,12 +1,10 @@
-//! The containers as people start them: `docker/up.sh` builds the image from scratch and brings up
-//! three nodes, with each way of starting that is there (Compose, plain Docker). Then a node is cut
-//! off the network under bets and comes back.
+//! Runs `docker/up.sh`, which builds the image and starts three nodes, with each available launcher (Compose, plain
+//! Docker). Then disconnects one node while placing bets, and reconnects it.
 //!
-//! A statically linked program is built for it, which costs a few crates in other features than those
-//! of the tests, once. Where no engine answers it says so and passes; `STAKEHOLD_DOCKER=0` leaves it
-//! out where one does.
+//! The image needs a statically linked binary, so the first run rebuilds a few crates. Without a Docker engine, or with
+//! `STAKEHOLD_DOCKER=0`, the test reports that it was skipped and passes.
 //!
-//! What must never be here: a name, port or directory that anything else could use too.
+//! Every name, port and directory must be unique to this test process.
 
 #![expect(clippy::disallowed_methods, reason = "real processes live in real time")]
 
@@ -38,24 +36,24 @@ use tokio::time::{sleep, timeout};
 
 /// A cold build of everything on a small machine.
 const BUILD: Duration = Duration::from_secs(20 * 60);
-/// Whatever Docker does by itself.
+/// Timeout of a Docker command.
 const DOCKER: Duration = Duration::from_secs(90);
-/// Whoever insists gets an answer in this time, or something is broken.
+/// Timeout of a request, including retries.
 const LIVENESS: Duration = Duration::from_secs(60);
-/// One attempt of that.
+/// Timeout of one attempt.
 const ATTEMPT: Duration = Duration::from_secs(5);
-/// What everything of this test is named after; the number of the process follows.
+/// Prefix of all resources that this test creates. The process id follows it.
 const NAME: &str = "stakehold-test-";
 
 fn up_sh() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace").join("docker/up.sh")
 }
 
-/// Runs a command to its end, and ends it and all its children when it takes too long.
+/// Runs a command to completion. Kills its process group after `limit`.
 fn run(command: &mut Command, limit: Duration) -> Result<Output, String> {
     use std::os::unix::process::CommandExt as _;
     let name = format!("{command:?}");
-    // Into files, not pipes: nobody has to read while it runs.
+    // Files, because pipes would have to be drained while the command runs.
     let file = || tempfile::tempfile().map_err(|error| error.to_string());
     let (mut out, mut err) = (file()?, file()?);
     let handle = |file: &std::fs::File| file.try_clone().map(Stdio::from).map_err(|error| error.to_string());
@@ -67,7 +65,7 @@ fn run(command: &mut Command, limit: Duration) -> Result<Output, String> {
             Some(status) => break status,
             None if started.elapsed() > limit => {
                 if let Some(group) = rustix::process::Pid::from_raw(child.id().cast_signed()) {
-                    // Gone already if it ended just now.
+                    // Fails only if the group has just exited.
                     let _ = rustix::process::kill_process_group(group, rustix::process::Signal::KILL);
                 }
                 let _ = child.wait();
@@ -84,7 +82,7 @@ fn run(command: &mut Command, limit: Duration) -> Result<Output, String> {
     Ok(Output { status, stdout: read(&mut out)?, stderr: read(&mut err)? })
 }
 
-/// The same, and it has to go well. What it printed.
+/// Like [`run`], but asserts success and returns standard output.
 fn good(command: &mut Command, limit: Duration) -> String {
     let output = run(command, limit).unwrap_or_else(|error| panic!("{error}"));
     let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
@@ -101,7 +99,7 @@ fn answers(program: &str, arguments: &[&str]) -> Result<(), String> {
     if output.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&output.stderr).trim().to_owned()) }
 }
 
-/// Why this cannot be tested here, if so.
+/// Why the test must be skipped, if so.
 fn obstacle() -> Option<String> {
     if std::env::var("STAKEHOLD_DOCKER").as_deref() == Ok("0") {
         return Some("STAKEHOLD_DOCKER=0 asks for that".into());
@@ -114,7 +112,7 @@ fn obstacle() -> Option<String> {
     answers("docker", &["info"]).err().map(|why| format!("no Docker engine answers ({why})"))
 }
 
-/// Each way of starting that is there, as `up.sh` calls it.
+/// The available values of `STAKEHOLD_START` for `up.sh`.
 fn ways() -> Vec<&'static str> {
     let mut ways = Vec::new();
     if answers("docker", &["compose", "version"]).is_ok() {
@@ -127,7 +125,7 @@ fn ways() -> Vec<&'static str> {
     ways
 }
 
-/// Takes away what a test left behind that was killed before it could.
+/// Removes the resources of earlier runs that were killed before cleaning up.
 fn sweep() {
     let dead = |name: &str| -> bool {
         let number: String = name.trim_start_matches(NAME).chars().take_while(char::is_ascii_digit).collect();
@@ -148,13 +146,13 @@ fn sweep() {
     }
     for entry in std::fs::read_dir(std::env::temp_dir()).into_iter().flatten().flatten() {
         if entry.file_name().to_str().is_some_and(dead) {
-            // Somebody else's where the test ran as somebody else: theirs to take away.
+            // Fails if another user ran that test.
             let _ = std::fs::remove_dir_all(entry.path());
         }
     }
 }
 
-/// Containers, network, volume and image of this test. Gone when this is dropped.
+/// This test's containers, network, volume and image, removed on drop.
 struct Containers {
     project: String,
     start: &'static str,
@@ -231,21 +229,21 @@ impl Drop for Containers {
                 }
             }
         }
-        // Whatever is not there any more need not be taken away.
+        // Errors are ignored, since a resource may already be gone.
         for node in 1..=3 {
             let _ = run(Command::new("docker").args(["rm", "-f", "-v", &self.container(node)]), DOCKER);
         }
         let _ = run(Command::new("docker").args(["network", "rm", &self.network()]), DOCKER);
-        // Compose makes it, also where nothing is watched; `down` leaves data alone.
+        // Compose creates this volume even without monitoring, and `down` keeps it.
         let _ =
             run(Command::new("docker").args(["volume", "rm", "-f", &format!("{}_prometheus", self.project)]), DOCKER);
         let _ = run(Command::new("docker").args(["rmi", "-f", &format!("{}:local", self.project)]), DOCKER);
-        // The nodes run as somebody else where this test runs as root, who may take it all away.
+        // The nodes run as another user only if this test runs as root, which can remove their files.
         let _ = std::fs::remove_dir_all(self.home.join("cluster"));
     }
 }
 
-/// The cluster through the ports that are published.
+/// A client for each node's published HTTP port.
 struct Doors(Vec<Client>);
 
 impl Doors {
@@ -254,7 +252,7 @@ impl Doors {
         Self(target.nodes.iter().map(|node| door(node).expect("the address is one")).collect())
     }
 
-    /// Through one of these nodes, whichever answers. Every request here may be sent again.
+    /// Retries an idempotent request through `nodes` in turn until it succeeds.
     async fn insist(&self, nodes: &[usize], request: Request) -> Response {
         let started = Instant::now();
         let mut last = String::new();
@@ -271,7 +269,7 @@ impl Doors {
         unreachable!("attempts do not end: {last}")
     }
 
-    /// A bet; the acknowledged order.
+    /// Places a bet and returns the acknowledged order.
     async fn place(&self, nodes: &[usize], market: MarketId, account: u64, side: Side, name: &str) -> OrderView {
         let order = NewOrder::plain(RunnerId(1), side, 300, Minor(200));
         let (account, reference) = (AccountId(account), reference(name));
@@ -298,7 +296,7 @@ impl Doors {
         }
     }
 
-    /// Until what a node says of the cluster is so.
+    /// Polls a node's cluster status until it satisfies the predicate.
     async fn until(&self, node: usize, what: &str, so: impl Fn(&ClusterStatus) -> bool) {
         let started = Instant::now();
         loop {
@@ -315,7 +313,7 @@ fn reference(name: &str) -> Reference {
     Reference::new(name).expect("short visible ASCII")
 }
 
-/// Ada and Bob with 1000.00 each, and an open market.
+/// Creates two accounts with 1000.00 each, and an open market.
 async fn found(doors: &Doors) -> MarketId {
     for (account, name) in [(1, "Ada"), (2, "Bob")] {
         let account = AccountId(account);
@@ -334,7 +332,7 @@ async fn found(doors: &Doors) -> MarketId {
     market
 }
 
-/// A bet and its opposite: one rests, the other is matched with it.
+/// Places a lay and a back that matches it.
 async fn match_pair(doors: &Doors, nodes: &[usize], market: MarketId, name: &str) -> [(u64, OrderView); 2] {
     let lay = doors.place(nodes, market, 2, Side::Lay, name).await;
     let back = doors.place(nodes, market, 1, Side::Back, name).await;
@@ -352,7 +350,7 @@ async fn play(containers: &Containers) {
     }
     doors.until(0, "the three agree", |status| status.agrees(3)).await;
 
-    // Cut off: whoever it was leading finds new leaders, and every bet is taken.
+    // Disconnect n3. Its cells elect new leaders, and every bet is accepted.
     docker(&["network", "disconnect", &containers.network(), &containers.container(3)]);
     let cut = Instant::now();
     for n in 0..25 {
@@ -365,14 +363,14 @@ async fn play(containers: &Containers) {
     let audit = doors.audit(1).await;
     assert!(audit.conserved && audit.sum == 0 && audit.problems.is_empty(), "while one is cut off: {audit:?}");
 
-    // Back again, under its name.
+    // Reconnect it under the same DNS name.
     docker(&["network", "connect", "--alias", "n3", &containers.network(), &containers.container(3)]);
     let healed = Instant::now();
     doors.until(2, "the one that was cut off catches up", |status| status.agrees(3)).await;
     println!("  caught up {:?} after it was connected again", healed.elapsed());
     bets.extend(match_pair(&doors, &[2], market, "healed").await);
 
-    // All of it, seen through the node that missed it.
+    // Read all bets through the node that was disconnected.
     for account in [1, 2] {
         let seen = doors.orders(2, account, market).await;
         let told: Vec<&OrderView> =
@@ -401,7 +399,7 @@ async fn play(containers: &Containers) {
 async fn a_cluster_of_containers_loses_a_node_and_gets_it_back() {
     if let Some(why) = obstacle() {
         use std::io::Write as _;
-        // Past the capture of what passing tests print: whoever looks at the run should see it.
+        // Not `eprintln!`, which the test runner hides for a passing test.
         let _ = writeln!(std::io::stderr(), "Skipped, not tested: the containers; {why}.");
         return;
     }

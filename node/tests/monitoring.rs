@@ -1,7 +1,7 @@
-//! What is watched exists: the Grafana dashboard, the alerts and the Prometheus configuration of
-//! `docker/`, held against what `/metrics` of a real node prints and what `compose.yml` starts.
+//! Checks the Grafana dashboard, the alerts and the Prometheus configuration in `docker/` against a real node's
+//! `/metrics` and the services in `compose.yml`.
 //!
-//! What must never be here: a list of metrics; the node says which it has.
+//! The list of metrics comes from the node; do not copy it here.
 
 #[path = "support/metrics.rs"]
 mod metrics;
@@ -20,11 +20,11 @@ use stakehold_actors::{api::Request, domain::types::AccountId};
 use tokio::time::timeout;
 
 const LIVENESS: Duration = Duration::from_secs(40);
-/// What Prometheus adds to each series, and what histograms have.
+/// The labels that Prometheus adds to each series, and the bucket label of histograms.
 const LABELS: [&str; 3] = ["instance", "job", "le"];
 /// The metrics that Prometheus makes itself.
 const BUILT_IN: [&str; 2] = ["up", "ALERTS"];
-/// Words of PromQL that are neither functions (those stand before a parenthesis) nor metrics.
+/// PromQL keywords. Functions are recognised by the parenthesis that follows them.
 const WORDS: [&str; 11] =
     ["by", "without", "on", "ignoring", "group_left", "group_right", "and", "or", "unless", "bool", "offset"];
 
@@ -33,10 +33,10 @@ fn docker(file: &str) -> String {
     fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// The samples of `/metrics`: names, each with its labels.
+/// The metric names in `/metrics`, each with its label names.
 type Printed = BTreeMap<String, BTreeSet<String>>;
 
-/// A sample's name, its labels as they stand in the braces, and its value.
+/// Splits a sample into its name, raw labels and value.
 fn sample(line: &str) -> (&str, &str, &str) {
     let (series, value) = line.rsplit_once(' ').expect("a sample has a value");
     let (name, labels) = series.split_once('{').unwrap_or((series, "}"));
@@ -53,7 +53,7 @@ fn printed(text: &str) -> Printed {
     found
 }
 
-/// What a PromQL expression names: metrics, and labels that it groups by.
+/// The metrics and the grouping labels in a PromQL expression.
 fn names(expression: &str) -> (Vec<String>, Vec<String>) {
     let (mut metrics, mut labels) = (Vec::new(), Vec::new());
     let mut rest = expression;
@@ -75,7 +75,7 @@ fn names(expression: &str) -> (Vec<String>, Vec<String>) {
                 metrics.push(word.to_owned());
             }
         } else if first.is_ascii_digit() {
-            // A number and, of a duration, its unit.
+            // A number or a duration.
             rest = rest.trim_start_matches(|c: char| c.is_ascii_alphanumeric() || c == '.');
         } else {
             rest = &rest[first.len_utf8()..];
@@ -93,7 +93,7 @@ async fn metrics_of_a_node() -> String {
     let program = Path::new(env!("CARGO_BIN_EXE_stakehold"));
     let cluster = Cluster::start(program, 1, &[]).await.unwrap_or_else(|error| panic!("{error}"));
     let target = cluster.target();
-    // A call over each front end, so that what is counted by route is there.
+    // One request per front end, so that the per-route series exist.
     for (client, account) in [(Client::http(&target), AccountId(1)), (Client::quic(&target), AccountId(2))] {
         let client = client.unwrap_or_else(|error| panic!("{error}"));
         let create = Request::CreateAccount { account, name: "Ada".into() };
@@ -125,7 +125,7 @@ fn alerts(rules: &str) -> Vec<(String, String)> {
     names.into_iter().zip(expressions).collect()
 }
 
-/// Fails unless a node prints what `expression`, shown as `title`, asks for.
+/// Asserts that a node exports all metrics and labels in `expression`.
 fn assert_printed(title: &str, expression: &str, printed: &Printed) {
     let (mut metrics, labels) = names(expression);
     assert!(!metrics.is_empty(), "“{title}” shows nothing: {expression}");
@@ -176,7 +176,7 @@ async fn promtool_accepts_the_metrics_and_the_alerts_fire() {
     run(Command::new("promtool").args(["test", "rules", cases]));
 }
 
-/// Prometheus gives no quantile of a histogram whose last bucket is not called `+Inf`.
+/// Prometheus computes quantiles only if a histogram's last bucket is `+Inf`.
 fn assert_histograms_are_whole(text: &str) {
     let counts: Vec<&str> = text.lines().filter(|line| line.contains("_seconds_count")).collect();
     assert!(counts.len() >= 2, "requests and commits are timed: {text}");
@@ -195,7 +195,7 @@ fn prometheus_asks_the_nodes_that_compose_starts() {
     let (prometheus, compose) = (docker("monitoring/prometheus.yml"), docker("compose.yml"));
     let line = prometheus.lines().find_map(|line| line.trim().strip_prefix("- targets:")).expect("there are targets");
     let targets: Vec<String> = serde_json::from_str(line).expect("a list in one line");
-    // A service's name stands alone in its line; what it publishes is in a line of its section.
+    // Expects each service name on its own line, followed by a one-line `ports:` list.
     let mut listening = Vec::new();
     let mut service = "";
     for line in compose.lines() {

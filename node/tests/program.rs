@@ -1,4 +1,4 @@
-//! The program as people start it: what it says and how it ends. One real node, real signals.
+//! Tests the binary's messages, exit codes and signal handling, with real processes.
 #![expect(clippy::disallowed_methods, reason = "real processes are given real time")]
 
 #[path = "program/markets.rs"]
@@ -32,7 +32,7 @@ fn run(args: &[&str]) -> Output {
     stakehold(args).output().unwrap()
 }
 
-/// The one sentence of a command that failed, and its exit code.
+/// A failed command's exit code and the last line of its standard error.
 fn sentence(output: &Output) -> (i32, String) {
     let text = String::from_utf8(output.stderr.clone()).unwrap();
     (output.status.code().expect("it ended by itself"), text.trim_end().lines().last().unwrap_or_default().to_string())
@@ -116,7 +116,7 @@ impl Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // Gone already where the test went well.
+        // In a passing test, the process has usually exited already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
@@ -175,7 +175,7 @@ fn a_second_signal_ends_at_once() {
     let mut node = home.start();
     let log = BufReader::new(node.0.stderr.take().unwrap());
     node.signal(Signal::TERM);
-    // The line is written when the first signal was taken.
+    // This line shows that the first signal was handled.
     assert!(log.lines().map_while(Result::ok).any(|line| line.contains("a second signal ends")));
     node.signal(Signal::TERM);
     let code = node.ends();

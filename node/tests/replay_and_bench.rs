@@ -63,7 +63,7 @@ async fn a_cluster_of_processes_reproduces_the_sample_and_keeps_every_bet() {
         assert!(report.cpu_us_per_bet.is_some_and(|cpu| cpu > 0.0) && report.fsyncs_per_bet > 0.0, "{report}");
     }
 
-    // Nodes that are known by their URLs alone say themselves what they lead.
+    // A client that knows only the nodes' URLs learns from them which cells they lead.
     let listed = exchange.call(Request::ListMarkets).await.unwrap();
     let Response::Markets(markets) = listed else { panic!("markets were asked for: {listed:?}") };
     let mut feeds_of_leaders = Vec::new();

@@ -1,5 +1,5 @@
-//! A cluster is upgraded node by node while clients use it, and nobody who may not goes back. Real
-//! processes; one that is held at an older format by its configuration stands for an older program.
+//! Rolling upgrades and refused downgrades, with real processes. A node configured with an older format stands in for
+//! an older release.
 
 use std::{
     fs,
@@ -25,7 +25,7 @@ use tokio::time::{Instant, sleep, timeout};
 const LIVENESS: Duration = Duration::from_secs(40);
 const POLL: Duration = Duration::from_millis(50);
 
-/// What the cells of a node are, by its own figures.
+/// The format of each of a node's cells, from its metrics.
 fn formats(cluster: &Cluster, node: usize) -> Vec<String> {
     let address = cluster.target().nodes[node].http.trim_start_matches("http://").to_owned();
     let mut stream = TcpStream::connect(address).expect("the node listens");
@@ -36,7 +36,7 @@ fn formats(cluster: &Cluster, node: usize) -> Vec<String> {
     of_cells.filter_map(|line| Some(line.rsplit_once(' ')?.1.to_owned())).collect()
 }
 
-/// Tries to create an account whose name is longer than the first format allows, until there is an answer.
+/// Creates an account whose name is too long for the first format, retrying until there is a verdict.
 async fn named(cluster: &Cluster) -> Result<(), Refusal> {
     let known = cluster.target();
     let started = Instant::now();

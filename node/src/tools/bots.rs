@@ -1,5 +1,5 @@
-//! The demo's customers: they quote a few markets around odds that wander, and bet against each
-//! other, so that a new user sees a market that lives. They use the same calls as everybody else.
+//! The demo's traders, which give a new user live markets to look at. They quote around randomly drifting odds and bet
+//! against each other through the public API.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
@@ -15,22 +15,22 @@ use tokio_util::sync::CancellationToken;
 
 use crate::client::{ClientError, cluster::Exchange};
 
-/// How often each market moves.
+/// Pause between two moves in a market.
 const PAUSE_MS: std::ops::Range<u64> = 300..900;
 /// After an error: the cluster may be electing a leader.
 const PAUSE_AFTER_ERROR: Duration = Duration::from_secs(1);
-/// Quotes that rest on one side of a runner; the oldest go first.
+/// Resting quotes per side of a runner. The oldest are cancelled first.
 const QUOTES_MAX: usize = 6;
-/// So many rest on each side before anybody is asked to bet: together they take the first bet whole.
+/// Initial quotes per side, enough to fill a user's first bet completely.
 const FIRST_QUOTES: usize = 3;
-/// How far odds wander from where they began, in ticks.
+/// Maximum drift from the initial odds.
 const WANDER_TICKS: usize = 12;
 
-/// Two accounts and a market for them to play in.
+/// A market and the two accounts that trade in it.
 #[derive(Clone, Debug)]
 pub struct Stage {
     pub market: MarketId,
-    /// With the odds, in hundredths, around which each runner is quoted.
+    /// Each runner with its initial odds, in hundredths.
     pub runners: Vec<(RunnerId, u32)>,
     /// Quotes both sides of every runner.
     pub maker: AccountId,
@@ -38,7 +38,7 @@ pub struct Stage {
     pub taker: AccountId,
 }
 
-/// Who plays on a stage.
+/// Trades in the market of one [`Stage`].
 pub struct Bot {
     exchange: Arc<dyn Exchange>,
     stage: Stage,
@@ -48,10 +48,10 @@ pub struct Bot {
     quoted: Vec<Quoted>,
 }
 
-/// What is quoted on a runner.
+/// The maker's quotes on one runner.
 struct Quoted {
     home: usize,
-    /// Lays rest below this tick, backs from it on.
+    /// Lays rest below this tick, backs at or above it.
     middle: usize,
     lays: VecDeque<OrderId>,
     backs: VecDeque<OrderId>,
@@ -64,7 +64,7 @@ impl std::fmt::Debug for Bot {
 }
 
 impl Bot {
-    /// `run` names its calls: no two lives of a bot on one cluster may have the same.
+    /// `run` namespaces the bot's references. It must differ each time a bot is started on the same cluster.
     pub fn new(exchange: Arc<dyn Exchange>, stage: Stage, entropy: Arc<dyn Entropy>, run: u64) -> Self {
         let quoted = stage
             .runners
@@ -77,10 +77,10 @@ impl Bot {
         Self { exchange, stage, entropy, run, calls: 0, quoted }
     }
 
-    /// Offers something on both sides of every runner, so that whoever comes first finds somebody to bet with.
+    /// Quotes both sides of every runner, so that a user's first bet finds a counterparty.
     ///
     /// # Errors
-    /// When a call has no answer.
+    /// If a request fails.
     pub async fn open(&mut self) -> Result<(), ClientError> {
         for n in 0..self.quoted.len() {
             for _ in 0..FIRST_QUOTES {
@@ -90,7 +90,7 @@ impl Bot {
         Ok(())
     }
 
-    /// Keeps the market moving until it is told to stop, or closed. Errors pause it.
+    /// Trades until `stop` is cancelled. Pauses after an error.
     pub async fn play(mut self, stop: CancellationToken) {
         loop {
             let pause = match self.act().await {
@@ -111,7 +111,7 @@ impl Bot {
         self.entropy.next_u64() % bound
     }
 
-    /// One move on one runner: drop old quotes, perhaps wander, quote both sides, sometimes bet.
+    /// Makes one move on a random runner: cancels old quotes, may move the odds, quotes both sides, and may bet.
     async fn act(&mut self) -> Result<(), ClientError> {
         let n = self.below(self.quoted.len() as u64) as usize;
         self.drop_old(n).await?;
@@ -136,7 +136,7 @@ impl Bot {
         self.cancel(old).await
     }
 
-    /// The odds move by a tick, and every quote on the wrong side of them goes.
+    /// Moves the odds by one tick and cancels the side that new quotes could cross.
     async fn wander(&mut self, n: usize) -> Result<(), ClientError> {
         let up = self.below(2) == 0;
         let quoted = &mut self.quoted[n];
@@ -158,7 +158,7 @@ impl Bot {
         }
         let cancel = |order| CancelOrder { which: WhichOrder::Id(order), reduction: None };
         let orders = orders.into_iter().map(cancel).collect();
-        // Some have been matched in the meantime; their reports say so, and nothing depends on it.
+        // Some orders may have been matched already, so refusals are ignored.
         self.exchange.call(Request::Cancel { account: self.stage.maker, market: self.stage.market, orders }).await?;
         Ok(())
     }
@@ -204,7 +204,7 @@ impl Bot {
         }
     }
 
-    /// The orders that were taken, in their places.
+    /// Returns each order's id, or `None` if it was refused.
     async fn place(&mut self, account: AccountId, orders: Vec<NewOrder>) -> Result<Vec<Option<OrderId>>, ClientError> {
         self.calls += 1;
         let reference = Reference::new(&format!("bot-{:x}-{:x}", self.run, self.calls)).expect("short visible ASCII");

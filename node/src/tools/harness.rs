@@ -1,8 +1,7 @@
-//! A cluster of real processes on this machine: started, found ready, measured, killed, restarted.
-//! The benchmark, the embedded replay and the integration tests share it.
+//! Runs a local cluster of real processes for the benchmark, the embedded replay and the integration tests.
 //!
-//! It runs the program's own `init` and `serve`, and knows of them only their command lines, the
-//! environment variables of their settings and the files that `init` writes.
+//! The harness runs the program's own `init` and `serve`. It relies only on their command lines, their environment
+//! variables and the files that `init` writes.
 
 mod ports;
 mod usage;
@@ -22,13 +21,13 @@ use tokio::time::{Instant, sleep, timeout};
 pub use self::{ports::Ports, usage::Usage};
 use crate::client::{HttpClient, Target, target::NodeAddress};
 
-/// How long nodes may take until they are ready.
+/// How long a node may take to become ready.
 const READY_PATIENCE: Duration = Duration::from_secs(60);
 const READY_POLL: Duration = Duration::from_millis(25);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a node may take to drain before it is killed.
 const DRAIN_PATIENCE: Duration = Duration::from_secs(20);
-/// What the names of the settings are prefixed with in the environment.
+/// Prefix of the environment variables that override settings.
 const PREFIX: &str = "STAKEHOLD_";
 
 #[derive(Debug, thiserror::Error)]
@@ -48,7 +47,7 @@ fn io_error(what: impl Into<String>) -> impl FnOnce(io::Error) -> HarnessError {
     move |source| HarnessError::Io { what, source }
 }
 
-/// What `init --json` prints, as far as it matters here.
+/// The fields of `init --json` that the harness needs.
 #[derive(serde::Deserialize)]
 struct Made {
     operator_token: String,
@@ -61,7 +60,7 @@ struct MadeNode {
     config: PathBuf,
 }
 
-/// One node's process and where to find it.
+/// One node's process and addresses.
 #[derive(Debug)]
 pub struct Node {
     config: PathBuf,
@@ -69,7 +68,7 @@ pub struct Node {
     pub http: SocketAddr,
     pub quic: SocketAddr,
     child: Option<Child>,
-    /// Keeps both addresses from other clusters: see [`Ports`].
+    /// Reserves both addresses, even while the node is down.
     _ports: Ports,
 }
 
@@ -82,7 +81,7 @@ impl Node {
         Usage::of(self.pid()?)
     }
 
-    /// What the node wrote to its log.
+    /// The path of the node's log file.
     pub fn log(&self) -> &Path {
         &self.log
     }
@@ -95,7 +94,7 @@ impl Node {
     }
 }
 
-/// A cluster in a directory of its own. Dropping it kills the nodes and removes the directory.
+/// A cluster in a temporary directory. Dropping it kills the nodes and removes the directory.
 #[derive(Debug)]
 pub struct Cluster {
     program: PathBuf,
@@ -104,21 +103,21 @@ pub struct Cluster {
     nodes: Vec<Node>,
     token: String,
     ca_pem: String,
-    // Last, so that the nodes are gone before their files.
+    // Declared last, so that the nodes are dropped before their files.
     directory: tempfile::TempDir,
 }
 
 impl Cluster {
-    /// Founds a cluster with this program (or, in tests, another build of it) and waits until all
-    /// nodes are ready. `settings` are names of settings in the environment without their prefix.
+    /// Founds a cluster with `program` and waits until all nodes are ready. `settings` are environment variables
+    /// without their `STAKEHOLD_` prefix.
     ///
     /// # Errors
-    /// When `init` fails, a port cannot be had, or a node does not become ready.
+    /// If `init` fails, no ports are free, or a node does not become ready.
     pub async fn start(program: &Path, nodes: usize, settings: &[(&str, &str)]) -> Result<Cluster, HarnessError> {
         Self::start_with_cells(program, nodes, None, settings).await
     }
 
-    /// The same with another number of cells than `init` would choose.
+    /// Like [`start`](Self::start), but can override the number of cells.
     ///
     /// # Errors
     /// As [`start`](Self::start).
@@ -173,7 +172,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Another value for a setting, for all nodes that are started from now on.
+    /// Changes a setting for all nodes that are launched from now on.
     pub fn set(&mut self, name: &str, value: &str) {
         self.settings.retain(|(set, _)| set != name);
         self.settings.push((name.into(), value.into()));
@@ -183,7 +182,7 @@ impl Cluster {
         &self.nodes
     }
 
-    /// How clients reach it, as the operator.
+    /// The cluster's addresses, with the operator's token.
     pub fn target(&self) -> Target {
         let nodes: Vec<NodeAddress> = (1..)
             .zip(&self.nodes)
@@ -209,16 +208,16 @@ impl Cluster {
         self.founded().join(format!("n{}", n + 1)).join("data")
     }
 
-    /// Leaves the directory behind when this is dropped, for somebody to look into. Returns it.
+    /// Keeps the directory for inspection after this is dropped, and returns its path.
     pub fn keep(&mut self) -> PathBuf {
         self.directory.disable_cleanup(true);
         self.directory.path().to_owned()
     }
 
-    /// Starts a node's process, without waiting for it.
+    /// Starts a node's process without waiting for it. Does nothing if the node is running.
     ///
     /// # Errors
-    /// When it cannot be started. A node that runs stays as it is.
+    /// If the process cannot be started.
     pub fn launch(&mut self, n: usize) -> Result<(), HarnessError> {
         let mut command = Command::new(&self.program);
         command.arg("serve").arg("--config").arg(&self.nodes[n].config);
@@ -233,7 +232,7 @@ impl Cluster {
         let log = log.map_err(io_error(format!("{} cannot be written", node.log.display())))?;
         let errors = log.try_clone().map_err(io_error("a file handle could not be had"))?;
         command
-            // What names one directory for whoever started this would be the same for all nodes.
+            // An inherited value would give all nodes the same data directory.
             .env_remove(format!("{PREFIX}DATA"))
             .env(format!("{PREFIX}LISTEN_HTTP"), node.http.to_string())
             .env(format!("{PREFIX}LISTEN_QUIC"), node.quic.to_string())
@@ -259,10 +258,10 @@ impl Cluster {
         Ok(())
     }
 
-    /// Waits until a node answers `/readyz` with 200.
+    /// Waits until a node's `/readyz` succeeds.
     ///
     /// # Errors
-    /// When it ends first, or patience does.
+    /// If the node exits first, or the wait times out.
     pub async fn wait_ready(&mut self, n: usize) -> Result<(), HarnessError> {
         let deadline = Instant::now() + READY_PATIENCE;
         loop {
@@ -284,26 +283,26 @@ impl Cluster {
         }
     }
 
-    /// SIGKILL, and gone when this returns.
+    /// Sends SIGKILL and waits for the process to exit.
     pub fn kill(&mut self, n: usize) {
         if let Some(mut child) = self.nodes[n].child.take() {
-            // It may have ended by itself: then there is nothing to kill, only to reap.
+            // If the process has already exited, it only needs reaping.
             let _ = child.kill();
             let _ = child.wait();
         }
     }
 
-    /// SIGSTOP: the process stays, frozen.
+    /// Pauses the process with SIGSTOP.
     pub fn freeze(&self, n: usize) {
         self.signal(n, rustix::process::Signal::STOP);
     }
 
-    /// SIGCONT.
+    /// Resumes the process with SIGCONT.
     pub fn thaw(&self, n: usize) {
         self.signal(n, rustix::process::Signal::CONT);
     }
 
-    /// SIGTERM, and killed if it does not drain in time. Returns whether it ended by itself.
+    /// Sends SIGTERM, and kills the node if it does not drain in time. Returns whether it exited cleanly.
     pub async fn stop(&mut self, n: usize) -> bool {
         self.signal(n, rustix::process::Signal::TERM);
         let deadline = Instant::now() + DRAIN_PATIENCE;
@@ -324,7 +323,7 @@ impl Cluster {
     fn signal(&self, n: usize, signal: rustix::process::Signal) {
         let pid = self.nodes[n].pid().and_then(|pid| rustix::process::Pid::from_raw(pid.cast_signed()));
         if let Some(pid) = pid {
-            // The child has not been reaped, so the number is still its own.
+            // The child has not been reaped, so its pid cannot have been reused.
             let _ = rustix::process::kill_process(pid, signal);
         }
     }
@@ -344,7 +343,7 @@ mod tests {
 
     use super::*;
 
-    /// A stand-in for the program: `init` makes the directory, `serve` does what the script says.
+    /// A fake program: `init` prints a fixed result, and `serve` runs the given shell commands.
     fn program(directory: &Path, serve: &str) -> PathBuf {
         let path = directory.join("program");
         let made =

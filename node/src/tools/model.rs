@@ -1,6 +1,5 @@
-//! An exchange in one process, for tests: the real markets, wallets in a map, no cells, no log, no
-//! network. It keeps the books of the money, answers references a second time with the first
-//! answer, and can be told to misbehave.
+//! An in-process exchange for tests: real markets and a map of wallets, without cells, log or network. It accounts for
+//! all money, deduplicates by reference, and can inject faults.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -24,7 +23,7 @@ pub struct Model(Mutex<Inner>);
 #[derive(Default)]
 struct Inner {
     markets: BTreeMap<MarketId, Served>,
-    /// May go below zero where a market claws money back; a real wallet would owe it.
+    /// Negative where a real wallet would record a debt after a collection.
     wallets: BTreeMap<AccountId, i128>,
     names: BTreeMap<AccountId, String>,
     transfers: BTreeSet<(AccountId, Reference)>,
@@ -42,13 +41,13 @@ struct Inner {
 
 #[derive(Default)]
 struct Misbehaviour {
-    /// Levels are published a unit short.
+    /// See [`Model::short`].
     short: bool,
-    /// One call in so many is answered with this instead, and has no effect.
+    /// See [`Model::trouble`].
     trouble: Option<(u64, ClientError)>,
-    /// References mean nothing.
+    /// See [`Model::forget`].
     forgets: bool,
-    /// Every so many deltas, one is lost.
+    /// See [`Model::gaps`].
     gaps: Option<u64>,
 }
 
@@ -59,7 +58,7 @@ struct Served {
 }
 
 impl Model {
-    /// The cluster does not do what it says: every level is a unit short.
+    /// Makes the feeds publish levels one minor unit too small.
     pub fn short(&self) {
         self.0.lock().unwrap().misbehaviour.short = true;
     }
@@ -69,7 +68,7 @@ impl Model {
         self.0.lock().unwrap().misbehaviour.trouble = Some((every, error));
     }
 
-    /// References mean nothing from now on: every bet that was placed is as good as lost.
+    /// Disables deduplication, so that all earlier bets appear lost.
     pub fn forget(&self) {
         self.0.lock().unwrap().misbehaviour.forgets = true;
     }
@@ -91,7 +90,7 @@ impl Model {
 }
 
 impl Inner {
-    /// Books the money of an operation, and publishes what it changed.
+    /// Applies an operation's money movements and publishes its delta.
     fn take(&mut self, id: MarketId, changes: &mut Changes) {
         for &(account, amount) in &changes.releases {
             *self.wallets.entry(account).or_default() += i128::from(amount.0);

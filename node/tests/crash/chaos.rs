@@ -1,5 +1,5 @@
-//! Who dies and when: the leader of the busiest cell again and again, one node frozen, two at once;
-//! and how long it takes until the cell takes bets again and the node is back in every quorum.
+//! Injects the faults: repeatedly kills the busiest cell's leader, then freezes one node, then kills two at once.
+//! Measures how long failover and rejoining take.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,17 +20,17 @@ use super::{
     workload::{PROBES, Workload},
 };
 
-/// Above the node's own deadline, so that its own words are heard.
+/// Longer than the node's own deadline, so that the client receives the node's error.
 const TO_THE_END: Duration = Duration::from_secs(15);
 
-/// A node that was killed, or frozen.
+/// One kill of a node.
 #[derive(Clone, Debug)]
 pub struct Kill {
     pub node: u16,
-    /// It lived before the first and was gone after the second, microseconds since the epoch.
+    /// The node died between these two times, in microseconds since the Unix epoch.
     pub lived_us: u64,
     pub gone_us: u64,
-    /// What it led then.
+    /// The cells that it led.
     pub led: BTreeSet<u16>,
 }
 
@@ -69,7 +69,7 @@ struct Chaos<'a> {
     report: Report,
 }
 
-/// Kills `kills` times within `over` (or as fast as it goes), then freezes one node and kills two.
+/// Spreads `kills` kills across `over`, or longer if recovery is slow. Then freezes one node and kills two.
 pub async fn run(
     cluster: &mut Cluster,
     workload: &Arc<Workload>,
@@ -80,7 +80,7 @@ pub async fn run(
     let begun = Instant::now();
     let mut chaos = Chaos { cluster, workload, dice, report: Report::default() };
     for n in 0..kills {
-        // At a random moment: the workload knows nothing of it.
+        // Jitter keeps the kill independent of the workload.
         let due = over * n / kills;
         let least = due.saturating_sub(begun.elapsed()).max(Duration::from_millis(100));
         sleep(least + Duration::from_micros(chaos.dice.below(800_000))).await;
@@ -99,8 +99,8 @@ pub async fn run(
 }
 
 impl Chaos<'_> {
-    /// The cell with the most acknowledged bets since the last time, its leader (from 0), and who
-    /// leads what.
+    /// Returns the cell with the most acknowledged bets since the last call, its leader's 0-based index, and the
+    /// leaders of all cells.
     async fn busiest(&mut self) -> Option<(u16, usize, BTreeMap<u16, u16>)> {
         let Workload { field, oracle, .. } = self.workload.as_ref();
         let led = |status| {
@@ -165,7 +165,7 @@ impl Chaos<'_> {
         }
     }
 
-    /// The leader of the busiest cell stands still, and goes on later as if nothing had been.
+    /// Pauses the busiest cell's leader, and resumes it after failover.
     async fn freeze(&mut self) {
         let Some((cell, victim, _)) = self.busiest().await else { return };
         self.cluster.freeze(victim);
@@ -185,7 +185,7 @@ impl Chaos<'_> {
         self.rejoined(Instant::now(), &[victim]).await;
     }
 
-    /// Two nodes at once: nothing is acknowledged, and nothing is half done when they are back.
+    /// Kills two nodes. Nothing may be acknowledged while they are down, or be partly applied afterwards.
     async fn kill_two(&mut self) {
         let Some((cell, victim, leaders)) = self.busiest().await else { return };
         let nodes = self.workload.field.nodes();
@@ -208,7 +208,7 @@ impl Chaos<'_> {
                     Told::Nothing(why) => why.clone(),
                     other => format!("{other:?}"),
                 };
-                // An answer is wrong, and the ledger says so.
+                // The oracle reports any verdict given without a quorum.
                 workload.hear(&key, &asked, left, told);
                 Some(why)
             }
@@ -221,7 +221,7 @@ impl Chaos<'_> {
                 .wrong(format!("node {} left bets without an answer beyond its deadline: {said:?}", left + 1));
         }
 
-        // What comes from now on may be acknowledged: both may be back before they say so.
+        // Cleared before the launch, since a quorum may form before the nodes report ready.
         self.workload.oracle.ledger().no_quorum = None;
         let launched = self.launch(victim);
         self.launch(other);
@@ -238,7 +238,7 @@ impl Chaos<'_> {
         self.rejoined(launched, &[victim, other]).await;
     }
 
-    /// The books, while everything is going on.
+    /// Audits the ledger under load.
     async fn audit(&mut self) {
         let node = self.dice.below(self.workload.field.nodes() as u64) as usize;
         let told = self.workload.field.call_patiently(node, false, Request::Audit, TO_THE_END).await;
@@ -260,13 +260,13 @@ fn micros() -> u64 {
     u64::try_from(now.as_micros()).expect("before the year 500000")
 }
 
-/// Who leads which cell, of those with wallets and markets.
+/// The leader of each cell except the meta cell.
 fn leaders(status: &ClusterStatus) -> BTreeMap<u16, u16> {
     let number = |cell: &str| cell.strip_prefix('c')?.parse::<u16>().ok();
     status.cells.iter().filter_map(|cell| Some((number(&cell.cell)?, cell.leader?))).collect()
 }
 
-/// When the first bet that was sent from now on was acknowledged in a cell.
+/// Sends probe bets to a cell, and returns when the first was acknowledged.
 async fn first_bet(workload: Arc<Workload>, cell: u16, avoid: Option<usize>, mut dice: Dice) -> Option<Instant> {
     let started = Instant::now();
     let probes = (0..PROBES).map(|probe| {
@@ -285,7 +285,7 @@ async fn first_bet(workload: Arc<Workload>, cell: u16, avoid: Option<usize>, mut
                     if outcomes.iter().any(Result::is_ok) {
                         return Some(Instant::now());
                     }
-                    // Refused by the rules: the cell lives, yet this is no bet.
+                    // A refusal shows that the cell is live, but does not count as a bet.
                     if outcomes.contains(&Err(Refusal::InsufficientFunds)) {
                         workload.oracle.wrong(format!("the money of {key:?} does not come back"));
                     }
@@ -308,7 +308,8 @@ async fn first_bet(workload: Arc<Workload>, cell: u16, avoid: Option<usize>, mut
     first
 }
 
-/// Until the nodes' replicas of all cells have applied what was committed when we last looked. As seen by others.
+/// Waits until all replicas on `nodes` have applied what was committed at the previous poll. Polls the other nodes if
+/// they form a majority.
 async fn back_in_every_quorum(workload: &Workload, dice: &mut Dice, nodes: &[usize]) -> Result<Instant, String> {
     let back = |node: usize| nodes.contains(&node);
     let everybody_was_away = (0..workload.field.nodes()).filter(|node| !back(*node)).count() < 2;
@@ -336,7 +337,7 @@ async fn back_in_every_quorum(workload: &Workload, dice: &mut Dice, nodes: &[usi
     })
 }
 
-/// Which of the nodes' replicas have not applied what they should; empty if none.
+/// Describes the replicas on `nodes` that have not reached `goal`. Empty if all have.
 fn lagging(status: &ClusterStatus, goal: &BTreeMap<String, u64>, nodes: &[usize]) -> String {
     let mut lagging = Vec::new();
     for node in nodes.iter().map(|node| *node as u16 + 1) {

@@ -1,4 +1,5 @@
-//! The truth afterwards, asked of the cluster itself: through other nodes than those that answered.
+//! The final checks: compares the cluster's state with the recorded responses, and repeats the requests through other
+//! nodes.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,12 +20,12 @@ use super::{
     workload::Workload,
 };
 
-/// Calls at a time.
+/// Concurrent requests.
 const AT_ONCE: usize = 48;
 
 type Found = BTreeMap<(AccountId, MarketId), Vec<OrderView>>;
 
-/// Everything that must be so. What is not goes into the ledger as wrong.
+/// Runs all checks and reports violations to the oracle.
 pub async fn everything(workload: &Arc<Workload>, dice: &mut Dice) {
     let check = Check { workload };
     check.same_state(dice).await;
@@ -70,7 +71,7 @@ impl Check<'_> {
         }
     }
 
-    /// Every replica of a cell at the same entry, with the same hash, and nothing on its way.
+    /// Waits until each cell's replicas have the same applied index and digest, and all outboxes are empty.
     async fn same_state(&self, dice: &mut Dice) {
         let field = &self.workload.field;
         let mut last = "no status".to_owned();
@@ -83,7 +84,7 @@ impl Check<'_> {
         }
     }
 
-    /// All orders of the accounts in the markets where they ever asked for one.
+    /// Lists each account's orders in every market where it sent a bet.
     async fn find_orders(&self, bets: &BTreeMap<BetKey, Bet>, dice: &mut Dice) -> Found {
         let places: BTreeSet<(AccountId, MarketId)> = bets.keys().map(|key| (key.0, key.1)).collect();
         let asks = places.into_iter().map(|(account, market)| {
@@ -99,7 +100,7 @@ impl Check<'_> {
         stream::iter(asks.collect::<Vec<_>>()).buffer_unordered(AT_ONCE).collect().await
     }
 
-    /// Every acknowledged bet once and as it was asked for; no other one twice.
+    /// Each acknowledged bet must exist exactly once and match its request. An unanswered bet may exist at most once.
     fn bets(&self, bets: &BTreeMap<BetKey, Bet>, found: &Found) {
         let mut by_reference: BTreeMap<(BetKey, u16), Vec<&OrderView>> = BTreeMap::new();
         for ((account, market), orders) in found {
@@ -129,7 +130,7 @@ impl Check<'_> {
                 }
             }
         }
-        // A second look asks for a part of the accounts' bets only.
+        // On the second pass `bets` is a subset, so compare the remaining orders with all known bets.
         let known = self.workload.oracle.ledger().bets.clone();
         for ((key, index), orders) in by_reference {
             if !known.contains_key(&key) {
@@ -149,7 +150,7 @@ impl Check<'_> {
         }
     }
 
-    /// Order numbers are unique; what backers have matched, layers have.
+    /// Order ids must be unique, and matched backs must equal matched lays.
     fn orders(&self, found: &Found) {
         let mut numbers: BTreeSet<OrderId> = BTreeSet::new();
         let mut sides: BTreeMap<(MarketId, RunnerId), (i128, i128)> = BTreeMap::new();
@@ -172,8 +173,7 @@ impl Check<'_> {
         self.workload.oracle.ledger().counts.insert("orders found".into(), numbers.len() as u64);
     }
 
-    /// Every bet once more, through another node: the first answer. What was never answered gets its
-    /// first one now.
+    /// Resends every bet through another node, which must repeat the first response. Unanswered bets get theirs now.
     async fn same_answers(&self, bets: &BTreeMap<BetKey, Bet>, dice: &mut Dice) {
         let nodes = self.workload.field.nodes();
         let asks = bets.iter().map(|(key, bet)| {
@@ -186,7 +186,7 @@ impl Check<'_> {
                     if started.elapsed() > LIVENESS {
                         return self.wrong(format!("{key:?}: no answer in {LIVENESS:?} with all nodes up"));
                     }
-                    // The other one that did not answer first.
+                    // Alternate between the two nodes that did not give the first response.
                     node = if node == by % nodes { (by + 1) % nodes } else { by % nodes };
                     sleep(RETRY).await;
                 }
@@ -195,7 +195,7 @@ impl Check<'_> {
         stream::iter(asks.collect::<Vec<_>>()).buffer_unordered(AT_ONCE).collect::<Vec<()>>().await;
     }
 
-    /// Deposits and withdrawals once more: the first answer, and for the open ones an answer at all.
+    /// Resends every deposit and withdrawal. Each must be answered, and repeat its first response if it had one.
     async fn transfers(&self, dice: &mut Dice) {
         let transfers = self.workload.oracle.ledger().transfers.clone();
         let asks = transfers.into_iter().map(|((account, reference), transfer)| {
@@ -211,7 +211,7 @@ impl Check<'_> {
         stream::iter(asks.collect::<Vec<_>>()).buffer_unordered(AT_ONCE).collect::<Vec<()>>().await;
     }
 
-    /// Markets are as their operator was told.
+    /// Each market must reflect its acknowledged removals and settlements.
     async fn markets(&self, dice: &mut Dice) {
         let lives = self.workload.oracle.ledger().lives.clone();
         for (market, life) in lives {
@@ -227,7 +227,7 @@ impl Check<'_> {
         }
     }
 
-    /// All money that came in is somewhere, and as much as the wallets say is in the wallets.
+    /// The audit must balance, and agree with the acknowledged transfers and the wallets.
     async fn money(&self, dice: &mut Dice) {
         let Some(Response::Audit(audit)) = self.ask(dice, Request::Audit).await else { return };
         println!("audit: {audit:?}");
@@ -263,12 +263,12 @@ impl Check<'_> {
     }
 }
 
-/// What is not the same everywhere, or not finished; empty if all is well.
+/// Describes the cells that have not converged. Empty if all have.
 fn difference(status: &ClusterStatus, nodes: usize) -> String {
     let mut different = Vec::new();
     for cell in &status.cells {
         let states: BTreeSet<(u64, &str)> = cell.replicas.iter().map(|r| (r.applied, r.digest.as_str())).collect();
-        // A digest is left out where the state has changed a moment ago: then it is too early to compare.
+        // A replica omits its digest just after a change, so it is too early to compare.
         let hashed = cell.replicas.iter().all(|r| !r.digest.is_empty());
         let waiting: u64 = cell.outbox.iter().map(|(_, waiting)| waiting).sum();
         if states.len() != 1 || !hashed || cell.replicas.len() != nodes || waiting > 0 || cell.leader.is_none() {

@@ -1,5 +1,5 @@
-//! A client: places, cancels, moves and reads through random nodes over either protocol, sends what it
-//! has sent before, and checks that what it was told before can be seen.
+//! A betting client. It places, cancels, replaces and reads through random nodes and protocols, resends old requests,
+//! and checks that it can read its acknowledged writes.
 
 use std::{sync::Arc, time::Duration};
 
@@ -16,14 +16,14 @@ use super::{
     workload::{PATIENCE, PRICES, RUNNERS, Workload, plain_order},
 };
 
-/// Somebody with an account, who remembers what he did.
+/// Trades for one account.
 pub struct Client {
     pub workload: Arc<Workload>,
     pub account: AccountId,
     pub dice: Dice,
 }
 
-/// A client's memory of its last bets.
+/// Number of recent bets and orders that a client keeps.
 const REMEMBERED: usize = 40;
 
 impl Client {
@@ -48,7 +48,7 @@ impl Client {
         }
     }
 
-    /// A reference that was used before, answered or not, with the same content.
+    /// Resends an earlier request unchanged, whether or not it was answered.
     async fn again(&mut self, sent: &[(BetKey, Asked)]) {
         if let Some((key, asked)) = self.dice.pick(sent) {
             self.workload.send(&mut self.dice, key, asked, 1).await;
@@ -77,7 +77,7 @@ impl Client {
         } else {
             self.workload.send_once(&key, &asked, first, self.dice.percent(40)).await
         };
-        // Some clients never ask again: what they asked for is there once or not at all.
+        // Some requests are never retried. They must take effect at most once.
         if outcomes.is_none() && self.dice.percent(85) {
             outcomes = self.workload.send(&mut self.dice, &key, &asked, PATIENCE).await;
         }
@@ -108,7 +108,7 @@ impl Client {
         self.ask(market, Asked::Place(asked), sent, orders).await;
     }
 
-    /// The opposite of a bet that was matched, so that it needs no money of the wallet.
+    /// Places the opposite of a matched bet, which needs no funding.
     async fn hedge(&mut self, sent: &mut Vec<(BetKey, Asked)>, orders: &mut Vec<OrderView>) {
         let matched: Vec<&OrderView> = orders.iter().filter(|order| order.matched >= Minor(100)).collect();
         let Some(&matched) = self.dice.pick(&matched) else { return };
@@ -167,7 +167,7 @@ impl Client {
         *ledger.counts.entry("cancels".into()).or_default() += 1;
     }
 
-    /// A call without a reference of its own: asked a few times, then let be.
+    /// Sends a request without a reference, and gives up after a few attempts.
     async fn change(&mut self, request: &Request) -> Option<Result<Response, Refusal>> {
         for _ in 0..PATIENCE {
             let node = self.dice.below(self.workload.field.nodes() as u64) as usize;
@@ -191,7 +191,7 @@ impl Client {
         self.workload.transfer(&mut self.dice, self.account, amount, PATIENCE).await;
     }
 
-    /// What was acknowledged before can be seen, through any node.
+    /// Checks that acknowledged orders are visible through any node.
     async fn look(&mut self, orders: &[OrderView]) {
         let account = self.account;
         let Some(market) = self.dice.pick(orders).map(|order| order.market) else { return };

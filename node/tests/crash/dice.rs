@@ -1,4 +1,4 @@
-//! Choices that a seed decides. (What the processes make of them, it does not.)
+//! A seeded random generator (SplitMix64). It fixes the test's choices, but not the timing of the processes.
 
 #[derive(Clone, Debug)]
 pub struct Dice(u64);
@@ -8,7 +8,7 @@ impl Dice {
         Self(seed)
     }
 
-    /// Another one, for somebody who throws at his own pace.
+    /// Derives an independent generator for another task.
     pub fn fork(&mut self) -> Self {
         Self(self.next())
     }
@@ -20,7 +20,7 @@ impl Dice {
         z ^ (z >> 31)
     }
 
-    /// From 0 up to, not including, `n`.
+    /// A number in `0..n`.
     pub fn below(&mut self, n: u64) -> u64 {
         self.next() % n.max(1)
     }

@@ -1,5 +1,4 @@
-//! The cluster as its clients see it: three addresses, each spoken to over HTTP and over QUIC, any of
-//! which may not answer.
+//! The clients' connections to the cluster: HTTP and QUIC to each of three nodes, any of which may be down.
 
 use std::{
     fs::File,
@@ -20,23 +19,23 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::dice::Dice;
 
-/// A client waits so long for an answer, then it asks somebody else.
+/// How long a client waits for a response before it tries another node.
 pub const CALL_TIME: Duration = Duration::from_secs(3);
-/// Whoever insists gets an answer in this time, or something is broken.
+/// Time within which a healthy cluster must make progress.
 pub const LIVENESS: Duration = Duration::from_secs(30);
-/// Whoever got no answer asks again after this long: a client's manners, and no event that could be waited for.
+/// Backoff between retries.
 pub const RETRY: Duration = Duration::from_millis(10);
-/// How often other processes are looked at: nothing tells us when they have changed.
+/// Interval between polls of the cluster's status.
 const LOOK: Duration = Duration::from_millis(20);
 
-/// What a client knows after a call.
+/// The result of one request.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Told {
-    /// A verdict: it holds for good.
+    /// A verdict, which is final.
     Answer(Result<Response, Refusal>),
-    /// Nothing, but why. The same call may be made again.
+    /// No verdict, for this reason. The request can be retried.
     Nothing(String),
-    /// What may not happen to anybody who does everything right.
+    /// An error that a correct client must never get.
     Wrong(String),
 }
 
@@ -75,7 +74,7 @@ impl Field {
         self.call_patiently(node, native, request, CALL_TIME).await
     }
 
-    /// The same with another patience.
+    /// Like [`Self::call`], with a custom timeout.
     pub async fn call_patiently(&self, node: usize, native: bool, request: Request, patience: Duration) -> Told {
         let door = &self.doors[node];
         let client = if native { &door.quic } else { &door.http };
@@ -92,7 +91,7 @@ impl Field {
         told
     }
 
-    /// A line of the history, as `sim check` reads it.
+    /// Appends a line to the history, in the format of `sim check`.
     fn record(&self, invoked: Duration, request: &Request, told: &Told) {
         let Some(history) = self.history.as_ref().filter(|_| !matches!(request, Request::Status | Request::Audit))
         else {
@@ -105,17 +104,17 @@ impl Field {
             .expect("the history is written");
     }
 
-    /// Everything that was asked so far is in the history's file.
+    /// Flushes the history file.
     pub fn finish(&self) {
         if let Some(history) = &self.history {
             history.lock().expect("nothing panics while it holds this").flush().expect("the history is written");
         }
     }
 
-    /// Through whichever node answers, until one does.
+    /// Retries through random nodes until one returns a verdict.
     ///
     /// # Errors
-    /// A sentence, when none does or what it says is wrong.
+    /// On timeout or an unexpected error.
     pub async fn insist(&self, dice: &mut Dice, request: &Request) -> Result<Result<Response, Refusal>, String> {
         let started = Instant::now();
         loop {
@@ -131,7 +130,7 @@ impl Field {
         }
     }
 
-    /// What the cluster says of itself, through one of the nodes that `via` allows.
+    /// Fetches the cluster's status through a node that `via` allows.
     pub async fn status(&self, dice: &mut Dice, via: impl Fn(usize) -> bool) -> Option<ClusterStatus> {
         let nodes: Vec<usize> = (0..self.doors.len()).filter(|node| via(*node)).collect();
         let node = *dice.pick(&nodes)?;
@@ -141,8 +140,7 @@ impl Field {
         }
     }
 
-    /// Looks at the cluster's status, through the nodes that `via` allows, until `seen` has seen what it wants;
-    /// None if it has not within [`LIVENESS`].
+    /// Polls the status through the nodes that `via` allows, until `seen` returns `Some` or [`LIVENESS`] has passed.
     pub async fn watch<T>(
         &self,
         dice: &mut Dice,
@@ -170,7 +168,7 @@ fn told(node: usize, error: ClientError) -> Told {
         ClientError::Api(error @ (ApiError::Unavailable | ApiError::Unknown)) => {
             Told::Nothing(format!("node {node}: {error}"))
         }
-        // Another cluster's node may have the port of one that is dead.
+        // `Untrusted`: another cluster's node may have taken a dead node's port.
         ClientError::Unreachable { .. }
         | ClientError::Untrusted { .. }
         | ClientError::Lost { .. }

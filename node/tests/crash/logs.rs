@@ -1,5 +1,5 @@
-//! What was under way when a node was killed, from what the nodes wrote: a bet's money had been
-//! committed in the wallet's cell, and no replica had yet decided the bet.
+//! Reads the nodes' logs to find kills during a funding: after the wallet's cell committed the debit, and before any
+//! replica decided the bet.
 
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
@@ -8,7 +8,7 @@ use stakehold_actors::domain::types::MarketId;
 
 use super::chaos::Kill;
 
-/// One bet between its money and its verdict.
+/// The timeline of one funded bet.
 #[derive(Default)]
 struct Funding {
     /// Microseconds since the epoch: the first `fund committed`, the first `decided`.
@@ -18,12 +18,12 @@ struct Funding {
     market_cell: Option<u16>,
 }
 
-/// How many of the kills took a node that led the wallet's or the market's cell of such a bet.
+/// Counts the kills that hit the leader of a bet's wallet cell or market cell during its funding.
 pub fn kills_during_funding(logs: &[PathBuf], kills: &[Kill]) -> usize {
     let mut bets: BTreeMap<(u64, u64, String, u64), Funding> = BTreeMap::new();
     for log in logs {
         for line in fs::read_to_string(log).unwrap_or_default().lines() {
-            // The last line of a killed node may be half a line.
+            // A killed node's last line may be truncated.
             if let Ok(line) = serde_json::from_str(line) {
                 note(&line, &mut bets);
             }
@@ -65,7 +65,7 @@ fn note(line: &Value, bets: &mut BTreeMap<(u64, u64, String, u64), Funding>) {
     }
 }
 
-/// Microseconds since the epoch of `2026-01-31T23:59:59.123456Z`.
+/// Parses an RFC 3339 timestamp into microseconds since the Unix epoch.
 fn micros(text: &str) -> Option<u64> {
     text.parse::<jiff::Timestamp>().ok()?.as_microsecond().try_into().ok()
 }

@@ -1,12 +1,10 @@
-//! Nodes die, and nothing that was acknowledged is lost: three real processes under load, killed,
-//! frozen and brought back, and a ledger of everything that anybody was told.
+//! Checks that no acknowledged write is lost while three real processes under load are killed, frozen and restarted.
 //!
-//! - `field`: the cluster as clients see it. `dice`: seeded choices. `workload`: accounts, markets
-//!   and who runs them. `client`: who bets. `oracle`: what was asked and answered. `chaos`: who dies and when.
-//!   `logs`: what was under way at the moment of a kill. `check`: the truth afterwards.
+//! - `workload`, `client`: generate the load, through `endpoints` and with choices from `rng`.
+//! - `chaos`: injects the faults. `logs` checks that some of them interrupted a funding.
+//! - `oracle`: records every request and response. `check` compares them with the final state.
 //!
-//! What must never be here: an assertion about how fast anything is (the figures are printed), or a
-//! sleep that stands in for waiting until something is so.
+//! Timings are printed, never asserted. Wait for a condition by polling it, not with a fixed sleep.
 
 #![expect(clippy::disallowed_methods, reason = "real processes live in real time")]
 
@@ -30,15 +28,15 @@ use stakehold::tools::harness::Cluster;
 
 use self::{dice::Dice, field::Field, oracle::Oracle, workload::Workload};
 
-/// What the environment can change: `CRASH_SEED=7 CRASH_KILLS=100 cargo test --test crash`. `CRASH_HISTORY=FILE` keeps
-/// what every client asked and was told, for `sim check FILE`.
+/// Set through the environment: `CRASH_SEED=7 CRASH_KILLS=100 cargo test --test crash`. `CRASH_HISTORY=FILE` records
+/// all requests and responses for `sim check FILE`.
 struct Parameters {
     seed: u64,
     kills: u32,
     clients: u64,
-    /// Over which the kills are spread; a slow machine takes longer.
+    /// The period over which the kills are spread. A slow machine takes longer.
     seconds: u64,
-    /// Longest pause of a client between two calls, milliseconds.
+    /// A client's longest pause between two requests.
     pause_ms: u64,
 }
 
@@ -62,7 +60,7 @@ fn number<T: FromStr>(name: &str, default: T) -> T {
     }
 }
 
-/// Small segments and frequent snapshots: purging, catching up by log and by snapshot are all in play.
+/// Small segments and frequent snapshots exercise log purging, and catch-up by both log and snapshot.
 const SETTINGS: &[(&str, &str)] = &[
     ("LOG_FORMAT", "json"),
     ("LOG_LEVEL", "info,stakehold_actors=debug"),

@@ -1,5 +1,4 @@
-//! Everything that was asked and everything that was answered. It knows no rules of the exchange but
-//! one: what was told to anybody stays true.
+//! Records every request and response. It knows only one rule of the exchange: a verdict never changes.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,13 +11,13 @@ use stakehold_actors::{
 };
 use tokio::time::Instant;
 
-/// What a reference of the market names.
+/// The key by which the exchange deduplicates a bet.
 pub type BetKey = (AccountId, MarketId, Reference);
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Asked {
     Place(Vec<NewOrder>),
-    /// A resting order moves to another price, and is another order then.
+    /// Replaces a resting order with a new one at another price.
     Replace {
         old: OrderView,
         price: u32,
@@ -72,7 +71,7 @@ impl Transfer {
     }
 }
 
-/// What was answered about a market to whoever runs it.
+/// A market's acknowledged settlements and removals.
 #[derive(Clone, Debug, Default)]
 pub struct Life {
     pub result: Option<MarketResult>,
@@ -84,12 +83,12 @@ pub struct Life {
 pub struct Ledger {
     pub bets: BTreeMap<BetKey, Bet>,
     pub transfers: BTreeMap<(AccountId, Reference), Transfer>,
-    /// Orders of which nothing may be left unmatched: a cancel was acknowledged.
+    /// Orders whose cancel was acknowledged, so nothing of them may still rest.
     pub done: BTreeSet<(AccountId, MarketId, OrderId)>,
     pub lives: BTreeMap<MarketId, Life>,
-    /// Acknowledged bets by the cell of their market, since somebody last looked.
+    /// Acknowledged bets by market cell, since the busiest cell was last chosen.
     pub traffic: BTreeMap<u16, u64>,
-    /// Since when no quorum is alive.
+    /// When the current loss of quorum began.
     pub no_quorum: Option<Instant>,
     pub counts: BTreeMap<String, u64>,
     wrong: Vec<String>,
@@ -119,14 +118,14 @@ impl Oracle {
         self.ledger().wrong.clone()
     }
 
-    /// Before a bet is sent for the first time.
+    /// Registers a bet before it is first sent.
     pub fn asks(&self, key: &BetKey, asked: &Asked) {
         let bet = Bet { asked: asked.clone(), first_asked: Instant::now(), answer: None, calls: 0 };
         let before = self.ledger().bets.insert(key.clone(), bet);
         assert!(before.is_none(), "the workload gives each bet its own reference: {key:?}");
     }
 
-    /// A bet was answered, for the first time or again.
+    /// Records a bet's response, and checks it against the request and any earlier response.
     pub fn answered(&self, key: &BetKey, node: usize, outcomes: Outcomes) {
         let mut guard = self.ledger();
         let ledger = &mut *guard;
@@ -166,7 +165,7 @@ impl Oracle {
         }
     }
 
-    /// A deposit or withdrawal was answered.
+    /// Records the response to a deposit or withdrawal, and checks it against any earlier one.
     pub fn transferred(&self, account: AccountId, reference: &Reference, answer: Result<Response, Refusal>) {
         let mut ledger = self.ledger();
         let Some(transfer) = ledger.transfers.get_mut(&(account, reference.clone())) else { return };
@@ -197,7 +196,7 @@ impl Oracle {
     }
 }
 
-/// Whether an answer, or an order that is found, is not what was asked for.
+/// Describes how an outcome differs from its request, if it does.
 pub fn differs(asked: &Asked, key: &BetKey, outcome: &Result<OrderView, Refusal>, index: usize) -> Option<String> {
     let view = match outcome {
         Ok(view) => view,
@@ -209,7 +208,7 @@ pub fn differs(asked: &Asked, key: &BetKey, outcome: &Result<OrderView, Refusal>
             let order = orders.get(index)?;
             (order.runner, order.side, order.price, Some(order.size), order.persistence)
         }
-        // How much was left to be moved, only the market knows.
+        // Only the market knows the size that remained to be replaced.
         Asked::Replace { old, price } => (old.runner, old.side, *price, None, old.persistence),
     };
     let same = view.market == key.1

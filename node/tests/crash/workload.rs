@@ -1,5 +1,5 @@
-//! The work: accounts and markets, how a bet is sent, and the stewards, who open markets, suspend
-//! them, turn them in-play, remove runners, settle and settle again. The clients are in `client`.
+//! Sets up accounts and markets, and sends bets and transfers for `client`. Operator tasks open and suspend markets,
+//! turn them in play, remove runners, settle and resettle.
 
 use std::{
     sync::{
@@ -26,18 +26,18 @@ use super::{
     oracle::{Asked, BetKey, Oracle, Outcomes, Transfer},
 };
 
-/// On the ladder, around where the favourites of a race are.
+/// Valid prices, typical of a race's favourites.
 pub const PRICES: [u32; 11] = [150, 180, 200, 220, 250, 300, 350, 400, 500, 600, 800];
 pub const RUNNERS: u64 = 5;
-/// Small against the stakes: refusals for lack of funds are in the mix.
+/// Small enough that some bets are refused for insufficient funds.
 const FIRST_DEPOSIT: Minor = Minor(60_000);
-/// Markets at a time.
+/// Number of concurrent markets.
 const SLOTS: usize = 8;
-/// So many of them are in one cell: the busiest.
+/// Number of those markets that share one cell, making it the busiest.
 const BUSY_SLOTS: usize = 3;
-/// How often a client sends an unanswered call again before it gives up on it.
+/// Attempts before a client abandons an unanswered request.
 pub const PATIENCE: u32 = 8;
-/// Accounts that only ever measure.
+/// Number of accounts used only for probe bets.
 pub const PROBES: u64 = 4;
 const FIRST_CLIENT: u64 = 1_000;
 const FIRST_PROBE: u64 = 9_000;
@@ -48,7 +48,7 @@ pub struct Workload {
     pub cells: Cells,
     clients: u64,
     slots: Vec<Mutex<MarketId>>,
-    /// In each cell a market that stays open, to see whether the cell takes bets.
+    /// One permanently open market per cell, for probe bets.
     probes: Vec<MarketId>,
     references: AtomicU64,
     over: AtomicBool,
@@ -59,7 +59,7 @@ pub fn reference(text: &str) -> Reference {
 }
 
 impl Workload {
-    /// Accounts with money, and open markets.
+    /// Creates funded accounts and open markets.
     pub async fn set_up(field: &Arc<Field>, oracle: &Arc<Oracle>, dice: &mut Dice, clients: u64) -> Arc<Self> {
         let led = |status: ClusterStatus| status.cells.iter().all(|cell| cell.leader.is_some()).then_some(status);
         let status = field.watch(dice, |_| true, led).await.expect("a cluster that starts soon has leaders");
@@ -104,7 +104,7 @@ impl Workload {
         clients.chain((0..PROBES).map(|n| AccountId(FIRST_PROBE + n)))
     }
 
-    /// Everybody at work, until [`Workload::stop`].
+    /// Spawns the clients and operator tasks, which run until [`Workload::stop`].
     pub fn start(self: &Arc<Self>, pause: Duration, dice: &mut Dice) -> Vec<JoinHandle<()>> {
         let clients = (0..self.clients).map(|n| {
             let client = Client { workload: self.clone(), account: AccountId(FIRST_CLIENT + n), dice: dice.fork() };
@@ -125,7 +125,7 @@ impl Workload {
         self.over.load(Ordering::Relaxed)
     }
 
-    /// Waits, or less when the work is over.
+    /// Sleeps for `time`, or until the workload stops.
     async fn rest(&self, time: Duration) {
         let mut left = time;
         while !left.is_zero() && !self.is_over() {
@@ -144,7 +144,7 @@ impl Workload {
         event_in(self.cells, if slot < BUSY_SLOTS { busiest } else { spread }, 1_000_000 * (slot as u64 + 1))
     }
 
-    /// One of the markets, a busy one more often than not.
+    /// Picks a random market, favouring the busiest cell.
     pub fn market(&self, dice: &mut Dice) -> MarketId {
         let slot = if dice.percent(60) { dice.below(BUSY_SLOTS as u64) } else { dice.below(SLOTS as u64) };
         *self.slots[slot as usize].lock().expect("nothing panics while it holds a slot")
@@ -152,7 +152,7 @@ impl Workload {
 
     // -- bets --
 
-    /// Sends a bet, new or not, until it is answered or the sender has had enough.
+    /// Sends a bet until it is answered, at most `calls` times.
     pub async fn send(&self, dice: &mut Dice, key: &BetKey, asked: &Asked, calls: u32) -> Option<Outcomes> {
         for _ in 0..calls {
             let node = dice.below(self.field.nodes() as u64) as usize;
@@ -170,7 +170,7 @@ impl Workload {
         self.hear(key, asked, node, told)
     }
 
-    /// What was told about a bet goes into the ledger.
+    /// Reports a bet's result to the oracle.
     pub fn hear(&self, key: &BetKey, asked: &Asked, node: usize, told: Told) -> Option<Outcomes> {
         let outcomes = match told {
             Told::Answer(Ok(Response::Placed { reports, market, reference })) => {
@@ -195,11 +195,11 @@ impl Workload {
         Some(outcomes)
     }
 
-    /// A bet that measures whether a cell takes bets: not sent yet.
+    /// Registers, but does not send, a bet that tests whether `cell` is available.
     pub fn probe(&self, cell: u16, probe: u64, dice: &mut Dice) -> Option<(BetKey, Asked)> {
         let market = *self.probes.get(usize::from(cell))?;
         let key = (AccountId(FIRST_PROBE + probe), market, self.fresh("probe"));
-        // Backs and lays of the same runner at the same price: little money comes a long way.
+        // Backs and lays at one price offset each other, so probes need little money.
         let side = if dice.percent(50) { Side::Back } else { Side::Lay };
         let order = NewOrder { runner: RunnerId(1), side, price: 200, size: Minor(100), ..plain_order() };
         let asked = Asked::Place(vec![order]);
@@ -226,7 +226,7 @@ impl Workload {
 
     // -- markets --
 
-    /// A call of the operator, until it is answered.
+    /// Retries an operator request until it is answered.
     async fn operate(&self, dice: &mut Dice, request: &Request) -> Option<Result<Response, Refusal>> {
         match self.field.insist(dice, request).await {
             Ok(answer) => Some(answer),
@@ -250,7 +250,7 @@ impl Workload {
         market
     }
 
-    /// Runs one market after the other.
+    /// Takes successive markets in one slot through their lifecycle.
     async fn steward(self: Arc<Self>, slot: usize, mut dice: Dice) {
         let dice = &mut dice;
         while !self.is_over() {
@@ -276,7 +276,7 @@ impl Workload {
         self.event_of(slot, CellId(busiest.unwrap_or_default()))
     }
 
-    /// Something that happens to a market before its end.
+    /// Suspends the market, turns it in play or removes a runner, then reopens it.
     async fn incident(&self, market: MarketId, dice: &mut Dice) {
         match dice.below(3) {
             0 => {
@@ -301,7 +301,7 @@ impl Workload {
         self.operate(dice, &Request::OpenMarket { market }).await;
     }
 
-    /// Settles a market, and perhaps again and again.
+    /// Settles a market, then resettles it up to twice.
     async fn close(&self, market: MarketId, dice: &mut Dice) {
         let result = self.result(market, dice);
         self.settle(market, result, false, dice).await;
@@ -342,7 +342,7 @@ impl Workload {
                     (life.result, life.settlements) = (Some(result), life.settlements + 1);
                     return;
                 }
-                // The one before is still being paid out.
+                // The previous settlement is still being paid out.
                 Some(Err(Refusal::WrongState)) if again => sleep(RETRY).await,
                 Some(Err(refusal)) => return self.oracle.wrong(format!("{request:?} was refused: {refusal:?}")),
                 None => return,
@@ -360,7 +360,7 @@ fn event_in(cells: Cells, cell: CellId, from: u64) -> EventId {
     EventId(found.expect("every cell has events"))
 }
 
-/// The same trouble with another node or number is the same trouble.
+/// Strips the numbers from an error message, so that similar errors are counted together.
 fn kind_of(why: &str) -> String {
     let words: String = why.chars().filter(|c| !c.is_ascii_digit()).collect();
     words.chars().take(90).collect()

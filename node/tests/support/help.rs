@@ -1,6 +1,6 @@
-//! Whether a program says what it takes: the same is asked of each program's command line.
+//! A check of `--help`, shared by the node and the simulator.
 
-/// Every command and every argument has a sentence of help, and clap finds no fault.
+/// Asserts that every command and argument has help text, and that clap's own checks pass.
 pub fn is_complete(mut program: clap::Command) {
     program.build();
     program.clone().debug_assert();

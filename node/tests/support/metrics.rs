@@ -1,4 +1,4 @@
-//! Asks a node as Prometheus does.
+//! Scrapes a node's metrics.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 const LIVENESS: Duration = Duration::from_secs(40);
 
-/// What the node at this address prints under `/metrics`.
+/// Fetches `/metrics` from the node at `url`.
 pub async fn of(url: &str) -> String {
     let client = legacy::Client::builder(TokioExecutor::new()).build_http::<Empty<Bytes>>();
     let address = format!("{url}/metrics").parse().expect("an address");

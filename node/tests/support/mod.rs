@@ -1,8 +1,8 @@
-//! What tests with real processes share.
+//! Fixtures for the tests that run real processes.
 
 use stakehold_actors::domain::types::{EventId, MarketDefinition, Minor};
 
-/// A market of two runners with one winner, as plain as they come.
+/// A win market with two runners.
 pub fn two_runners(event_name: &str) -> MarketDefinition {
     MarketDefinition {
         max_stake: Minor(100_000),

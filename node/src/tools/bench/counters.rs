@@ -1,4 +1,4 @@
-//! Counters of the cluster at one moment: two of them tell what a bet has cost.
+//! Samples the cluster's counters. The difference between two samples gives the cost per bet.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::{
     tools::harness::Usage,
 };
 
-/// How often they are asked for until every node has given its own.
+/// Attempts to get a status in which every node is reachable.
 const ATTEMPTS: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -35,14 +35,14 @@ impl Counters {
         Ok(Self { status, usage, own })
     }
 
-    /// How far a counter has risen since `before`, in the nodes that answered both times.
+    /// A counter's increase since `before`, summed over the nodes present in both samples.
     pub fn risen(&self, before: &Self, counter: fn(&NodeView) -> u64) -> u64 {
         let nodes = before.status.nodes.iter().zip(&self.status.nodes);
         let known = nodes.filter(|(then, now)| then.reachable && now.reachable);
         known.map(|(then, now)| counter(now).saturating_sub(counter(then))).sum()
     }
 
-    /// A sentence about the nodes that did not answer both times.
+    /// A note naming the nodes that are missing from either sample.
     pub fn missing(&self, before: &Self) -> Option<String> {
         let nodes = before.status.nodes.iter().zip(&self.status.nodes);
         let missing = nodes.filter(|(then, now)| !then.reachable || !now.reachable);
@@ -56,7 +56,7 @@ impl Counters {
         self.status.cells.iter().filter_map(committed).sum()
     }
 
-    /// Cells with wallets and markets.
+    /// Number of cells, excluding the meta cell.
     pub fn cells(&self) -> u16 {
         let meta = CellId::META.to_string();
         self.status.cells.iter().filter(|cell| cell.cell != meta).count() as u16

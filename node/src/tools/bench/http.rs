@@ -1,6 +1,7 @@
-//! The bet path over HTTP/1.1, as lean as a client can be, because in `--embedded` its CPU is
-//! taken from the cluster's: one keep-alive connection, one buffer each way, and of the JSON only the two
-//! fields that are asked for.
+//! A minimal HTTP/1.1 client for placing bets.
+//!
+//! With `--embedded` the client competes with the cluster for CPU. It therefore uses one keep-alive connection, reuses
+//! its buffers, and scans the JSON for two fields instead of parsing it.
 
 use std::{fmt::Write as _, io, sync::LazyLock};
 
@@ -16,7 +17,7 @@ use tokio::{
 
 use super::workload::{Bet, Workload};
 
-/// An answer larger than this is none to a bet.
+/// Larger responses are treated as errors.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 /// A node sends four or five; a proxy in front of it adds its own.
 const HEADERS_MAX: usize = 32;
@@ -24,10 +25,10 @@ const HEADERS_MAX: usize = 32;
 static CODE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(br#""code":""#));
 static ORDER: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(br#""order":"#));
 
-/// What a node said to a call that places bets.
+/// The response to a place request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// Every order was taken: the numbers of the first and, in a batch, of the last.
+    /// Every order was accepted. Holds the ids of the batch's first and last order.
     Taken { first: u64, last: u64 },
     /// The code of the refusal, such as `INSUFFICIENT_FUNDS`, or the HTTP status without one.
     Refused(String),
@@ -39,16 +40,15 @@ pub struct Connection {
     request: String,
     body: String,
     answer: Vec<u8>,
-    /// Everything of the head that is the same in every request, up to the path's market number
-    /// and from there on.
+    /// The constant parts of the request head, before and after the market id.
     head: [String; 2],
 }
 
 impl Connection {
-    /// Connects to `host:port`; the token is the operator's, who bets for any account.
+    /// Connects to `host:port` with the operator's token, which can bet for any account.
     ///
     /// # Errors
-    /// When nobody listens there.
+    /// If the connection fails.
     pub async fn open(address: &str, token: &str) -> io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
@@ -68,10 +68,10 @@ impl Connection {
         })
     }
 
-    /// Places one call's orders and waits for the answer.
+    /// Places one request's orders and waits for the response.
     ///
     /// # Errors
-    /// When the connection breaks: the outcome is open.
+    /// If the connection breaks. The outcome is then unknown.
     pub async fn place(&mut self, workload: &Workload, client: u32, n: u64, batch: u32) -> io::Result<Answer> {
         let (bet, orders) = workload.orders(client, n, batch);
         self.write_request(workload, client, n, &bet, &orders);
@@ -142,11 +142,11 @@ fn write_order(body: &mut String, order: &NewOrder) {
     }
 }
 
-/// The part of an answer's head that matters.
+/// The fields of a response head that the client needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Head {
     status: u16,
-    /// Where the body begins.
+    /// Byte offset of the body.
     body: usize,
     length: usize,
 }
@@ -165,7 +165,7 @@ impl Head {
 }
 
 fn answer(status: u16, body: &[u8]) -> Answer {
-    // A batch answers 200 with a code in every order that was refused.
+    // A batch returns 200 with a code in each refused order.
     if let Some(code) = after(body, &CODE).next() {
         let code = code.split(|&byte| byte == b'"').next().unwrap_or_default();
         return Answer::Refused(String::from_utf8_lossy(code).into_owned());
@@ -180,12 +180,12 @@ fn answer(status: u16, body: &[u8]) -> Answer {
     }
 }
 
-/// The rest of the body behind each `key`.
+/// The rest of the body after each occurrence of `key`.
 fn after<'a>(body: &'a [u8], key: &'a Finder<'_>) -> impl Iterator<Item = &'a [u8]> {
     key.find_iter(body).map(|at| &body[at + key.needle().len()..])
 }
 
-/// The number that a text begins with.
+/// Parses the leading digits of `text`.
 fn number(text: &[u8]) -> Option<u64> {
     let digits = text.trim_ascii_start().split(|byte| !byte.is_ascii_digit()).next()?;
     std::str::from_utf8(digits).ok()?.parse().ok()
@@ -202,8 +202,7 @@ mod tests {
         Workload { run: 7, seed: 42, wallets: 1000, markets: vec![MarketId::new(3, 1)] }
     }
 
-    /// Answers one request after the other with these bytes, in pieces of `piece` bytes, and gives
-    /// back what was asked.
+    /// Serves `answers` in order, in writes of `piece` bytes. Returns the client's results and the raw requests.
     async fn served(answers: &[&str], piece: usize, batch: u32) -> (Vec<io::Result<Answer>>, Vec<String>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();

@@ -1,10 +1,10 @@
-//! Measures a cluster with the bets of a rival: bets a second, latencies, and what a bet costs.
+//! The load generator: measures a cluster's throughput, latency and cost per bet.
 //!
-//! - [`workload`]: which bets. [`setup`]: wallets and markets for them.
-//! - [`http`]: the bet path over HTTP/1.1. [`run`]: clients, counting, and finding bets again.
-//! - [`counters`]: what the cluster has done. [`report`]: what came of it.
+//! - [`workload`]: generates the bets. [`setup`] creates their wallets and markets.
+//! - [`run`]: runs the clients and verifies the acknowledged bets. [`http`] is its HTTP/1.1 client.
+//! - [`counters`]: samples the cluster's counters. [`report`] holds the results.
 //!
-//! What never lives here: starting clusters (that is `harness`).
+//! Starting a cluster is the job of [`harness`](super::harness).
 
 mod counters;
 pub mod http;

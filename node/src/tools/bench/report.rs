@@ -1,4 +1,4 @@
-//! What the benchmark measured: the fields of its `--json` object, and the same for people.
+//! The benchmark's results, as the `--json` object and as text.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -12,25 +12,24 @@ pub struct Report {
     pub wallets: u64,
     pub markets: u32,
     pub seconds: f64,
-    /// Bets that were acknowledged within the time measured and found again afterwards, a second.
+    /// Counts only bets that were acknowledged during the measurement and verified afterwards.
     pub bets_per_second: f64,
-    /// Of the calls, from sending to the whole answer.
+    /// Request latency, from sending to the complete response.
     pub p50_ms: f64,
     pub p90_ms: f64,
     pub p99_ms: f64,
     pub p999_ms: f64,
-    /// Bets that were acknowledged within the time measured.
+    /// Bets acknowledged during the measurement.
     pub acknowledged: u64,
-    /// Of those, the ones that answered with the same order when their reference was sent again,
-    /// through another node.
+    /// Acknowledged bets that returned the same order when their reference was resent through another node.
     pub found: u64,
-    /// Of those, the ones that could not be asked for again: no other node answered.
+    /// Acknowledged bets that could not be verified, because no other node answered.
     pub unasked: u64,
-    /// Calls that got no bet, by code; `BROKEN_CONNECTION` leaves the outcome open.
+    /// Failed requests, by code. The outcome of a `BROKEN_CONNECTION` is unknown.
     pub refused: BTreeMap<String, u64>,
-    /// CPU of the node processes (only of an embedded cluster).
+    /// CPU time of the node processes. Known only for an embedded cluster.
     pub cpu_us_per_bet: Option<f64>,
-    /// CPU of this process, the clients.
+    /// CPU time of this process, which runs the clients.
     pub client_cpu_us_per_bet: f64,
     pub fsyncs_per_bet: f64,
     pub log_bytes_per_bet: f64,
@@ -40,7 +39,7 @@ pub struct Report {
     pub cells: u16,
     /// How many cells each node led at the end.
     pub leaders: Vec<u32>,
-    /// Share of the bets whose wallet is in another cell than their market.
+    /// Fraction of bets whose wallet and market are in different cells.
     pub funded_across_cells: Option<f64>,
     pub audit_sum: i128,
     pub conserved: bool,

@@ -1,10 +1,8 @@
-//! Closed-loop clients, each with a connection of its own, over all nodes in turn; what they were
-//! told is asked for again afterwards.
+//! Runs closed-loop clients, spread over all nodes, and then verifies the acknowledged bets.
 //!
-//! How a bet counts: it was acknowledged before the time was up, and when its reference was sent
-//! again through another node, the answer was the same order. That costs as many calls as the run
-//! itself had, and no trust in anybody's bookkeeping: a bet that was lost would be placed anew, as
-//! another order.
+//! A bet counts if it was acknowledged in time, and resending its reference through another node returns the same
+//! order. This doubles the number of requests but trusts no server-side counter: a lost bet would be placed again under
+//! a new order id.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -30,16 +28,16 @@ use crate::{
     tools::harness::Usage,
 };
 
-/// Above what a node takes to answer a bet, connecting included: whoever takes longer is frozen.
+/// Timeout of one request, including connecting. Only a frozen node takes this long.
 const ANSWER_TIME: Duration = Duration::from_secs(20);
-/// How long a bet is asked for again: longer than a cell is without a leader, and than two frozen nodes take.
+/// How long verification retries a bet. Covers a leader election, or timeouts at two frozen nodes.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
     /// HTTP/1.1, one call in flight on each connection.
     Http,
-    /// The native protocol, all clients' calls on its connections.
+    /// The native protocol. All clients share its connections.
     Quic,
 }
 
@@ -52,21 +50,21 @@ pub struct Options {
     pub markets: u32,
     pub clients: u32,
     pub duration: Duration,
-    /// The same load before, not measured, so that books are populated.
+    /// Duration of the unmeasured load that populates the books first.
     pub warm_up: Duration,
     pub seed: u64,
-    /// Names what this run creates.
+    /// Namespace of the accounts, events and references that this run creates.
     pub run: u64,
 }
 
 /// The cluster that is measured.
 pub struct Target {
-    /// `host:port` of every node's HTTP.
+    /// Each node's HTTP address, as `host:port`.
     pub nodes: Vec<String>,
-    /// The operator's.
+    /// The operator's token.
     pub token: String,
     pub exchange: Arc<dyn Exchange>,
-    /// What each node's process has used, if they are ours.
+    /// Samples each node's resource usage, if the nodes are local child processes.
     pub usage: Box<dyn Fn() -> Option<Vec<Usage>>>,
 }
 
@@ -85,7 +83,7 @@ struct Acknowledged {
     latency_us: u64,
 }
 
-/// What one client did.
+/// One client's results.
 struct Log {
     client: u32,
     acknowledged: Vec<Acknowledged>,
@@ -100,7 +98,7 @@ impl Log {
 
 /// How a client's bets reach the cluster.
 enum Path {
-    /// To the first of these nodes.
+    /// Sends to the first of `nodes`.
     Http {
         connection: Option<Connection>,
         nodes: Vec<String>,
@@ -110,7 +108,7 @@ enum Path {
 }
 
 impl Path {
-    /// A client bets through one node, and asks `again` through the others, if there are any.
+    /// A client bets through one node. With `again` it verifies through the others, if there are any.
     fn new(target: &Target, mode: Mode, client: u32, again: bool) -> Path {
         match mode {
             Mode::Http => {
@@ -125,7 +123,7 @@ impl Path {
         }
     }
 
-    /// What is asked next goes to the next node, if there is one.
+    /// Switches to the next node, if there is one.
     fn turn(&mut self) {
         if let Path::Http { connection, nodes, .. } = self
             && nodes.len() > 1
@@ -135,7 +133,7 @@ impl Path {
         }
     }
 
-    /// `None` when the connection broke and the outcome is open.
+    /// Returns `None` if the connection broke and the outcome is unknown.
     async fn place(&mut self, workload: &Workload, client: u32, n: u64, batch: u32) -> Option<Answer> {
         match self {
             Path::Http { connection, nodes, token } => {
@@ -183,12 +181,12 @@ fn native_answer(answer: Result<Response, ClientError>) -> Option<Answer> {
     }
 }
 
-/// The refusal's name as machines read it.
+/// The refusal's API code.
 fn code_of(refusal: &Refusal) -> String {
     serde_json::to_value(refusal).ok().and_then(|value| value.as_str().map(str::to_owned)).unwrap_or_default()
 }
 
-/// Told what is being done, and how far it is in thousandths.
+/// Receives the current phase and its progress in thousandths.
 pub type Progress<'a> = dyn Fn(&str, u64) + Sync + 'a;
 
 /// Runs the benchmark.
@@ -222,7 +220,7 @@ pub async fn run(target: &Target, options: &Options, progress: &Progress<'_>) ->
     Ok(report(options, &logs, seconds, again, &before, &after, &audit, funded_across_cells))
 }
 
-/// All clients at work for a while. `from` keeps the bets of different phases apart.
+/// Runs all clients for `duration`. Bet numbers start at `from`, so that phases share no references.
 async fn load(target: &Target, options: &Options, workload: &Arc<Workload>, from: u64, duration: Duration) -> Vec<Log> {
     let end = Instant::now() + duration;
     let clients = (0..options.clients).map(|client| {
@@ -262,12 +260,12 @@ async fn load(target: &Target, options: &Options, workload: &Arc<Workload>, from
     logs
 }
 
-/// What came of asking for the acknowledged calls again.
+/// The result of resending the acknowledged requests.
 #[derive(Debug, Default)]
 struct Again {
-    /// Those whose answer is the same orders.
+    /// Requests that returned the same orders.
     found: u64,
-    /// Those that nobody answered.
+    /// Requests that got no response.
     unasked: u64,
     notes: Vec<String>,
 }
@@ -292,13 +290,13 @@ async fn find_again(
                     let expected = Answer::Taken { first, last };
                     match ask_again(&mut path, &workload, client, n, batch).await {
                         Some(answer) if answer == expected => again.found += 1,
-                        // One of each client is enough to look into.
+                        // One example per client is enough for diagnosis.
                         Some(answer) if again.notes.is_empty() => {
                             let reference = workload.reference(client, n);
                             again.notes.push(format!("{reference} was {expected:?} and is {answer:?}"));
                         }
                         Some(_) => {}
-                        // Each of the others would be waited for as long.
+                        // Give up: each remaining request would wait just as long.
                         None => {
                             again.unasked = total - asked;
                             break;
@@ -321,7 +319,7 @@ async fn find_again(
     all
 }
 
-/// Overload and broken connections are no answers here; `None` when there is no other for too long.
+/// Resends a request, retrying on overload and broken connections. Returns `None` on timeout.
 async fn ask_again(path: &mut Path, workload: &Workload, client: u32, n: u64, batch: u32) -> Option<Answer> {
     const TRANSIENT: [&str; 6] = ["BUSY", "UNAVAILABLE", "DISK_FULL", "OUTCOME_UNKNOWN", "HTTP_503", "HTTP_429"];
     let started = Instant::now();
@@ -339,8 +337,7 @@ async fn ask_again(path: &mut Path, workload: &Workload, client: u32, n: u64, ba
     }
 }
 
-/// The share of the bets whose money came from another cell than that of their market. Nobody is
-/// asked: placement is a function of the numbers and never changes.
+/// The fraction of bets funded from outside their market's cell. Computed locally, since ids map to fixed cells.
 fn across_cells(workload: &Workload, logs: &[Log], cells: u16) -> Option<f64> {
     let cells = Cells::new(cells).ok()?;
     let (mut all, mut across) = (0_u64, 0_u64);
@@ -480,7 +477,7 @@ mod tests {
     #[tokio::test]
     async fn a_bet_is_asked_for_again_through_whoever_is_there() {
         let living = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        // The first has taken the bet, and nobody listens at the second.
+        // The first node accepted the bet, and the second is down.
         let nodes = vec!["127.0.0.1:2".into(), "127.0.0.1:1".into(), living.local_addr().unwrap().to_string()];
         let target = Target { nodes, ..target(Arc::default()) };
         tokio::spawn(async move {
@@ -507,7 +504,7 @@ mod tests {
     #[tokio::test]
     async fn trouble_is_counted_by_its_code() {
         let model = Arc::new(Model::default());
-        // Seldom: whoever looks for a bet again waits for real each time.
+        // Rare, because each retry during verification sleeps in real time.
         model.trouble(1_000, ClientError::Api(ApiError::Busy { retry_after_ms: 1 }));
         let report = run(&target(model), &options(), &|_, _| {}).await.unwrap();
         assert!(report.refused["BUSY"] > 0);

@@ -1,4 +1,4 @@
-//! Wallets and markets for a run: created, funded and opened with many calls in flight.
+//! Creates and funds a run's wallets and opens its markets, with many requests in flight.
 
 use std::time::Duration;
 
@@ -19,10 +19,10 @@ use crate::client::{
 const IN_FLIGHT: usize = 512;
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Makes a call until it is answered; all calls here have a reference or change nothing twice.
+/// Sends an idempotent request, retrying transient errors with exponential backoff.
 ///
 /// # Errors
-/// A refusal at once; what is transient, when patience ends.
+/// Returns a permanent error immediately, and a transient one after 60 s.
 pub async fn insist(exchange: &dyn Exchange, request: Request) -> Result<Response, ClientError> {
     let started = Instant::now();
     let mut pause = Duration::from_millis(5);
@@ -95,7 +95,7 @@ pub(crate) fn explain_taken(account: AccountId, error: ClientError) -> ClientErr
 async fn open_market(exchange: &dyn Exchange, run: u64, n: u64) -> Result<MarketId, ClientError> {
     let definition = MarketDefinition {
         name: format!("bench {n}"),
-        // One event a market, so that markets spread over the cells.
+        // One event per market, so that markets spread over the cells.
         ..MarketDefinition::win(
             EventId(run * 100_000 + n),
             &format!("bench {n}"),

@@ -1,7 +1,8 @@
-//! The bets of the benchmark: a random wallet, a random market, one of three runners, either side,
-//! a price within ten ticks from 2.00, a size of 2.00 to 20.00, every reference used once. About
-//! two thirds of the bets match. Bet `n` of client `c` is a pure function of the seed, so that
-//! what was acknowledged can be asked for again without being remembered.
+//! Generates the benchmark's bets.
+//!
+//! Each has a random wallet, market, runner and side, a price up to ten ticks above 2.00, a size from 2.00 to 20.00,
+//! and a unique reference. About two thirds match. Bet `n` of client `c` is a pure function of the seed, so it can be
+//! resent without being stored.
 
 use std::fmt::Write as _;
 
@@ -10,16 +11,16 @@ use stakehold_actors::{
     domain::types::{AccountId, MarketId, Minor, Reference, RunnerId, Side},
 };
 
-/// Runners of every market of the benchmark.
+/// Runners per market.
 pub const RUNNERS: u64 = 3;
-/// What every wallet holds in the beginning: nobody runs dry.
+/// Each wallet's initial balance, large enough never to run out.
 pub const FUNDS: Minor = Minor::MAX_AMOUNT;
-/// Room for wallets of one run: their numbers are `run × WALLETS_SPAN + n`.
+/// Account ids reserved per run. Wallet `n` has the id `run × WALLETS_SPAN + n`.
 pub const WALLETS_SPAN: u64 = 1 << 20;
 
 #[derive(Clone, Debug)]
 pub struct Workload {
-    /// Names wallets and references, so that runs on one cluster do not meet.
+    /// Namespace of wallets and references, so that runs on one cluster do not collide.
     pub run: u64,
     pub seed: u64,
     pub wallets: u64,
@@ -52,7 +53,7 @@ impl Workload {
         let mut state = mix(self.seed ^ u64::from(client) << 40) ^ mix(n.wrapping_add(1));
         let mut below = |bound: u64| {
             state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-            // A bias of 2^-44 at most.
+            // The modulo bias is at most 2^-44.
             mix(state) % bound
         };
         Bet {
@@ -65,13 +66,12 @@ impl Workload {
         }
     }
 
-    /// A call's orders: the first is bet `n`; what follows is for the same wallet and market,
-    /// because that is what one call can carry.
+    /// The orders of request `n`. All use the wallet and market of bet `n`, since a request has only one of each.
     pub fn orders(&self, client: u32, n: u64, batch: u32) -> (Bet, Vec<NewOrder>) {
         let first = self.bet(client, n);
         let orders = (0..u64::from(batch))
             .map(|index| {
-                // Far from the numbers of the calls themselves.
+                // The high bits keep these apart from other requests' bet numbers.
                 let bet = if index == 0 { first } else { self.bet(client, n ^ index << 32) };
                 NewOrder::plain(bet.runner, bet.side, bet.price, bet.size)
             })

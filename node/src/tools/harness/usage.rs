@@ -1,6 +1,6 @@
 //! CPU time and memory of a process: from `/proc` on Linux, and from `ps` on other systems.
 
-/// What a process has used so far.
+/// A process's total CPU time and current resident memory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
     pub cpu_us: u64,
@@ -8,7 +8,7 @@ pub struct Usage {
 }
 
 impl Usage {
-    /// Of a living process; `None` if there is none of this number.
+    /// Returns `None` if there is no such process.
     pub fn of(pid: u32) -> Option<Usage> {
         #[cfg(target_os = "linux")]
         use procfs::read;
@@ -22,7 +22,7 @@ impl Usage {
 mod procfs {
     use super::Usage;
 
-    /// Units of the kernel's process times: a hundredth of a second, by its ABI.
+    /// Ticks per second of the kernel's process times, fixed by its ABI.
     const USER_HZ: u64 = 100;
 
     pub fn read(pid: u32) -> Option<Usage> {
@@ -30,7 +30,7 @@ mod procfs {
     }
 
     fn parse(stat: &str) -> Option<Usage> {
-        // The name of the program may hold blanks and parentheses; the fields follow the last one.
+        // The program name may contain spaces and parentheses, so the fields start after the last `)`.
         let fields: Vec<&str> = stat[stat.rfind(')')? + 1..].split_whitespace().collect();
         let field = |n: usize| fields.get(n)?.parse::<u64>().ok();
         let (user, system, pages) = (field(11)?, field(12)?, field(21)?);

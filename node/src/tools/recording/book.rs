@@ -1,11 +1,9 @@
-//! What a recording says a market's book is, after each message.
+//! Reconstructs a market's recorded book after each message.
 //!
-//! A message takes effect as a whole: the order of the ladder changes inside it means nothing. A
-//! removed runner and a closed market have no offers, whether or not the recording clears the
-//! ladders as well, at once or one offer after the other: that is the exchange's rule.
+//! A message applies atomically, so the order of its ladder changes is irrelevant. As on the exchange, a removed runner
+//! and a closed market have no offers, regardless of whether or when the recording clears their ladders.
 //!
-//! Where only tables of best offers were recorded, they are the book: a price has what the ranks
-//! that name it have together.
+//! If only best-offer tables were recorded, they form the book. Ranks with the same price are summed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,7 +23,7 @@ use super::{
 pub struct Level {
     pub runner: RunnerId,
     pub side: Side,
-    /// Hundredths.
+    /// In hundredths.
     pub price: u32,
 }
 
@@ -41,16 +39,16 @@ pub fn best<V>(ladders: &BTreeMap<Level, V>, runner: RunnerId, side: Side) -> Op
     }
 }
 
-/// What a layer loses, in minor units; an order for which it rounds to nothing is refused.
+/// The layer's liability in minor units. The exchange refuses an order if this rounds to zero.
 pub fn liability(price: u32, size: Minor) -> i128 {
     i128::from(size.0) * (i128::from(price) - 100) / 100
 }
 
-/// Why no order can make the recorded level.
+/// Why no order can reproduce a recorded level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Impossible {
     OffLadder,
-    /// The size is no whole number of minor units.
+    /// The size is not a whole number of minor units.
     TooFine,
     LiabilityRoundsToNothing,
     TooLarge,
@@ -67,18 +65,18 @@ impl Impossible {
     }
 }
 
-/// What must be known of a market's whole recording before its first message can be followed.
+/// Facts about a market's whole recording that are needed before replaying its first message.
 ///
-/// The exchange takes neither a removal nor a close back, recordings do: a runner is reinstated, a
-/// market opens again. So only what lasts to the end is followed, from the definition on that
-/// brings it, counted from 1.
+/// A recording can reinstate a runner or reopen a closed market, but the exchange cannot. Only removals and closes that
+/// last to the end are therefore replayed. Each is identified by the 1-based number of the definition that introduces
+/// it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outlook {
-    /// Minor units of the cluster to one unit of the recording's currency.
+    /// The cluster's minor units per unit of the recording's currency.
     pub unit: i64,
-    /// Those that offers can be made on.
+    /// The runners that can have offers.
     pub runners: BTreeSet<RunnerId>,
-    /// Which of the recorded lists make the book.
+    /// Which of the recorded lists form the book.
     pub offers: Offers,
     pub removals: BTreeMap<RunnerId, u64>,
     pub close: Option<u64>,
@@ -88,14 +86,14 @@ pub struct Outlook {
 #[derive(Debug)]
 pub struct RecordedMarket {
     outlook: Outlook,
-    /// Definitions so far.
+    /// Number of definitions seen so far.
     definitions: u64,
     /// Runners that were not removed.
     live: BTreeSet<RunnerId>,
     status: Status,
     in_play: bool,
     ladders: Ladders,
-    /// Price and size by rank, where the book is made of tables.
+    /// Price and size by rank, if the book comes from best-offer tables.
     tables: BTreeMap<(RunnerId, Side), BTreeMap<Micros, (Micros, Micros)>>,
     impossible: BTreeMap<(RunnerId, Side, Micros), Impossible>,
     traded: BTreeMap<(RunnerId, Micros), Micros>,
@@ -105,7 +103,7 @@ pub struct RecordedMarket {
 /// What one message changed in a market.
 #[derive(Debug, Default)]
 pub struct Difference {
-    /// Levels whose recorded size is another than before.
+    /// Levels whose recorded size changed.
     pub levels: BTreeSet<Level>,
     /// How much the traded volume grew at a price.
     pub grown: BTreeMap<(RunnerId, u32), Minor>,
@@ -142,21 +140,21 @@ impl RecordedMarket {
         &self.ladders
     }
 
-    /// Whether some runner's best lay is at or above its best back: no exchange can hold that.
+    /// Whether some runner's best lay is at or above its best back. An exchange would match them.
     pub fn crossed(&self) -> bool {
         !self.crossed.is_empty()
     }
 
-    /// Why the recorded book cannot be had, if it cannot.
+    /// Why the recorded book cannot be reproduced, if so.
     pub fn impossible(&self) -> Option<Impossible> {
         self.impossible.values().next().copied()
     }
 
-    /// Takes in all changes that one message holds for this market.
+    /// Applies all of one message's changes to this market.
     pub fn apply<'a>(&mut self, changes: impl IntoIterator<Item = &'a MarketChange>) -> Difference {
         let mut before: BTreeMap<Level, Minor> = BTreeMap::new();
         let mut difference = Difference::default();
-        // An image tells all volume again: what grew is what was not there before it.
+        // An image repeats all traded volume, so growth is measured against the volume before it.
         let mut traded_before = BTreeMap::new();
         for change in changes {
             if change.image {
@@ -227,7 +225,7 @@ impl RecordedMarket {
         }
     }
 
-    /// The prices that a change tells of, with their new totals.
+    /// The prices that a change affects, with their new total sizes.
     fn totals(&mut self, change: &RunnerChange) -> Vec<(Side, Micros, Micros)> {
         let Some(table) = change.table(self.outlook.offers) else {
             let side = |(side, levels): (Side, &[(Micros, Micros)])| {
@@ -238,7 +236,7 @@ impl RecordedMarket {
         let mut totals = BTreeMap::new();
         for (side, ranks) in table.by_side() {
             let known = self.tables.entry((RunnerId(change.runner), side)).or_default();
-            // What no rank names any more has gone.
+            // Start each known price at zero, so that it is removed unless a rank still names it.
             totals.extend(known.values().map(|(price, _)| ((side, *price), Micros(0))));
             for &Ranked { rank, price, size } in ranks {
                 if size.0 == 0 {
@@ -291,7 +289,7 @@ impl RecordedMarket {
         Ok((price, size))
     }
 
-    /// Traded volume needs no ladder: recordings hold traded prices between its steps.
+    /// Records traded volume. Traded prices may lie between the ladder's ticks.
     fn trade(
         &mut self,
         runner: RunnerId,

@@ -1,12 +1,12 @@
-//! Decimal numbers of recordings, read without a float in between.
+//! Parses the decimal numbers of recordings without floating point.
 
 use std::fmt;
 
-/// A decimal number in millionths: prices and sizes of recordings, exactly.
+/// An exact price or size, in millionths.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Micros(pub i64);
 
-/// Why a text is no number that a recording can hold.
+/// Why a number could not be parsed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecimalError {
     #[error("`{0}` is not a decimal number")]
@@ -22,11 +22,10 @@ impl Micros {
     const DIGITS_MAX: usize = 30;
     const LARGEST: i128 = 1_000_000_000_000 * Self::ONE as i128;
 
-    /// Reads a JSON number, or the same in quotes. Digits beyond the sixth decimal are rounded to
-    /// the nearest millionth, half away from zero.
+    /// Parses a JSON number, quoted or not. Rounds to the nearest millionth, half away from zero.
     ///
     /// # Errors
-    /// When the text is no number, or a million million or more.
+    /// If the text is not a number, or its magnitude is 10^12 or more.
     pub fn parse(text: &str) -> Result<Micros, DecimalError> {
         let not_a_number = || DecimalError::NotANumber(text.chars().take(40).collect());
         let bare = text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(text).trim();
@@ -46,7 +45,7 @@ impl Micros {
         if exponent.unsigned_abs() > Self::DIGITS_MAX as u32 {
             return Err(too_large());
         }
-        // Behind the digit that decides how to round, some recorders write what their floats are exactly.
+        // Some recorders print a float's full expansion. Drop everything after the digit that decides the rounding.
         let deciding = usize::try_from(Self::DIGITS + exponent + 1).unwrap_or(0);
         let fraction = &fraction[..fraction.len().min(deciding)];
         if whole.len() + fraction.len() > Self::DIGITS_MAX {
@@ -73,14 +72,14 @@ impl Micros {
         Ok(Micros(if negative { -micros } else { micros }))
     }
 
-    /// As an integer count of `1/unit`; `None` if it is not one exactly.
+    /// The value in units of `1/unit`, or `None` if that is inexact.
     pub fn in_units(self, unit: i64) -> Option<i64> {
         let scaled = i128::from(self.0) * i128::from(unit);
         let one = i128::from(Self::ONE);
         (scaled % one == 0).then(|| i64::try_from(scaled / one).ok()).flatten()
     }
 
-    /// As hundredths, which is what prices are counted in; `None` if it is not one exactly.
+    /// The value in hundredths, the unit of prices, or `None` if that is inexact.
     pub fn hundredths(self) -> Option<u32> {
         u32::try_from(self.in_units(100)?).ok()
     }

@@ -1,8 +1,8 @@
-//! Recordings of the shape that exchanges publish, made from a seed: the same seed, the same
-//! bytes. They hold what a replay must cope with: first and later images, heartbeats, several
-//! runners and entries a message, trades on both sides, sizes of a penny, virtual ladders to be
-//! passed over, traded prices off the ladder, a suspension, the in-play turn, a non-runner, a dead
-//! heat, several markets.
+//! Generates recordings in the exchange-stream format. The same seed gives the same bytes.
+//!
+//! They cover what a replay must handle: several markets, initial and repeated images, heartbeats, several runners and
+//! entries per message, trades on both sides, one-penny sizes, virtual ladders to ignore, traded prices off the ladder,
+//! a suspension, the in-play turn, a non-runner and a dead heat.
 
 use std::{
     collections::BTreeMap,
@@ -16,11 +16,11 @@ use stakehold_actors::domain::ladder::{TICKS, Tick};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shape {
     pub seed: u64,
-    /// About how many messages; opening, suspensions and close come on top.
+    /// Approximate number of messages. Each market's final suspension and close are extra.
     pub messages: u32,
     pub markets: u32,
     pub runners: u32,
-    /// Of each side only the best three offers, by rank, as many people record them.
+    /// Record only the best three offers per side, by rank, as many recorders do.
     pub best_only: bool,
 }
 
@@ -69,7 +69,7 @@ pub fn generate(shape: Shape, output: &mut dyn Write) -> io::Result<()> {
     Ok(())
 }
 
-/// splitmix64: short, and the same for ever, which a library's generator does not promise.
+/// Implemented here because a library's generator may change its output between versions.
 struct Chance(u64);
 
 impl Chance {
@@ -89,7 +89,7 @@ impl Chance {
         self.below(n) == 0
     }
 
-    /// Pennies, as often a whole number of units as not, now and then next to nothing.
+    /// A size in pennies: a whole number of currency units about half the time, and occasionally tiny.
     fn size(&mut self) -> u64 {
         match self.below(12) {
             0 => 1 + self.below(40),
@@ -113,8 +113,7 @@ struct Market {
     phase: Phase,
     in_play: bool,
     runners: Vec<Runner>,
-    /// When (in thousandths of the recording) the market suspends and turns in play, and when a
-    /// runner is taken out.
+    /// When the market suspends to turn in play, and when a runner is removed, in thousandths of the recording.
     turn: u32,
     removal: Option<u32>,
     places: usize,
@@ -126,7 +125,7 @@ struct Market {
 struct Runner {
     id: u64,
     removed: bool,
-    /// Sizes in pennies by tick: unmatched lays below `mid`, unmatched backs from it on.
+    /// Sizes in pennies by tick. Lays rest below `mid`, backs at or above it.
     lays: BTreeMap<usize, u64>,
     backs: BTreeMap<usize, u64>,
     traded: BTreeMap<u32, u64>,
@@ -176,7 +175,7 @@ impl Market {
             Phase::Suspended => {
                 self.suspended_for += 1;
                 if self.suspended_for < 3 {
-                    // While suspended, offers can only go.
+                    // While suspended, offers can only shrink.
                     let before = self.snapshot();
                     self.runners.iter_mut().for_each(|runner| runner.take(chance));
                     return vec![self.delta(&before, None)];
@@ -223,7 +222,7 @@ impl Market {
         format!(r#"{{"id":"{}","marketDefinition":{}}}"#, self.name, self.definition())
     }
 
-    /// A non-runner: its offers go, and with them the lays on all others, as the rules say.
+    /// Removes a runner, which cancels its offers and the lays on all other runners.
     fn remove(&mut self, chance: &mut Chance) -> String {
         let before = self.snapshot();
         let n = chance.below(self.runners.len() as u64) as usize;
@@ -335,7 +334,7 @@ fn differences(before: &BTreeMap<u32, u64>, now: &BTreeMap<u32, u64>) -> Vec<Str
     gone.chain(set).map(|(price, size)| format!("[{},{}]", decimal(u64::from(price)), decimal(size))).collect()
 }
 
-/// What changes in a table of the best three offers.
+/// The changed entries of a table of the best three offers.
 fn ranks<'a>(
     before: impl Iterator<Item = (&'a u32, &'a u64)>,
     now: impl Iterator<Item = (&'a u32, &'a u64)>,
@@ -363,7 +362,7 @@ fn price_of(tick: usize) -> u32 {
 }
 
 impl Runner {
-    /// What backers can take, what layers can take, what was traded: by price in hundredths.
+    /// The sizes available to back, available to lay and traded, by price in hundredths.
     fn ladders(&self) -> [BTreeMap<u32, u64>; 3] {
         let by_price = |side: &BTreeMap<usize, u64>| side.iter().map(|(&tick, &size)| (price_of(tick), size)).collect();
         [by_price(&self.lays), by_price(&self.backs), self.traded.clone()]
@@ -379,7 +378,7 @@ impl Runner {
             6..=7 => self.trade(chance),
             8 => self.drift(chance),
             _ => {
-                // Matched across runners where it was recorded: traded without an offer going.
+                // A cross-runner match: traded volume grows, but no offer shrinks.
                 let off = price_of(self.mid) * 100 / 103;
                 *self.traded.entry(off).or_default() += chance.size();
             }
@@ -397,7 +396,7 @@ impl Runner {
         }
     }
 
-    /// Takes something off a level, or all of it.
+    /// Cancels part or all of a random level.
     fn take(&mut self, chance: &mut Chance) {
         let side = if chance.one_in(2) { &mut self.lays } else { &mut self.backs };
         if side.is_empty() {
@@ -413,7 +412,7 @@ impl Runner {
         };
     }
 
-    /// Somebody takes the best offers, sometimes through several levels.
+    /// Matches against the best offers, sometimes through several levels.
     fn trade(&mut self, chance: &mut Chance) {
         for _ in 0..1 + chance.below(3) {
             let (side, tick) = if chance.one_in(2) {
@@ -435,7 +434,7 @@ impl Runner {
         }
     }
 
-    /// The odds move, and what is on the wrong side of them goes.
+    /// Moves the odds and removes the offers that are now on the wrong side.
     fn drift(&mut self, chance: &mut Chance) {
         let step = 1 + chance.below(3) as usize;
         self.mid = if chance.one_in(2) { self.mid + step } else { self.mid.saturating_sub(step) };

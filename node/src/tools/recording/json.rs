@@ -1,5 +1,5 @@
-//! Reads messages from the lines of a recording. Only what a replay needs is read; unknown fields
-//! are passed over, because recordings of every age and sport carry different ones.
+//! Parses the lines of a recording into messages. Fields that a replay does not need are ignored, since they vary with
+//! the recording's age and sport.
 
 use serde::{
     Deserialize, Deserializer,
@@ -15,24 +15,24 @@ use super::{
     },
 };
 
-/// The greatest number of a runner in the exchange.
+/// The largest runner id that the exchange accepts.
 const RUNNER_MAX: u64 = (1 << 31) - 1;
 
-/// What one JSON object of a recording is.
+/// One top-level JSON object of a recording.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Object {
     Message(Message),
-    /// Another operation of the stream (`connection`, `status`, `ocm`): not about markets.
+    /// An operation without market changes, such as `connection`, `status` or `ocm`.
     Other(String),
 }
 
-/// Why something on a line could not be read; for people.
+/// A human-readable reason why a line could not be parsed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct LineError(String);
 
-/// What stands on a line: one message, as a rule; but some recorders leave lines empty, and some
-/// end none. Behind what is no JSON, the rest of the line is lost.
+/// Parses the objects on a line. Usually there is one, but some recorders write empty lines or no line breaks. After
+/// invalid JSON, the rest of the line is lost.
 pub fn objects(line: &[u8]) -> impl Iterator<Item = Result<Object, LineError>> {
     let (text, foreign) = match std::str::from_utf8(line) {
         Ok(text) => (text.trim_start_matches('\u{feff}'), None),
@@ -49,7 +49,7 @@ fn not_a_message(error: &serde_json::Error) -> LineError {
     LineError(format!("is not a message: {why}"))
 }
 
-/// Whether a recording was cut off in this line, its last.
+/// Whether this line is the end of a truncated recording.
 pub fn ends_within_a_message(line: &[u8]) -> bool {
     let mut objects = serde_json::Deserializer::from_slice(line).into_iter::<IgnoredAny>();
     !line.ends_with(b"\n") && objects.any(|object| object.is_err_and(|error| error.is_eof()))
@@ -66,7 +66,7 @@ impl<'de, T: TryFrom<i128>> Deserialize<'de> for Whole<T> {
     }
 }
 
-/// A keyword as the format spells it.
+/// Normalises a keyword's case and whitespace.
 fn keyword(text: String) -> String {
     text.trim().to_ascii_uppercase()
 }
@@ -155,7 +155,7 @@ struct RawRunner<'a> {
     name: Option<String>,
 }
 
-/// A runner's number, or what becomes of one that the exchange does not take.
+/// A runner's id, hashed into range if the exchange would not accept it.
 fn runner(id: i64) -> u64 {
     let taken = u64::try_from(id).ok().filter(|id| *id <= RUNNER_MAX);
     taken.unwrap_or_else(|| xxhash_rust::xxh3::xxh3_64(&id.to_le_bytes()) & RUNNER_MAX)
@@ -169,7 +169,7 @@ fn number_or_zero(raw: Option<&RawValue>) -> Result<Micros, LineError> {
     raw.map_or(Ok(Micros(0)), number)
 }
 
-/// A price and its size. What takes a level away may leave the price out, as zero.
+/// Parses a price and its size. An entry that removes a level may have the price zero.
 fn offer(price: &RawValue, size: &RawValue) -> Result<(Micros, Micros), LineError> {
     let (price, size) = (number(price)?, number(size)?);
     if price.0 < 0 || size.0 < 0 || (price.0 == 0 && size.0 > 0) {
@@ -241,7 +241,7 @@ impl RawDefinition<'_> {
             "CLOSED" => Status::Closed,
             other => return Err(LineError(format!("holds a market with the unknown status `{other}`"))),
         };
-        // Percent in millionths: a hundredth of a percent is 10,000 of them.
+        // Converted below from millionths of a percent to basis points.
         let base_rate = number_or_zero(self.market_base_rate)?;
         let unsaid = Definition::default();
         Ok(Definition {
@@ -271,7 +271,7 @@ impl RawRunner<'_> {
             Some("REMOVED" | "REMOVED_VACANT") => RunnerStatus::Removed,
             Some(other) => return Err(LineError(format!("holds a runner with the unknown status `{other}`"))),
         };
-        // Percent in millionths: a thousandth of a percent is 1,000 of them.
+        // Round millionths of a percent to thousandths.
         let reduction = (number_or_zero(self.adjustment_factor)?.0 + 500) / 1_000;
         Ok(RunnerEntry {
             runner: RunnerId(runner(self.id.0)),

@@ -1,5 +1,5 @@
-//! What a recording says, in the words of the exchange-stream format: `mcm` messages with the
-//! changes of one or several markets. [`json`](super::json) reads them.
+//! The `mcm` messages of the exchange-stream format, each with changes to one or more markets. [`json`](super::json)
+//! parses them.
 
 use stakehold_actors::domain::types::{RunnerId, Side};
 
@@ -10,7 +10,7 @@ use super::decimal::Micros;
 pub struct Message {
     /// When it was published, in milliseconds since the Unix epoch.
     pub published: u64,
-    /// None in a heartbeat.
+    /// Empty in a heartbeat.
     pub changes: Vec<MarketChange>,
 }
 
@@ -18,7 +18,7 @@ pub struct Message {
 pub struct MarketChange {
     /// The market's name in the recording, such as `1.170370562`.
     pub market: String,
-    /// What follows replaces everything known of the market's offers.
+    /// Whether this change replaces all of the market's offers.
     pub image: bool,
     pub definition: Option<Definition>,
     pub runners: Vec<RunnerChange>,
@@ -28,7 +28,7 @@ pub struct MarketChange {
 pub struct RunnerChange {
     pub runner: u64,
     pub handicap: Micros,
-    /// New totals of prices; size zero removes one.
+    /// The new total size at each price. Size zero removes the level.
     pub ladders: Sides<(Micros, Micros)>,
     pub best: Sides<Ranked>,
     pub display: Sides<Ranked>,
@@ -36,7 +36,7 @@ pub struct RunnerChange {
 }
 
 impl RunnerChange {
-    /// The changes of the table that these offers are recorded in; whole ladders have none.
+    /// The changes to the ranked table for `offers`. Full ladders have no table.
     pub fn table(&self, offers: Offers) -> Option<&Sides<Ranked>> {
         match offers {
             Offers::All => None,
@@ -46,7 +46,7 @@ impl RunnerChange {
     }
 }
 
-/// What is said of either side of a runner's book.
+/// Entries for both sides of a runner's book.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Sides<T> {
     /// What backers can take: unmatched lays.
@@ -62,13 +62,13 @@ impl<T> Default for Sides<T> {
 }
 
 impl<T> Sides<T> {
-    /// Each with the side of the orders that rest there.
+    /// Each list, with the side of its resting orders.
     pub fn by_side(&self) -> [(Side, &[T]); 2] {
         [(Side::Lay, &self.to_back), (Side::Back, &self.to_lay)]
     }
 }
 
-/// The ways in which a recording may tell a market's offers, the truest first.
+/// The forms in which offers can be recorded, most accurate first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Offers {
     /// Whole ladders, by price: `atb`, `atl`.
@@ -76,11 +76,11 @@ pub enum Offers {
     All,
     /// The best few prices, by rank: `batb`, `batl`.
     Best,
-    /// The same as websites show it, with what could be matched across runners: `bdatb`, `bdatl`.
+    /// The best few prices as websites display them, including virtual cross-runner offers: `bdatb`, `bdatl`.
     Display,
 }
 
-/// An entry of a table of best offers; size zero takes the rank away.
+/// An entry of a best-offer table. Size zero removes the rank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Ranked {
     pub rank: Micros,
@@ -88,12 +88,12 @@ pub struct Ranked {
     pub size: Micros,
 }
 
-/// What a change says about the volume traded at each price.
+/// A change to the volume traded at each price.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Traded {
     #[default]
     Unchanged,
-    /// An empty list: everything known is void.
+    /// An empty list, which resets the runner's traded volume.
     Cleared,
     Levels(Vec<(Micros, Micros)>),
 }
@@ -105,7 +105,7 @@ pub struct Definition {
     pub in_play: bool,
     pub betting_type: String,
     pub market_type: String,
-    /// `None` where older recordings do not name one: then it is the classic ladder.
+    /// `None` in older recordings, and means the classic ladder.
     pub price_ladder: Option<String>,
     pub winners: u16,
     pub complete: bool,
@@ -117,7 +117,7 @@ pub struct Definition {
     pub runners: Vec<RunnerEntry>,
 }
 
-/// What is taken for granted where a recording does not say it.
+/// The values assumed for fields that a recording omits.
 impl Default for Definition {
     fn default() -> Self {
         Self {

@@ -1,13 +1,13 @@
-//! Recorded markets in the exchange-stream format (one JSON `mcm` message a line).
+//! Recorded markets in the exchange-stream format: one JSON `mcm` message per line.
 //!
 //! - [`mod@find`]: the files in directories, archives and pipes. Each is a [`source`], with its bytes in [`storage`].
 //! - [`reader`]: lines of a recording, decompressed by [`mod@decode`]; [`document`] splits JSON arrays.
-//! - [`message`]: what a line says, read by [`json`] without floats ([`decimal`]).
-//! - [`survey`]: a first look at a file: its markets, and which of them can be replayed.
-//! - [`book`]: the book that the recording says a market has after each message.
-//! - [`generate`]: recordings of the same shape from a seed.
+//! - [`message`]: the message types, parsed by [`json`] without floats ([`decimal`]).
+//! - [`survey`]: a first pass that finds a file's markets and which of them can be replayed.
+//! - [`book`]: a market's recorded book after each message.
+//! - [`generate`]: synthetic recordings from a seed.
 //!
-//! What never lives here: anything that talks to a cluster (that is `replay`).
+//! Nothing here talks to a cluster; [`replay`](super::replay) does.
 
 pub mod book;
 pub mod decimal;

@@ -1,7 +1,6 @@
-//! Lines of a recording: plain or compressed. In a JSON array or indented JSON, each message counts as a line.
+//! Reads the lines of a plain or compressed recording. In a JSON array or indented JSON, each message counts as a line.
 //!
-//! This reads a file that a person named on the command line; the files of a node go through the
-//! seam, not through here.
+//! Recordings are user input, so they do not go through the seam as a node's files do.
 
 use std::{
     io::{self, BufRead, Read},
@@ -17,13 +16,13 @@ use super::{
     source::Source,
 };
 
-/// The longest line that is taken in; an image of a large market has less than 1 MB.
+/// An image of a large market is under 1 MB.
 const LINE_BYTES_MAX: u64 = 64 << 20;
 
 /// The size of one recording after decompression.
 const TEXT_GIB_MAX: u64 = 64;
 
-/// The lines of a recording, one after the other.
+/// A streaming reader of a recording's lines.
 pub struct Lines {
     input: Stream,
     splitter: Option<Splitter>,
@@ -55,7 +54,7 @@ impl<R: Read> Read for Counting<R> {
 
 impl Lines {
     /// # Errors
-    /// When the file cannot be read, or is packed in a way that is not known here.
+    /// If the file cannot be read, or its compression is not supported.
     pub fn open(source: &Source) -> io::Result<Lines> {
         let consumed = Arc::new(AtomicU64::new(0));
         let decoded = decode(Counting { inner: source.extent.open()?, consumed: consumed.clone() })?;
@@ -63,11 +62,10 @@ impl Lines {
         Ok(Lines { input: decoded.stream, splitter, text_bytes: 0, line: Vec::new(), number: 0, consumed, length })
     }
 
-    /// The next line without its end; `None` after the last.
+    /// The next line, or `None` at the end.
     ///
     /// # Errors
-    /// When the file cannot be read, its compression is damaged, a line is longer than 64 MB, or the
-    /// text is longer than 64 GiB.
+    /// If the file cannot be read, its compression is corrupt, a line exceeds 64 MiB, or the text exceeds 64 GiB.
     pub fn next_line(&mut self) -> io::Result<Option<&[u8]>> {
         self.line.clear();
         let mut input = (&mut self.input).take(LINE_BYTES_MAX);

@@ -7,10 +7,10 @@ use super::{
     storage::Extent,
 };
 
-/// One recording: a stretch of a file.
+/// One recording: a byte range of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Source {
-    /// The file; within an archive, followed by the name that it has there.
+    /// The file's path, followed by the member's name if it is an archive.
     pub(super) name: String,
     pub(super) extent: Extent,
 }

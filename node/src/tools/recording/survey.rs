@@ -1,5 +1,5 @@
-//! A first look through a recording: which markets it holds, which of them can be replayed, who
-//! runs in them, and how fine their money must be.
+//! The first pass over a recording. Finds its markets, their runners, whether they can be replayed, and the precision
+//! that their amounts need.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,17 +21,18 @@ use super::{
     source::Source,
 };
 
-/// Money of the cluster to one unit of the recording's currency, coarsest first. Pennies, unless a
-/// recording holds offers that pennies cannot express: 0.21 laid at 1.02 risks 0.42 of a penny,
-/// which the exchange refuses because the liability would round to nothing.
+/// Candidates for the cluster's minor units per unit of the recording's currency, coarsest first.
+///
+/// Pennies are used unless they cannot express an offer. For example, 0.21 laid at 1.02 risks 0.42 of a penny, and the
+/// exchange refuses a liability that rounds to zero.
 pub const UNITS: [i64; 5] = [100, 1_000, 10_000, 100_000, 1_000_000];
 
-/// What a recording holds.
+/// A summary of one recording.
 #[derive(Debug, Default)]
 pub struct Survey {
     pub markets: BTreeMap<String, MarketSurvey>,
     messages_total: u64,
-    /// What could not be read: line and sentence. Only the first few are kept.
+    /// The first few unparsable lines, as line number and reason.
     pub unreadable: Vec<(u64, String)>,
     pub unreadable_total: u64,
     /// The recording ends in the middle of this line.
@@ -48,22 +49,22 @@ struct SkippedLines {
     first: Vec<u64>,
 }
 
-/// What a recording holds of one market.
+/// A summary of one recorded market.
 #[derive(Debug, Default)]
 pub struct MarketSurvey {
-    /// The recording's last message that changes it, counted from 1.
+    /// The 1-based number of the last message that changes this market.
     pub last_message: u64,
     /// The first and the last.
     definitions: Option<(Definition, Definition)>,
     definitions_total: u64,
-    /// Runners that some definition has in the market, in its order.
+    /// Runners that some definition lists as not removed, in order of appearance.
     named: Vec<RunnerEntry>,
-    /// All that changes were recorded of.
+    /// Runners that appear in any runner change.
     mentioned: BTreeSet<RunnerId>,
     /// As in [`Outlook`].
     removals: BTreeMap<RunnerId, u64>,
     close: Option<u64>,
-    /// The lists that offers were recorded in, and the unit of money that is fine enough for each.
+    /// The forms in which offers were recorded, each with the entry of [`UNITS`] that it needs.
     offers: BTreeMap<Offers, i64>,
     handicaps: bool,
     off_ladder: bool,
@@ -71,17 +72,16 @@ pub struct MarketSurvey {
 }
 
 impl Survey {
-    /// Sentences that are kept.
+    /// Maximum length of `unreadable`.
     const UNREADABLE_KEPT: usize = 20;
     /// Other operations that are named, and line numbers for each.
     const OPS_KEPT: usize = 20;
     const OP_LINES_KEPT: usize = 5;
 
-    /// Reads a recording once, up to its end or to where it is damaged: whoever follows it comes
-    /// no further.
+    /// Reads a recording up to its end or its first read error, which is also where the replay will stop.
     ///
     /// # Errors
-    /// When nothing of it can be read. What makes no sense is counted.
+    /// If it cannot be opened. Unparsable lines are only counted.
     pub fn of(source: &Source) -> io::Result<Survey> {
         let mut survey = Survey::default();
         let mut lines = Lines::open(source)?;
@@ -102,7 +102,7 @@ impl Survey {
         !self.markets.is_empty() || self.damaged
     }
 
-    /// Sentences that count and name the lines which are not replayed.
+    /// Notes that count and name the lines which are not replayed.
     pub(crate) fn skipped_lines(&self) -> Vec<String> {
         let mut notes: Vec<String> = self.unreadable.iter().map(|(line, why)| format!("line {line} {why}")).collect();
         if self.unreadable_total > notes.len() as u64 {
@@ -199,7 +199,7 @@ impl MarketSurvey {
         }
     }
 
-    /// Makes the unit fine enough for an offer, if any is.
+    /// Refines the unit until it can express this offer, if any unit can.
     fn offer(&mut self, offers: Offers, price: Micros, size: Micros) {
         let unit = self.offers.entry(offers).or_insert(UNITS[0]);
         if size.0 == 0 {
@@ -220,8 +220,8 @@ impl MarketSurvey {
         self.definitions.clone().unwrap_or_default()
     }
 
-    /// Those that offers can be made on, with their names where there are any: all but those
-    /// removed from the outset. Some recordings have runners that no definition names.
+    /// The runners that can have offers, with their names if known. Excludes runners removed from the start, and
+    /// includes those that have changes but appear in no definition.
     pub fn runners(&self) -> Vec<(RunnerId, Option<String>)> {
         let named: BTreeSet<RunnerId> = self.named.iter().map(|entry| entry.runner).collect();
         let unnamed = self.mentioned.difference(&named).filter(|runner| !self.removals.contains_key(runner));
@@ -247,7 +247,7 @@ impl MarketSurvey {
         !self.offers.is_empty()
     }
 
-    /// Why this market is not replayed, if it is of a kind that the exchange does not have.
+    /// Why the exchange cannot replay this kind of market, if so.
     pub fn unsupported(&self) -> Option<String> {
         let (first, _) = self.definitions();
         if first.betting_type != "ODDS" {

@@ -1,4 +1,4 @@
-//! Calls with retries, references, latencies, and the accounts that a replay bets from.
+//! A replay's access to the cluster: retries, references, latency measurement and trading accounts.
 
 use std::{
     sync::{
@@ -23,19 +23,19 @@ use crate::{
     tools::bench::setup::explain_taken,
 };
 
-/// How long a call is tried again before it counts as failed.
+/// How long a request is retried before it fails.
 const PATIENCE: Duration = Duration::from_secs(30);
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
 
-/// Makers' orders go to at least so many in turn, so that a book is made by many.
+/// Minimum number of maker accounts. Orders rotate among them, so that a book has many participants.
 pub const MAKERS_MIN: u64 = 8;
 pub const MAKERS_MAX: u64 = 120;
 const TAKERS: u64 = 4;
 /// Accounts of one run are numbered from `run × ACCOUNTS_SPAN`.
 const ACCOUNTS_SPAN: u64 = TAKERS + MAKERS_MAX + 4;
 
-/// What was ordered, and how long the answers took.
+/// Order counts and request latencies.
 #[derive(Debug)]
 pub struct Tally {
     /// Orders that the cluster accepted, fill-or-kills included.
@@ -57,21 +57,21 @@ impl Tally {
         self.latency_us.lock().expect("nobody panics while holding it").saturating_record(micros.max(1));
     }
 
-    /// The latency in milliseconds that this share of the calls stayed within.
+    /// The latency at `quantile` (0 to 1), in milliseconds.
     pub fn quantile_ms(&self, quantile: f64) -> f64 {
         let histogram = self.latency_us.lock().expect("nobody panics while holding it");
         histogram.value_at_quantile(quantile) as f64 / 1000.0
     }
 }
 
-/// The accounts of one run and the way to the cluster.
+/// One run's accounts and its connection to the cluster.
 pub struct Caller {
     exchange: Arc<dyn Exchange>,
-    /// Names accounts and references, so that runs on one cluster do not meet.
+    /// Namespace of accounts and references, so that runs on one cluster do not collide.
     run: u64,
     next_reference: AtomicU64,
     next_turn: AtomicU64,
-    /// How many accounts there are: takers first, then makers.
+    /// Number of accounts opened so far: takers first, then makers.
     opened: tokio::sync::Mutex<u64>,
     pub tally: Tally,
 }
@@ -109,7 +109,7 @@ impl Caller {
         AccountId(self.run * ACCOUNTS_SPAN + 1 + n)
     }
 
-    /// The `n`-th maker; there must be so many ([`Caller::open_accounts`]).
+    /// The `n`-th maker. [`Caller::open_accounts`] must have opened it.
     pub fn maker(&self, n: u64) -> AccountId {
         self.account(TAKERS + n)
     }
@@ -122,10 +122,10 @@ impl Caller {
         self.account(self.next_turn.fetch_add(1, Ordering::Relaxed) % TAKERS)
     }
 
-    /// Sees to it that there are so many makers, and takers, with full wallets.
+    /// Ensures that all takers and the first `makers` makers exist and are funded.
     ///
     /// # Errors
-    /// When the cluster refuses or cannot be reached.
+    /// If the cluster refuses or is unreachable.
     pub async fn open_accounts(&self, makers: u64) -> Result<(), ClientError> {
         assert!((MAKERS_MIN..=MAKERS_MAX).contains(&makers), "{makers} makers have no numbers");
         let mut opened = self.opened.lock().await;
@@ -150,11 +150,10 @@ impl Caller {
         self.call(deposit).await.map(|_| ())
     }
 
-    /// Makes a call that may be repeated (it has a reference, or repeating it changes nothing),
-    /// again and again while the cluster is busy or has no leader.
+    /// Sends an idempotent request, retrying while the cluster is busy or has no leader.
     ///
     /// # Errors
-    /// A refusal at once; what is transient, when patience ends.
+    /// Returns a permanent error immediately, and a transient one after 30 s.
     pub async fn call(&self, request: Request) -> Result<Response, ClientError> {
         let started = Instant::now();
         let mut pause = PAUSE_MIN;
@@ -175,7 +174,7 @@ impl Caller {
         }
     }
 
-    /// As [`Caller::call`], and its latency counts.
+    /// Like [`Caller::call`], and records the latency.
     ///
     /// # Errors
     /// As [`Caller::call`].
@@ -186,10 +185,10 @@ impl Caller {
         answer
     }
 
-    /// Makes a call once; its latency counts. For what must not be repeated blindly.
+    /// Sends a request that is unsafe to retry, and records the latency.
     ///
     /// # Errors
-    /// Whatever the cluster says.
+    /// Returns any error, including transient ones.
     pub async fn once(&self, request: Request) -> Result<Response, ClientError> {
         let started = Instant::now();
         let answer = self.exchange.call(request).await;

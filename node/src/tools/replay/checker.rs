@@ -1,11 +1,11 @@
-//! Compares the cluster's book with the recorded one, message by message, from the market's feed.
+//! Compares the cluster's book, as its feed shows it, with the recorded book after each message.
 //!
-//! A feed comes from a follower, which learns of a commit with the leader's next append: waiting
-//! for it after every message would cost a heartbeat each time. So messages are checked in their
-//! order while later ones are already being followed. A message is reproduced when the book that
-//! the feed rebuilds is the recorded one, level by level, with the market in the recorded state,
-//! at a moment after all messages before it were checked. Whatever the cluster did too much or too
-//! little stays in the book and is found at the latest with the message after.
+//! A feed comes from a follower, which learns of a commit with the leader's next append. Waiting for it would cost a
+//! heartbeat per message, so checks are pipelined: they run in order while later messages are replayed.
+//!
+//! A message is reproduced if, at some point after all earlier messages were checked, the feed's book and market state
+//! equal the recorded ones. Any surplus or shortfall stays in the book, so the next message's check finds it at the
+//! latest.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -35,23 +35,22 @@ use crate::{
     tools::recording::book::Level,
 };
 
-/// How long the feed may take to show what has been acknowledged: longer than a cell is without a
-/// leader. Then it is asked for a fresh image, and when that does not help the cluster is blamed.
+/// How long the feed may lag behind acknowledged orders; longer than a leader election. The checker then requests a
+/// fresh image, and reports a mismatch if that differs too.
 const PATIENCE: Duration = Duration::from_secs(10);
 const PATIENCE_FOR_IMAGE: Duration = Duration::from_secs(5);
-/// The same while the message before was not as recorded either: it is not for lack of time.
+/// The shorter timeout after a mismatch, when lag is unlikely to be the cause.
 const PATIENCE_LOST: Duration = Duration::from_secs(1);
 const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(50);
 
-/// Messages that may wait to be checked, and changes of levels in them: a feed forgets changes
-/// that nobody fetches.
+/// Limits on unchecked messages and on their level changes. A feed drops changes if its reader falls too far behind.
 const LAG_MESSAGES_MAX: usize = 32;
 const LAG_CHANGES_MAX: usize = 120;
 
 const DIFFERS: &str = "the cluster's book differs from the recorded one";
 const UNSEEN: &str = "the feed skipped changes, so that the book after the message was not seen";
 
-/// A message that has been followed: what the cluster should look like now.
+/// The state expected after one replayed message.
 #[derive(Debug)]
 pub struct Check {
     pub message: u64,
@@ -73,7 +72,7 @@ pub enum Judgement {
     Compare {
         /// Levels on which the cluster is known to differ, with the size it has there.
         pending: BTreeMap<Level, Minor>,
-        /// Why the message does not count as reproduced although the cluster did as told.
+        /// Why the message does not count as reproduced even if the cluster has the expected book.
         fault: Option<String>,
     },
 }
@@ -90,19 +89,19 @@ pub struct Checker {
     name: String,
     mirror: Mirror,
     queue: VecDeque<Check>,
-    /// Changes of levels in the queue.
+    /// Number of level changes in `queue`.
     lag_changes: usize,
-    /// Set when the first check's levels have been taken in.
+    /// Set once the first check's levels have been applied to the mirror.
     waiting: Option<Waiting>,
-    /// An image has replaced deltas: states between are lost.
+    /// An image has replaced deltas, so intermediate states are lost.
     skipping: bool,
-    /// The next message is already being followed: the book may be ahead of what waits.
+    /// The next message is being replayed, so the book may be ahead of the queued checks.
     ahead: bool,
-    /// The book was not as recorded after the message before.
+    /// The previous message was not reproduced.
     out_of_line: bool,
-    /// And that was the cluster's fault.
+    /// The previous message failed with [`DIFFERS`].
     blamed: bool,
-    /// A check failed that should not have: our idea of what rests may be wrong.
+    /// A check failed unexpectedly, so the planner's view of the resting orders may be wrong.
     surprised: bool,
     notes: Arc<Notes>,
     verdicts: mpsc::UnboundedSender<(u64, Verdict)>,
@@ -131,10 +130,10 @@ impl Checker {
         }
     }
 
-    /// Waits for the feed's first image, so that no change goes unseen.
+    /// Waits for the feed's first image, so that no change is missed.
     ///
     /// # Errors
-    /// When there is no feed to be had.
+    /// If the feed cannot be opened.
     pub async fn begin(&mut self, exchange: &dyn Exchange) -> Result<(), ClientError> {
         let deadline = Instant::now() + PATIENCE;
         while self.mirror.images() == 0 {
@@ -151,33 +150,32 @@ impl Checker {
         &self.mirror
     }
 
-    /// Whether something unexpected happened since this was last asked.
+    /// Whether a check has failed unexpectedly since the last call.
     pub fn take_surprise(&mut self) -> bool {
         std::mem::take(&mut self.surprised)
     }
 
-    /// Puts a followed message in line, checks what can be checked now, and waits while too many
-    /// are in line.
+    /// Queues a check and decides those that are ready. Waits while the queue exceeds its limits.
     pub async fn push(&mut self, check: Check, exchange: &dyn Exchange) {
         self.ahead = false;
         self.lag_changes += check.levels.len();
         self.queue.push_back(check);
-        // Once round without waiting: what is dropped here is safe to be dropped.
+        // Poll once without waiting; `settle` is cancel safe.
         let _ = self.settle(0, exchange).now_or_never();
         while self.queue.len() > LAG_MESSAGES_MAX || (self.queue.len() > 1 && self.lag_changes > LAG_CHANGES_MAX) {
             self.settle(self.queue.len() - 1, exchange).await;
         }
     }
 
-    /// Checks until no more than `left` messages wait. Safe to be dropped at any time.
+    /// Decides checks until at most `left` remain. Cancel safe.
     pub async fn settle(&mut self, left: usize, exchange: &dyn Exchange) {
         while self.queue.len() > left {
             self.first(exchange).await;
         }
     }
 
-    /// Takes in what the feed says and checks what waits; `ahead` says that a further message is
-    /// being followed meanwhile. Never ends; safe to be dropped.
+    /// Reads the feed and decides queued checks. `ahead` means that another message is being replayed meanwhile. Never
+    /// returns. Cancel safe.
     pub async fn listen(&mut self, exchange: &dyn Exchange, ahead: bool) {
         self.ahead = ahead;
         loop {
@@ -188,7 +186,7 @@ impl Checker {
         }
     }
 
-    /// Checks the first message in line, to its verdict.
+    /// Decides the oldest queued check.
     async fn first(&mut self, exchange: &dyn Exchange) {
         loop {
             let Some(check) = self.queue.front() else { return };
@@ -203,8 +201,8 @@ impl Checker {
             }
             let waiting = self.waiting.as_mut().expect("set above");
             if self.skipping && (self.ahead || self.queue.len() > 1) {
-                // An image that was asked for in vain is the cluster's fault, one that came by
-                // itself the feed's.
+                // If a requested image still differs, the cluster is wrong. An unrequested one only means that the feed
+                // skipped.
                 let why = if waiting.asked_again { DIFFERS } else { UNSEEN };
                 return self.decide(Verdict::Unreproduced(why.into()));
             }
@@ -245,7 +243,7 @@ impl Checker {
             }
             Verdict::Crossed | Verdict::Unreproduced(_) => self.out_of_line = true,
         }
-        // Nobody listens any more when the replay was given up.
+        // The receiver is gone if the replay was cancelled.
         let _ = self.verdicts.send((check.message, verdict));
     }
 
@@ -264,7 +262,7 @@ impl Checker {
     }
 }
 
-/// What becomes of a check, if that can be said already.
+/// The check's verdict, or `None` if the mirror has not reached the expected state.
 fn verdict(check: &Check, mirror: &Mirror) -> Option<Verdict> {
     let (pending, fault) = match &check.judgement {
         Judgement::Crossed => return Some(Verdict::Crossed),
@@ -282,7 +280,7 @@ fn verdict(check: &Check, mirror: &Mirror) -> Option<Verdict> {
     })
 }
 
-/// Whether a feed that failed so may be had a little later.
+/// Whether a feed error is worth retrying.
 fn may_come(error: &ClientError) -> bool {
     // A follower may not have applied the market's creation yet.
     is_transient(error) || matches!(error, ClientError::Api(ApiError::Refused(Refusal::UnknownMarket)))

@@ -1,4 +1,4 @@
-//! Places and cancels a plan's orders in one market, in as few calls as the interface allows.
+//! Places and cancels a plan's orders in one market, batched into as few requests as possible.
 
 use std::{
     collections::BTreeMap,
@@ -16,16 +16,16 @@ use super::{
 };
 use crate::client::ClientError;
 
-/// Orders in one call.
+/// Maximum orders per request.
 pub const BATCH_MAX: usize = 60;
 
-/// Whose orders make the book.
+/// How resting orders are assigned to maker accounts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Makers {
-    /// Each message's orders come from one account, the next message's from the next.
+    /// Round robin: each batch comes from the next account.
     InTurn,
-    /// One account for each side of each runner. A removal raises the exposure of accounts whose
-    /// bets hedge each other, and covers it by cancelling their orders; these have nothing to hedge.
+    /// One account per side of each runner. A removal raises the exposure of hedged accounts and covers it by
+    /// cancelling their orders; these accounts are never hedged.
     BySide(Vec<RunnerId>),
 }
 
@@ -37,7 +37,7 @@ pub struct Desk {
 }
 
 impl Desk {
-    /// Who is to place which orders, in as few calls as can be.
+    /// Splits `additions` into as few batches as possible, each with its account.
     pub fn share_out(&self, additions: &[Sized]) -> Vec<(AccountId, Vec<Sized>)> {
         let runners = match &self.makers {
             Makers::InTurn => {
@@ -65,10 +65,10 @@ impl Desk {
         }
     }
 
-    /// Places orders in one call and pairs them with what became of each.
+    /// Places orders in one request and pairs each with its outcome.
     ///
     /// # Errors
-    /// When the call as a whole fails; the refusal of an order is its outcome.
+    /// If the whole request fails. A refused order is an outcome, not an error.
     pub async fn place<'s>(
         &self,
         account: AccountId,
@@ -87,7 +87,7 @@ impl Desk {
         }
     }
 
-    /// Cancels in one call an account, all at once, and pairs each call's cuts with its answer.
+    /// Sends the cancels concurrently, batched by account. Returns each batch with its response.
     pub async fn cancel(&self, cuts: &[Cut]) -> Vec<(Vec<Cut>, Result<Response, ClientError>)> {
         let mut by_account: BTreeMap<AccountId, Vec<Cut>> = BTreeMap::new();
         for cut in cuts {
@@ -102,7 +102,7 @@ impl Desk {
             |cut: &Cut| CancelOrder { which: WhichOrder::Id(cut.order), reduction: (!cut.whole).then_some(cut.amount) };
         let orders = cuts.iter().map(order).collect();
         let request = Request::Cancel { account, market: self.market, orders };
-        // A reduction repeated would reduce twice.
+        // Retrying a partial cancel could reduce the order twice.
         let repeatable = cuts.iter().all(|cut| cut.whole);
         let answer = if repeatable { self.caller.timed(request).await } else { self.caller.once(request).await };
         (cuts, answer)
@@ -127,7 +127,7 @@ pub fn taker(sized: &Sized) -> NewOrder {
     NewOrder { side, fill_or_kill: true, post_only: false, ..maker(sized) }
 }
 
-/// The cluster answered something else than was asked.
+/// The error for a response of the wrong type.
 pub fn unexpected(response: &Response) -> ClientError {
     let text: String = format!("{response:?}").chars().take(80).collect();
     ClientError::Protocol(format!("The cluster answered something else than was asked: {text}."))

@@ -1,6 +1,5 @@
-//! Drives one recorded market in the cluster, message by message: the trader does what each asks
-//! for, the checker compares what the cluster's feed then says with the recording. Both work at
-//! once, so that the feed is read as it comes.
+//! Replays one market, message by message. The trader sends the requests, and the checker compares the cluster's feed
+//! with the recording. They run concurrently, so the feed is read as it arrives.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -28,7 +27,7 @@ use crate::{
     },
 };
 
-/// The exchange cancels what a recording keeps when a runner is removed: all lays.
+/// Removing a runner cancels all lays on the exchange, even if the recording keeps them.
 const PLACED_AGAIN: &str =
     "the exchange cancelled offers that the recording kept, as it does at a removal: they were placed again";
 
@@ -87,18 +86,17 @@ impl MarketDriver {
         Ok(Self { caller, trader, checker })
     }
 
-    /// Fills that the feed has told of.
+    /// Number of fills seen on the feed.
     pub fn fills(&self) -> u64 {
         self.checker.mirror().fills()
     }
 
-    /// Takes in what the feed says while there is nothing to do. Never ends on its own; safe to be
-    /// dropped at any time.
+    /// Reads the feed while no message is being replayed. Never returns. Cancel safe.
     pub async fn listen(&mut self) {
         self.checker.listen(self.caller.exchange(), false).await;
     }
 
-    /// Follows one message, and hands it over to be checked.
+    /// Replays one message and queues its check.
     pub async fn follow(&mut self, message: u64, line: u64, changes: &[MarketChange]) {
         let trader = &mut self.trader;
         trader.refused = None;
@@ -122,11 +120,10 @@ impl MarketDriver {
         self.checker.push(check, self.caller.exchange()).await;
     }
 
-    /// Checks what still waits, and gives everybody their money back if the recording ended before
-    /// the market did.
+    /// Completes the queued checks, and voids the market if the recording ended without a result.
     ///
     /// # Errors
-    /// When the cluster refuses or cannot be reached.
+    /// If the cluster refuses or is unreachable.
     pub async fn finish(&mut self) -> Result<(), ClientError> {
         self.checker.settle(0, self.caller.exchange()).await;
         let (trader, again) = (&mut self.trader, self.checker.mirror().images().saturating_sub(1));
@@ -144,7 +141,7 @@ impl MarketDriver {
     }
 }
 
-/// What the cluster's book should be now, and why the message does not count if it does not.
+/// The known deviations from the recorded book, and any reason why the message cannot count as reproduced.
 fn compare(trader: &Trader) -> Judgement {
     let planner = &trader.planner;
     let pending: BTreeMap<Level, Minor> = planner.pending().iter().map(|level| (*level, planner.size(level))).collect();

@@ -1,5 +1,5 @@
-//! Replays one recording: reads it once to learn what it holds, then drives every market in a task
-//! of its own, paces by the recorded times, and gathers the verdicts.
+//! Replays one recording: surveys it, drives each market in its own task at the recorded pace, and collects the
+//! verdicts.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -33,17 +33,17 @@ use crate::{
     },
 };
 
-/// Messages that wait for one market; the reader waits beyond.
+/// Messages queued per market before the reader blocks.
 const QUEUE: usize = 256;
-/// So many markets at a time, if no more are recorded at a time: a node lets one client follow 1,024.
+/// Limit on concurrent markets, unless more overlap in the recording. A node allows one client 1,024 feeds.
 const MARKETS_MAX: usize = 1_000;
-/// What became of a message that a market's task never answered for.
+/// The reason reported for a message whose market task ended without a verdict.
 const BROKEN_OFF: &str = "the market's replay broke off";
 
-/// Replays a recording. Returns how many fills it made as well.
+/// Replays a recording. Returns its report and the number of fills.
 ///
 /// # Errors
-/// When nothing of it can be read. Where it is damaged later on, it ends.
+/// If its first line cannot be read. A later read error ends the replay and goes into the report.
 pub async fn replay_file(
     caller: &Arc<Caller>,
     source: &Source,
@@ -114,17 +114,17 @@ fn message<E>(object: Result<Object, E>) -> Option<Message> {
 struct Markets<'a> {
     caller: &'a Arc<Caller>,
     notes: &'a Arc<Notes>,
-    /// Those that no message has changed yet.
+    /// Markets whose first message has not been read yet.
     unborn: BTreeMap<String, MarketSurvey>,
     skipped: BTreeMap<String, String>,
     messages_skipped: u64,
-    /// Messages of the recording so far.
+    /// Number of messages read so far.
     read: u64,
     heartbeats: u64,
-    /// Markets that have been begun.
+    /// Number of markets started.
     begun: u64,
     tasks: BTreeMap<String, MarketTask>,
-    /// Of markets that no further message changes.
+    /// Tasks that have been sent their last message.
     ending: VecDeque<AbortOnDropHandle<u64>>,
     fills: u64,
     checked: Vec<Checked>,
@@ -132,14 +132,14 @@ struct Markets<'a> {
     verdicts: mpsc::UnboundedReceiver<(u64, Verdict)>,
 }
 
-/// What is known of a message.
+/// A message's verdict so far, across its markets.
 struct Checked {
     worst: Verdict,
-    /// Markets that have not said yet what became of it.
+    /// Number of markets whose verdict is outstanding.
     awaited: usize,
 }
 
-/// What one market's task is given.
+/// One message's changes to one market.
 struct Job {
     message: u64,
     line: u64,
@@ -147,10 +147,10 @@ struct Job {
 }
 
 struct MarketTask {
-    /// Without a sender the task comes to its end, and leaves the market's feed.
+    /// Dropping this lets the task finish and close its feed.
     jobs: mpsc::Sender<Job>,
     last_message: u64,
-    /// Ends with the replay: one that is given up must neither void its market nor keep connections.
+    /// Aborted on drop: a cancelled replay must neither void its market nor keep connections.
     task: AbortOnDropHandle<u64>,
 }
 
@@ -198,7 +198,7 @@ impl<'a> Markets<'a> {
                 self.begin(&name, market).await;
             }
             let Some(market) = self.tasks.get(&name) else { continue };
-            // A task that has broken off stays awaited.
+            // If the task has died, its verdict stays outstanding and is reported as `BROKEN_OFF`.
             let _ = market.jobs.send(Job { message: number, line, changes }).await;
             if market.last_message == self.read {
                 self.ending.extend(self.tasks.remove(&name).map(|market| market.task));
@@ -218,7 +218,7 @@ impl<'a> Markets<'a> {
         self.begun += 1;
     }
 
-    /// Waits until a market has come to its end.
+    /// Waits for a market's task to finish.
     async fn end(&mut self, task: AbortOnDropHandle<u64>) {
         match task.await {
             Ok(fills) => self.fills += fills,
@@ -226,7 +226,7 @@ impl<'a> Markets<'a> {
         }
     }
 
-    /// Takes in the verdicts that have come.
+    /// Collects the verdicts that have arrived.
     fn judge(&mut self) {
         while let Ok((message, verdict)) = self.verdicts.try_recv() {
             let known = &mut self.checked[message as usize];
@@ -237,9 +237,9 @@ impl<'a> Markets<'a> {
         }
     }
 
-    /// Waits until every market has come to its end. Returns how many fills there were.
+    /// Waits for all markets and fills in the report. Returns the number of fills.
     async fn finish(mut self, report: &mut FileReport) -> u64 {
-        // Left over only if the second reading was cut short.
+        // Tasks remain only if this pass ended earlier than the survey.
         self.ending.extend(std::mem::take(&mut self.tasks).into_values().map(|market| market.task));
         while let Some(task) = self.ending.pop_front() {
             self.end(task).await;
@@ -306,7 +306,7 @@ async fn drive(
     Ok(driver.fills())
 }
 
-/// Holds messages back until their time has come.
+/// Delays messages to match their recorded timing.
 struct Pace {
     speed: Speed,
     /// Recorded and real time of the first message.

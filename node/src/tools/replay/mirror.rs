@@ -1,5 +1,5 @@
-//! The cluster's book of one market, rebuilt from its feed, beside the book that the recording
-//! wants. Nothing here knows what was ordered: what it compares came back from the cluster.
+//! Rebuilds a market's book from the cluster's feed and compares it with the recorded book. The mirror does not see the
+//! replay's orders, so the comparison is independent of them.
 
 use std::collections::BTreeSet;
 
@@ -37,12 +37,12 @@ impl Books {
     }
 }
 
-/// A market's book as its feed tells it.
+/// A market's book, rebuilt from its feed.
 pub struct Mirror {
     market: MarketId,
     feed: Option<Feed>,
     books: Books,
-    /// Of the last image or delta; the next delta must carry the next.
+    /// Sequence number of the last image or delta.
     sequence: u64,
     status: MarketStatus,
     in_play: bool,
@@ -78,17 +78,17 @@ impl Mirror {
         self.in_play
     }
 
-    /// Fills that the feed has told of.
+    /// Number of fills seen on the feed.
     pub fn fills(&self) -> u64 {
         self.fills
     }
 
-    /// How many images the feed has brought; from the second on, changes may have gone unseen.
+    /// Number of images received. More than one means that changes may have been missed.
     pub fn images(&self) -> u64 {
         self.images
     }
 
-    /// The recording has another size on this level from now on.
+    /// Sets the recorded size of a level.
     pub fn expect(&mut self, level: Level, size: Minor) {
         self.books.set(|books| &mut books.recorded, level, size);
     }
@@ -106,11 +106,10 @@ impl Mirror {
         self.books.recorded.get(level).copied().unwrap_or_default()
     }
 
-    /// Takes in the next thing the feed says, asking for a feed first if there is none. Safe to be
-    /// dropped while it waits.
+    /// Applies the next feed event, subscribing first if necessary. Cancel safe.
     ///
     /// # Errors
-    /// When the feed cannot be had or breaks off; calling again asks for another.
+    /// If the feed cannot be opened or fails. The next call subscribes again.
     pub async fn advance(&mut self, exchange: &dyn Exchange) -> Result<(), ClientError> {
         let feed = match &mut self.feed {
             Some(feed) => feed,

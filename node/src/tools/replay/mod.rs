@@ -1,13 +1,14 @@
-//! Replays recorded markets in a cluster and checks that its books are the recorded ones.
+//! Replays recorded markets against a cluster and checks that its books match the recording.
 //!
-//! - [`planner`]: pure: which orders turn one recorded book into the next.
-//! - [`driver`]: one market, message by message. [`trader`] does what a message asks for, by way of
-//!   [`desk`] (orders and cancels), [`outcome`] (definitions and results) and [`caller`] (calls).
-//!   [`checker`] compares, with [`mirror`], which holds what the cluster's feed says.
-//! - [`mod@file`]: the markets of one recording, paced; [`run`]: all files; [`report`]: what came of it.
-//! - [`selection`]: which files and markets are skipped. [`play_money`]: withdraws what a run deposited.
+//! - [`run`] replays all files, [`mod@file`] one recording, and [`driver`] one market.
+//! - [`planner`]: computes the orders that turn one recorded book into the next.
+//! - [`trader`]: executes them through [`desk`] (batching) and [`caller`] (retries and accounts).
+//! - [`outcome`]: converts market definitions and results.
+//! - [`checker`]: compares the recording with the [`mirror`] of the cluster's feed. [`report`] holds the results.
+//! - [`selection`]: decides which files and markets are skipped.
+//! - [`play_money`]: withdraws what a run deposited.
 //!
-//! What never lives here: reading recordings (that is `recording`), sockets (that is `client`).
+//! Parsing is in [`recording`](super::recording), and networking in [`crate::client`].
 
 pub mod caller;
 pub mod checker;

@@ -1,4 +1,4 @@
-//! What the last definition of a recorded market says about its result, in the exchange's terms.
+//! Converts recorded market definitions into the exchange's definitions and results.
 
 use stakehold_actors::domain::types::{EventId, Minor};
 use stakehold_actors::domain::types::{MarketDefinition, MarketResult, RunnerDefinition, RunnerId, WinFraction};
@@ -11,13 +11,13 @@ use crate::{
     },
 };
 
-/// The market as the cluster gets it. The minimum stake is one minor unit, and there is no bet
-/// delay: the times in a recording already contain it.
+/// The market to create in the cluster. The minimum stake is one minor unit. There is no bet delay, since the recorded
+/// times already include it.
 pub fn definition(name: &str, survey: &MarketSurvey) -> MarketDefinition {
     let (first, last) = survey.definitions();
     let market_type = if first.market_type.is_empty() { "ODDS".into() } else { first.market_type.clone() };
     let won = count_winners(&last);
-    // None are named where any number may win: then it is as many as did.
+    // Zero means that any number may win, so use the actual number.
     let winners = if last.winners > 0 { last.winners } else { won.max(1) as u16 };
     MarketDefinition {
         event: EventId(event_number(&first.event)),
@@ -30,7 +30,7 @@ pub fn definition(name: &str, survey: &MarketSurvey) -> MarketDefinition {
             .map(|(id, name)| RunnerDefinition { id, name: short(&name.unwrap_or_else(|| format!("runner {id}"))) })
             .collect(),
         winners,
-        // A result with fewer winners than places fits only a market that may have unlisted ones.
+        // Only an incomplete market accepts a result with fewer winners than places.
         complete: first.complete && last.complete && (won == 0 || won >= u32::from(winners)),
         bet_delay_s: 0,
         min_stake: Minor(1),
@@ -42,12 +42,12 @@ pub fn definition(name: &str, survey: &MarketSurvey) -> MarketDefinition {
     }
 }
 
-/// A name as the exchange takes it: on one line, and not too long.
+/// Makes a name valid: replaces control characters and truncates it.
 fn short(name: &str) -> String {
     name.chars().map(|c| if c.is_control() { ' ' } else { c }).take(NAME_CHARACTERS_MAX).collect()
 }
 
-/// Recorded events have numbers; whatever else stands there becomes one.
+/// The recorded event id, or its hash if it is not numeric.
 fn event_number(event: &str) -> u64 {
     event.parse().unwrap_or_else(|_| xxhash_rust::xxh3::xxh3_64(event.as_bytes()) >> 11)
 }
@@ -56,9 +56,10 @@ fn count_winners(definition: &Definition) -> u32 {
     definition.runners.iter().filter(|entry| entry.status == RunnerStatus::Winner).count() as u32
 }
 
-/// The result that a closing definition names, for the runners still in the market. Nobody won:
-/// void, unless somebody who is not listed may have. More winners than places: a recording does
-/// not say which of them shared a place, so all share all places evenly.
+/// The result in a closing definition, for the `live` runners.
+///
+/// Without a winner the market is void, unless an unlisted runner may have won. With more winners than places, all
+/// share the places evenly, because a recording does not say which of them tied.
 pub fn result(definition: &Definition, market: &MarketDefinition, live: &[RunnerId]) -> MarketResult {
     let won = |runner: &RunnerId| {
         definition.runners.iter().any(|entry| entry.runner == *runner && entry.status == RunnerStatus::Winner)

@@ -1,12 +1,11 @@
-//! Turns the difference between the book that a recording wants and the orders that rest in the
-//! cluster into orders: pure, no clock, no network.
+//! Computes the orders that turn the cluster's resting orders into the recorded book. Uses no clock or network.
 //!
-//! An added size becomes a maker's order. A removed size becomes a trade as far as the traded
-//! volume grew at that price and no better offer of the same runner remains (a taker would meet
-//! that one first: price priority is strict), else a cancel, which takes the newest orders first
-//! and keeps the place of the rest. A level that is as it should be is never touched: everything
-//! here works on differences, so that coming back in line after a crossed message or a refusal
-//! needs no rule of its own.
+//! An increase becomes a maker order. A decrease becomes a trade, up to the growth of traded volume at that price,
+//! provided that no better offer remains on the runner for a taker to hit first. The rest is cancelled, newest orders
+//! first, so older ones keep their priority.
+//!
+//! Levels that already match are never touched. Because the planner works on differences, recovering from a crossed
+//! message or a refusal needs no special case.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -22,14 +21,14 @@ pub struct Resting {
     pub remaining: Minor,
 }
 
-/// Takes something off one order.
+/// A full or partial cancel of one order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cut {
     pub level: Level,
     pub order: OrderId,
     pub account: AccountId,
     pub amount: Minor,
-    /// Nothing is left of the order.
+    /// Whether the whole order is cancelled.
     pub whole: bool,
 }
 
@@ -40,26 +39,26 @@ pub struct Sized {
     pub size: Minor,
 }
 
-/// A taker's fill-or-kill through levels of one side: best first, all but the last to their end.
+/// A taker's fill-or-kill across levels of one side, best first. It empties all but the last.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sweep {
-    /// The last level, which is the order's limit, and all of the size.
+    /// The last level, which gives the limit price, and the total size.
     pub order: Sized,
-    /// What it takes off each level.
+    /// The size taken from each level.
     pub parts: Vec<Sized>,
 }
 
-/// What to do first: cancel, then trade; additions are asked for when these have been answered.
+/// The first phase of a plan: cancels, then trades. Additions are planned after their responses.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reductions {
     pub cuts: Vec<Cut>,
-    /// What takers take, at most one order for each side of a runner.
+    /// At most one per side of a runner.
     pub sweeps: Vec<Sweep>,
-    /// Levels whose traded volume grew but which a taker cannot reach: cancelled instead.
+    /// Number of levels whose traded volume grew, but which are cancelled because a taker cannot reach them.
     pub unreachable: u64,
 }
 
-/// The orders of one market, as the cluster's answers tell, and the book they should make.
+/// Tracks one market's resting orders from the cluster's responses, and the recorded book that they should form.
 #[derive(Debug)]
 pub struct Planner {
     recorded: RecordedMarket,
@@ -68,12 +67,12 @@ pub struct Planner {
     pending: BTreeSet<Level>,
     /// Traded volume that has not been accounted for yet.
     grown: BTreeMap<(RunnerId, u32), Minor>,
-    /// Levels that this message must not touch: in line before it, and not changed by it.
+    /// Whether a level outside `changed` was modified during this message.
     unchanged_touched: bool,
     changed: BTreeSet<Level>,
 }
 
-/// Whether a new order of this size would be taken.
+/// Whether the exchange would accept an order of this size.
 fn placeable(price: u32, size: Minor) -> bool {
     size.is_positive() && liability(price, size) > 0
 }
@@ -94,13 +93,13 @@ impl Planner {
         &self.recorded
     }
 
-    /// Takes in what one message says of this market. Returns the runners that it removes.
+    /// Applies one message's changes to the recorded book. Returns the removed runners and their reduction factors.
     pub fn observe<'a>(
         &mut self,
         changes: impl IntoIterator<Item = &'a crate::tools::recording::message::MarketChange>,
     ) -> Vec<(RunnerId, u32)> {
         let Difference { levels, grown, removed } = self.recorded.apply(changes);
-        // What was out of line before may be touched as well: it is being brought in line.
+        // Levels that already differed may be touched too, to repair them.
         self.changed = std::mem::take(&mut self.pending);
         self.changed.extend(&levels);
         self.pending = self.changed.iter().filter(|level| self.differs(level)).copied().collect();
@@ -109,7 +108,7 @@ impl Planner {
         removed
     }
 
-    /// Levels that the last message changed, and those that were out of line before it.
+    /// Levels that the last message changed, or that already differed before it.
     pub fn changed(&self) -> &BTreeSet<Level> {
         &self.changed
     }
@@ -170,7 +169,7 @@ impl Planner {
         plan
     }
 
-    /// Which part of the removed sizes takers can take.
+    /// Plans the sweeps, and returns the size that they take from each level.
     fn trades(&mut self, plan: &mut Reductions) -> BTreeMap<Level, Minor> {
         let mut taken = BTreeMap::new();
         let grown = std::mem::take(&mut self.grown);
@@ -211,9 +210,8 @@ impl Planner {
         taken
     }
 
-    /// Cancels down to `keep`, newest orders first. An order that could not be left with its rest,
-    /// and orders in the way of an addition too small to be placed alone, are cancelled whole: what
-    /// is missing then is added in one piece.
+    /// Cancels a level down to `keep`, newest orders first. If an order's remainder or a needed addition would be too
+    /// small to place, whole orders are cancelled and the shortfall is later added as one order.
     fn cut(&self, level: Level, keep: Minor, cuts: &mut Vec<Cut>) {
         let Some(orders) = self.resting.get(&level) else { return };
         let mut total = self.size(&level);
@@ -231,7 +229,7 @@ impl Planner {
         }
     }
 
-    /// What must be added now that the reductions have been answered.
+    /// The maker orders to place once the reductions have completed.
     pub fn additions(&self) -> Vec<Sized> {
         self.pending
             .iter()
@@ -240,7 +238,7 @@ impl Planner {
             .collect()
     }
 
-    /// `amount` of an order was cancelled.
+    /// Records that `amount` of an order was cancelled.
     pub fn cancelled(&mut self, level: Level, order: OrderId, amount: Minor) {
         if let Some(orders) = self.resting.get_mut(&level) {
             for resting in orders.iter_mut().filter(|resting| resting.order == order) {
@@ -250,7 +248,7 @@ impl Planner {
         self.tidy(level);
     }
 
-    /// A taker took `amount` off a level, oldest orders first.
+    /// Records that a taker matched `amount` on a level, oldest orders first.
     pub fn traded(&mut self, level: Level, amount: Minor) {
         let mut left = amount;
         for resting in self.resting.get_mut(&level).into_iter().flatten() {
@@ -261,7 +259,7 @@ impl Planner {
         self.tidy(level);
     }
 
-    /// A maker's order came to rest.
+    /// Records a new resting order.
     pub fn placed(&mut self, account: AccountId, view: &OrderView) {
         let level = Level { runner: view.runner, side: view.side, price: view.price };
         let resting = Resting { order: view.order, account, remaining: view.remaining };
@@ -269,8 +267,8 @@ impl Planner {
         self.tidy(level);
     }
 
-    /// Forgets everything and starts from the orders that the cluster says are there, oldest
-    /// first: after calls that cancel orders of their own accord, or whose outcome is unknown.
+    /// Replaces the tracked orders with the cluster's list. Needed after a request that cancels orders as a side
+    /// effect, or whose outcome is unknown.
     pub fn found(&mut self, mut orders: Vec<(AccountId, OrderView)>) {
         let before: BTreeMap<Level, Minor> = self.ladders();
         self.resting.clear();
@@ -301,7 +299,7 @@ impl Planner {
         self.refresh(level);
     }
 
-    /// What the cluster's market should be after the message.
+    /// The market status expected after the message.
     pub fn status(&self) -> MarketStatus {
         use crate::tools::recording::message::Status;
         match self.recorded.status() {

@@ -1,4 +1,4 @@
-//! What a replay found: per message a verdict, per file and in all a report.
+//! A replay's results: a verdict per message, a report per file, and the totals.
 
 use std::{
     collections::BTreeMap,
@@ -13,21 +13,21 @@ use serde::Serialize;
 
 use crate::tools::recording::printable;
 
-/// What became of one message. Ordered: of a message that changes several markets, the worst counts.
+/// The result of one message, from best to worst. A message that changes several markets gets the worst.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
-    /// The cluster's book was the recorded one, level by level.
+    /// The cluster's book matched the recording on every level.
     Reproduced,
-    /// The recorded book was crossed, which no exchange can hold: not checked.
+    /// The recorded book was crossed, which no exchange can reproduce, so it was not checked.
     Crossed,
-    /// It was not, and why.
+    /// The message was not reproduced, for this reason.
     Unreproduced(String),
 }
 
-/// Shows a person a line.
+/// Prints one line for the user.
 type Printer = Box<dyn Fn(&str) + Send + Sync>;
 
-/// Things worth telling a person, as they happen and at the end.
+/// Collects notes for the user during a replay.
 #[derive(Default)]
 pub struct Notes {
     print: Option<Printer>,
@@ -45,7 +45,7 @@ impl fmt::Debug for Notes {
 }
 
 impl Notes {
-    /// More than this is counted, not kept or printed.
+    /// Further notes are only counted.
     const KEPT_MAX: usize = 200;
 
     /// Notes that are also printed as they come.
@@ -62,7 +62,7 @@ impl Notes {
         }
     }
 
-    /// However much has been said already.
+    /// Adds a note regardless of the limit.
     pub fn say(&self, line: String) {
         self.keep(&mut self.kept(), line);
     }
@@ -96,7 +96,7 @@ impl Notes {
         self.resynchronised.load(Ordering::Relaxed)
     }
 
-    /// For the end: says what was only counted until now, and returns all lines.
+    /// Adds notes that summarise the counters, and returns all notes.
     pub fn conclude(&self) -> Vec<String> {
         let counted = [
             (&self.suppressed, "further notes are not shown"),
@@ -119,7 +119,7 @@ impl Notes {
     }
 }
 
-/// How the messages of a file came out.
+/// Message counts by verdict.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Counts {
     /// Messages of markets that were replayed, heartbeats included.
@@ -130,7 +130,7 @@ pub struct Counts {
     pub crossed: u64,
     /// Messages after which the cluster's book was the recorded one.
     pub reproduced: u64,
-    /// Messages after which it was not, by reason.
+    /// Messages that were not reproduced, by reason.
     pub unreproduced: BTreeMap<String, u64>,
 }
 
@@ -154,12 +154,12 @@ impl Counts {
         }
     }
 
-    /// Reproduced messages of those that changed a market and could be, in percent; none of none at all.
+    /// The percentage of messages reproduced, excluding heartbeats and crossed books. Zero if there are no messages.
     pub fn percent(&self) -> f64 {
         self.percent_with(0)
     }
 
-    /// The same with so many more that were not reproduced.
+    /// Like [`Counts::percent`], with `lost` additional failures.
     fn percent_with(&self, lost: u64) -> f64 {
         match self.messages - self.heartbeats - self.crossed + lost {
             0 if self.messages == 0 => 0.0,
@@ -169,7 +169,7 @@ impl Counts {
     }
 }
 
-/// One file's share of a replay.
+/// The results of one file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct FileReport {
     pub file: String,
@@ -181,12 +181,12 @@ pub struct FileReport {
     /// Messages that only changed markets that were not replayed.
     pub messages_skipped: u64,
     pub lines_unreadable: u64,
-    /// Why it could not be read, or not to its end.
+    /// Why the file could not be read to its end.
     pub error: Option<String>,
 }
 
 impl FileReport {
-    /// As [`Counts::percent`]; a line that could not be read was not reproduced.
+    /// Like [`Counts::percent`], counting unreadable lines as not reproduced.
     pub fn percent(&self) -> f64 {
         self.counts.percent_with(self.lines_unreadable)
     }
@@ -200,7 +200,7 @@ pub struct Report {
     pub orders: u64,
     pub fills: u64,
     pub orders_per_second: f64,
-    /// Of the calls that place and cancel orders.
+    /// Latency of place and cancel requests.
     pub p50_ms: f64,
     pub p99_ms: f64,
     /// The sum over all accounts of the cluster, in minor units.
@@ -210,7 +210,7 @@ pub struct Report {
     pub resynchronised: u64,
     pub seconds: f64,
     pub files: Vec<FileReport>,
-    /// Sentences about what was skipped, void, unreadable or resynchronised.
+    /// Notes on what was skipped, voided, unreadable or resynchronised.
     pub notes: Vec<String>,
 }
 
@@ -245,7 +245,7 @@ impl fmt::Display for Report {
                 writeln!(f, "  {} lines could not be read, and count as not reproduced", file.lines_unreadable)?;
             }
         }
-        // Where nothing was replayed, these figures say nothing.
+        // The figures below are meaningless if nothing was replayed.
         if self.conserved && self.files.iter().all(|file| file.markets == 0) {
             return Ok(());
         }

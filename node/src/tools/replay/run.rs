@@ -1,4 +1,4 @@
-//! Replays files one after the other, and says what came of it.
+//! Replays files in sequence and builds the report.
 
 use std::{
     fmt::Display,
@@ -29,7 +29,7 @@ use crate::{
 pub enum Speed {
     /// As fast as the cluster answers.
     Max,
-    /// This many recorded seconds a second.
+    /// Recorded seconds per real second.
     Times(f64),
 }
 
@@ -46,14 +46,14 @@ impl std::str::FromStr for Speed {
     }
 }
 
-/// Told how far the current file is, in thousandths.
+/// Receives the current file and its progress in thousandths.
 pub type Progress<'a> = dyn Fn(&Path, u64) + Send + Sync + 'a;
 
-/// Replays the files one after the other and audits the cluster at the end.
+/// Replays the files in sequence, then audits the cluster.
 ///
 /// # Errors
-/// When the cluster cannot be reached at the start or the end. Whatever goes wrong in between is
-/// counted against the messages that it happened to, or told of the file that cannot be read.
+/// If the cluster is unreachable at the start or the end. Other failures are reported against the affected message or
+/// file.
 pub async fn run(
     exchange: Arc<dyn Exchange>,
     run: u64,

@@ -1,7 +1,7 @@
-//! Does in one market what a recorded message asks for, step by step.
+//! Sends the requests that reproduce a recorded message in one market.
 //!
-//! Each step is answered before the next begins, so that no order meets one it was not meant for;
-//! makers' orders are post-only besides.
+//! Each step completes before the next begins, so that orders do not match by accident. Maker orders are also
+//! post-only.
 
 use std::{
     collections::BTreeSet,
@@ -25,11 +25,11 @@ use crate::{
     tools::recording::message::Definition,
 };
 
-/// Rounds of cancel, trade and add within one message: a second one is needed when a wallet ran
-/// dry or an outcome was unknown, a third never in practice.
+/// Limit on rounds of cancel, trade and add per message. A second round follows an empty wallet or an unknown outcome;
+/// a third is not needed in practice.
 const ROUNDS_MAX: usize = 4;
 
-/// One market's orders, and what our calls have made of it.
+/// Trades in one market and tracks its state in the cluster.
 #[derive(Debug)]
 pub struct Trader {
     pub name: String,
@@ -41,12 +41,12 @@ pub struct Trader {
     pub in_play: bool,
     /// Runners that were not removed.
     pub live: BTreeSet<RunnerId>,
-    /// Removals that the cluster has not been told of yet.
+    /// Removals not yet sent to the cluster.
     pub removals: Vec<(RunnerId, u32)>,
     /// The last definition that the recording showed.
     pub last: Option<Definition>,
     pub settled: Option<MarketResult>,
-    /// The last refusal of an order while following the current message.
+    /// The last refusal of an order during the current message.
     pub refused: Option<Refusal>,
     /// A maker's order was refused, and placing it again would not help.
     pub hopeless: bool,
@@ -55,11 +55,11 @@ pub struct Trader {
 }
 
 impl Trader {
-    /// Does what a message asks for: removals and the in-play turn, cancels, trades, additions,
+    /// Executes the current message: removals and the in-play turn, then cancels, trades and additions, then any
     /// suspension or close.
     ///
     /// # Errors
-    /// When the cluster refuses what it should not, or cannot be reached.
+    /// If the cluster refuses unexpectedly or is unreachable.
     pub async fn obey(&mut self, removed: &[(RunnerId, u32)]) -> Result<(), ClientError> {
         let wanted = self.planner.status();
         if self.lost && self.settled.is_none() {
@@ -71,8 +71,8 @@ impl Trader {
             }
             return self.settle_as_recorded().await;
         }
-        // A removal cancels all lays, which a recording may show only in its next message. Nothing is matched while the
-        // market is suspended: until it opens again, the removal can wait for that.
+        // A removal cancels all lays, which a recording may show only in its next message. Nothing matches while the
+        // market is suspended, so the removal can wait until the lays are gone or the market reopens.
         self.removals.extend(removed);
         let has_lays = || self.planner.recorded().ladders().keys().any(|level| level.side == Side::Lay);
         if wanted != MarketStatus::Suspended || !has_lays() {
@@ -120,17 +120,17 @@ impl Trader {
         self.open_if_never_open().await?;
         let reference = self.desk.caller.reference();
         self.desk.caller.call(Request::RemoveRunner { market: self.desk.market, runner, factor, reference }).await?;
-        // The removal suspends the market and cancels orders of its own accord.
+        // A removal also suspends the market and cancels orders.
         self.status = MarketStatus::Suspended;
         self.live.remove(&runner);
         self.look_up_orders().await
     }
 
-    /// Asks the cluster which orders rest.
+    /// Reloads the resting orders from the cluster.
     async fn look_up_orders(&mut self) -> Result<(), ClientError> {
         let mut found = Vec::new();
         for account in (0..self.desk.makers_count()).map(|n| self.desk.caller.maker(n)) {
-            // There may be very many that rest no more.
+            // List only resting orders: there may be very many finished ones.
             let mut orders = Orders::of(account, Some(self.desk.market), true);
             while let Some(request) = orders.next() {
                 orders.came(self.desk.caller.call(request).await?).map_err(|other| unexpected(&other))?;
@@ -156,13 +156,13 @@ impl Trader {
                 self.look_up_orders().await?;
             }
             if self.refused.is_some() {
-                // What could not be traded is in the way of additions; the next round cancels it.
+                // The untraded size could match the additions. The next round cancels it.
                 continue;
             }
             let additions = self.planner.additions();
             if !additions.is_empty() && self.status != MarketStatus::Open {
-                // Recorded while suspended, as in a first image: the exchange takes orders only
-                // while it is open, so it opens for the moment.
+                // Offers can be recorded during a suspension, as in a first image. Only an open market accepts orders,
+                // so open it briefly.
                 if self.status == MarketStatus::Suspended {
                     self.notes.opened_for_a_moment();
                 }
@@ -223,7 +223,7 @@ impl Trader {
         Ok(())
     }
 
-    /// An order was refused. Where that says that the book is not what we think, it is looked up.
+    /// Records a refusal, and schedules a reload if it shows that the tracked book is wrong.
     fn refuse(&mut self, refusal: Refusal) {
         self.lost |= matches!(refusal, Refusal::NotFilled | Refusal::WouldMatch);
         self.refused = Some(refusal);

@@ -1,4 +1,4 @@
-//! Whole recordings against an exchange in this process.
+//! Replays whole recordings against the in-process model exchange.
 
 mod inputs;
 mod rules;
@@ -50,8 +50,7 @@ fn replay(text: &[u8]) -> (Report, Arc<Model>) {
     (replay_files(exchange.clone(), &[file.path().to_owned()]), exchange)
 }
 
-/// Every file in the folder that the environment names; a folder may hold licences and catalogues
-/// beside the recordings.
+/// Replays every file in `$STAKEHOLD_RECORDINGS`, ignoring those without messages, such as licences.
 #[test]
 fn recordings_of_the_folder_that_the_environment_names_are_reproduced() {
     let Ok(folder) = std::env::var("STAKEHOLD_RECORDINGS") else {
@@ -116,7 +115,7 @@ fn the_json_object_has_the_fields_that_were_promised() {
     assert!(json["unreproduced"].is_object() && json["files"][0]["messages"].is_u64());
 }
 
-/// Answers nothing from a certain moment on, like a cluster that is going down.
+/// Stops responding once the flag is set, like a cluster that is shutting down.
 struct Leaving(Arc<Model>, AtomicBool);
 
 impl Exchange for Leaving {
@@ -139,12 +138,12 @@ async fn a_replay_that_is_given_up_lets_go_of_the_cluster() {
     assert!(timeout(Duration::from_secs(10), replay).await.is_err(), "the recording is longer");
     assert!(Arc::strong_count(&exchange) > 1, "markets are being replayed");
     exchange.1.store(true, Ordering::Relaxed);
-    // Of virtual time, in which a drain waits for nobody: whatever holds on longer would hold it up.
+    // Virtual time. A task that held its connection any longer would delay a node's drain.
     tokio::time::sleep(Duration::from_secs(1)).await;
     assert_eq!(Arc::strong_count(&exchange), 1);
 }
 
-/// Falls over the first order.
+/// Panics on the first order.
 struct Fragile(Arc<Model>);
 
 impl Exchange for Fragile {

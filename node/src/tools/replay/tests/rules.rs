@@ -1,4 +1,4 @@
-//! One rule of the replay after the other, on recordings written by hand.
+//! Tests each replay rule on a minimal recording.
 
 use stakehold_actors::{
     api::ApiError,
@@ -11,7 +11,7 @@ use crate::{
     tools::{model::Model, recording::generate::Shape, replay::report::Report},
 };
 
-/// A market of three runners, as far as its definition matters.
+/// The variable parts of a three-runner market's definition.
 pub struct Defined {
     pub status: &'static str,
     pub in_play: bool,
@@ -158,13 +158,13 @@ fn offers_whose_liability_rounds_to_nothing_in_pennies_make_money_finer() {
 
 #[test]
 fn an_addition_too_small_for_an_order_of_its_own_joins_the_newest() {
-    // In pennies 0.30 @ 1.01 has no liability, 1.30 has.
+    // In pennies, the liability of 0.30 @ 1.01 rounds to zero, but that of 1.30 does not.
     let lines = Lines::of(&OPEN, r#"{"id":1,"atb":[[1.01,1]]}"#)
         .rc(r#"{"id":1,"atb":[[1.01,1.30]]}"#)
         .rc(r#"{"id":1,"atb":[[1.01,5]]}"#)
         .rc(r#"{"id":1,"atb":[[1.01,1.60]]}"#)
         .with(&CLOSED, "");
-    // 1.00; 1.30 in its stead; 3.70 more; and 1.60 in one piece, for 1.30 and 0.30 would not do.
+    // Place 1.00, replace it with 1.30, add 3.70, then replace both with 1.60, since 0.30 cannot rest alone.
     assert_eq!(lines.figures(), (5, 0, 5, 4, 3, 0));
 }
 
@@ -223,7 +223,7 @@ fn a_removal_waits_for_the_lays_that_the_next_message_takes_away() {
         .rc(r#"{"id":1,"atb":[[3,0]]}"#)
         .with(&Defined { status: "OPEN", ..removed }, r#"{"id":1,"atb":[[2.5,10]]}"#)
         .with(&Defined { runners: ["LOSER", "WINNER", "REMOVED"], ..CLOSED }, "");
-    // Of runner 3 both offers are cancelled one by one; the lay on runner 1 goes with the removal.
+    // Runner 3's two offers are cancelled explicitly; the removal cancels the lay on runner 1.
     assert_eq!(lines.figures(), (5, 0, 5, 4 + 1, 2, 0));
 }
 

@@ -1,4 +1,4 @@
-//! Recordings that were made in another way than most, are damaged, or take something back.
+//! Recordings that use rare forms, are corrupt, or undo a removal or a close.
 
 use std::{io::Write as _, path::PathBuf, sync::Arc};
 
@@ -90,7 +90,7 @@ fn volume_that_an_image_tells_again_was_not_traded_again() {
     let lines = Lines::of(&OPEN, r#"{"id":1,"atb":[[3,10],[2,10]],"trd":[[3,4],[2,4]]}"#)
         .change(r#"{"id":"1.1","img":true,"rc":[{"id":1,"atb":[[3,7],[2,6]],"trd":[[3,7],[2,4]]}]}"#)
         .with(&CLOSED, "");
-    // 3 @ 3.00 are new and were taken; what went @ 2.00 was cancelled.
+    // The new volume of 3 @ 3.00 is a trade; the decrease @ 2.00 is a cancel.
     assert_eq!(lines.figures(), (3, 0, 3, 2 + 1, 1, 1));
 }
 
