@@ -15,8 +15,8 @@ use stakehold_actors::{
 use tokio::time::{Instant, sleep};
 
 use super::{
-    dice::Dice,
-    field::{LIVENESS, RETRY, Told},
+    endpoints::{LIVENESS, RETRY, Told},
+    rng::Dice,
     workload::{PROBES, Workload},
 };
 

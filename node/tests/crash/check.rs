@@ -14,9 +14,9 @@ use stakehold_actors::{
 use tokio::time::{Instant, sleep};
 
 use super::{
-    dice::Dice,
-    field::{LIVENESS, RETRY},
+    endpoints::{LIVENESS, RETRY},
     oracle::{Bet, BetKey, differs},
+    rng::Dice,
     workload::Workload,
 };
 

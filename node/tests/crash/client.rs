@@ -10,9 +10,9 @@ use stakehold_actors::{
 use tokio::time::sleep;
 
 use super::{
-    dice::Dice,
-    field::{RETRY, Told},
+    endpoints::{RETRY, Told},
     oracle::{Asked, BetKey},
+    rng::Dice,
     workload::{PATIENCE, PRICES, RUNNERS, Workload, plain_order},
 };
 

@@ -11,10 +11,10 @@
 mod chaos;
 mod check;
 mod client;
-mod dice;
-mod field;
+mod endpoints;
 mod logs;
 mod oracle;
+mod rng;
 mod workload;
 
 use std::{
@@ -26,7 +26,7 @@ use std::{
 
 use stakehold::tools::harness::Cluster;
 
-use self::{dice::Dice, field::Field, oracle::Oracle, workload::Workload};
+use self::{endpoints::Field, oracle::Oracle, rng::Dice, workload::Workload};
 
 /// Set through the environment: `CRASH_SEED=7 CRASH_KILLS=100 cargo test --test crash`. `CRASH_HISTORY=FILE` records
 /// all requests and responses for `sim check FILE`.

@@ -21,9 +21,9 @@ use tokio::{task::JoinHandle, time::sleep};
 
 use super::{
     client::Client,
-    dice::Dice,
-    field::{Field, RETRY, Told},
+    endpoints::{Field, RETRY, Told},
     oracle::{Asked, BetKey, Oracle, Outcomes, Transfer},
+    rng::Dice,
 };
 
 /// Valid prices, typical of a race's favourites.

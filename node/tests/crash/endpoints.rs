@@ -17,7 +17,7 @@ use stakehold_actors::{
 };
 use tokio::time::{Instant, sleep, timeout};
 
-use super::dice::Dice;
+use super::rng::Dice;
 
 /// How long a client waits for a response before it tries another node.
 pub const CALL_TIME: Duration = Duration::from_secs(3);
