@@ -65,7 +65,7 @@ impl Load {
         for client in 0..CLIENTS {
             let node = &target.nodes[client as usize % target.nodes.len()];
             let address = node.http.trim_start_matches("http://").to_owned();
-            let token = target.token.clone().expect("the operator's");
+            let token = target.token.clone().expect("the operator's token");
             let (workload, acknowledged, over) = (workload.clone(), acknowledged.clone(), over.clone());
             clients.spawn(async move {
                 let mut connection = Connection::open(&address, &token).await.expect("the node listens");
@@ -101,7 +101,7 @@ impl Load {
         let flow = timeout(LIVENESS, acknowledged.wait_for(|bets| *bets >= goal));
         tokio::select! {
             ended = self.clients.join_next() => panic!("a client has ended: {ended:?}"),
-            flow = flow => drop(flow.unwrap_or_else(|_| panic!("the bets do not flow: {} in all", self.acknowledged()))),
+            flow = flow => drop(flow.unwrap_or_else(|_| panic!("stalled after {} bets", self.acknowledged()))),
         }
     }
 
@@ -118,14 +118,14 @@ async fn ctl(target: &Target, node: usize, arguments: &[&str]) -> Output {
     let mut command = Command::new(program());
     command.arg("ctl").args(arguments).kill_on_drop(true);
     command.env("STAKEHOLD_URL", &target.nodes[node].http);
-    command.env("STAKEHOLD_TOKEN", target.token.as_deref().expect("the operator's"));
+    command.env("STAKEHOLD_TOKEN", target.token.as_deref().expect("the operator's token"));
     timeout(LIVENESS, command.output()).await.expect("it ends").expect("the program runs")
 }
 
 /// Audits through one node's HTTP API.
 async fn audit(target: &Target, node: usize) -> AuditView {
     let target = Target { http: target.nodes[node].http.clone(), ..target.clone() };
-    let client = Client::http(&target).expect("the address is one");
+    let client = Client::http(&target).expect("a valid address");
     match timeout(LIVENESS, client.call(Request::Audit)).await.expect("it is answered") {
         Ok(Response::Audit(view)) => *view,
         other => panic!("an audit was answered with {other:?}"),
@@ -155,7 +155,7 @@ async fn audit_by_ctl(target: &Target, node: usize) -> (bool, serde_json::Value)
 }
 
 /// Checks I9 from outside: a cell's ledger only grows, and its hash changes exactly when its length does.
-fn grown(before: &[LedgerView], now: &[LedgerView]) {
+fn assert_extends(before: &[LedgerView], now: &[LedgerView]) {
     assert_eq!(before.len(), now.len());
     for (before, now) in before.iter().zip(now) {
         assert_eq!(before.cell, now.cell);
@@ -191,7 +191,7 @@ async fn the_books_add_up_at_every_moment_of_a_busy_exchange() {
             view.held,
             view.in_flight
         );
-        grown(&ledgers, &view.ledgers);
+        assert_extends(&ledgers, &view.ledgers);
         ledgers = view.ledgers;
         wallets.push(view.available);
         caught += u32::from(view.in_flight != 0);

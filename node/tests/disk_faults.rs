@@ -44,7 +44,7 @@ fn program() -> &'static Path {
 
 fn client(target: &Target, node: usize) -> Client {
     let target = Target { http: target.nodes[node].http.clone(), ..target.clone() };
-    Client::http(&target).expect("the address is one")
+    Client::http(&target).expect("a valid address")
 }
 
 fn reference(text: &str) -> Reference {
@@ -52,7 +52,7 @@ fn reference(text: &str) -> Reference {
 }
 
 /// Retries a request until it succeeds.
-async fn insist(client: &Client, request: Request) -> Response {
+async fn call_with_retries(client: &Client, request: Request) -> Response {
     let started = Instant::now();
     loop {
         match timeout(Duration::from_secs(5), client.call(request.clone())).await {
@@ -66,13 +66,17 @@ async fn insist(client: &Client, request: Request) -> Response {
 /// Creates accounts 1 to `accounts` with 10,000.00 each, and an open market.
 async fn found(client: &Client, accounts: u64) -> MarketId {
     for account in (1..=accounts).map(AccountId) {
-        insist(client, Request::CreateAccount { account, name: format!("account {account}") }).await;
-        insist(client, Request::Deposit { account, amount: Minor(1_000_000), reference: reference("first") }).await;
+        call_with_retries(client, Request::CreateAccount { account, name: format!("account {account}") }).await;
+        call_with_retries(
+            client,
+            Request::Deposit { account, amount: Minor(1_000_000), reference: reference("first") },
+        )
+        .await;
     }
     let definition = two_runners("The Platter Plate");
     let create = Request::CreateMarket { definition: Box::new(definition), reference: reference("market") };
-    let Response::Market(view) = insist(client, create).await else { panic!("no market") };
-    insist(client, Request::OpenMarket { market: view.summary.market }).await;
+    let Response::Market(view) = call_with_retries(client, create).await else { panic!("no market") };
+    call_with_retries(client, Request::OpenMarket { market: view.summary.market }).await;
     view.summary.market
 }
 
@@ -91,21 +95,21 @@ fn placed(response: Response) -> OrderId {
 
 /// Lists the account's orders in the market.
 async fn orders(client: &Client, account: u64, market: MarketId) -> Vec<OrderId> {
-    match insist(client, Request::ListOrders { account: AccountId(account), market: Some(market) }).await {
+    match call_with_retries(client, Request::ListOrders { account: AccountId(account), market: Some(market) }).await {
         Response::Orders(orders) => orders.iter().map(|order| order.order).collect(),
         other => panic!("{other:?}"),
     }
 }
 
 async fn conserved(client: &Client, paid_in: i128) {
-    match insist(client, Request::Audit).await {
+    match call_with_retries(client, Request::Audit).await {
         Response::Audit(view) => assert!(view.conserved && view.sum == 0 && view.external == paid_in, "{view:?}"),
         other => panic!("{other:?}"),
     }
 }
 
 async fn status(client: &Client) -> ClusterStatus {
-    match insist(client, Request::Status).await {
+    match call_with_retries(client, Request::Status).await {
         Response::Status(status) => *status,
         other => panic!("{other:?}"),
     }
@@ -165,7 +169,7 @@ impl Drop for Mount {
 /// Writes until the disk is completely full.
 fn fill(path: &Path) {
     use io::Write as _;
-    let mut file = fs::File::create(path).expect("there is room for a name");
+    let mut file = fs::File::create(path).expect("the file can be created");
     for size in [64 << 10, 4 << 10, 1] {
         let chunk = vec![0xaa; size];
         loop {
@@ -179,7 +183,7 @@ fn fill(path: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_disk_refuses_bets_with_its_reason_and_goes_on_when_there_is_room() {
+async fn a_full_disk_refuses_bets_until_space_is_freed() {
     let _alone = ONE_AT_A_TIME.lock().await;
     let settings = [("WAL_SEGMENT_BYTES", "1048576"), ("WAL_RESERVE_BYTES", "3145728")];
     let mut cluster = Cluster::start(program(), 1, &settings).await.unwrap_or_else(|error| panic!("{error}"));
@@ -191,7 +195,7 @@ async fn a_full_disk_refuses_bets_with_its_reason_and_goes_on_when_there_is_room
     let target = cluster.target();
     let client = client(&target, 0);
     let market = found(&client, 2).await;
-    let mut acknowledged = vec![placed(insist(&client, bet(1, market, "with-room")).await)];
+    let mut acknowledged = vec![placed(call_with_retries(&client, bet(1, market, "with-room")).await)];
 
     let filler = data.join("filler");
     fill(&filler);
@@ -216,7 +220,7 @@ async fn a_full_disk_refuses_bets_with_its_reason_and_goes_on_when_there_is_room
     ctl.args(["ctl", "orders", "place", &market.to_string(), "--account", "1", "--runner", "1"]);
     ctl.args(["--back", "1.00", "--price", "3.00"]).env("STAKEHOLD_URL", &target.http);
     let output =
-        ctl.env("STAKEHOLD_TOKEN", target.token.as_deref().expect("the operator's")).output().expect("it runs");
+        ctl.env("STAKEHOLD_TOKEN", target.token.as_deref().expect("the operator's token")).output().expect("it runs");
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(!output.status.success() && said.contains("disk") && said.contains("is full"), "{output:?}");
     let note = status(&client).await.nodes[0].note.clone().unwrap_or_default();
@@ -245,9 +249,9 @@ async fn a_full_disk_refuses_bets_with_its_reason_and_goes_on_when_there_is_room
 
     // Once space is freed, the node recovers by itself and accepts the refused bet.
     fs::remove_file(&filler).expect("it is there");
-    acknowledged.push(placed(insist(&client, bet(1, market, &refused)).await));
+    acknowledged.push(placed(call_with_retries(&client, bet(1, market, &refused)).await));
     for n in 0..20 {
-        acknowledged.push(placed(insist(&client, bet(2, market, &format!("after-{n}"))).await));
+        acknowledged.push(placed(call_with_retries(&client, bet(2, market, &format!("after-{n}"))).await));
     }
     assert_eq!(status(&client).await.nodes[0].note, None, "nothing is wrong any more");
 
@@ -339,7 +343,7 @@ async fn a_node_whose_disk_is_slow_says_so_and_leads_nothing_until_it_is_quick_a
         let started = Instant::now();
         loop {
             let name = format!("bet-{}", acknowledged.len());
-            acknowledged.push(placed(insist(&first, bet(1, market, &name)).await));
+            acknowledged.push(placed(call_with_retries(&first, bet(1, market, &name)).await));
             let second = status(&first).await.nodes.swap_remove(1);
             let noted = second.note.as_ref().is_some_and(|note| note.contains("for each sync"));
             let alarmed = metrics::of(&target.nodes[1].http).await.contains(ALARM);
@@ -360,7 +364,7 @@ async fn a_node_whose_disk_is_slow_says_so_and_leads_nothing_until_it_is_quick_a
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_failed_fsync_ends_the_node_with_a_sentence_and_the_others_go_on() {
+async fn a_failed_fsync_stops_only_that_node_and_is_explained() {
     let _alone = ONE_AT_A_TIME.lock().await;
     let directory = tempfile::tempdir().expect("a directory");
     let (program, flag) = program_on_a_failing_disk(directory.path(), "errno = EIO; return -1");
@@ -378,7 +382,7 @@ async fn a_failed_fsync_ends_the_node_with_a_sentence_and_the_others_go_on() {
         // Make every replica of each wallet's cell and of the market's cell write.
         for account in 1..=8_u64 {
             let name = format!("failing-{}", acknowledged.len());
-            acknowledged.push((account, placed(insist(&first, bet(account, market, &name)).await)));
+            acknowledged.push((account, placed(call_with_retries(&first, bet(account, market, &name)).await)));
         }
         match cluster.wait_ready(1).await {
             Ok(()) => {}
@@ -398,7 +402,7 @@ async fn a_failed_fsync_ends_the_node_with_a_sentence_and_the_others_go_on() {
 
     // The remaining majority keeps accepting bets.
     for n in 0..24_u64 {
-        let order = placed(insist(&third, bet(1 + n % 8, market, &format!("without-{n}"))).await);
+        let order = placed(call_with_retries(&third, bet(1 + n % 8, market, &format!("without-{n}"))).await);
         acknowledged.push((1 + n % 8, order));
     }
     conserved(&third, 8_000_000).await;
@@ -421,7 +425,7 @@ async fn a_failed_fsync_ends_the_node_with_a_sentence_and_the_others_go_on() {
         let found = orders(&second, account, market).await;
         let told = acknowledged.iter().filter(|(whose, _)| *whose == account).map(|(_, order)| order);
         assert!(told.clone().all(|order| found.contains(order)), "account {account} lost an acknowledged bet");
-        assert_eq!(found.len(), told.count(), "account {account} has a bet that nobody placed");
+        assert_eq!(found.len(), told.count(), "account {account} has a bet that was never placed");
     }
     conserved(&second, 8_000_000).await;
 }

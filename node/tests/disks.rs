@@ -42,11 +42,11 @@ async fn cluster(nodes: usize) -> Cluster {
 fn client(cluster: &Cluster, node: usize) -> Client {
     let known = cluster.target();
     let target = Target { http: known.nodes[node].http.clone(), ..known };
-    Client::http(&target).expect("the address is one")
+    Client::http(&target).expect("a valid address")
 }
 
 /// Retries a request until it succeeds.
-async fn insist(client: &Client, request: Request) -> Response {
+async fn call_with_retries(client: &Client, request: Request) -> Response {
     let started = Instant::now();
     loop {
         let answer = timeout(Duration::from_secs(5), client.call(request.clone())).await;
@@ -61,11 +61,11 @@ async fn insist(client: &Client, request: Request) -> Response {
 async fn deposit(client: &Client, account: u64, reference: &str) {
     let account = AccountId(account);
     let reference = Reference::new(reference).expect("short");
-    insist(client, Request::Deposit { account, amount: Minor(100), reference }).await;
+    call_with_retries(client, Request::Deposit { account, amount: Minor(100), reference }).await;
 }
 
 async fn available(client: &Client, account: u64) -> Minor {
-    match insist(client, Request::GetAccount { account: AccountId(account) }).await {
+    match call_with_retries(client, Request::GetAccount { account: AccountId(account) }).await {
         Response::Account(view) => view.available,
         other => panic!("{other:?}"),
     }
@@ -74,8 +74,11 @@ async fn available(client: &Client, account: u64) -> Minor {
 /// Creates enough accounts, each with one deposit, that every cell has log entries.
 async fn fill(client: &Client) {
     for account in 1..=40 {
-        insist(client, Request::CreateAccount { account: AccountId(account), name: format!("account {account}") })
-            .await;
+        call_with_retries(
+            client,
+            Request::CreateAccount { account: AccountId(account), name: format!("account {account}") },
+        )
+        .await;
         deposit(client, account, "first").await;
     }
 }
@@ -83,7 +86,7 @@ async fn fill(client: &Client) {
 async fn until(client: &Client, what: &str, good: impl Fn(&ClusterStatus) -> bool) -> ClusterStatus {
     let started = Instant::now();
     loop {
-        match insist(client, Request::Status).await {
+        match call_with_retries(client, Request::Status).await {
             Response::Status(status) if good(&status) => return *status,
             status if started.elapsed() > LIVENESS => panic!("not in {LIVENESS:?}: {what}: {status:#?}"),
             _ => sleep(Duration::from_millis(30)).await,
@@ -142,7 +145,7 @@ fn hold(data: &Path) -> PathBuf {
 }
 
 /// Removes the links made by [`hold`]. With `put_back`, first restores the segments purged since.
-fn let_go(data: &Path, held: &Path, put_back: bool) {
+fn release(data: &Path, held: &Path, put_back: bool) {
     for entry in fs::read_dir(held).expect("it can be listed") {
         let entry = entry.expect("it can be listed");
         let place = data.join("wal").join(entry.file_name());
@@ -158,7 +161,7 @@ fn let_go(data: &Path, held: &Path, put_back: bool) {
 ///
 /// A leader accepts proposals for one election timeout after it last heard from a majority. On a busy machine the
 /// deposits can miss that window; the nodes are then thawed for another attempt.
-async fn written_by_one_alone(cluster: &mut Cluster, round: usize) -> Vec<String> {
+async fn write_unreplicated(cluster: &mut Cluster, round: usize) -> Vec<String> {
     let first = client(cluster, 0);
     let third = client(cluster, 2);
     let data = cluster.data(2);
@@ -190,24 +193,24 @@ async fn written_by_one_alone(cluster: &mut Cluster, round: usize) -> Vec<String
         if written {
             cluster.kill(2);
             // A write that was really torn could not have led to any segment being purged.
-            let_go(&data, &held, true);
+            release(&data, &held, true);
             return references;
         }
         assert!(started.elapsed() < LIVENESS, "node 3 alone wrote nothing");
         cluster.thaw(0);
         cluster.thaw(1);
-        let_go(&data, &held, false);
+        release(&data, &held, false);
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_log_that_was_cut_in_its_last_write_goes_on() {
+async fn a_node_recovers_from_a_torn_last_write() {
     let mut cluster = cluster(3).await;
     let first = client(&cluster, 0);
     fill(&first).await;
     let mut deposits = 1;
     for round in 0..6 {
-        let references = written_by_one_alone(&mut cluster, round).await;
+        let references = write_unreplicated(&mut cluster, round).await;
         let data = cluster.data(2);
         let (segment, places) = batches(&data);
         let (begin, end) = (places[places.len() - 2], places[places.len() - 1]);
@@ -238,7 +241,7 @@ async fn a_log_that_was_cut_in_its_last_write_goes_on() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_that_lost_what_it_had_acknowledged_takes_nobody_down_with_it() {
+async fn a_follower_that_lost_acknowledged_entries_halts_no_replica() {
     let mut cluster = cluster(3).await;
     let first = client(&cluster, 0);
     fill(&first).await;
@@ -265,7 +268,7 @@ async fn a_follower_that_lost_what_it_had_acknowledged_takes_nobody_down_with_it
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_rotten_byte_is_named_and_its_replica_does_not_vote_as_before() {
+async fn a_corrupt_byte_is_reported_and_its_replica_loses_its_vote() {
     // Corrupt the header of a middle batch, its body, or the last batch.
     for (what, middle, offset) in [("header", true, 20), ("body", true, 90), ("last batch", false, 85)] {
         let mut cluster = cluster(3).await;
@@ -420,11 +423,11 @@ async fn refusal(config: &Path, changes: &[(&str, &str)]) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_not_this_nodes_own_is_refused_in_a_sentence_and_left_alone() {
+async fn foreign_data_and_taken_ports_are_refused_without_changes() {
     let mut ours = cluster(1).await;
     let mut theirs = cluster(1).await;
     let config = |cluster: &Cluster| cluster.founded().join("n1/node.toml");
-    insist(&client(&ours, 0), Request::CreateAccount { account: AccountId(7), name: "Ada".into() }).await;
+    call_with_retries(&client(&ours, 0), Request::CreateAccount { account: AccountId(7), name: "Ada".into() }).await;
     deposit(&client(&ours, 0), 7, "first").await;
 
     // A locked data directory.
@@ -461,7 +464,7 @@ async fn what_is_not_this_nodes_own_is_refused_in_a_sentence_and_left_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_without_peers_refuses_a_rotten_log_and_throws_nothing_away() {
+async fn a_single_node_refuses_a_corrupt_log_and_discards_nothing() {
     let mut cluster = cluster(1).await;
     fill(&client(&cluster, 0)).await;
     assert!(cluster.stop(0).await, "it stops by itself when asked");
@@ -538,7 +541,7 @@ async fn nodes_that_are_started_without_their_logs_or_snapshots_keep_the_rest() 
 }
 
 /// Inverts one byte in place, unless the running node has removed the file.
-fn rot(file: &Path, at: u64) {
+fn corrupt(file: &Path, at: u64) {
     let Ok(file) = fs::File::options().read(true).write(true).open(file) else { return };
     let mut byte = [0];
     file.read_exact_at(&mut byte, at).expect("it can be read");
@@ -552,12 +555,12 @@ fn snapshots(data: &Path) -> Vec<PathBuf> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_wiped_node_is_rebuilt_by_peers_whose_snapshots_have_rotted() {
+async fn a_wiped_node_is_rebuilt_by_peers_with_corrupt_snapshots() {
     let mut cluster = with_snapshots("3600").await;
     cluster.kill(2);
     fs::remove_dir_all(cluster.data(2)).expect("it is there");
     for file in [0, 1].into_iter().flat_map(|node| snapshots(&cluster.data(node))) {
-        rot(&file, BLOCK as u64);
+        corrupt(&file, BLOCK as u64);
     }
     cluster.launch(2).expect("it can be started");
     let whole = |status: &ClusterStatus| status.agrees(3) && status.nodes.iter().all(|node| node.note.is_none());
@@ -566,19 +569,19 @@ async fn a_wiped_node_is_rebuilt_by_peers_whose_snapshots_have_rotted() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_rots_on_all_nodes_while_they_run_is_mended_and_a_power_cut_takes_nothing() {
+async fn the_scrub_repairs_corruption_on_all_nodes_before_a_crash() {
     let mut cluster = with_snapshots("1").await;
     let datas = (0..3).map(|node| cluster.data(node));
     let files: Vec<PathBuf> = datas.flat_map(|data| snapshots(&data).into_iter().chain([batches(&data).0])).collect();
-    files.iter().for_each(|file| rot(file, 0));
+    files.iter().for_each(|file| corrupt(file, 0));
     let started = Instant::now();
     while let Some(file) = files.iter().find(|file| fs::read(file).is_ok_and(|bytes| !bytes.starts_with(b"STAKE"))) {
-        assert!(started.elapsed() < LIVENESS, "{} is not mended", file.display());
+        assert!(started.elapsed() < LIVENESS, "{} is not repaired", file.display());
         sleep(Duration::from_millis(20)).await;
     }
     let told = metrics::of(&cluster.target().http).await;
     let found = told.lines().find_map(|line| line.strip_prefix("stakehold_disk_damage_total "));
-    assert!(found.is_some_and(|times| times != "0"), "the operator is not told: {found:?}");
+    assert!(found.is_some_and(|times| times != "0"), "the metrics show no damage: {found:?}");
     (0..3).for_each(|node| cluster.kill(node));
 
     cluster.launch_all().await.unwrap_or_else(|error| panic!("{error}"));

@@ -83,7 +83,7 @@ fn run(command: &mut Command, limit: Duration) -> Result<Output, String> {
 }
 
 /// Like [`run`], but asserts success and returns standard output.
-fn good(command: &mut Command, limit: Duration) -> String {
+fn run_ok(command: &mut Command, limit: Duration) -> String {
     let output = run(command, limit).unwrap_or_else(|error| panic!("{error}"));
     let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{command:?} ended with {}:\n{out}\n{err}", output.status);
@@ -91,7 +91,7 @@ fn good(command: &mut Command, limit: Duration) -> String {
 }
 
 fn docker(arguments: &[&str]) -> String {
-    good(Command::new("docker").args(arguments), DOCKER)
+    run_ok(Command::new("docker").args(arguments), DOCKER)
 }
 
 fn answers(program: &str, arguments: &[&str]) -> Result<(), String> {
@@ -100,7 +100,7 @@ fn answers(program: &str, arguments: &[&str]) -> Result<(), String> {
 }
 
 /// Why the test must be skipped, if so.
-fn obstacle() -> Option<String> {
+fn skip_reason() -> Option<String> {
     if std::env::var("STAKEHOLD_DOCKER").as_deref() == Ok("0") {
         return Some("STAKEHOLD_DOCKER=0 asks for that".into());
     }
@@ -113,16 +113,16 @@ fn obstacle() -> Option<String> {
 }
 
 /// The available values of `STAKEHOLD_START` for `up.sh`.
-fn ways() -> Vec<&'static str> {
-    let mut ways = Vec::new();
+fn launchers() -> Vec<&'static str> {
+    let mut launchers = Vec::new();
     if answers("docker", &["compose", "version"]).is_ok() {
-        ways.push("docker compose");
+        launchers.push("docker compose");
     }
     if answers("docker-compose", &["version"]).is_ok() {
-        ways.push("docker-compose");
+        launchers.push("docker-compose");
     }
-    ways.push("docker");
-    ways
+    launchers.push("docker");
+    launchers
 }
 
 /// Removes the resources of earlier runs that were killed before cleaning up.
@@ -244,16 +244,16 @@ impl Drop for Containers {
 }
 
 /// A client for each node's published HTTP port.
-struct Doors(Vec<Client>);
+struct Clients(Vec<Client>);
 
-impl Doors {
+impl Clients {
     fn new(target: &Target) -> Self {
-        let door = |node: &NodeAddress| Client::http(&Target { http: node.http.clone(), ..target.clone() });
-        Self(target.nodes.iter().map(|node| door(node).expect("the address is one")).collect())
+        let client = |node: &NodeAddress| Client::http(&Target { http: node.http.clone(), ..target.clone() });
+        Self(target.nodes.iter().map(|node| client(node).expect("a valid address")).collect())
     }
 
     /// Retries an idempotent request through `nodes` in turn until it succeeds.
-    async fn insist(&self, nodes: &[usize], request: Request) -> Response {
+    async fn call_with_retries(&self, nodes: &[usize], request: Request) -> Response {
         let started = Instant::now();
         let mut last = String::new();
         for attempt in 0.. {
@@ -273,7 +273,7 @@ impl Doors {
     async fn place(&self, nodes: &[usize], market: MarketId, account: u64, side: Side, name: &str) -> OrderView {
         let order = NewOrder::plain(RunnerId(1), side, 300, Minor(200));
         let (account, reference) = (AccountId(account), reference(name));
-        match self.insist(nodes, Request::Place { account, market, reference, orders: vec![order] }).await {
+        match self.call_with_retries(nodes, Request::Place { account, market, reference, orders: vec![order] }).await {
             Response::Placed { reports, .. } => {
                 reports[0].outcome.clone().unwrap_or_else(|no| panic!("{name}: {no:?}"))
             }
@@ -283,25 +283,25 @@ impl Doors {
 
     async fn orders(&self, node: usize, account: u64, market: MarketId) -> Vec<OrderView> {
         let request = Request::ListOrders { account: AccountId(account), market: Some(market) };
-        match self.insist(&[node], request).await {
+        match self.call_with_retries(&[node], request).await {
             Response::Orders(orders) => orders,
             other => panic!("{other:?}"),
         }
     }
 
     async fn audit(&self, node: usize) -> AuditView {
-        match self.insist(&[node], Request::Audit).await {
+        match self.call_with_retries(&[node], Request::Audit).await {
             Response::Audit(view) => *view,
             other => panic!("{other:?}"),
         }
     }
 
     /// Polls a node's cluster status until it satisfies the predicate.
-    async fn until(&self, node: usize, what: &str, so: impl Fn(&ClusterStatus) -> bool) {
+    async fn until(&self, node: usize, what: &str, condition: impl Fn(&ClusterStatus) -> bool) {
         let started = Instant::now();
         loop {
-            match self.insist(&[node], Request::Status).await {
-                Response::Status(status) if so(&status) => return,
+            match self.call_with_retries(&[node], Request::Status).await {
+                Response::Status(status) if condition(&status) => return,
                 status => assert!(started.elapsed() < LIVENESS, "not within {LIVENESS:?}: {what}: {status:#?}"),
             }
             sleep(Duration::from_millis(50)).await;
@@ -314,65 +314,65 @@ fn reference(name: &str) -> Reference {
 }
 
 /// Creates two accounts with 1000.00 each, and an open market.
-async fn found(doors: &Doors) -> MarketId {
+async fn set_up(clients: &Clients) -> MarketId {
     for (account, name) in [(1, "Ada"), (2, "Bob")] {
         let account = AccountId(account);
-        doors.insist(&[0], Request::CreateAccount { account, name: name.into() }).await;
+        clients.call_with_retries(&[0], Request::CreateAccount { account, name: name.into() }).await;
         let deposit = Request::Deposit { account, amount: Minor(100_000), reference: reference("first") };
-        match doors.insist(&[1], deposit).await {
+        match clients.call_with_retries(&[1], deposit).await {
             Response::Wallet(receipt) => assert_eq!(receipt.available, Minor(100_000)),
             other => panic!("{other:?}"),
         }
     }
     let definition = two_runners("The Docker Stakes");
     let create = Request::CreateMarket { definition: Box::new(definition), reference: reference("market") };
-    let Response::Market(view) = doors.insist(&[2], create).await else { panic!("no market") };
+    let Response::Market(view) = clients.call_with_retries(&[2], create).await else { panic!("no market") };
     let market = view.summary.market;
-    doors.insist(&[0], Request::OpenMarket { market }).await;
+    clients.call_with_retries(&[0], Request::OpenMarket { market }).await;
     market
 }
 
 /// Places a lay and a back that matches it.
-async fn match_pair(doors: &Doors, nodes: &[usize], market: MarketId, name: &str) -> [(u64, OrderView); 2] {
-    let lay = doors.place(nodes, market, 2, Side::Lay, name).await;
-    let back = doors.place(nodes, market, 1, Side::Back, name).await;
+async fn match_pair(clients: &Clients, nodes: &[usize], market: MarketId, name: &str) -> [(u64, OrderView); 2] {
+    let lay = clients.place(nodes, market, 2, Side::Lay, name).await;
+    let back = clients.place(nodes, market, 1, Side::Back, name).await;
     assert_eq!((back.matched, back.remaining), (Minor(200), Minor(0)), "{name} is matched with {lay:?}");
     [(2, lay), (1, back)]
 }
 
 async fn play(containers: &Containers) {
     let target = containers.target();
-    let doors = Doors::new(&target);
-    let market = found(&doors).await;
+    let clients = Clients::new(&target);
+    let market = set_up(&clients).await;
     let mut bets = Vec::new();
     for node in 0..3 {
-        bets.extend(match_pair(&doors, &[node], market, &format!("through-{node}")).await);
+        bets.extend(match_pair(&clients, &[node], market, &format!("through-{node}")).await);
     }
-    doors.until(0, "the three agree", |status| status.agrees(3)).await;
+    clients.until(0, "the three agree", |status| status.agrees(3)).await;
 
     // Disconnect n3. Its cells elect new leaders, and every bet is accepted.
     docker(&["network", "disconnect", &containers.network(), &containers.container(3)]);
     let cut = Instant::now();
     for n in 0..25 {
-        bets.extend(match_pair(&doors, &[0, 1], market, &format!("cut-{n}")).await);
+        bets.extend(match_pair(&clients, &[0, 1], market, &format!("cut-{n}")).await);
         if n == 0 {
             println!("  the first bet after the cut was taken and matched after {:?}", cut.elapsed());
         }
     }
-    doors.until(0, "the cut is seen", |status| !status.nodes[2].reachable).await;
-    let audit = doors.audit(1).await;
+    clients.until(0, "the cut is seen", |status| !status.nodes[2].reachable).await;
+    let audit = clients.audit(1).await;
     assert!(audit.conserved && audit.sum == 0 && audit.problems.is_empty(), "while one is cut off: {audit:?}");
 
     // Reconnect it under the same DNS name.
     docker(&["network", "connect", "--alias", "n3", &containers.network(), &containers.container(3)]);
     let healed = Instant::now();
-    doors.until(2, "the one that was cut off catches up", |status| status.agrees(3)).await;
+    clients.until(2, "the one that was cut off catches up", |status| status.agrees(3)).await;
     println!("  caught up {:?} after it was connected again", healed.elapsed());
-    bets.extend(match_pair(&doors, &[2], market, "healed").await);
+    bets.extend(match_pair(&clients, &[2], market, "healed").await);
 
     // Read all bets through the node that was disconnected.
     for account in [1, 2] {
-        let seen = doors.orders(2, account, market).await;
+        let seen = clients.orders(2, account, market).await;
         let told: Vec<&OrderView> =
             bets.iter().filter(|(whose, _)| *whose == account).map(|(_, order)| order).collect();
         assert_eq!(seen.len(), told.len(), "nothing is lost, nothing is there twice");
@@ -382,14 +382,14 @@ async fn play(containers: &Containers) {
         }
     }
     for node in 0..3 {
-        let audit = doors.audit(node).await;
+        let audit = clients.audit(node).await;
         assert!(audit.conserved && audit.sum == 0 && audit.problems.is_empty(), "{audit:?}");
         assert_eq!(audit.external, 200_000, "what was paid in");
     }
-    doors.until(1, "the three agree in the end", |status| status.agrees(3)).await;
+    clients.until(1, "the three agree in the end", |status| status.agrees(3)).await;
 
     // The published UDP port: the native protocol, with the cluster's own CA.
-    let native = Client::quic(&target).expect("the address is one");
+    let native = Client::quic(&target).expect("a valid address");
     let request = Request::GetAccount { account: AccountId(1) };
     let answer = timeout(LIVENESS, native.call(request)).await.expect("it is answered");
     assert!(matches!(&answer, Ok(Response::Account(ada)) if ada.name == "Ada"), "{answer:?}");
@@ -397,7 +397,7 @@ async fn play(containers: &Containers) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_of_containers_loses_a_node_and_gets_it_back() {
-    if let Some(why) = obstacle() {
+    if let Some(why) = skip_reason() {
         use std::io::Write as _;
         // Not `eprintln!`, which the test runner hides for a passing test.
         let _ = writeln!(std::io::stderr(), "Skipped, not tested: the containers; {why}.");
@@ -407,20 +407,20 @@ async fn a_cluster_of_containers_loses_a_node_and_gets_it_back() {
     let prefix = format!("{NAME}{}-", std::process::id());
     let directory = tempfile::Builder::new().prefix(&prefix).tempdir().expect("a directory");
     let mut program = None;
-    for way in ways() {
+    for launcher in launchers() {
         let started = Instant::now();
-        let containers = Containers::new(way, directory.path());
-        let printed = good(&mut containers.up_sh(program.as_deref()), BUILD);
+        let containers = Containers::new(launcher, directory.path());
+        let printed = run_ok(&mut containers.up_sh(program.as_deref()), BUILD);
         assert!(printed.contains(&format!("http://127.0.0.1:{}", containers.http)), "{printed}");
-        println!("{way}: up after {:?}", started.elapsed());
+        println!("{launcher}: up after {:?}", started.elapsed());
         play(&containers).await;
-        good(containers.up_sh(program.as_deref()).arg("down"), DOCKER);
+        run_ok(containers.up_sh(program.as_deref()).arg("down"), DOCKER);
         let left =
             docker(&["ps", "-a", "--format", "{{.Names}}", "--filter", &format!("name={}-", containers.project)]);
         assert_eq!(left, "", "`up.sh down` takes its containers away");
         let networks = docker(&["network", "ls", "--format", "{{.Name}}"]);
         assert!(!networks.lines().any(|name| name == containers.network()), "and its network");
-        println!("{way}: down after {:?}", started.elapsed());
+        println!("{launcher}: down after {:?}", started.elapsed());
         program = Some(directory.path().join("stakehold"));
     }
 }

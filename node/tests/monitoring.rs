@@ -40,7 +40,7 @@ type Printed = BTreeMap<String, BTreeSet<String>>;
 fn sample(line: &str) -> (&str, &str, &str) {
     let (series, value) = line.rsplit_once(' ').expect("a sample has a value");
     let (name, labels) = series.split_once('{').unwrap_or((series, "}"));
-    (name, labels.strip_suffix('}').expect("what is opened is closed"), value)
+    (name, labels.strip_suffix('}').expect("brackets are balanced"), value)
 }
 
 fn printed(text: &str) -> Printed {
@@ -59,7 +59,7 @@ fn names(expression: &str) -> (Vec<String>, Vec<String>) {
     let mut rest = expression;
     while let Some(first) = rest.chars().next() {
         if first == '[' || first == '{' {
-            let end = rest.find([']', '}']).expect("what is opened is closed");
+            let end = rest.find([']', '}']).expect("brackets are balanced");
             rest = &rest[end + 1..];
         } else if first.is_ascii_alphabetic() || first == '_' || first == ':' {
             let end = rest.find(|c: char| !c.is_ascii_alphanumeric() && c != '_' && c != ':').unwrap_or(rest.len());
@@ -67,7 +67,7 @@ fn names(expression: &str) -> (Vec<String>, Vec<String>) {
             rest = after.trim_start();
             if WORDS.contains(&word) {
                 if let Some(list) = rest.strip_prefix('(') {
-                    let (list, after) = list.split_once(')').expect("what is opened is closed");
+                    let (list, after) = list.split_once(')').expect("brackets are balanced");
                     labels.extend(list.split(',').map(|label| label.trim().to_owned()));
                     rest = after;
                 }
@@ -191,7 +191,7 @@ fn assert_histograms_are_whole(text: &str) {
 }
 
 #[test]
-fn prometheus_asks_the_nodes_that_compose_starts() {
+fn prometheus_scrapes_the_nodes_that_compose_starts() {
     let (prometheus, compose) = (docker("monitoring/prometheus.yml"), docker("compose.yml"));
     let line = prometheus.lines().find_map(|line| line.trim().strip_prefix("- targets:")).expect("there are targets");
     let targets: Vec<String> = serde_json::from_str(line).expect("a list in one line");
@@ -218,7 +218,7 @@ fn prometheus_asks_the_nodes_that_compose_starts() {
 }
 
 #[test]
-fn the_checker_itself_sees_what_it_should() {
+fn queries_and_samples_are_parsed() {
     let (metrics, labels) =
         names("histogram_quantile(0.5, sum by (le, x) (rate(a_bucket{y=\"z(\"}[30s]))) + 2 * b unless c");
     assert_eq!((metrics.join(" "), labels.join(" ")), ("a_bucket b c".into(), "le x".into()));

@@ -33,7 +33,7 @@ fn run(args: &[&str]) -> Output {
 }
 
 /// A failed command's exit code and the last line of its standard error.
-fn sentence(output: &Output) -> (i32, String) {
+fn failure(output: &Output) -> (i32, String) {
     let text = String::from_utf8(output.stderr.clone()).unwrap();
     (output.status.code().expect("it ended by itself"), text.trim_end().lines().last().unwrap_or_default().to_string())
 }
@@ -91,7 +91,7 @@ impl Home {
     }
 
     fn refused(&self, further: &[&str]) -> (i32, String) {
-        sentence(&run(&[&["serve", "--config", &self.config()], further].concat()))
+        failure(&run(&[&["serve", "--config", &self.config()], further].concat()))
     }
 }
 
@@ -134,7 +134,7 @@ fn files(path: &Path) -> Vec<(PathBuf, u64)> {
 }
 
 #[test]
-fn a_node_serves_drains_on_sigterm_and_goes_on_where_it_was() {
+fn a_node_serves_drains_on_sigterm_and_restarts() {
     let home = Home::found();
     let first = home.start();
     let data = home.dir().join("n1/data");
@@ -183,7 +183,7 @@ fn a_second_signal_ends_at_once() {
 }
 
 #[test]
-fn a_wrong_command_line_is_an_object_for_whoever_asks_for_json() {
+fn usage_errors_are_json_with_the_json_flag() {
     for args in [&["bench", "--json", "--clents", "3"][..], &["ctl", "markets", "--json"], &["replay", "--json"]] {
         let output = run(args);
         assert_eq!((output.status.code(), output.stderr.len()), (Some(2), 0), "{args:?}: {output:?}");
@@ -202,7 +202,7 @@ fn a_wrong_command_line_is_an_object_for_whoever_asks_for_json() {
 }
 
 #[test]
-fn output_that_nobody_reads_is_no_failure() {
+fn a_closed_output_pipe_is_not_a_failure() {
     let generate = ["replay", "--generate", "7"];
     let mut child = stakehold(&generate).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     drop(child.stdout.take());
@@ -218,7 +218,7 @@ fn output_to_a_full_disk_is_a_failure() {
     let founded = directory.path().join("cluster").display().to_string();
     let to_a_full_disk = |args: &[&str]| {
         let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
-        sentence(&stakehold(args).stdout(full).output().unwrap())
+        failure(&stakehold(args).stdout(full).output().unwrap())
     };
     for args in [&generate[..], &["init", "--dir", &founded]] {
         let (code, said) = to_a_full_disk(args);
@@ -228,7 +228,7 @@ fn output_to_a_full_disk_is_a_failure() {
 }
 
 #[test]
-fn what_is_wrong_is_said_in_one_sentence_and_changes_nothing() {
+fn bad_settings_give_a_one_line_error_and_change_nothing() {
     let (home, other) = (Home::found(), Home::found());
     let before = files(&home.dir());
     let theirs = other.dir().join("n1/data");
@@ -260,8 +260,8 @@ fn what_is_wrong_is_said_in_one_sentence_and_changes_nothing() {
         (code, said.rsplit(" sets ").next().unwrap()),
         (1, "`listen.htpp`, which is no setting; did you mean `listen.http`?")
     );
-    let (code, said) = sentence(&run(&["init", "--dir", home.dir().to_str().unwrap()]));
+    let (code, said) = failure(&run(&["init", "--dir", home.dir().to_str().unwrap()]));
     assert!(code == 1 && said.contains("is not empty; choose another --dir"), "{said}");
-    assert_eq!(sentence(&run(&["init"])).0, 2, "usage");
+    assert_eq!(failure(&run(&["init"])).0, 2, "usage");
     assert_eq!(run(&["health", "--url", &home.url()]).status.code(), Some(1));
 }

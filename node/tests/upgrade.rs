@@ -37,11 +37,11 @@ fn formats(cluster: &Cluster, node: usize) -> Vec<String> {
 }
 
 /// Creates an account whose name is too long for the first format, retrying until there is a verdict.
-async fn named(cluster: &Cluster) -> Result<(), Refusal> {
+async fn create_long_name(cluster: &Cluster) -> Result<(), Refusal> {
     let known = cluster.target();
     let started = Instant::now();
     for node in known.nodes.iter().cycle() {
-        let client = Client::http(&Target { http: node.http.clone(), ..known.clone() }).expect("the address is one");
+        let client = Client::http(&Target { http: node.http.clone(), ..known.clone() }).expect("a valid address");
         let request = Request::CreateAccount { account: AccountId(1), name: "é".repeat(100) };
         match timeout(Duration::from_secs(5), client.call(request)).await {
             Ok(Ok(Response::Account(_))) => return Ok(()),
@@ -64,7 +64,7 @@ async fn a_cluster_is_upgraded_node_by_node_and_does_not_go_back() {
     let program = Path::new(env!("CARGO_BIN_EXE_stakehold"));
     let started = Cluster::start_with_cells(program, 3, Some(2), &[("FORMAT", "1")]).await;
     let mut cluster = started.unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!(named(&cluster).await, Err(Refusal::InvalidDefinition));
+    assert_eq!(create_long_name(&cluster).await, Err(Refusal::InvalidDefinition));
 
     let newest = format::NEWEST.to_string();
     cluster.set("FORMAT", &newest);
@@ -79,7 +79,7 @@ async fn a_cluster_is_upgraded_node_by_node_and_does_not_go_back() {
             sleep(POLL).await;
         }
     }
-    assert_eq!(named(&cluster).await, Ok(()));
+    assert_eq!(create_long_name(&cluster).await, Ok(()));
 
     cluster.set("FORMAT", "1");
     assert!(cluster.stop(0).await, "it drains");
@@ -94,7 +94,7 @@ async fn a_cluster_is_upgraded_node_by_node_and_does_not_go_back() {
     cluster.set("FORMAT", &newest);
     cluster.launch(0).expect("it can be started");
     cluster.wait_ready(0).await.unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!((formats(&cluster, 0), named(&cluster).await), (vec![newest; 2], Ok(())));
+    assert_eq!((formats(&cluster, 0), create_long_name(&cluster).await), (vec![newest; 2], Ok(())));
 }
 
 #[tokio::test]

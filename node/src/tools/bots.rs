@@ -24,7 +24,7 @@ const QUOTES_MAX: usize = 6;
 /// Initial quotes per side, enough to fill a user's first bet completely.
 const FIRST_QUOTES: usize = 3;
 /// Maximum drift from the initial odds.
-const WANDER_TICKS: usize = 12;
+const DRIFT_TICKS_MAX: usize = 12;
 
 /// A market and the two accounts that trade in it.
 #[derive(Clone, Debug)]
@@ -116,7 +116,7 @@ impl Bot {
         let n = self.below(self.quoted.len() as u64) as usize;
         self.drop_old(n).await?;
         if self.below(3) == 0 {
-            self.wander(n).await?;
+            self.drift(n).await?;
         }
         self.quote(n).await?;
         if self.below(2) == 0 {
@@ -137,12 +137,12 @@ impl Bot {
     }
 
     /// Moves the odds by one tick and cancels the side that new quotes could cross.
-    async fn wander(&mut self, n: usize) -> Result<(), ClientError> {
+    async fn drift(&mut self, n: usize) -> Result<(), ClientError> {
         let up = self.below(2) == 0;
         let quoted = &mut self.quoted[n];
         let wanted = if up { quoted.middle + 1 } else { quoted.middle - 1 };
-        let bounds = quoted.home.saturating_sub(WANDER_TICKS).max(2)
-            ..=(quoted.home + WANDER_TICKS).min(Tick::HIGHEST.index() - 2);
+        let bounds = quoted.home.saturating_sub(DRIFT_TICKS_MAX).max(2)
+            ..=(quoted.home + DRIFT_TICKS_MAX).min(Tick::HIGHEST.index() - 2);
         if !bounds.contains(&wanted) {
             return Ok(());
         }
@@ -227,9 +227,9 @@ mod tests {
     use super::*;
     use crate::tools::model::Model;
 
-    struct Dice(Mutex<u64>);
+    struct Lcg(Mutex<u64>);
 
-    impl Entropy for Dice {
+    impl Entropy for Lcg {
         fn next_u64(&self) -> u64 {
             let mut state = self.0.lock().unwrap();
             *state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
@@ -256,7 +256,7 @@ mod tests {
         model.call(Request::OpenMarket { market }).await.unwrap();
         let stage = Stage { market, runners: runners.to_vec(), maker: AccountId(1), taker: AccountId(2) };
         let exchange: Arc<dyn Exchange> = model.clone();
-        let mut bot = Bot::new(exchange, stage, Arc::new(Dice(Mutex::new(7))), 1);
+        let mut bot = Bot::new(exchange, stage, Arc::new(Lcg(Mutex::new(7))), 1);
         bot.open().await.unwrap();
         let Response::Book(book) = model.call(Request::Book { market }).await.unwrap() else { panic!("a book") };
         assert!(book.runners.iter().all(|runner| !runner.to_back.is_empty() || !runner.to_lay.is_empty()));

@@ -22,11 +22,11 @@ pub use self::{ports::Ports, usage::Usage};
 use crate::client::{HttpClient, Target, target::NodeAddress};
 
 /// How long a node may take to become ready.
-const READY_PATIENCE: Duration = Duration::from_secs(60);
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
 const READY_POLL: Duration = Duration::from_millis(25);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a node may take to drain before it is killed.
-const DRAIN_PATIENCE: Duration = Duration::from_secs(20);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(20);
 /// Prefix of the environment variables that override settings.
 const PREFIX: &str = "STAKEHOLD_";
 
@@ -38,7 +38,7 @@ pub enum HarnessError {
     Init { command: String, status: String, output: String },
     #[error("Node {node} ended while it was starting; the last lines of {log}: {tail}", log = .log.display())]
     Ended { node: usize, log: PathBuf, tail: String },
-    #[error("Node {node} was not ready after {} s; see {log}.", READY_PATIENCE.as_secs(), log = .log.display())]
+    #[error("Node {node} was not ready after {} s; see {log}.", READY_TIMEOUT.as_secs(), log = .log.display())]
     NotReady { node: usize, log: PathBuf },
 }
 
@@ -49,14 +49,14 @@ fn io_error(what: impl Into<String>) -> impl FnOnce(io::Error) -> HarnessError {
 
 /// The fields of `init --json` that the harness needs.
 #[derive(serde::Deserialize)]
-struct Made {
+struct InitOutput {
     operator_token: String,
     ca: PathBuf,
-    nodes: Vec<MadeNode>,
+    nodes: Vec<InitNode>,
 }
 
 #[derive(serde::Deserialize)]
-struct MadeNode {
+struct InitNode {
     config: PathBuf,
 }
 
@@ -147,7 +147,7 @@ impl Cluster {
                 output: String::from_utf8_lossy(&output.stderr).into_owned(),
             });
         }
-        let made: Made = serde_json::from_slice(&output.stdout).map_err(|error| HarnessError::Init {
+        let made: InitOutput = serde_json::from_slice(&output.stdout).map_err(|error| HarnessError::Init {
             command: format!("{init:?}"),
             status: format!("an answer that is not as agreed ({error})"),
             output: String::from_utf8_lossy(&output.stdout).into_owned(),
@@ -263,7 +263,7 @@ impl Cluster {
     /// # Errors
     /// If the node exits first, or the wait times out.
     pub async fn wait_ready(&mut self, n: usize) -> Result<(), HarnessError> {
-        let deadline = Instant::now() + READY_PATIENCE;
+        let deadline = Instant::now() + READY_TIMEOUT;
         loop {
             let node = &mut self.nodes[n];
             if let Some(Ok(Some(_))) = node.child.as_mut().map(Child::try_wait) {
@@ -305,7 +305,7 @@ impl Cluster {
     /// Sends SIGTERM, and kills the node if it does not drain in time. Returns whether it exited cleanly.
     pub async fn stop(&mut self, n: usize) -> bool {
         self.signal(n, rustix::process::Signal::TERM);
-        let deadline = Instant::now() + DRAIN_PATIENCE;
+        let deadline = Instant::now() + DRAIN_TIMEOUT;
         while Instant::now() < deadline {
             match self.nodes[n].child.as_mut().map(Child::try_wait) {
                 None => return true,
@@ -355,7 +355,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_node_that_ends_is_named_with_the_end_of_its_log() {
+    async fn an_early_exit_is_reported_with_the_log_tail() {
         let directory = tempfile::tempdir().unwrap();
         let program = program(directory.path(), "echo $STAKEHOLD_LISTEN_HTTP >&2; echo the port is taken >&2; exit 1");
         let error = Cluster::start(&program, 3, &[]).await.unwrap_err().to_string();
@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_founding_that_fails_is_said_with_its_reason() {
+    async fn a_failed_init_is_reported_with_its_reason() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("program");
         fs::write(&path, "#!/bin/sh\necho no space >&2; exit 3\n").unwrap();

@@ -36,11 +36,11 @@ struct Inner {
     /// The first answer to every reference.
     answers: BTreeMap<(AccountId, MarketId, Reference), Response>,
     results: Vec<(MarketId, MarketResult)>,
-    misbehaviour: Misbehaviour,
+    faults: Faults,
 }
 
 #[derive(Default)]
-struct Misbehaviour {
+struct Faults {
     /// See [`Model::short`].
     short: bool,
     /// See [`Model::trouble`].
@@ -60,22 +60,22 @@ struct Served {
 impl Model {
     /// Makes the feeds publish levels one minor unit too small.
     pub fn short(&self) {
-        self.0.lock().unwrap().misbehaviour.short = true;
+        self.0.lock().unwrap().faults.short = true;
     }
 
     /// One call in `every` gets this error instead of an answer, and has no effect.
     pub fn trouble(&self, every: u64, error: ClientError) {
-        self.0.lock().unwrap().misbehaviour.trouble = Some((every, error));
+        self.0.lock().unwrap().faults.trouble = Some((every, error));
     }
 
     /// Disables deduplication, so that all earlier bets appear lost.
     pub fn forget(&self) {
-        self.0.lock().unwrap().misbehaviour.forgets = true;
+        self.0.lock().unwrap().faults.forgets = true;
     }
 
     /// One change in `every` never reaches the feeds.
     pub fn gaps(&self, every: u64) {
-        self.0.lock().unwrap().misbehaviour.gaps = Some(every);
+        self.0.lock().unwrap().faults.gaps = Some(every);
     }
 
     /// How many markets have no result.
@@ -104,7 +104,7 @@ impl Inner {
         if served.market.sequence() > served.published {
             served.published = served.market.sequence();
             let mut levels = changes.levels.clone();
-            if self.misbehaviour.short {
+            if self.faults.short {
                 levels.iter_mut().for_each(|level| level.size = (level.size - Minor(1)).or_zero());
             }
             let delta = MarketDelta {
@@ -116,7 +116,7 @@ impl Inner {
                 levels: levels.into(),
                 trades: changes.trades.clone().into(),
             };
-            if self.misbehaviour.gaps.is_none_or(|every| !served.published.is_multiple_of(every)) {
+            if self.faults.gaps.is_none_or(|every| !served.published.is_multiple_of(every)) {
                 served.feeds.retain(|feed| feed.unbounded_send(Ok(FeedEvent::Delta(delta.clone()))).is_ok());
             }
         }
@@ -234,7 +234,7 @@ impl Inner {
             Request::Resettle { market, result, .. } => self.settle(market, result, true),
             Request::Place { account, market, reference, orders } => {
                 let key = (account, market, reference.clone());
-                if let Some(answer) = self.answers.get(&key).filter(|_| !self.misbehaviour.forgets) {
+                if let Some(answer) = self.answers.get(&key).filter(|_| !self.faults.forgets) {
                     return Ok(answer.clone());
                 }
                 let report = |(index, new): (u16, &NewOrder)| {
@@ -261,7 +261,7 @@ impl Inner {
             }
             Request::Cancel { account, market, orders } => {
                 let report = |cancel: &CancelOrder| {
-                    let WhichOrder::Id(order) = cancel.which else { panic!("nobody here cancels by reference") };
+                    let WhichOrder::Id(order) = cancel.which else { panic!("the model does not cancel by reference") };
                     let outcome =
                         self.change(market, |market, out| market.cancel(account, order, cancel.reduction, out));
                     CancelReport { order: Some(order), outcome }
@@ -278,7 +278,7 @@ impl Inner {
                 Ok(Response::Status(Box::new(ClusterStatus { cluster, nodes, cells })))
             }
             Request::Audit => Ok(Response::Audit(Box::new(self.audit()))),
-            other => panic!("nobody here asks {other:?}"),
+            other => panic!("the model does not support {other:?}"),
         }
     }
 
@@ -310,7 +310,7 @@ impl Exchange for Model {
     fn call(&self, request: Request) -> BoxFuture<'_, Result<Response, ClientError>> {
         let mut inner = self.0.lock().unwrap();
         inner.calls += 1;
-        let answer = match &inner.misbehaviour.trouble {
+        let answer = match &inner.faults.trouble {
             Some((every, error)) if inner.calls.is_multiple_of(*every) => Err(error.clone()),
             _ => inner.call(request).map_err(|refusal| ClientError::Api(ApiError::Refused(refusal))),
         };
@@ -323,7 +323,7 @@ impl Exchange for Model {
         let served = inner.markets.get_mut(&market).expect("feeds are asked of markets that exist");
         let (to, from) = mpsc::unbounded();
         let mut book = served.market.book();
-        if inner.misbehaviour.short {
+        if inner.faults.short {
             for (_, size) in book.runners.iter_mut().flat_map(|runner| &mut runner.to_back) {
                 *size -= Minor(1);
             }

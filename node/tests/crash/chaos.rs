@@ -15,13 +15,13 @@ use stakehold_actors::{
 use tokio::time::{Instant, sleep};
 
 use super::{
-    endpoints::{LIVENESS, RETRY, Told},
-    rng::Dice,
+    endpoints::{LIVENESS, RETRY, Reply},
+    rng::Rng,
     workload::{PROBES, Workload},
 };
 
 /// Longer than the node's own deadline, so that the client receives the node's error.
-const TO_THE_END: Duration = Duration::from_secs(15);
+const LONG_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// One kill of a node.
 #[derive(Clone, Debug)]
@@ -65,26 +65,20 @@ impl Report {
 struct Chaos<'a> {
     cluster: &'a mut Cluster,
     workload: &'a Arc<Workload>,
-    dice: &'a mut Dice,
+    rng: &'a mut Rng,
     report: Report,
 }
 
 /// Spreads `kills` kills across `over`, or longer if recovery is slow. Then freezes one node and kills two.
-pub async fn run(
-    cluster: &mut Cluster,
-    workload: &Arc<Workload>,
-    dice: &mut Dice,
-    kills: u32,
-    over: Duration,
-) -> Report {
+pub async fn run(cluster: &mut Cluster, workload: &Arc<Workload>, rng: &mut Rng, kills: u32, over: Duration) -> Report {
     let begun = Instant::now();
-    let mut chaos = Chaos { cluster, workload, dice, report: Report::default() };
+    let mut chaos = Chaos { cluster, workload, rng, report: Report::default() };
     for n in 0..kills {
         // Jitter keeps the kill independent of the workload.
         let due = over * n / kills;
         let least = due.saturating_sub(begun.elapsed()).max(Duration::from_millis(100));
-        sleep(least + Duration::from_micros(chaos.dice.below(800_000))).await;
-        if !workload.oracle.what_is_wrong().is_empty() {
+        sleep(least + Duration::from_micros(chaos.rng.below(800_000))).await;
+        if !workload.oracle.violations().is_empty() {
             return chaos.report;
         }
         chaos.kill_leader().await;
@@ -102,7 +96,7 @@ impl Chaos<'_> {
     /// Returns the cell with the most acknowledged bets since the last call, its leader's 0-based index, and the
     /// leaders of all cells.
     async fn busiest(&mut self) -> Option<(u16, usize, BTreeMap<u16, u16>)> {
-        let Workload { field, oracle, .. } = self.workload.as_ref();
+        let Workload { endpoints, oracle, .. } = self.workload.as_ref();
         let led = |status| {
             let leaders = leaders(&status);
             let mut ledger = oracle.ledger();
@@ -111,7 +105,7 @@ impl Chaos<'_> {
             ledger.traffic.clear();
             Some((cell, usize::from(leader) - 1, leaders))
         };
-        let busiest = field.watch(self.dice, |_| true, led).await;
+        let busiest = endpoints.watch(self.rng, |_| true, led).await;
         if busiest.is_none() {
             oracle.wrong(format!("the busiest cell had no leader for {LIVENESS:?}"));
         }
@@ -138,8 +132,8 @@ impl Chaos<'_> {
     async fn kill_leader(&mut self) {
         let Some((cell, victim, leaders)) = self.busiest().await else { return };
         let killed = self.kill(victim, &leaders);
-        let probe = tokio::spawn(first_bet(self.workload.clone(), cell, None, self.dice.fork()));
-        sleep(Duration::from_micros(self.dice.below(1_500_000))).await;
+        let probe = tokio::spawn(first_bet(self.workload.clone(), cell, None, self.rng.fork()));
+        sleep(Duration::from_micros(self.rng.below(1_500_000))).await;
         let launched = self.launch(victim);
         self.took_over(killed, cell, probe).await;
         self.rejoined(launched, &[victim]).await;
@@ -155,7 +149,7 @@ impl Chaos<'_> {
     }
 
     async fn rejoined(&mut self, since: Instant, nodes: &[usize]) {
-        match back_in_every_quorum(self.workload, self.dice, nodes).await {
+        match back_in_every_quorum(self.workload, self.rng, nodes).await {
             Ok(at) => self.report.rejoin.push(at - since),
             Err(why) => {
                 let logs: Vec<_> =
@@ -170,7 +164,7 @@ impl Chaos<'_> {
         let Some((cell, victim, _)) = self.busiest().await else { return };
         self.cluster.freeze(victim);
         let frozen = Instant::now();
-        let probe = first_bet(self.workload.clone(), cell, Some(victim), self.dice.fork()).await;
+        let probe = first_bet(self.workload.clone(), cell, Some(victim), self.rng.fork()).await;
         match probe {
             Some(at) => self.report.notes.push(format!(
                 "freeze of a leader to the first acknowledged bet in its cell: {} ms",
@@ -180,7 +174,7 @@ impl Chaos<'_> {
                 self.workload.oracle.wrong(format!("c{cell} took no bet for {LIVENESS:?} while its leader was frozen"))
             }
         }
-        sleep(Duration::from_millis(self.dice.between(500, 3_000))).await;
+        sleep(Duration::from_millis(self.rng.between(500, 3_000))).await;
         self.cluster.thaw(victim);
         self.rejoined(Instant::now(), &[victim]).await;
     }
@@ -188,8 +182,8 @@ impl Chaos<'_> {
     /// Kills two nodes. Nothing may be acknowledged while they are down, or be partly applied afterwards.
     async fn kill_two(&mut self) {
         let Some((cell, victim, leaders)) = self.busiest().await else { return };
-        let nodes = self.workload.field.nodes();
-        let other = (victim + 1 + self.dice.below(nodes as u64 - 1) as usize) % nodes;
+        let nodes = self.workload.endpoints.nodes();
+        let other = (victim + 1 + self.rng.below(nodes as u64 - 1) as usize) % nodes;
         let left = (0..nodes).find(|node| *node != victim && *node != other).expect("three nodes");
         self.kill(victim, &leaders);
         self.kill(other, &leaders);
@@ -199,17 +193,17 @@ impl Chaos<'_> {
         let mut cells: Vec<u16> = (0..PROBES as u16).map(|n| (cell + n) % self.workload.cells.count()).collect();
         cells.dedup();
         let attempts = cells.iter().zip(0..).map(|(cell, probe)| {
-            let (workload, mut dice) = (self.workload.clone(), self.dice.fork());
+            let (workload, mut rng) = (self.workload.clone(), self.rng.fork());
             async move {
-                let (key, asked) = workload.probe(*cell, probe, &mut dice)?;
+                let (key, asked) = workload.probe(*cell, probe, &mut rng)?;
                 let request = asked.request(&key);
-                let told = workload.field.call_patiently(left, dice.percent(50), request, TO_THE_END).await;
-                let why = match &told {
-                    Told::Nothing(why) => why.clone(),
+                let reply = workload.endpoints.call_with_timeout(left, rng.percent(50), request, LONG_TIMEOUT).await;
+                let why = match &reply {
+                    Reply::Retryable(why) => why.clone(),
                     other => format!("{other:?}"),
                 };
                 // The oracle reports any verdict given without a quorum.
-                workload.hear(&key, &asked, left, told);
+                workload.record_reply(&key, &asked, left, reply);
                 Some(why)
             }
         });
@@ -225,7 +219,7 @@ impl Chaos<'_> {
         self.workload.oracle.ledger().no_quorum = None;
         let launched = self.launch(victim);
         self.launch(other);
-        let first = first_bet(self.workload.clone(), cell, None, self.dice.fork()).await;
+        let first = first_bet(self.workload.clone(), cell, None, self.rng.fork()).await;
         match first {
             Some(at) => self.report.notes.push(format!(
                 "restart of two nodes to the first acknowledged bet in the busiest cell: {} ms",
@@ -240,16 +234,16 @@ impl Chaos<'_> {
 
     /// Audits the ledger under load.
     async fn audit(&mut self) {
-        let node = self.dice.below(self.workload.field.nodes() as u64) as usize;
-        let told = self.workload.field.call_patiently(node, false, Request::Audit, TO_THE_END).await;
-        match told {
-            Told::Answer(Ok(Response::Audit(audit))) => {
+        let node = self.rng.below(self.workload.endpoints.nodes() as u64) as usize;
+        let reply = self.workload.endpoints.call_with_timeout(node, false, Request::Audit, LONG_TIMEOUT).await;
+        match reply {
+            Reply::Answer(Ok(Response::Audit(audit))) => {
                 self.workload.oracle.count("audits while bets flowed");
                 if audit.sum != 0 || !audit.conserved || !audit.problems.is_empty() {
                     self.workload.oracle.wrong(format!("the audit under load says {audit:?}"));
                 }
             }
-            Told::Nothing(why) => self.workload.oracle.count(format!("audits without an answer: {why}")),
+            Reply::Retryable(why) => self.workload.oracle.count(format!("audits without an answer: {why}")),
             other => self.workload.oracle.wrong(format!("the audit was answered with {other:?}")),
         }
     }
@@ -267,18 +261,18 @@ fn leaders(status: &ClusterStatus) -> BTreeMap<u16, u16> {
 }
 
 /// Sends probe bets to a cell, and returns when the first was acknowledged.
-async fn first_bet(workload: Arc<Workload>, cell: u16, avoid: Option<usize>, mut dice: Dice) -> Option<Instant> {
+async fn first_bet(workload: Arc<Workload>, cell: u16, avoid: Option<usize>, mut rng: Rng) -> Option<Instant> {
     let started = Instant::now();
     let probes = (0..PROBES).map(|probe| {
-        let (workload, mut dice) = (workload.clone(), dice.fork());
+        let (workload, mut rng) = (workload.clone(), rng.fork());
         async move {
             let mut asked = None;
             while started.elapsed() < LIVENESS {
                 if asked.is_none() {
-                    asked = workload.probe(cell, probe, &mut dice);
+                    asked = workload.probe(cell, probe, &mut rng);
                 }
                 let (key, bet) = asked.as_ref()?;
-                let node = dice.below(workload.field.nodes() as u64) as usize;
+                let node = rng.below(workload.endpoints.nodes() as u64) as usize;
                 if Some(node) != avoid
                     && let Some(outcomes) = workload.send_once(key, bet, node, false).await
                 {
@@ -310,9 +304,9 @@ async fn first_bet(workload: Arc<Workload>, cell: u16, avoid: Option<usize>, mut
 
 /// Waits until all replicas on `nodes` have applied what was committed at the previous poll. Polls the other nodes if
 /// they form a majority.
-async fn back_in_every_quorum(workload: &Workload, dice: &mut Dice, nodes: &[usize]) -> Result<Instant, String> {
+async fn back_in_every_quorum(workload: &Workload, rng: &mut Rng, nodes: &[usize]) -> Result<Instant, String> {
     let back = |node: usize| nodes.contains(&node);
-    let everybody_was_away = (0..workload.field.nodes()).filter(|node| !back(*node)).count() < 2;
+    let majority_was_down = (0..workload.endpoints.nodes()).filter(|node| !back(*node)).count() < 2;
     let mut goal: Option<BTreeMap<String, u64>> = None;
     let mut behind = String::new();
     let caught_up = |status: ClusterStatus| {
@@ -330,7 +324,7 @@ async fn back_in_every_quorum(workload: &Workload, dice: &mut Dice, nodes: &[usi
         goal = Some(committed.collect());
         None
     };
-    let at = workload.field.watch(dice, |node| everybody_was_away || !back(node), caught_up).await;
+    let at = workload.endpoints.watch(rng, |node| majority_was_down || !back(node), caught_up).await;
     at.ok_or_else(|| {
         let numbers: Vec<usize> = nodes.iter().map(|node| node + 1).collect();
         format!("nodes {numbers:?} were not back in {LIVENESS:?}: {behind}")

@@ -16,36 +16,36 @@ use tokio::time::{Instant, sleep};
 use super::{
     endpoints::{LIVENESS, RETRY},
     oracle::{Bet, BetKey, differs},
-    rng::Dice,
+    rng::Rng,
     workload::Workload,
 };
 
 /// Concurrent requests.
-const AT_ONCE: usize = 48;
+const CONCURRENCY: usize = 48;
 
 type Found = BTreeMap<(AccountId, MarketId), Vec<OrderView>>;
 
 /// Runs all checks and reports violations to the oracle.
-pub async fn everything(workload: &Arc<Workload>, dice: &mut Dice) {
+pub async fn everything(workload: &Arc<Workload>, rng: &mut Rng) {
     let check = Check { workload };
-    check.same_state(dice).await;
+    check.same_state(rng).await;
     let bets = workload.oracle.ledger().bets.clone();
-    let found = check.find_orders(&bets, dice).await;
+    let found = check.find_orders(&bets, rng).await;
     check.bets(&bets, &found);
     check.cancels(&found);
     check.orders(&found);
-    check.same_answers(&bets, dice).await;
+    check.same_answers(&bets, rng).await;
     let first_open: BTreeMap<BetKey, Bet> = bets.into_iter().filter(|(_, bet)| bet.answer.is_none()).collect();
     let answered: BTreeMap<BetKey, Bet> = {
         let ledger = workload.oracle.ledger();
         first_open.keys().filter_map(|key| Some((key.clone(), ledger.bets.get(key)?.clone()))).collect()
     };
-    let found = check.find_orders(&answered, dice).await;
+    let found = check.find_orders(&answered, rng).await;
     check.bets(&answered, &found);
-    check.transfers(dice).await;
-    check.markets(dice).await;
-    check.same_state(dice).await;
-    check.money(dice).await;
+    check.transfers(rng).await;
+    check.markets(rng).await;
+    check.same_state(rng).await;
+    check.money(rng).await;
 }
 
 struct Check<'a> {
@@ -53,51 +53,51 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
-    fn wrong(&self, sentence: String) {
-        self.workload.oracle.wrong(sentence);
+    fn wrong(&self, message: String) {
+        self.workload.oracle.wrong(message);
     }
 
-    async fn ask(&self, dice: &mut Dice, request: Request) -> Option<Response> {
-        match self.workload.field.insist(dice, &request).await {
+    async fn ask(&self, rng: &mut Rng, request: Request) -> Option<Response> {
+        match self.workload.endpoints.call_with_retries(rng, &request).await {
             Ok(Ok(response)) => Some(response),
             Ok(Err(refusal)) => {
                 self.wrong(format!("{request:?} was refused: {refusal:?}"));
                 None
             }
-            Err(sentence) => {
-                self.wrong(sentence);
+            Err(message) => {
+                self.wrong(message);
                 None
             }
         }
     }
 
     /// Waits until each cell's replicas have the same applied index and digest, and all outboxes are empty.
-    async fn same_state(&self, dice: &mut Dice) {
-        let field = &self.workload.field;
+    async fn same_state(&self, rng: &mut Rng) {
+        let endpoints = &self.workload.endpoints;
         let mut last = "no status".to_owned();
         let agreed = |status| {
-            last = difference(&status, field.nodes());
+            last = difference(&status, endpoints.nodes());
             last.is_empty().then_some(())
         };
-        if field.watch(dice, |_| true, agreed).await.is_none() {
+        if endpoints.watch(rng, |_| true, agreed).await.is_none() {
             self.wrong(format!("the replicas did not agree within {LIVENESS:?}: {last}"));
         }
     }
 
     /// Lists each account's orders in every market where it sent a bet.
-    async fn find_orders(&self, bets: &BTreeMap<BetKey, Bet>, dice: &mut Dice) -> Found {
+    async fn find_orders(&self, bets: &BTreeMap<BetKey, Bet>, rng: &mut Rng) -> Found {
         let places: BTreeSet<(AccountId, MarketId)> = bets.keys().map(|key| (key.0, key.1)).collect();
         let asks = places.into_iter().map(|(account, market)| {
-            let mut dice = dice.fork();
+            let mut rng = rng.fork();
             async move {
                 let request = Request::ListOrders { account, market: Some(market) };
-                match self.ask(&mut dice, request).await {
+                match self.ask(&mut rng, request).await {
                     Some(Response::Orders(orders)) => ((account, market), orders),
                     _ => ((account, market), Vec::new()),
                 }
             }
         });
-        stream::iter(asks.collect::<Vec<_>>()).buffer_unordered(AT_ONCE).collect().await
+        stream::iter(asks.collect::<Vec<_>>()).buffer_unordered(CONCURRENCY).collect().await
     }
 
     /// Each acknowledged bet must exist exactly once and match its request. An unanswered bet may exist at most once.
@@ -114,9 +114,9 @@ impl Check<'_> {
                 let there = by_reference.remove(&(key.clone(), index as u16)).unwrap_or_default();
                 let answer = bet.answer.as_ref().and_then(|(outcomes, _)| outcomes.get(index));
                 match (answer, there.as_slice()) {
-                    (Some(Ok(told)), [order]) => {
-                        if told.order != order.order || (told.size, told.placed) != (order.size, order.placed) {
-                            self.wrong(format!("{key:?}/{index}: acknowledged {told:?}, found {order:?}"));
+                    (Some(Ok(reply)), [order]) => {
+                        if reply.order != order.order || (reply.size, reply.placed) != (order.size, order.placed) {
+                            self.wrong(format!("{key:?}/{index}: acknowledged {reply:?}, found {order:?}"));
                         }
                     }
                     (Some(Err(_)) | None, []) => {}
@@ -124,8 +124,8 @@ impl Check<'_> {
                     (answer, there) => self.wrong(format!("{key:?}/{index}: told {answer:?}, found {there:?}")),
                 }
                 for order in there {
-                    if let Some(sentence) = differs(&bet.asked, key, &Ok(order.clone()), index) {
-                        self.wrong(sentence);
+                    if let Some(message) = differs(&bet.asked, key, &Ok(order.clone()), index) {
+                        self.wrong(message);
                     }
                 }
             }
@@ -134,7 +134,7 @@ impl Check<'_> {
         let known = self.workload.oracle.ledger().bets.clone();
         for ((key, index), orders) in by_reference {
             if !known.contains_key(&key) {
-                self.wrong(format!("nobody asked for {key:?}/{index}: {orders:?}"));
+                self.wrong(format!("no client sent {key:?}/{index}: {orders:?}"));
             }
         }
     }
@@ -174,15 +174,15 @@ impl Check<'_> {
     }
 
     /// Resends every bet through another node, which must repeat the first response. Unanswered bets get theirs now.
-    async fn same_answers(&self, bets: &BTreeMap<BetKey, Bet>, dice: &mut Dice) {
-        let nodes = self.workload.field.nodes();
+    async fn same_answers(&self, bets: &BTreeMap<BetKey, Bet>, rng: &mut Rng) {
+        let nodes = self.workload.endpoints.nodes();
         let asks = bets.iter().map(|(key, bet)| {
-            let mut dice = dice.fork();
+            let mut rng = rng.fork();
             async move {
                 let by = bet.answer.as_ref().map_or(0, |(_, node)| *node);
                 let started = Instant::now();
                 let mut node = by % nodes;
-                while self.workload.send_once(key, &bet.asked, node, dice.percent(60)).await.is_none() {
+                while self.workload.send_once(key, &bet.asked, node, rng.percent(60)).await.is_none() {
                     if started.elapsed() > LIVENESS {
                         return self.wrong(format!("{key:?}: no answer in {LIVENESS:?} with all nodes up"));
                     }
@@ -192,44 +192,44 @@ impl Check<'_> {
                 }
             }
         });
-        stream::iter(asks.collect::<Vec<_>>()).buffer_unordered(AT_ONCE).collect::<Vec<()>>().await;
+        stream::iter(asks.collect::<Vec<_>>()).buffer_unordered(CONCURRENCY).collect::<Vec<()>>().await;
     }
 
     /// Resends every deposit and withdrawal. Each must be answered, and repeat its first response if it had one.
-    async fn transfers(&self, dice: &mut Dice) {
+    async fn transfers(&self, rng: &mut Rng) {
         let transfers = self.workload.oracle.ledger().transfers.clone();
         let asks = transfers.into_iter().map(|((account, reference), transfer)| {
-            let mut dice = dice.fork();
+            let mut rng = rng.fork();
             async move {
                 let request = transfer.request(account, reference.clone());
-                match self.workload.field.insist(&mut dice, &request).await {
+                match self.workload.endpoints.call_with_retries(&mut rng, &request).await {
                     Ok(answer) => self.workload.oracle.transferred(account, &reference, answer),
-                    Err(sentence) => self.wrong(sentence),
+                    Err(message) => self.wrong(message),
                 }
             }
         });
-        stream::iter(asks.collect::<Vec<_>>()).buffer_unordered(AT_ONCE).collect::<Vec<()>>().await;
+        stream::iter(asks.collect::<Vec<_>>()).buffer_unordered(CONCURRENCY).collect::<Vec<()>>().await;
     }
 
     /// Each market must reflect its acknowledged removals and settlements.
-    async fn markets(&self, dice: &mut Dice) {
-        let lives = self.workload.oracle.ledger().lives.clone();
-        for (market, life) in lives {
-            let Some(Response::Market(view)) = self.ask(dice, Request::GetMarket { market }).await else { continue };
+    async fn markets(&self, rng: &mut Rng) {
+        let markets = self.workload.oracle.ledger().markets.clone();
+        for (market, history) in markets {
+            let Some(Response::Market(view)) = self.ask(rng, Request::GetMarket { market }).await else { continue };
             let removed: BTreeMap<RunnerId, u32> =
                 view.runners.iter().filter_map(|runner| Some((runner.runner, runner.removed?))).collect();
             let closed = view.summary.status == MarketStatus::Closed;
             if (&view.result, view.settlement, closed, &removed)
-                != (&life.result, life.settlements, life.result.is_some(), &life.removed)
+                != (&history.result, history.settlements, history.result.is_some(), &history.removed)
             {
-                self.wrong(format!("market {market} is {view:?}; its operator was told {life:?}"));
+                self.wrong(format!("market {market} is {view:?}; its operator was told {history:?}"));
             }
         }
     }
 
     /// The audit must balance, and agree with the acknowledged transfers and the wallets.
-    async fn money(&self, dice: &mut Dice) {
-        let Some(Response::Audit(audit)) = self.ask(dice, Request::Audit).await else { return };
+    async fn money(&self, rng: &mut Rng) {
+        let Some(Response::Audit(audit)) = self.ask(rng, Request::Audit).await else { return };
         println!("audit: {audit:?}");
         let AuditView { sum, conserved, available, margin, held, owed, commission, rounding, .. } = *audit;
         let (clearing, in_flight, external) = (audit.clearing, audit.in_flight, audit.external);
@@ -240,7 +240,7 @@ impl Check<'_> {
             self.wrong(format!("money is still on its way though nothing moves: {audit:?}"));
         }
         if available + margin + held + owed + commission + rounding + clearing + in_flight != external {
-            self.wrong(format!("what there is is not what came in: {audit:?}"));
+            self.wrong(format!("the balances differ from net deposits: {audit:?}"));
         }
         let transfers = self.workload.oracle.ledger().transfers.clone();
         let paid = transfers.values().filter(|transfer| matches!(transfer.answer, Some(Ok(_))));
@@ -250,11 +250,11 @@ impl Check<'_> {
         }
         let (mut in_wallets, mut debts) = (0, 0);
         for account in self.workload.accounts() {
-            let Some(Response::Account(view)) = self.ask(dice, Request::GetAccount { account }).await else { continue };
+            let Some(Response::Account(view)) = self.ask(rng, Request::GetAccount { account }).await else { continue };
             in_wallets += i128::from(view.available.0);
             debts += i128::from(view.owed.0);
             if view.available.is_negative() || (view.owed.is_positive() && view.available.is_positive()) {
-                self.wrong(format!("account {account} has what it cannot have: {view:?}"));
+                self.wrong(format!("account {account} has an impossible balance: {view:?}"));
             }
         }
         if in_wallets != available || debts != owed.abs() {

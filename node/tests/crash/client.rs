@@ -10,17 +10,17 @@ use stakehold_actors::{
 use tokio::time::sleep;
 
 use super::{
-    endpoints::{RETRY, Told},
-    oracle::{Asked, BetKey},
-    rng::Dice,
-    workload::{PATIENCE, PRICES, RUNNERS, Workload, plain_order},
+    endpoints::{RETRY, Reply},
+    oracle::{BetKey, BetRequest},
+    rng::Rng,
+    workload::{ATTEMPTS_MAX, PRICES, RUNNERS, Workload, plain_order},
 };
 
 /// Trades for one account.
 pub struct Client {
     pub workload: Arc<Workload>,
     pub account: AccountId,
-    pub dice: Dice,
+    pub rng: Rng,
 }
 
 /// Number of recent bets and orders that a client keeps.
@@ -28,10 +28,10 @@ const REMEMBERED: usize = 40;
 
 impl Client {
     pub async fn bet(mut self, pause: Duration) {
-        let mut sent: Vec<(BetKey, Asked)> = Vec::new();
+        let mut sent: Vec<(BetKey, BetRequest)> = Vec::new();
         let mut orders: Vec<OrderView> = Vec::new();
         while !self.workload.is_over() {
-            match self.dice.below(100) {
+            match self.rng.below(100) {
                 0..30 => self.again(&sent).await,
                 30..72 => self.place(&mut sent, &mut orders).await,
                 72..76 => self.hedge(&mut sent, &mut orders).await,
@@ -43,31 +43,31 @@ impl Client {
             }
             sent.drain(..sent.len().saturating_sub(REMEMBERED));
             orders.drain(..orders.len().saturating_sub(REMEMBERED));
-            let micros = self.dice.below(pause.as_micros() as u64 + 1);
+            let micros = self.rng.below(pause.as_micros() as u64 + 1);
             sleep(Duration::from_micros(micros)).await;
         }
     }
 
     /// Resends an earlier request unchanged, whether or not it was answered.
-    async fn again(&mut self, sent: &[(BetKey, Asked)]) {
-        if let Some((key, asked)) = self.dice.pick(sent) {
-            self.workload.send(&mut self.dice, key, asked, 1).await;
+    async fn again(&mut self, sent: &[(BetKey, BetRequest)]) {
+        if let Some((key, asked)) = self.rng.pick(sent) {
+            self.workload.send(&mut self.rng, key, asked, 1).await;
         }
     }
 
     async fn ask(
         &mut self,
         market: MarketId,
-        asked: Asked,
-        sent: &mut Vec<(BetKey, Asked)>,
+        asked: BetRequest,
+        sent: &mut Vec<(BetKey, BetRequest)>,
         orders: &mut Vec<OrderView>,
     ) {
         let key = (self.account, market, self.workload.fresh("bet"));
         self.workload.oracle.asks(&key, &asked);
         sent.push((key.clone(), asked.clone()));
-        let nodes = self.workload.field.nodes();
-        let first = self.dice.below(nodes as u64) as usize;
-        let mut outcomes = if self.dice.percent(10) {
+        let nodes = self.workload.endpoints.nodes();
+        let first = self.rng.below(nodes as u64) as usize;
+        let mut outcomes = if self.rng.percent(10) {
             // Through two nodes at once.
             let (one, other) = futures::join!(
                 self.workload.send_once(&key, &asked, first, false),
@@ -75,63 +75,63 @@ impl Client {
             );
             one.or(other)
         } else {
-            self.workload.send_once(&key, &asked, first, self.dice.percent(40)).await
+            self.workload.send_once(&key, &asked, first, self.rng.percent(40)).await
         };
         // Some requests are never retried. They must take effect at most once.
-        if outcomes.is_none() && self.dice.percent(85) {
-            outcomes = self.workload.send(&mut self.dice, &key, &asked, PATIENCE).await;
+        if outcomes.is_none() && self.rng.percent(85) {
+            outcomes = self.workload.send(&mut self.rng, &key, &asked, ATTEMPTS_MAX).await;
         }
         orders.extend(outcomes.into_iter().flatten().flatten());
     }
 
     fn order(&mut self) -> NewOrder {
-        let dice = &mut self.dice;
-        let side = if dice.percent(50) { Side::Back } else { Side::Lay };
-        let size = Minor(dice.between(100, 1_500) as i64);
-        let fill_or_kill = dice.percent(8);
+        let rng = &mut self.rng;
+        let side = if rng.percent(50) { Side::Back } else { Side::Lay };
+        let size = Minor(rng.between(100, 1_500) as i64);
+        let fill_or_kill = rng.percent(8);
         NewOrder {
-            runner: RunnerId(dice.between(1, RUNNERS)),
+            runner: RunnerId(rng.between(1, RUNNERS)),
             side,
-            price: dice.pick(&PRICES).copied().unwrap_or(200),
+            price: rng.pick(&PRICES).copied().unwrap_or(200),
             size,
-            persistence: if dice.percent(50) { Persistence::Persist } else { Persistence::Lapse },
+            persistence: if rng.percent(50) { Persistence::Persist } else { Persistence::Lapse },
             fill_or_kill,
-            min_fill: (fill_or_kill && dice.percent(50)).then_some(Minor(1)),
-            post_only: !fill_or_kill && dice.percent(5),
+            min_fill: (fill_or_kill && rng.percent(50)).then_some(Minor(1)),
+            post_only: !fill_or_kill && rng.percent(5),
         }
     }
 
-    async fn place(&mut self, sent: &mut Vec<(BetKey, Asked)>, orders: &mut Vec<OrderView>) {
-        let market = self.workload.market(&mut self.dice);
-        let count = if self.dice.percent(15) { self.dice.between(2, 5) } else { 1 };
+    async fn place(&mut self, sent: &mut Vec<(BetKey, BetRequest)>, orders: &mut Vec<OrderView>) {
+        let market = self.workload.market(&mut self.rng);
+        let count = if self.rng.percent(15) { self.rng.between(2, 5) } else { 1 };
         let asked = (0..count).map(|_| self.order()).collect();
-        self.ask(market, Asked::Place(asked), sent, orders).await;
+        self.ask(market, BetRequest::Place(asked), sent, orders).await;
     }
 
     /// Places the opposite of a matched bet, which needs no funding.
-    async fn hedge(&mut self, sent: &mut Vec<(BetKey, Asked)>, orders: &mut Vec<OrderView>) {
+    async fn hedge(&mut self, sent: &mut Vec<(BetKey, BetRequest)>, orders: &mut Vec<OrderView>) {
         let matched: Vec<&OrderView> = orders.iter().filter(|order| order.matched >= Minor(100)).collect();
-        let Some(&matched) = self.dice.pick(&matched) else { return };
+        let Some(&matched) = self.rng.pick(&matched) else { return };
         let side = if matched.side == Side::Back { Side::Lay } else { Side::Back };
         let &OrderView { market, runner, price, matched: size, .. } = matched;
         let order = NewOrder { runner, side, price, size, ..plain_order() };
         self.workload.oracle.count("hedges");
-        self.ask(market, Asked::Place(vec![order]), sent, orders).await;
+        self.ask(market, BetRequest::Place(vec![order]), sent, orders).await;
     }
 
-    async fn move_order(&mut self, sent: &mut Vec<(BetKey, Asked)>, orders: &mut Vec<OrderView>) {
+    async fn move_order(&mut self, sent: &mut Vec<(BetKey, BetRequest)>, orders: &mut Vec<OrderView>) {
         let resting: Vec<&OrderView> = orders.iter().filter(|order| order.remaining.is_positive()).collect();
-        let Some(&old) = self.dice.pick(&resting) else { return };
-        let (old, price) = (old.clone(), self.dice.pick(&PRICES).copied().unwrap_or(200));
+        let Some(&old) = self.rng.pick(&resting) else { return };
+        let (old, price) = (old.clone(), self.rng.pick(&PRICES).copied().unwrap_or(200));
         self.workload.oracle.count("orders moved");
-        self.ask(old.market, Asked::Replace { old, price }, sent, orders).await;
+        self.ask(old.market, BetRequest::Replace { old, price }, sent, orders).await;
     }
 
     async fn cancel(&mut self, orders: &mut [OrderView]) {
         let resting: Vec<&OrderView> = orders.iter().filter(|order| order.remaining.is_positive()).collect();
-        let Some(&old) = self.dice.pick(&resting) else { return };
+        let Some(&old) = self.rng.pick(&resting) else { return };
         let (market, order) = (old.market, old.order);
-        let which = match self.dice.percent(50) {
+        let which = match self.rng.percent(50) {
             true => WhichOrder::Id(order),
             false => WhichOrder::Reference(old.reference.clone(), old.index),
         };
@@ -141,14 +141,14 @@ impl Client {
         match reports.first().map(|report| &report.outcome) {
             Some(Ok(_) | Err(Refusal::OrderDone | Refusal::MarketClosed)) => self.nothing_left([(market, order)]),
             other => {
-                let sentence = format!("cancelling {order} of account {} in {market}: {other:?}", self.account);
-                self.workload.oracle.wrong(sentence);
+                let message = format!("cancelling {order} of account {} in {market}: {other:?}", self.account);
+                self.workload.oracle.wrong(message);
             }
         }
     }
 
     async fn cancel_all(&mut self, orders: &mut [OrderView]) {
-        let market = if self.dice.percent(70) { self.dice.pick(orders).map(|order| order.market) } else { None };
+        let market = if self.rng.percent(70) { self.rng.pick(orders).map(|order| order.market) } else { None };
         let answer = self.change(&Request::CancelAll { account: self.account, market }).await;
         if let Some(Ok(Response::Cancelled { .. })) = answer {
             self.workload.oracle.count(if market.is_some() {
@@ -169,12 +169,12 @@ impl Client {
 
     /// Sends a request without a reference, and gives up after a few attempts.
     async fn change(&mut self, request: &Request) -> Option<Result<Response, Refusal>> {
-        for _ in 0..PATIENCE {
-            let node = self.dice.below(self.workload.field.nodes() as u64) as usize;
-            match self.workload.field.call(node, self.dice.percent(40), request.clone()).await {
-                Told::Answer(answer) => return Some(answer),
-                Told::Nothing(_) => sleep(RETRY).await,
-                Told::Wrong(why) => {
+        for _ in 0..ATTEMPTS_MAX {
+            let node = self.rng.below(self.workload.endpoints.nodes() as u64) as usize;
+            match self.workload.endpoints.call(node, self.rng.percent(40), request.clone()).await {
+                Reply::Answer(answer) => return Some(answer),
+                Reply::Retryable(_) => sleep(RETRY).await,
+                Reply::Unexpected(why) => {
                     self.workload.oracle.wrong(format!("{request:?}: {why}"));
                     return None;
                 }
@@ -184,18 +184,18 @@ impl Client {
     }
 
     async fn move_money(&mut self) {
-        let amount = match self.dice.percent(60) {
-            true => Minor(self.dice.between(1, 20_000) as i64),
-            false => -Minor(self.dice.between(1, 5_000) as i64),
+        let amount = match self.rng.percent(60) {
+            true => Minor(self.rng.between(1, 20_000) as i64),
+            false => -Minor(self.rng.between(1, 5_000) as i64),
         };
-        self.workload.transfer(&mut self.dice, self.account, amount, PATIENCE).await;
+        self.workload.transfer(&mut self.rng, self.account, amount, ATTEMPTS_MAX).await;
     }
 
     /// Checks that acknowledged orders are visible through any node.
     async fn look(&mut self, orders: &[OrderView]) {
         let account = self.account;
-        let Some(market) = self.dice.pick(orders).map(|order| order.market) else { return };
-        if self.dice.percent(30) {
+        let Some(market) = self.rng.pick(orders).map(|order| order.market) else { return };
+        if self.rng.percent(30) {
             self.change(&Request::Book { market }).await;
             self.change(&Request::GetAccount { account }).await;
             return;
@@ -207,8 +207,8 @@ impl Client {
             match seen.iter().find(|order| order.order == known.order) {
                 Some(now) if now.matched >= known.matched || now.voided.is_positive() => {}
                 other => {
-                    let sentence = format!("account {account}: acknowledged {known:?}, read back {other:?}");
-                    self.workload.oracle.wrong(sentence);
+                    let message = format!("account {account}: acknowledged {known:?}, read back {other:?}");
+                    self.workload.oracle.wrong(message);
                 }
             }
         }

@@ -26,7 +26,7 @@ use std::{
 
 use stakehold::tools::harness::Cluster;
 
-use self::{endpoints::Field, oracle::Oracle, rng::Dice, workload::Workload};
+use self::{endpoints::Endpoints, oracle::Oracle, rng::Rng, workload::Workload};
 
 /// Set through the environment: `CRASH_SEED=7 CRASH_KILLS=100 cargo test --test crash`. `CRASH_HISTORY=FILE` records
 /// all requests and responses for `sim check FILE`.
@@ -78,20 +78,20 @@ async fn nothing_acknowledged_is_lost_when_nodes_die() {
     println!("CRASH_SEED={seed} CRASH_KILLS={kills} CRASH_CLIENTS={clients} CRASH_SECONDS={seconds}");
     let program = Path::new(env!("CARGO_BIN_EXE_stakehold"));
     let mut cluster = Cluster::start(program, 3, SETTINGS).await.unwrap_or_else(|error| panic!("{error}"));
-    let field = Arc::new(Field::new(&cluster));
+    let endpoints = Arc::new(Endpoints::new(&cluster));
     let oracle = Arc::new(Oracle::default());
-    let mut dice = Dice::new(seed);
+    let mut rng = Rng::new(seed);
 
-    let workload = Workload::set_up(&field, &oracle, &mut dice, clients).await;
-    let crowd = workload.start(Duration::from_millis(pause_ms), &mut dice);
+    let workload = Workload::set_up(&endpoints, &oracle, &mut rng, clients).await;
+    let tasks = workload.start(Duration::from_millis(pause_ms), &mut rng);
     let over = Duration::from_secs(seconds);
-    let report = chaos::run(&mut cluster, &workload, &mut dice, kills, over).await;
+    let report = chaos::run(&mut cluster, &workload, &mut rng, kills, over).await;
     workload.stop();
-    for task in crowd {
-        task.await.expect("nobody in the crowd panics");
+    for task in tasks {
+        task.await.expect("no workload task panics");
     }
-    check::everything(&workload, &mut dice).await;
-    field.finish();
+    check::everything(&workload, &mut rng).await;
+    endpoints.finish();
 
     report.print();
     oracle.print();
@@ -101,7 +101,7 @@ async fn nothing_acknowledged_is_lost_when_nodes_die() {
     if kills >= 20 && during_funding < 3 {
         oracle.wrong(format!("only {during_funding} kills fell between a committed Fund and its verdict, not 3"));
     }
-    let wrong = oracle.what_is_wrong();
+    let wrong = oracle.violations();
     if !wrong.is_empty() {
         let kept = cluster.keep();
         println!("The cluster's directory is kept: {}", kept.display());

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 pub type BetKey = (AccountId, MarketId, Reference);
 
 #[derive(Clone, Debug, PartialEq)]
-pub enum Asked {
+pub enum BetRequest {
     Place(Vec<NewOrder>),
     /// Replaces a resting order with a new one at another price.
     Replace {
@@ -24,12 +24,12 @@ pub enum Asked {
     },
 }
 
-impl Asked {
+impl BetRequest {
     pub fn request(&self, (account, market, reference): &BetKey) -> Request {
         let (account, market, reference) = (*account, *market, reference.clone());
         match self {
-            Asked::Place(orders) => Request::Place { account, market, reference, orders: orders.clone() },
-            Asked::Replace { old, price } => {
+            BetRequest::Place(orders) => Request::Place { account, market, reference, orders: orders.clone() },
+            BetRequest::Replace { old, price } => {
                 Request::Replace { account, market, order: old.order, price: *price, reference }
             }
         }
@@ -37,8 +37,8 @@ impl Asked {
 
     pub fn parts(&self) -> usize {
         match self {
-            Asked::Place(orders) => orders.len(),
-            Asked::Replace { .. } => 1,
+            BetRequest::Place(orders) => orders.len(),
+            BetRequest::Replace { .. } => 1,
         }
     }
 }
@@ -48,7 +48,7 @@ pub type Outcomes = Vec<Result<OrderView, Refusal>>;
 
 #[derive(Clone, Debug)]
 pub struct Bet {
-    pub asked: Asked,
+    pub asked: BetRequest,
     pub first_asked: Instant,
     /// The first answer, and the node it came from.
     pub answer: Option<(Outcomes, usize)>,
@@ -73,7 +73,7 @@ impl Transfer {
 
 /// A market's acknowledged settlements and removals.
 #[derive(Clone, Debug, Default)]
-pub struct Life {
+pub struct MarketHistory {
     pub result: Option<MarketResult>,
     pub settlements: u32,
     pub removed: BTreeMap<RunnerId, u32>,
@@ -85,7 +85,7 @@ pub struct Ledger {
     pub transfers: BTreeMap<(AccountId, Reference), Transfer>,
     /// Orders whose cancel was acknowledged, so nothing of them may still rest.
     pub done: BTreeSet<(AccountId, MarketId, OrderId)>,
-    pub lives: BTreeMap<MarketId, Life>,
+    pub markets: BTreeMap<MarketId, MarketHistory>,
     /// Acknowledged bets by market cell, since the busiest cell was last chosen.
     pub traffic: BTreeMap<u16, u64>,
     /// When the current loss of quorum began.
@@ -106,20 +106,20 @@ impl Oracle {
         *self.ledger().counts.entry(what.into()).or_default() += 1;
     }
 
-    pub fn wrong(&self, sentence: String) {
+    pub fn wrong(&self, message: String) {
         let mut ledger = self.ledger();
         if ledger.wrong.len() < 20 {
-            println!("WRONG: {sentence}");
+            println!("WRONG: {message}");
         }
-        ledger.wrong.push(sentence);
+        ledger.wrong.push(message);
     }
 
-    pub fn what_is_wrong(&self) -> Vec<String> {
+    pub fn violations(&self) -> Vec<String> {
         self.ledger().wrong.clone()
     }
 
     /// Registers a bet before it is first sent.
-    pub fn asks(&self, key: &BetKey, asked: &Asked) {
+    pub fn asks(&self, key: &BetKey, asked: &BetRequest) {
         let bet = Bet { asked: asked.clone(), first_asked: Instant::now(), answer: None, calls: 0 };
         let before = self.ledger().bets.insert(key.clone(), bet);
         assert!(before.is_none(), "the workload gives each bet its own reference: {key:?}");
@@ -160,8 +160,8 @@ impl Oracle {
             }
         }
         drop(guard);
-        if let Some(sentence) = wrong {
-            self.wrong(sentence);
+        if let Some(message) = wrong {
+            self.wrong(message);
         }
     }
 
@@ -181,8 +181,8 @@ impl Oracle {
         };
         *ledger.counts.entry("deposits and withdrawals answered".into()).or_default() += 1;
         drop(ledger);
-        if let Some(sentence) = wrong {
-            self.wrong(sentence);
+        if let Some(message) = wrong {
+            self.wrong(message);
         }
     }
 
@@ -197,19 +197,19 @@ impl Oracle {
 }
 
 /// Describes how an outcome differs from its request, if it does.
-pub fn differs(asked: &Asked, key: &BetKey, outcome: &Result<OrderView, Refusal>, index: usize) -> Option<String> {
+pub fn differs(asked: &BetRequest, key: &BetKey, outcome: &Result<OrderView, Refusal>, index: usize) -> Option<String> {
     let view = match outcome {
         Ok(view) => view,
         Err(Refusal::ReferenceReused) => return Some(format!("{key:?}: its reference counts as used by another call")),
         Err(_) => return None,
     };
     let (runner, side, price, size, persistence) = match asked {
-        Asked::Place(orders) => {
+        BetRequest::Place(orders) => {
             let order = orders.get(index)?;
             (order.runner, order.side, order.price, Some(order.size), order.persistence)
         }
         // Only the market knows the size that remained to be replaced.
-        Asked::Replace { old, price } => (old.runner, old.side, *price, None, old.persistence),
+        BetRequest::Replace { old, price } => (old.runner, old.side, *price, None, old.persistence),
     };
     let same = view.market == key.1
         && view.reference == key.2

@@ -1,9 +1,9 @@
 //! A seeded random generator (SplitMix64). It fixes the test's choices, but not the timing of the processes.
 
 #[derive(Clone, Debug)]
-pub struct Dice(u64);
+pub struct Rng(u64);
 
-impl Dice {
+impl Rng {
     pub fn new(seed: u64) -> Self {
         Self(seed)
     }

@@ -21,9 +21,9 @@ use tokio::{task::JoinHandle, time::sleep};
 
 use super::{
     client::Client,
-    endpoints::{Field, RETRY, Told},
-    oracle::{Asked, BetKey, Oracle, Outcomes, Transfer},
-    rng::Dice,
+    endpoints::{Endpoints, RETRY, Reply},
+    oracle::{BetKey, BetRequest, Oracle, Outcomes, Transfer},
+    rng::Rng,
 };
 
 /// Valid prices, typical of a race's favourites.
@@ -36,14 +36,14 @@ const SLOTS: usize = 8;
 /// Number of those markets that share one cell, making it the busiest.
 const BUSY_SLOTS: usize = 3;
 /// Attempts before a client abandons an unanswered request.
-pub const PATIENCE: u32 = 8;
+pub const ATTEMPTS_MAX: u32 = 8;
 /// Number of accounts used only for probe bets.
 pub const PROBES: u64 = 4;
 const FIRST_CLIENT: u64 = 1_000;
 const FIRST_PROBE: u64 = 9_000;
 
 pub struct Workload {
-    pub field: Arc<Field>,
+    pub endpoints: Arc<Endpoints>,
     pub oracle: Arc<Oracle>,
     pub cells: Cells,
     clients: u64,
@@ -60,14 +60,14 @@ pub fn reference(text: &str) -> Reference {
 
 impl Workload {
     /// Creates funded accounts and open markets.
-    pub async fn set_up(field: &Arc<Field>, oracle: &Arc<Oracle>, dice: &mut Dice, clients: u64) -> Arc<Self> {
+    pub async fn set_up(endpoints: &Arc<Endpoints>, oracle: &Arc<Oracle>, rng: &mut Rng, clients: u64) -> Arc<Self> {
         let led = |status: ClusterStatus| status.cells.iter().all(|cell| cell.leader.is_some()).then_some(status);
-        let status = field.watch(dice, |_| true, led).await.expect("a cluster that starts soon has leaders");
+        let status = endpoints.watch(rng, |_| true, led).await.expect("a cluster that starts soon has leaders");
         let meta = CellId::META.to_string();
         let count = status.cells.iter().filter(|cell| cell.cell != meta).count();
         let cells = Cells::new(u16::try_from(count).expect("at most 1024")).expect("a power of two");
         let mut workload = Self {
-            field: field.clone(),
+            endpoints: endpoints.clone(),
             oracle: oracle.clone(),
             cells,
             clients,
@@ -77,22 +77,22 @@ impl Workload {
             over: AtomicBool::new(false),
         };
         for cell in cells.all() {
-            let market = workload.open_market(dice, event_in(cells, cell, 1)).await;
+            let market = workload.open_market(rng, event_in(cells, cell, 1)).await;
             workload.probes.push(market);
         }
-        let busiest = CellId(dice.below(u64::from(cells.count())) as u16);
+        let busiest = CellId(rng.below(u64::from(cells.count())) as u16);
         for slot in 0..SLOTS {
             let event = workload.event_of(slot, busiest);
-            let market = workload.open_market(dice, event).await;
+            let market = workload.open_market(rng, event).await;
             workload.slots.push(Mutex::new(market));
         }
         let workload = Arc::new(workload);
         let opened = workload.accounts().map(|account| {
-            let (workload, mut dice) = (workload.clone(), dice.fork());
+            let (workload, mut rng) = (workload.clone(), rng.fork());
             async move {
                 let create = Request::CreateAccount { account, name: format!("account {account}") };
-                workload.operate(&mut dice, &create).await;
-                workload.transfer(&mut dice, account, FIRST_DEPOSIT, u32::MAX).await;
+                workload.operate(&mut rng, &create).await;
+                workload.transfer(&mut rng, account, FIRST_DEPOSIT, u32::MAX).await;
             }
         });
         futures::future::join_all(opened).await;
@@ -105,16 +105,16 @@ impl Workload {
     }
 
     /// Spawns the clients and operator tasks, which run until [`Workload::stop`].
-    pub fn start(self: &Arc<Self>, pause: Duration, dice: &mut Dice) -> Vec<JoinHandle<()>> {
+    pub fn start(self: &Arc<Self>, pause: Duration, rng: &mut Rng) -> Vec<JoinHandle<()>> {
         let clients = (0..self.clients).map(|n| {
-            let client = Client { workload: self.clone(), account: AccountId(FIRST_CLIENT + n), dice: dice.fork() };
+            let client = Client { workload: self.clone(), account: AccountId(FIRST_CLIENT + n), rng: rng.fork() };
             tokio::spawn(client.bet(pause))
         });
-        let mut crowd: Vec<_> = clients.collect();
+        let mut tasks: Vec<_> = clients.collect();
         for slot in 0..SLOTS {
-            crowd.push(tokio::spawn(self.clone().steward(slot, dice.fork())));
+            tasks.push(tokio::spawn(self.clone().run_markets(slot, rng.fork())));
         }
-        crowd
+        tasks
     }
 
     pub fn stop(&self) {
@@ -145,18 +145,18 @@ impl Workload {
     }
 
     /// Picks a random market, favouring the busiest cell.
-    pub fn market(&self, dice: &mut Dice) -> MarketId {
-        let slot = if dice.percent(60) { dice.below(BUSY_SLOTS as u64) } else { dice.below(SLOTS as u64) };
+    pub fn market(&self, rng: &mut Rng) -> MarketId {
+        let slot = if rng.percent(60) { rng.below(BUSY_SLOTS as u64) } else { rng.below(SLOTS as u64) };
         *self.slots[slot as usize].lock().expect("nothing panics while it holds a slot")
     }
 
     // -- bets --
 
     /// Sends a bet until it is answered, at most `calls` times.
-    pub async fn send(&self, dice: &mut Dice, key: &BetKey, asked: &Asked, calls: u32) -> Option<Outcomes> {
+    pub async fn send(&self, rng: &mut Rng, key: &BetKey, asked: &BetRequest, calls: u32) -> Option<Outcomes> {
         for _ in 0..calls {
-            let node = dice.below(self.field.nodes() as u64) as usize;
-            if let Some(outcomes) = self.send_once(key, asked, node, dice.percent(40)).await {
+            let node = rng.below(self.endpoints.nodes() as u64) as usize;
+            if let Some(outcomes) = self.send_once(key, asked, node, rng.percent(40)).await {
                 return Some(outcomes);
             }
             sleep(RETRY).await;
@@ -165,24 +165,24 @@ impl Workload {
     }
 
     /// Sends a bet through a node, once.
-    pub async fn send_once(&self, key: &BetKey, asked: &Asked, node: usize, native: bool) -> Option<Outcomes> {
-        let told = self.field.call(node, native, asked.request(key)).await;
-        self.hear(key, asked, node, told)
+    pub async fn send_once(&self, key: &BetKey, asked: &BetRequest, node: usize, native: bool) -> Option<Outcomes> {
+        let reply = self.endpoints.call(node, native, asked.request(key)).await;
+        self.record_reply(key, asked, node, reply)
     }
 
     /// Reports a bet's result to the oracle.
-    pub fn hear(&self, key: &BetKey, asked: &Asked, node: usize, told: Told) -> Option<Outcomes> {
-        let outcomes = match told {
-            Told::Answer(Ok(Response::Placed { reports, market, reference })) => {
+    pub fn record_reply(&self, key: &BetKey, asked: &BetRequest, node: usize, reply: Reply) -> Option<Outcomes> {
+        let outcomes = match reply {
+            Reply::Answer(Ok(Response::Placed { reports, market, reference })) => {
                 let in_order = reports.iter().zip(0..).all(|(report, index)| report.index == index);
                 if !in_order || reports.len() != asked.parts() || market != key.1 || reference != key.2 {
-                    self.oracle.wrong(format!("{key:?}: the answer is to another question: {reports:?}"));
+                    self.oracle.wrong(format!("{key:?}: the response does not match the request: {reports:?}"));
                 }
                 reports.into_iter().map(|report| report.outcome).collect()
             }
-            Told::Answer(Ok(Response::Order(view))) => vec![Ok(view)],
-            Told::Answer(Err(refusal)) => vec![Err(refusal); asked.parts()],
-            Told::Nothing(why) => {
+            Reply::Answer(Ok(Response::Order(view))) => vec![Ok(view)],
+            Reply::Answer(Err(refusal)) => vec![Err(refusal); asked.parts()],
+            Reply::Retryable(why) => {
                 self.oracle.count(format!("no answer: {}", kind_of(&why)));
                 return None;
             }
@@ -196,30 +196,30 @@ impl Workload {
     }
 
     /// Registers, but does not send, a bet that tests whether `cell` is available.
-    pub fn probe(&self, cell: u16, probe: u64, dice: &mut Dice) -> Option<(BetKey, Asked)> {
+    pub fn probe(&self, cell: u16, probe: u64, rng: &mut Rng) -> Option<(BetKey, BetRequest)> {
         let market = *self.probes.get(usize::from(cell))?;
         let key = (AccountId(FIRST_PROBE + probe), market, self.fresh("probe"));
         // Backs and lays at one price offset each other, so probes need little money.
-        let side = if dice.percent(50) { Side::Back } else { Side::Lay };
+        let side = if rng.percent(50) { Side::Back } else { Side::Lay };
         let order = NewOrder { runner: RunnerId(1), side, price: 200, size: Minor(100), ..plain_order() };
-        let asked = Asked::Place(vec![order]);
+        let asked = BetRequest::Place(vec![order]);
         self.oracle.asks(&key, &asked);
         Some((key, asked))
     }
 
     // -- money --
 
-    pub async fn transfer(&self, dice: &mut Dice, account: AccountId, amount: Minor, calls: u32) {
+    pub async fn transfer(&self, rng: &mut Rng, account: AccountId, amount: Minor, calls: u32) {
         let reference = self.fresh("money");
         let transfer = Transfer { amount, answer: None };
         self.oracle.ledger().transfers.insert((account, reference.clone()), transfer.clone());
         let request = transfer.request(account, reference.clone());
         for _ in 0..calls {
-            let node = dice.below(self.field.nodes() as u64) as usize;
-            match self.field.call(node, dice.percent(30), request.clone()).await {
-                Told::Answer(answer) => return self.oracle.transferred(account, &reference, answer),
-                Told::Nothing(_) => sleep(RETRY).await,
-                Told::Wrong(why) => return self.oracle.wrong(format!("account {account}, {reference}: {why}")),
+            let node = rng.below(self.endpoints.nodes() as u64) as usize;
+            match self.endpoints.call(node, rng.percent(30), request.clone()).await {
+                Reply::Answer(answer) => return self.oracle.transferred(account, &reference, answer),
+                Reply::Retryable(_) => sleep(RETRY).await,
+                Reply::Unexpected(why) => return self.oracle.wrong(format!("account {account}, {reference}: {why}")),
             }
         }
     }
@@ -227,47 +227,47 @@ impl Workload {
     // -- markets --
 
     /// Retries an operator request until it is answered.
-    async fn operate(&self, dice: &mut Dice, request: &Request) -> Option<Result<Response, Refusal>> {
-        match self.field.insist(dice, request).await {
+    async fn operate(&self, rng: &mut Rng, request: &Request) -> Option<Result<Response, Refusal>> {
+        match self.endpoints.call_with_retries(rng, request).await {
             Ok(answer) => Some(answer),
-            Err(sentence) => {
-                self.oracle.wrong(sentence);
+            Err(message) => {
+                self.oracle.wrong(message);
                 None
             }
         }
     }
 
-    async fn open_market(&self, dice: &mut Dice, event: EventId) -> MarketId {
+    async fn open_market(&self, rng: &mut Rng, event: EventId) -> MarketId {
         let definition =
             MarketDefinition::win(event, &format!("event {event}"), (1..=RUNNERS).map(|n| (n, format!("runner {n}"))));
         let create = Request::CreateMarket { definition: Box::new(definition), reference: self.fresh("market") };
-        let market = match self.operate(dice, &create).await {
+        let market = match self.operate(rng, &create).await {
             Some(Ok(Response::Market(view))) => view.summary.market,
             other => panic!("no market could be made: {other:?}"),
         };
-        self.oracle.ledger().lives.entry(market).or_default();
-        self.operate(dice, &Request::OpenMarket { market }).await;
+        self.oracle.ledger().markets.entry(market).or_default();
+        self.operate(rng, &Request::OpenMarket { market }).await;
         market
     }
 
     /// Takes successive markets in one slot through their lifecycle.
-    async fn steward(self: Arc<Self>, slot: usize, mut dice: Dice) {
-        let dice = &mut dice;
+    async fn run_markets(self: Arc<Self>, slot: usize, mut rng: Rng) {
+        let rng = &mut rng;
         while !self.is_over() {
             let market = *self.slots[slot].lock().expect("nothing panics while it holds a slot");
-            for _ in 0..dice.between(1, 3) {
-                self.rest(Duration::from_millis(dice.between(1_000, 5_000))).await;
+            for _ in 0..rng.between(1, 3) {
+                self.rest(Duration::from_millis(rng.between(1_000, 5_000))).await;
                 if !self.is_over() {
-                    self.incident(market, dice).await;
+                    self.incident(market, rng).await;
                 }
             }
-            self.rest(Duration::from_millis(dice.between(1_000, 4_000))).await;
+            self.rest(Duration::from_millis(rng.between(1_000, 4_000))).await;
             if self.is_over() {
                 return;
             }
-            let successor = self.open_market(dice, self.same_event(slot)).await;
+            let successor = self.open_market(rng, self.same_event(slot)).await;
             *self.slots[slot].lock().expect("nothing panics while it holds a slot") = successor;
-            self.close(market, dice).await;
+            self.close(market, rng).await;
         }
     }
 
@@ -277,49 +277,49 @@ impl Workload {
     }
 
     /// Suspends the market, turns it in play or removes a runner, then reopens it.
-    async fn incident(&self, market: MarketId, dice: &mut Dice) {
-        match dice.below(3) {
+    async fn incident(&self, market: MarketId, rng: &mut Rng) {
+        match rng.below(3) {
             0 => {
-                self.operate(dice, &Request::SuspendMarket { market }).await;
-                self.rest(Duration::from_millis(dice.between(0, 400))).await;
+                self.operate(rng, &Request::SuspendMarket { market }).await;
+                self.rest(Duration::from_millis(rng.between(0, 400))).await;
             }
             1 => {
-                self.operate(dice, &Request::TurnInPlay { market, bet_delay_s: 1 }).await;
+                self.operate(rng, &Request::TurnInPlay { market, bet_delay_s: 1 }).await;
             }
             _ => {
-                let runner = RunnerId(dice.between(2, RUNNERS - 1));
-                let factor = dice.between(1, 30) as u32 * 1_000;
+                let runner = RunnerId(rng.between(2, RUNNERS - 1));
+                let factor = rng.between(1, 30) as u32 * 1_000;
                 let reference = self.fresh("removal");
                 let remove = Request::RemoveRunner { market, runner, factor, reference };
-                if let Some(Ok(_)) = self.operate(dice, &remove).await {
+                if let Some(Ok(_)) = self.operate(rng, &remove).await {
                     self.oracle.count("runners removed");
                     let mut ledger = self.oracle.ledger();
-                    ledger.lives.entry(market).or_default().removed.insert(runner, factor);
+                    ledger.markets.entry(market).or_default().removed.insert(runner, factor);
                 }
             }
         }
-        self.operate(dice, &Request::OpenMarket { market }).await;
+        self.operate(rng, &Request::OpenMarket { market }).await;
     }
 
     /// Settles a market, then resettles it up to twice.
-    async fn close(&self, market: MarketId, dice: &mut Dice) {
-        let result = self.result(market, dice);
-        self.settle(market, result, false, dice).await;
-        for _ in 0..dice.below(3) {
-            self.rest(Duration::from_millis(dice.between(100, 1_500))).await;
-            let result = self.result(market, dice);
-            self.settle(market, result, true, dice).await;
+    async fn close(&self, market: MarketId, rng: &mut Rng) {
+        let result = self.result(market, rng);
+        self.settle(market, result, false, rng).await;
+        for _ in 0..rng.below(3) {
+            self.rest(Duration::from_millis(rng.between(100, 1_500))).await;
+            let result = self.result(market, rng);
+            self.settle(market, result, true, rng).await;
         }
     }
 
-    fn result(&self, market: MarketId, dice: &mut Dice) -> MarketResult {
-        if dice.percent(20) {
+    fn result(&self, market: MarketId, rng: &mut Rng) -> MarketResult {
+        if rng.percent(20) {
             return MarketResult::Void;
         }
-        let removed = self.oracle.ledger().lives.entry(market).or_default().removed.clone();
+        let removed = self.oracle.ledger().markets.entry(market).or_default().removed.clone();
         let live: Vec<RunnerId> = (1..=RUNNERS).map(RunnerId).filter(|runner| !removed.contains_key(runner)).collect();
-        let winner = dice.pick(&live).copied();
-        let dead_heat = dice.percent(15).then(|| live.iter().copied().find(|runner| Some(*runner) != winner)).flatten();
+        let winner = rng.pick(&live).copied();
+        let dead_heat = rng.percent(15).then(|| live.iter().copied().find(|runner| Some(*runner) != winner)).flatten();
         let share = |runner: RunnerId| {
             let wins = Some(runner) == winner || Some(runner) == dead_heat;
             WinFraction { numerator: u32::from(wins), denominator: if wins && dead_heat.is_some() { 2 } else { 1 } }
@@ -327,19 +327,19 @@ impl Workload {
         MarketResult::Fractions(live.iter().map(|runner| (*runner, share(*runner))).collect())
     }
 
-    async fn settle(&self, market: MarketId, result: MarketResult, again: bool, dice: &mut Dice) {
+    async fn settle(&self, market: MarketId, result: MarketResult, again: bool, rng: &mut Rng) {
         loop {
             let (result, reference) = (result.clone(), self.fresh("settle"));
             let request = match again {
                 true => Request::Resettle { market, result: result.clone(), reference },
                 false => Request::Settle { market, result: result.clone(), reference },
             };
-            match self.operate(dice, &request).await {
+            match self.operate(rng, &request).await {
                 Some(Ok(_)) => {
                     self.oracle.count(if again { "resettlements" } else { "settlements" });
                     let mut ledger = self.oracle.ledger();
-                    let life = ledger.lives.entry(market).or_default();
-                    (life.result, life.settlements) = (Some(result), life.settlements + 1);
+                    let history = ledger.markets.entry(market).or_default();
+                    (history.result, history.settlements) = (Some(result), history.settlements + 1);
                     return;
                 }
                 // The previous settlement is still being paid out.

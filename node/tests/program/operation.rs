@@ -80,7 +80,7 @@ async fn a_killed_peer_causes_a_warning() {
 fn only_settings_in_the_environment_have_to_be_utf8() {
     let (home, latin1) = (Home::found(), OsStr::from_bytes(b"K\xf6ln"));
     let refused = home.serve().arg("--check").env("STAKEHOLD_DATA", latin1).output().unwrap();
-    assert_eq!(sentence(&refused), (1, r#"STAKEHOLD_DATA is set to "K\xF6ln", which is not valid UTF-8."#.into()));
+    assert_eq!(failure(&refused), (1, r#"STAKEHOLD_DATA is set to "K\xF6ln", which is not valid UTF-8."#.into()));
     stop(home.start_with(home.serve().env("SITE", latin1).env(latin1, "1").env("STAKEHOLD_SITE", latin1)));
 }
 

@@ -3,14 +3,14 @@
 use std::process::Command;
 
 /// Prefixes of the environment variables that Cargo sets for a test.
-const TOLD: [&str; 6] =
+const PREFIXES: [&str; 6] =
     ["CARGO_BIN_", "CARGO_CRATE_", "CARGO_MANIFEST_", "CARGO_PKG_", "CARGO_PRIMARY_", "CARGO_TARGET_TMPDIR"];
 
 /// Removes those variables from `command`. Build scripts that watch them would otherwise rerun and rebuild their
 /// dependents, both in the nested build and in the next ordinary one.
 pub fn tell_nothing(command: &mut Command) -> &mut Command {
     for (name, _) in std::env::vars_os() {
-        if TOLD.iter().any(|told| name.to_string_lossy().starts_with(told)) {
+        if PREFIXES.iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
             command.env_remove(name);
         }
     }

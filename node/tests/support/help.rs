@@ -9,8 +9,8 @@ pub fn is_complete(mut program: clap::Command) {
         if command.get_about().is_none() {
             missing.push(command.get_name().to_owned());
         }
-        let unsaid = command.get_arguments().filter(|argument| argument.get_help().is_none());
-        missing.extend(unsaid.map(|argument| format!("{} {}", command.get_name(), argument.get_id())));
+        let undocumented = command.get_arguments().filter(|argument| argument.get_help().is_none());
+        missing.extend(undocumented.map(|argument| format!("{} {}", command.get_name(), argument.get_id())));
         left.extend(command.get_subcommands().cloned());
     }
     assert!(missing.is_empty(), "no help for {missing:?}");

@@ -24,19 +24,19 @@ pub(super) struct Counters {
 impl Counters {
     pub async fn take(target: &Target) -> Result<Self, ClientError> {
         let (usage, own) = ((target.usage)(), Usage::of(std::process::id()).unwrap_or_default());
-        let mut status = ask(&*target.exchange).await?;
+        let mut status = fetch_status(&*target.exchange).await?;
         for _ in 1..ATTEMPTS {
             if status.nodes.iter().all(|node| node.reachable) {
                 break;
             }
             tokio::time::sleep(PAUSE).await;
-            status = ask(&*target.exchange).await?;
+            status = fetch_status(&*target.exchange).await?;
         }
         Ok(Self { status, usage, own })
     }
 
     /// A counter's increase since `before`, summed over the nodes present in both samples.
-    pub fn risen(&self, before: &Self, counter: fn(&NodeView) -> u64) -> u64 {
+    pub fn increase(&self, before: &Self, counter: fn(&NodeView) -> u64) -> u64 {
         let nodes = before.status.nodes.iter().zip(&self.status.nodes);
         let known = nodes.filter(|(then, now)| then.reachable && now.reachable);
         known.map(|(then, now)| counter(now).saturating_sub(counter(then))).sum()
@@ -67,7 +67,7 @@ impl Counters {
     }
 }
 
-async fn ask(exchange: &dyn Exchange) -> Result<ClusterStatus, ClientError> {
+async fn fetch_status(exchange: &dyn Exchange) -> Result<ClusterStatus, ClientError> {
     match insist(exchange, Request::Status).await? {
         Response::Status(status) => Ok(*status),
         _ => Err(ClientError::Protocol("The cluster answered a question for its status with something else.".into())),
@@ -95,9 +95,9 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_does_not_answer_has_not_written_less() {
+    fn an_unreachable_node_is_left_out_of_the_increase() {
         let (before, after) = (counters([(true, 5), (true, 7)]), counters([(true, 9), (false, 0)]));
-        assert_eq!((after.risen(&before, |node| node.fsyncs), before.missing(&before)), (4, None));
+        assert_eq!((after.increase(&before, |node| node.fsyncs), before.missing(&before)), (4, None));
         assert!(after.missing(&before).is_some_and(|sentence| sentence.contains("n2")));
     }
 }

@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn answers_that_are_none_are_errors() {
+    async fn malformed_responses_are_errors() {
         for garbage in
             ["SSH-2.0\r\n\r\n", "HTTP/1.1 200 OK\r\n\r\n", "HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\nabc"]
         {

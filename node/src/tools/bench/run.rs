@@ -29,9 +29,9 @@ use crate::{
 };
 
 /// Timeout of one request, including connecting. Only a frozen node takes this long.
-const ANSWER_TIME: Duration = Duration::from_secs(20);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long verification retries a bet. Covers a leader election, or timeouts at two frozen nodes.
-const PATIENCE: Duration = Duration::from_secs(60);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
@@ -97,7 +97,7 @@ impl Log {
 }
 
 /// How a client's bets reach the cluster.
-enum Path {
+enum Transport {
     /// Sends to the first of `nodes`.
     Http {
         connection: Option<Connection>,
@@ -107,9 +107,9 @@ enum Path {
     Native(Arc<dyn Exchange>),
 }
 
-impl Path {
+impl Transport {
     /// A client bets through one node. With `again` it verifies through the others, if there are any.
-    fn new(target: &Target, mode: Mode, client: u32, again: bool) -> Path {
+    fn new(target: &Target, mode: Mode, client: u32, again: bool) -> Transport {
         match mode {
             Mode::Http => {
                 let mut nodes = target.nodes.clone();
@@ -117,15 +117,15 @@ impl Path {
                 nodes.rotate_left(own);
                 let others = nodes.split_off(1);
                 let nodes = if again && !others.is_empty() { others } else { nodes };
-                Path::Http { connection: None, nodes, token: target.token.clone() }
+                Transport::Http { connection: None, nodes, token: target.token.clone() }
             }
-            Mode::Quic => Path::Native(target.exchange.clone()),
+            Mode::Quic => Transport::Native(target.exchange.clone()),
         }
     }
 
     /// Switches to the next node, if there is one.
-    fn turn(&mut self) {
-        if let Path::Http { connection, nodes, .. } = self
+    fn next_node(&mut self) {
+        if let Transport::Http { connection, nodes, .. } = self
             && nodes.len() > 1
         {
             *connection = None;
@@ -136,20 +136,20 @@ impl Path {
     /// Returns `None` if the connection broke and the outcome is unknown.
     async fn place(&mut self, workload: &Workload, client: u32, n: u64, batch: u32) -> Option<Answer> {
         match self {
-            Path::Http { connection, nodes, token } => {
+            Transport::Http { connection, nodes, token } => {
                 let whole = async {
                     if connection.is_none() {
                         *connection = Connection::open(&nodes[0], token).await.ok();
                     }
                     connection.as_mut()?.place(workload, client, n, batch).await.ok()
                 };
-                let answer = tokio::time::timeout(ANSWER_TIME, whole).await.ok().flatten();
+                let answer = tokio::time::timeout(REQUEST_TIMEOUT, whole).await.ok().flatten();
                 if answer.is_none() {
                     *connection = None;
                 }
                 answer
             }
-            Path::Native(exchange) => {
+            Transport::Native(exchange) => {
                 let (bet, orders) = workload.orders(client, n, batch);
                 let reference = workload.reference(client, n);
                 let place = Request::Place { account: bet.account, market: bet.market, reference, orders };
@@ -209,7 +209,7 @@ pub async fn run(target: &Target, options: &Options, progress: &Progress<'_>) ->
     let after = Counters::take(target).await?;
 
     progress("finding bets again", 0);
-    let mut again = find_again(target, options, &workload, &logs, progress).await;
+    let mut again = verify(target, options, &workload, &logs, progress).await;
     let audit = match insist(exchange, Request::Audit).await? {
         Response::Audit(audit) => *audit,
         _ => return Err(ClientError::Protocol("The cluster answered an audit with something else.".into())),
@@ -224,7 +224,7 @@ pub async fn run(target: &Target, options: &Options, progress: &Progress<'_>) ->
 async fn load(target: &Target, options: &Options, workload: &Arc<Workload>, from: u64, duration: Duration) -> Vec<Log> {
     let end = Instant::now() + duration;
     let clients = (0..options.clients).map(|client| {
-        let mut path = Path::new(target, options.mode, client, false);
+        let mut path = Transport::new(target, options.mode, client, false);
         let (workload, batch) = (workload.clone(), options.batch);
         tokio::spawn(async move {
             let mut log = Log::new(client);
@@ -262,7 +262,7 @@ async fn load(target: &Target, options: &Options, workload: &Arc<Workload>, from
 
 /// The result of resending the acknowledged requests.
 #[derive(Debug, Default)]
-struct Again {
+struct Verification {
     /// Requests that returned the same orders.
     found: u64,
     /// Requests that got no response.
@@ -271,24 +271,24 @@ struct Again {
 }
 
 /// Sends every acknowledged call again, through another node.
-async fn find_again(
+async fn verify(
     target: &Target,
     options: &Options,
     workload: &Arc<Workload>,
     logs: &[Log],
     progress: &Progress<'_>,
-) -> Again {
+) -> Verification {
     let tasks: Vec<_> = logs
         .iter()
         .map(|log| {
-            let mut path = Path::new(target, options.mode, log.client, true);
+            let mut path = Transport::new(target, options.mode, log.client, true);
             let (workload, batch, client) = (workload.clone(), options.batch, log.client);
             let acknowledged = log.acknowledged.clone();
             tokio::spawn(async move {
-                let (mut again, total) = (Again::default(), acknowledged.len() as u64);
+                let (mut again, total) = (Verification::default(), acknowledged.len() as u64);
                 for (asked, Acknowledged { n, first, last, .. }) in (0..).zip(acknowledged) {
                     let expected = Answer::Taken { first, last };
-                    match ask_again(&mut path, &workload, client, n, batch).await {
+                    match resend(&mut path, &workload, client, n, batch).await {
                         Some(answer) if answer == expected => again.found += 1,
                         // One example per client is enough for diagnosis.
                         Some(answer) if again.notes.is_empty() => {
@@ -308,7 +308,7 @@ async fn find_again(
         })
         .map(AbortOnDropHandle::new)
         .collect();
-    let (mut all, count) = (Again::default(), tasks.len().max(1) as u64);
+    let (mut all, count) = (Verification::default(), tasks.len().max(1) as u64);
     for (done, task) in (1..).zip(tasks) {
         let again = task.await.expect("a client does not panic");
         all.found += again.found;
@@ -320,7 +320,7 @@ async fn find_again(
 }
 
 /// Resends a request, retrying on overload and broken connections. Returns `None` on timeout.
-async fn ask_again(path: &mut Path, workload: &Workload, client: u32, n: u64, batch: u32) -> Option<Answer> {
+async fn resend(path: &mut Transport, workload: &Workload, client: u32, n: u64, batch: u32) -> Option<Answer> {
     const TRANSIENT: [&str; 6] = ["BUSY", "UNAVAILABLE", "DISK_FULL", "OUTCOME_UNKNOWN", "HTTP_503", "HTTP_429"];
     let started = Instant::now();
     loop {
@@ -329,10 +329,10 @@ async fn ask_again(path: &mut Path, workload: &Workload, client: u32, n: u64, ba
             None => {}
             answer => return answer,
         }
-        if started.elapsed() >= PATIENCE {
+        if started.elapsed() >= RETRY_TIMEOUT {
             return None;
         }
-        path.turn();
+        path.next_node();
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }
@@ -357,7 +357,7 @@ fn report(
     options: &Options,
     logs: &[Log],
     seconds: f64,
-    again: Again,
+    again: Verification,
     before: &Counters,
     after: &Counters,
     audit: &AuditView,
@@ -403,8 +403,8 @@ fn report(
             .zip(before.cpu_us())
             .map(|(after, before)| per_bet(after.saturating_sub(before))),
         client_cpu_us_per_bet: per_bet(after.own.cpu_us.saturating_sub(before.own.cpu_us)),
-        fsyncs_per_bet: per_bet(after.risen(before, |node| node.fsyncs)),
-        log_bytes_per_bet: per_bet(after.risen(before, |node| node.log_bytes)),
+        fsyncs_per_bet: per_bet(after.increase(before, |node| node.fsyncs)),
+        log_bytes_per_bet: per_bet(after.increase(before, |node| node.log_bytes)),
         commits_per_bet: per_bet(after.commits().saturating_sub(before.commits())),
         rss_mb_per_node: rss.zip(nodes).map(|(rss, nodes)| rss as f64 / nodes / 1e6),
         cells: after.cells(),
@@ -462,10 +462,10 @@ mod tests {
         let target = target(model.clone());
         let workload = Arc::new(set_up(&*model, 9, 1, 50, 3, &|_, _| {}).await.unwrap());
         let logs = load(&target, &options(), &workload, 0, Duration::from_millis(50)).await;
-        let again = find_again(&target, &options(), &workload, &logs, &|_, _| {}).await;
+        let again = verify(&target, &options(), &workload, &logs, &|_, _| {}).await;
         assert_eq!((again.found, again.notes.len()), (logs.iter().map(|log| log.acknowledged.len() as u64).sum(), 0));
         model.forget();
-        let again = find_again(&target, &options(), &workload, &logs, &|_, _| {}).await;
+        let again = verify(&target, &options(), &workload, &logs, &|_, _| {}).await;
         let busy = logs.iter().filter(|log| !log.acknowledged.is_empty()).count();
         assert_eq!((again.found, again.notes.len()), (0, busy));
     }
@@ -475,7 +475,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_bet_is_asked_for_again_through_whoever_is_there() {
+    async fn verification_fails_over_to_a_live_node() {
         let living = TcpListener::bind("127.0.0.1:0").await.unwrap();
         // The first node accepted the bet, and the second is down.
         let nodes = vec!["127.0.0.1:2".into(), "127.0.0.1:1".into(), living.local_addr().unwrap().to_string()];
@@ -486,23 +486,23 @@ mod tests {
             let answer = b"HTTP/1.1 200 OK\r\ncontent-length: 11\r\n\r\n{\"order\":5}";
             stream.write_all(answer).await.unwrap();
         });
-        let mut path = Path::new(&target, Mode::Http, 0, true);
-        let answer = ask_again(&mut path, &workload(), 0, 0, 1).await;
+        let mut path = Transport::new(&target, Mode::Http, 0, true);
+        let answer = resend(&mut path, &workload(), 0, 0, 1).await;
         assert_eq!(answer, Some(Answer::Taken { first: 5, last: 5 }));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_bet_that_nobody_can_be_asked_for_is_not_lost() {
+    async fn an_unverifiable_bet_is_not_reported_as_lost() {
         let model = Arc::new(Model::default());
         model.trouble(1, ClientError::Api(ApiError::Unavailable));
         let mut log = Log::new(0);
         log.acknowledged = vec![Acknowledged { n: 0, first: 1, last: 1, latency_us: 1 }; 3];
-        let again = find_again(&target(model), &options(), &Arc::new(workload()), &[log], &|_, _| {}).await;
+        let again = verify(&target(model), &options(), &Arc::new(workload()), &[log], &|_, _| {}).await;
         assert_eq!((again.found, again.unasked, again.notes.len()), (0, 3, 0));
     }
 
     #[tokio::test]
-    async fn trouble_is_counted_by_its_code() {
+    async fn errors_are_counted_by_code() {
         let model = Arc::new(Model::default());
         // Rare, because each retry during verification sleeps in real time.
         model.trouble(1_000, ClientError::Api(ApiError::Busy { retry_after_ms: 1 }));

@@ -17,7 +17,7 @@ use crate::client::{
 
 /// Calls in flight while setting up.
 const IN_FLIGHT: usize = 512;
-const PATIENCE: Duration = Duration::from_secs(60);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Sends an idempotent request, retrying transient errors with exponential backoff.
 ///
@@ -28,7 +28,7 @@ pub async fn insist(exchange: &dyn Exchange, request: Request) -> Result<Respons
     let mut pause = Duration::from_millis(5);
     loop {
         match exchange.call(request.clone()).await {
-            Err(error) if is_transient(&error) && started.elapsed() < PATIENCE => {
+            Err(error) if is_transient(&error) && started.elapsed() < RETRY_TIMEOUT => {
                 sleep(pause).await;
                 pause = (pause * 2).min(Duration::from_millis(500));
             }

@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn bets_are_those_of_the_rival() {
+    fn bets_have_the_documented_distribution() {
         let workload = workload();
         let bets: Vec<Bet> = (0..50_000).map(|n| workload.bet(3, n)).collect();
         assert!(bets.iter().all(|bet| Tick::of_price(bet.price).is_some()));
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn bets_can_be_made_again_and_differ_between_clients() {
+    fn bets_are_deterministic_and_differ_between_clients() {
         let workload = workload();
         assert_eq!(workload.bet(1, 9), workload.clone().bet(1, 9));
         assert_ne!(workload.bet(1, 9), workload.bet(2, 9));

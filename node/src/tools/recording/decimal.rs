@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_number_is_refused() {
+    fn invalid_numbers_are_refused() {
         for text in ["", "-", "abc", "1.2.3", "1,5", "0x10", "--1", "1e", "1ee2", ".5", "NaN", "null", "[1]", "\"\""] {
             assert!(matches!(Micros::parse(text), Err(DecimalError::NotANumber(_))), "{text}");
         }

@@ -35,27 +35,27 @@ impl Default for Shape {
 /// # Errors
 /// When the output cannot be written.
 pub fn generate(shape: Shape, output: &mut dyn Write) -> io::Result<()> {
-    let mut chance = Chance(shape.seed);
+    let mut rng = SplitMix64(shape.seed);
     let mut clock = 1_700_000_000_000 + shape.seed % 1_000_000 * 1_000;
-    let mut markets: Vec<Market> = (0..shape.markets.max(1)).map(|n| Market::new(n, shape, &mut chance)).collect();
+    let mut markets: Vec<Market> = (0..shape.markets.max(1)).map(|n| Market::new(n, shape, &mut rng)).collect();
     let mut serial = 0_u64;
     let mut line = |clock: u64, changes: &[String]| {
         serial += 1;
         writeln!(output, r#"{{"op":"mcm","id":2,"clk":"{serial:08}","pt":{clock},"mc":[{}]}}"#, changes.join(","))
     };
     for n in 0..shape.messages.max(10) {
-        clock += 20 + chance.below(400);
+        clock += 20 + rng.below(400);
         let permille = n * 1000 / shape.messages.max(10);
-        if chance.one_in(60) {
+        if rng.one_in(60) {
             line(clock, &[])?;
             continue;
         }
         let mut changes = Vec::new();
-        let both = chance.one_in(8);
-        let first = chance.below(markets.len() as u64) as usize;
+        let both = rng.one_in(8);
+        let first = rng.below(markets.len() as u64) as usize;
         for (index, market) in markets.iter_mut().enumerate() {
             if both || index == first {
-                changes.extend(market.step(permille, &mut chance));
+                changes.extend(market.step(permille, &mut rng));
             }
         }
         line(clock, &changes)?;
@@ -64,15 +64,15 @@ pub fn generate(shape: Shape, output: &mut dyn Write) -> io::Result<()> {
         clock += 20_000;
         line(clock, &[market.suspend()])?;
         clock += 60_000;
-        line(clock, &[market.close(&mut chance)])?;
+        line(clock, &[market.close(&mut rng)])?;
     }
     Ok(())
 }
 
 /// Implemented here because a library's generator may change its output between versions.
-struct Chance(u64);
+struct SplitMix64(u64);
 
-impl Chance {
+impl SplitMix64 {
     fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
@@ -101,7 +101,7 @@ impl Chance {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
-    Unborn,
+    NotStarted,
     Open,
     Suspended,
     InPlay,
@@ -133,23 +133,23 @@ struct Runner {
 }
 
 impl Market {
-    fn new(number: u32, shape: Shape, chance: &mut Chance) -> Self {
+    fn new(number: u32, shape: Shape, rng: &mut SplitMix64) -> Self {
         let runners = (0..shape.runners.max(2))
             .map(|n| Runner {
                 id: 40_000_000 + u64::from(number) * 1_000 + u64::from(n),
-                mid: 20 + chance.below(TICKS as u64 - 40) as usize,
+                mid: 20 + rng.below(TICKS as u64 - 40) as usize,
                 ..Runner::default()
             })
             .collect::<Vec<_>>();
-        let removal = (runners.len() > 3 && chance.one_in(2)).then(|| 200 + chance.below(300) as u32);
+        let removal = (runners.len() > 3 && rng.one_in(2)).then(|| 200 + rng.below(300) as u32);
         let places = if runners.len() > 4 && number % 2 == 1 { 2 } else { 1 };
         Self {
             name: format!("1.{}", 900_000_001 + number),
             number,
-            phase: Phase::Unborn,
+            phase: Phase::NotStarted,
             in_play: false,
             runners,
-            turn: 550 + chance.below(250) as u32,
+            turn: 550 + rng.below(250) as u32,
             removal,
             places,
             suspended_for: 0,
@@ -158,18 +158,18 @@ impl Market {
     }
 
     /// The market's changes in the next message.
-    fn step(&mut self, permille: u32, chance: &mut Chance) -> Vec<String> {
+    fn step(&mut self, permille: u32, rng: &mut SplitMix64) -> Vec<String> {
         match self.phase {
-            Phase::Unborn => {
+            Phase::NotStarted => {
                 self.phase = Phase::Open;
                 for runner in &mut self.runners {
-                    (0..10).for_each(|_| runner.add(chance));
+                    (0..10).for_each(|_| runner.add(rng));
                 }
                 vec![self.image()]
             }
             Phase::Open if self.removal.is_some_and(|at| permille >= at) => {
                 self.removal = None;
-                vec![self.remove(chance)]
+                vec![self.remove(rng)]
             }
             Phase::Open if permille >= self.turn => vec![self.suspend()],
             Phase::Suspended => {
@@ -177,7 +177,7 @@ impl Market {
                 if self.suspended_for < 3 {
                     // While suspended, offers can only shrink.
                     let before = self.snapshot();
-                    self.runners.iter_mut().for_each(|runner| runner.take(chance));
+                    self.runners.iter_mut().for_each(|runner| runner.take(rng));
                     return vec![self.delta(&before, None)];
                 }
                 self.suspended_for = 0;
@@ -188,24 +188,24 @@ impl Market {
                 if turns {
                     // Half of the offers lapse at the turn.
                     for runner in &mut self.runners {
-                        runner.lays.retain(|_, _| !chance.one_in(2));
-                        runner.backs.retain(|_, _| !chance.one_in(2));
+                        runner.lays.retain(|_, _| !rng.one_in(2));
+                        runner.backs.retain(|_, _| !rng.one_in(2));
                     }
                 }
                 let definition = self.definition();
                 vec![self.delta(&before, Some(definition))]
             }
             Phase::Open | Phase::InPlay => {
-                if chance.one_in(150) {
+                if rng.one_in(150) {
                     return vec![self.image()];
                 }
                 let before = self.snapshot();
-                for _ in 0..1 + chance.below(6) {
-                    let n = chance.below(self.runners.len() as u64) as usize;
-                    self.runners[n].act(chance);
+                for _ in 0..1 + rng.below(6) {
+                    let n = rng.below(self.runners.len() as u64) as usize;
+                    self.runners[n].act(rng);
                 }
                 let change = self.delta(&before, None);
-                if chance.one_in(100) {
+                if rng.one_in(100) {
                     // Some recorders split one message's changes of a market in two.
                     return vec![
                         format!(r#"{{"id":"{}","marketDefinition":{}}}"#, self.name, self.definition()),
@@ -223,9 +223,9 @@ impl Market {
     }
 
     /// Removes a runner, which cancels its offers and the lays on all other runners.
-    fn remove(&mut self, chance: &mut Chance) -> String {
+    fn remove(&mut self, rng: &mut SplitMix64) -> String {
         let before = self.snapshot();
-        let n = chance.below(self.runners.len() as u64) as usize;
+        let n = rng.below(self.runners.len() as u64) as usize;
         self.runners[n].removed = true;
         self.runners[n].backs.clear();
         self.runners.iter_mut().for_each(|runner| runner.lays.clear());
@@ -234,15 +234,15 @@ impl Market {
         self.delta(&before, Some(definition))
     }
 
-    fn close(&mut self, chance: &mut Chance) -> String {
+    fn close(&mut self, rng: &mut SplitMix64) -> String {
         let before = self.snapshot();
         for runner in &mut self.runners {
             runner.lays.clear();
             runner.backs.clear();
         }
         let live: Vec<usize> = (0..self.runners.len()).filter(|&n| !self.runners[n].removed).collect();
-        let winners = self.places + usize::from(chance.one_in(4));
-        let first = chance.below(live.len() as u64) as usize;
+        let winners = self.places + usize::from(rng.one_in(4));
+        let first = rng.below(live.len() as u64) as usize;
         let won: Vec<usize> = (0..winners.min(live.len())).map(|n| live[(first + n) % live.len()]).collect();
         let definition = self.defined("CLOSED", |n| if won.contains(&n) { "WINNER" } else { "LOSER" });
         self.delta(&before, Some(definition))
@@ -368,43 +368,43 @@ impl Runner {
         [by_price(&self.lays), by_price(&self.backs), self.traded.clone()]
     }
 
-    fn act(&mut self, chance: &mut Chance) {
+    fn act(&mut self, rng: &mut SplitMix64) {
         if self.removed {
             return;
         }
-        match chance.below(10) {
-            0..=3 => self.add(chance),
-            4..=5 => self.take(chance),
-            6..=7 => self.trade(chance),
-            8 => self.drift(chance),
+        match rng.below(10) {
+            0..=3 => self.add(rng),
+            4..=5 => self.take(rng),
+            6..=7 => self.trade(rng),
+            8 => self.drift(rng),
             _ => {
                 // A cross-runner match: traded volume grows, but no offer shrinks.
                 let off = price_of(self.mid) * 100 / 103;
-                *self.traded.entry(off).or_default() += chance.size();
+                *self.traded.entry(off).or_default() += rng.size();
             }
         }
     }
 
-    fn add(&mut self, chance: &mut Chance) {
-        let away = (chance.below(8) * (1 + chance.below(4))) as usize;
-        if chance.one_in(2) {
+    fn add(&mut self, rng: &mut SplitMix64) {
+        let away = (rng.below(8) * (1 + rng.below(4))) as usize;
+        if rng.one_in(2) {
             if let Some(tick) = self.mid.checked_sub(1 + away) {
-                *self.lays.entry(tick).or_default() += chance.size();
+                *self.lays.entry(tick).or_default() += rng.size();
             }
         } else if self.mid + away < TICKS {
-            *self.backs.entry(self.mid + away).or_default() += chance.size();
+            *self.backs.entry(self.mid + away).or_default() += rng.size();
         }
     }
 
     /// Cancels part or all of a random level.
-    fn take(&mut self, chance: &mut Chance) {
-        let side = if chance.one_in(2) { &mut self.lays } else { &mut self.backs };
+    fn take(&mut self, rng: &mut SplitMix64) {
+        let side = if rng.one_in(2) { &mut self.lays } else { &mut self.backs };
         if side.is_empty() {
             return;
         }
-        let n = chance.below(side.len() as u64) as usize;
+        let n = rng.below(side.len() as u64) as usize;
         let (&tick, &size) = side.iter().nth(n).expect("n is below the length");
-        let left = if chance.one_in(2) { 0 } else { chance.below(size) };
+        let left = if rng.one_in(2) { 0 } else { rng.below(size) };
         if left == 0 {
             side.remove(&tick)
         } else {
@@ -413,9 +413,9 @@ impl Runner {
     }
 
     /// Matches against the best offers, sometimes through several levels.
-    fn trade(&mut self, chance: &mut Chance) {
-        for _ in 0..1 + chance.below(3) {
-            let (side, tick) = if chance.one_in(2) {
+    fn trade(&mut self, rng: &mut SplitMix64) {
+        for _ in 0..1 + rng.below(3) {
+            let (side, tick) = if rng.one_in(2) {
                 let tick = self.lays.keys().next_back().copied();
                 (&mut self.lays, tick)
             } else {
@@ -424,7 +424,7 @@ impl Runner {
             };
             let Some(tick) = tick else { continue };
             let size = side[&tick];
-            let taken = if chance.one_in(2) { size } else { 1 + chance.below(size) };
+            let taken = if rng.one_in(2) { size } else { 1 + rng.below(size) };
             if taken == size {
                 side.remove(&tick)
             } else {
@@ -435,9 +435,9 @@ impl Runner {
     }
 
     /// Moves the odds and removes the offers that are now on the wrong side.
-    fn drift(&mut self, chance: &mut Chance) {
-        let step = 1 + chance.below(3) as usize;
-        self.mid = if chance.one_in(2) { self.mid + step } else { self.mid.saturating_sub(step) };
+    fn drift(&mut self, rng: &mut SplitMix64) {
+        let step = 1 + rng.below(3) as usize;
+        self.mid = if rng.one_in(2) { self.mid + step } else { self.mid.saturating_sub(step) };
         self.mid = self.mid.clamp(2, TICKS - 3);
         self.lays.retain(|&tick, _| tick < self.mid);
         self.backs.retain(|&tick, _| tick >= self.mid);

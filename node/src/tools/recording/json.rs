@@ -243,15 +243,15 @@ impl RawDefinition<'_> {
         };
         // Converted below from millionths of a percent to basis points.
         let base_rate = number_or_zero(self.market_base_rate)?;
-        let unsaid = Definition::default();
+        let defaults = Definition::default();
         Ok(Definition {
             status,
-            in_play: self.in_play.unwrap_or(unsaid.in_play),
-            betting_type: self.betting_type.map_or(unsaid.betting_type, keyword),
-            market_type: self.market_type.map_or(unsaid.market_type, keyword),
+            in_play: self.in_play.unwrap_or(defaults.in_play),
+            betting_type: self.betting_type.map_or(defaults.betting_type, keyword),
+            market_type: self.market_type.map_or(defaults.market_type, keyword),
             price_ladder: self.price_ladder_definition.and_then(|ladder| ladder.kind).map(keyword),
-            winners: self.number_of_winners.map_or(unsaid.winners, |winners| winners.0),
-            complete: self.complete.unwrap_or(unsaid.complete),
+            winners: self.number_of_winners.map_or(defaults.winners, |winners| winners.0),
+            complete: self.complete.unwrap_or(defaults.complete),
             event: self.event_id.map(|raw| raw.get().trim_matches('"').to_owned()).unwrap_or_default(),
             event_name: self.event_name,
             name: self.name,
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_is_read_with_what_matters_and_without_what_does_not() {
+    fn a_message_is_parsed_and_unknown_fields_are_ignored() {
         let text = concat!(
             "\u{feff}",
             r#"{"op":"mcm","id":2,"clk":"AAA","pt":1471370159007,"ct":"SUB_IMAGE","mc":[{"id":"1.2","img":true,"tv":1.5,"#,
@@ -350,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn a_runners_number_that_the_exchange_does_not_take_becomes_one_that_it_does() {
+    fn out_of_range_runner_ids_are_hashed_into_range() {
         for (id, kept) in [(0, true), (2_147_483_647, true), (2_147_483_648, false), (-7, false)] {
             let text = r#"{"op":"mcm","pt":1,"mc":[{"id":"1","marketDefinition":{"status":"OPEN","runners":[{"id":ID}]},"rc":[{"id":ID}]}]}"#;
             let change = message(&text.replace("ID", &id.to_string())).changes.remove(0);
@@ -361,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_is_cut_off_is_told_from_one_that_makes_no_sense() {
+    fn truncated_and_malformed_lines_are_distinguished() {
         let whole = r#"{"op":"mcm","pt":1,"mc":[{"id":"é"}]}"#.as_bytes();
         for cut in 1..whole.len() {
             assert!(ends_within_a_message(&whole[..cut]), "{cut}");
@@ -372,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_message_is_told_apart() {
+    fn invalid_messages_get_specific_errors() {
         assert_eq!(all(br#"{"op":"status","id":1}"#), [Ok(Object::Other("status".into()))]);
         for (text, why) in [
             (&b"\xff\xfe"[..], "UTF-8"),
@@ -403,9 +403,10 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_line_whatever_is_in_it_ends_the_program(seed in 0_u64..50, at in any::<prop::sample::Index>(), byte in any::<u8>()) {
+        fn corrupt_lines_never_panic(seed in 0_u64..50, at in any::<prop::sample::Index>(), byte in any::<u8>()) {
             let mut text = Vec::new();
-            generate(Shape { seed, messages: 10, markets: 1, runners: 4, best_only: seed % 2 == 1 }, &mut text).unwrap();
+            let shape = Shape { seed, messages: 10, markets: 1, runners: 4, best_only: seed % 2 == 1 };
+            generate(shape, &mut text).unwrap();
             let at = at.index(text.len());
             text[at] = byte;
             for line in text.split(|b| *b == b'\n') {

@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn compression_is_told_by_the_first_bytes() {
+    fn compression_is_detected_from_the_first_bytes() {
         let plain = all(TEXT).unwrap();
         assert_eq!(plain, [&b"one\n"[..], b"two\r\n", b"\n", b"last"]);
         assert_eq!(all(&gz(TEXT)).unwrap(), plain);
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_packed_otherwise_is_named() {
+    fn unsupported_compression_is_named() {
         for (bytes, kind) in [(&b"7z\xbc\xaf\x27\x1c and more"[..], "7z"), (&gz(b"\x28\xb5\x2f\xfd"), "zstd")] {
             let error = all(bytes).unwrap_err().to_string();
             assert!(error.contains(kind) && error.contains("unpack it first"), "{error}");

@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// How long a request is retried before it fails.
-const PATIENCE: Duration = Duration::from_secs(30);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
 
@@ -54,12 +54,12 @@ impl Default for Tally {
 impl Tally {
     fn record(&self, took: Duration) {
         let micros = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
-        self.latency_us.lock().expect("nobody panics while holding it").saturating_record(micros.max(1));
+        self.latency_us.lock().expect("the lock is not poisoned").saturating_record(micros.max(1));
     }
 
     /// The latency at `quantile` (0 to 1), in milliseconds.
     pub fn quantile_ms(&self, quantile: f64) -> f64 {
-        let histogram = self.latency_us.lock().expect("nobody panics while holding it");
+        let histogram = self.latency_us.lock().expect("the lock is not poisoned");
         histogram.value_at_quantile(quantile) as f64 / 1000.0
     }
 }
@@ -127,7 +127,7 @@ impl Caller {
     /// # Errors
     /// If the cluster refuses or is unreachable.
     pub async fn open_accounts(&self, makers: u64) -> Result<(), ClientError> {
-        assert!((MAKERS_MIN..=MAKERS_MAX).contains(&makers), "{makers} makers have no numbers");
+        assert!((MAKERS_MIN..=MAKERS_MAX).contains(&makers), "{makers} makers are out of range");
         let mut opened = self.opened.lock().await;
         let missing = (*opened..TAKERS + makers).map(|n| async move {
             let account = self.account(n);
@@ -159,7 +159,7 @@ impl Caller {
         let mut pause = PAUSE_MIN;
         loop {
             match self.exchange.call(request.clone()).await {
-                Err(error) if is_transient(&error) && started.elapsed() < PATIENCE => {
+                Err(error) if is_transient(&error) && started.elapsed() < RETRY_TIMEOUT => {
                     let wait = match error {
                         ClientError::Api(ApiError::Busy { retry_after_ms } | ApiError::DiskFull { retry_after_ms }) => {
                             Duration::from_millis(retry_after_ms)

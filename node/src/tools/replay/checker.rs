@@ -37,10 +37,10 @@ use crate::{
 
 /// How long the feed may lag behind acknowledged orders; longer than a leader election. The checker then requests a
 /// fresh image, and reports a mismatch if that differs too.
-const PATIENCE: Duration = Duration::from_secs(10);
-const PATIENCE_FOR_IMAGE: Duration = Duration::from_secs(5);
+const FEED_TIMEOUT: Duration = Duration::from_secs(10);
+const IMAGE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The shorter timeout after a mismatch, when lag is unlikely to be the cause.
-const PATIENCE_LOST: Duration = Duration::from_secs(1);
+const TIMEOUT_AFTER_MISMATCH: Duration = Duration::from_secs(1);
 const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(50);
 
 /// Limits on unchecked messages and on their level changes. A feed drops changes if its reader falls too far behind.
@@ -81,7 +81,7 @@ pub enum Judgement {
 #[derive(Debug)]
 struct Waiting {
     since: Instant,
-    asked_again: bool,
+    resubscribed: bool,
 }
 
 #[derive(Debug)]
@@ -98,9 +98,9 @@ pub struct Checker {
     /// The next message is being replayed, so the book may be ahead of the queued checks.
     ahead: bool,
     /// The previous message was not reproduced.
-    out_of_line: bool,
+    diverged: bool,
     /// The previous message failed with [`DIFFERS`].
-    blamed: bool,
+    mismatched: bool,
     /// A check failed unexpectedly, so the planner's view of the resting orders may be wrong.
     surprised: bool,
     notes: Arc<Notes>,
@@ -122,8 +122,8 @@ impl Checker {
             waiting: None,
             skipping: false,
             ahead: false,
-            out_of_line: false,
-            blamed: false,
+            diverged: false,
+            mismatched: false,
             surprised: false,
             notes,
             verdicts,
@@ -135,10 +135,10 @@ impl Checker {
     /// # Errors
     /// If the feed cannot be opened.
     pub async fn begin(&mut self, exchange: &dyn Exchange) -> Result<(), ClientError> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + FEED_TIMEOUT;
         while self.mirror.images() == 0 {
             match self.mirror.advance(exchange).await {
-                Err(error) if !may_come(&error) || Instant::now() > deadline => return Err(error),
+                Err(error) if !is_retryable(&error) || Instant::now() > deadline => return Err(error),
                 Err(_) => sleep(PAUSE_AFTER_ERROR).await,
                 Ok(()) => {}
             }
@@ -194,7 +194,7 @@ impl Checker {
                 for &(level, size) in &check.levels {
                     self.mirror.expect(level, size);
                 }
-                self.waiting = Some(Waiting { since: Instant::now(), asked_again: false });
+                self.waiting = Some(Waiting { since: Instant::now(), resubscribed: false });
             }
             if let Some(verdict) = verdict(check, &self.mirror) {
                 return self.decide(verdict);
@@ -203,21 +203,21 @@ impl Checker {
             if self.skipping && (self.ahead || self.queue.len() > 1) {
                 // If a requested image still differs, the cluster is wrong. An unrequested one only means that the feed
                 // skipped.
-                let why = if waiting.asked_again { DIFFERS } else { UNSEEN };
+                let why = if waiting.resubscribed { DIFFERS } else { UNSEEN };
                 return self.decide(Verdict::Unreproduced(why.into()));
             }
-            let patience = if self.blamed { PATIENCE_LOST } else { PATIENCE };
-            let patience = if waiting.asked_again { patience + PATIENCE_FOR_IMAGE } else { patience };
+            let timeout = if self.mismatched { TIMEOUT_AFTER_MISMATCH } else { FEED_TIMEOUT };
+            let timeout = if waiting.resubscribed { timeout + IMAGE_TIMEOUT } else { timeout };
             let images = self.mirror.images();
-            match timeout_at(waiting.since + patience, self.mirror.advance(exchange)).await {
+            match timeout_at(waiting.since + timeout, self.mirror.advance(exchange)).await {
                 Ok(Ok(())) => self.skipping |= self.mirror.images() > images,
-                Ok(Err(error)) if !may_come(&error) => {
+                Ok(Err(error)) if !is_retryable(&error) => {
                     self.surprised = true;
                     return self.decide(Verdict::Unreproduced(error.to_string()));
                 }
                 Ok(Err(_)) => sleep(PAUSE_AFTER_ERROR).await,
-                Err(_) if !waiting.asked_again => {
-                    waiting.asked_again = true;
+                Err(_) if !waiting.resubscribed => {
+                    waiting.resubscribed = true;
                     self.mirror.ask_again();
                 }
                 Err(_) => {
@@ -234,14 +234,14 @@ impl Checker {
         self.lag_changes -= check.levels.len();
         self.waiting = None;
         self.skipping &= !self.queue.is_empty();
-        self.blamed = matches!(&verdict, Verdict::Unreproduced(why) if why == DIFFERS);
+        self.mismatched = matches!(&verdict, Verdict::Unreproduced(why) if why == DIFFERS);
         match &verdict {
             Verdict::Reproduced => {
-                if std::mem::take(&mut self.out_of_line) {
+                if std::mem::take(&mut self.diverged) {
                     self.notes.resynchronised(&self.name, check.line);
                 }
             }
-            Verdict::Crossed | Verdict::Unreproduced(_) => self.out_of_line = true,
+            Verdict::Crossed | Verdict::Unreproduced(_) => self.diverged = true,
         }
         // The receiver is gone if the replay was cancelled.
         let _ = self.verdicts.send((check.message, verdict));
@@ -269,11 +269,11 @@ fn verdict(check: &Check, mirror: &Mirror) -> Option<Verdict> {
         Judgement::Failed(why) => return Some(Verdict::Unreproduced(why.clone())),
         Judgement::Compare { pending, fault } => (pending, fault),
     };
-    let as_told = mirror.status() == check.status
+    let as_expected = mirror.status() == check.status
         && mirror.in_play() == check.in_play
         && mirror.different().iter().eq(pending.keys())
         && pending.iter().all(|(level, size)| mirror.cluster_size(level) == *size);
-    as_told.then(|| match fault {
+    as_expected.then(|| match fault {
         Some(fault) => Verdict::Unreproduced(fault.clone()),
         None if mirror.different().is_empty() => Verdict::Reproduced,
         None => Verdict::Unreproduced(DIFFERS.into()),
@@ -281,7 +281,7 @@ fn verdict(check: &Check, mirror: &Mirror) -> Option<Verdict> {
 }
 
 /// Whether a feed error is worth retrying.
-fn may_come(error: &ClientError) -> bool {
+fn is_retryable(error: &ClientError) -> bool {
     // A follower may not have applied the market's creation yet.
     is_transient(error) || matches!(error, ClientError::Api(ApiError::Refused(Refusal::UnknownMarket)))
 }

@@ -115,7 +115,7 @@ struct Markets<'a> {
     caller: &'a Arc<Caller>,
     notes: &'a Arc<Notes>,
     /// Markets whose first message has not been read yet.
-    unborn: BTreeMap<String, MarketSurvey>,
+    not_started: BTreeMap<String, MarketSurvey>,
     skipped: BTreeMap<String, String>,
     messages_skipped: u64,
     /// Number of messages read so far.
@@ -160,7 +160,7 @@ impl<'a> Markets<'a> {
         Self {
             caller,
             notes,
-            unborn: survey.markets,
+            not_started: survey.markets,
             skipped,
             messages_skipped: 0,
             read: 0,
@@ -194,7 +194,7 @@ impl<'a> Markets<'a> {
         self.heartbeats += u64::from(heartbeat);
         self.checked.push(Checked { worst: Verdict::Reproduced, awaited: by_market.len() });
         for (name, changes) in by_market {
-            if let Some(market) = self.unborn.remove(&name) {
+            if let Some(market) = self.not_started.remove(&name) {
                 self.begin(&name, market).await;
             }
             let Some(market) = self.tasks.get(&name) else { continue };
@@ -204,7 +204,7 @@ impl<'a> Markets<'a> {
                 self.ending.extend(self.tasks.remove(&name).map(|market| market.task));
             }
         }
-        self.judge();
+        self.collect_verdicts();
     }
 
     async fn begin(&mut self, name: &str, market: MarketSurvey) {
@@ -227,7 +227,7 @@ impl<'a> Markets<'a> {
     }
 
     /// Collects the verdicts that have arrived.
-    fn judge(&mut self) {
+    fn collect_verdicts(&mut self) {
         while let Ok((message, verdict)) = self.verdicts.try_recv() {
             let known = &mut self.checked[message as usize];
             known.awaited -= 1;
@@ -244,7 +244,7 @@ impl<'a> Markets<'a> {
         while let Some(task) = self.ending.pop_front() {
             self.end(task).await;
         }
-        self.judge();
+        self.collect_verdicts();
         for Checked { worst, awaited } in self.checked {
             report.counts.add(if awaited == 0 { worst } else { Verdict::Unreproduced(BROKEN_OFF.into()) });
         }

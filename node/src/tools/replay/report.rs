@@ -76,7 +76,7 @@ impl Notes {
     }
 
     fn kept(&self) -> MutexGuard<'_, Vec<String>> {
-        self.lines.lock().expect("nobody panics while holding it")
+        self.lines.lock().expect("the lock is not poisoned")
     }
 
     pub fn resynchronised(&self, market: &str, line: u64) {
@@ -269,7 +269,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_only_counted_is_told_once_at_the_end_however_much_was_said_before() {
+    fn counters_are_summarised_once_even_beyond_the_note_limit() {
         let told: Arc<Mutex<Vec<String>>> = Arc::default();
         let heard = told.clone();
         let notes = Notes::printing(move |line| heard.lock().unwrap().push(line.to_owned()));

@@ -63,7 +63,7 @@ impl Trader {
     pub async fn obey(&mut self, removed: &[(RunnerId, u32)]) -> Result<(), ClientError> {
         let wanted = self.planner.status();
         if self.lost && self.settled.is_none() {
-            self.look_up_orders().await?;
+            self.reload_orders().await?;
         }
         if self.settled.is_some() {
             if wanted != MarketStatus::Closed {
@@ -93,7 +93,7 @@ impl Trader {
             self.open().await?;
         }
         if !self.planner.recorded().crossed() {
-            self.bring_in_line().await?;
+            self.reconcile().await?;
         }
         if wanted != MarketStatus::Open && self.status == MarketStatus::Open {
             self.desk.caller.call(Request::SuspendMarket { market: self.desk.market }).await?;
@@ -123,11 +123,11 @@ impl Trader {
         // A removal also suspends the market and cancels orders.
         self.status = MarketStatus::Suspended;
         self.live.remove(&runner);
-        self.look_up_orders().await
+        self.reload_orders().await
     }
 
     /// Reloads the resting orders from the cluster.
-    async fn look_up_orders(&mut self) -> Result<(), ClientError> {
+    async fn reload_orders(&mut self) -> Result<(), ClientError> {
         let mut found = Vec::new();
         for account in (0..self.desk.makers_count()).map(|n| self.desk.caller.maker(n)) {
             // List only resting orders: there may be very many finished ones.
@@ -142,7 +142,7 @@ impl Trader {
         Ok(())
     }
 
-    async fn bring_in_line(&mut self) -> Result<(), ClientError> {
+    async fn reconcile(&mut self) -> Result<(), ClientError> {
         for _ in 0..ROUNDS_MAX {
             if self.planner.in_line() {
                 break;
@@ -153,7 +153,7 @@ impl Trader {
             self.cancel(&plan.cuts).await?;
             self.trade(&plan.sweeps).await?;
             if self.lost {
-                self.look_up_orders().await?;
+                self.reload_orders().await?;
             }
             if self.refused.is_some() {
                 // The untraded size could match the additions. The next round cancels it.
@@ -170,7 +170,7 @@ impl Trader {
             }
             self.add(&additions).await?;
             if self.lost {
-                self.look_up_orders().await?;
+                self.reload_orders().await?;
             }
             if self.hopeless {
                 break;
@@ -206,17 +206,17 @@ impl Trader {
         let account = self.desk.caller.next_taker();
         for sweeps in sweeps.chunks(BATCH_MAX) {
             let orders: Vec<Sized> = sweeps.iter().map(|sweep| sweep.order).collect();
-            let mut dry = false;
+            let mut out_of_funds = false;
             for (sweep, (_, outcome)) in sweeps.iter().zip(self.desk.place(account, &orders, taker).await?) {
                 match outcome {
                     Ok(_) => sweep.parts.iter().for_each(|part| self.planner.traded(part.level, part.size)),
                     Err(refusal) => {
-                        dry |= refusal == Refusal::InsufficientFunds;
+                        out_of_funds |= refusal == Refusal::InsufficientFunds;
                         self.refuse(refusal);
                     }
                 }
             }
-            if dry {
+            if out_of_funds {
                 self.desk.caller.top_up(account).await?;
             }
         }
@@ -236,18 +236,18 @@ impl Trader {
             futures::future::join_all(calls.iter().map(|(account, sized)| desk.place(*account, sized, maker)));
         let answers = answers.await;
         for ((account, _), answer) in calls.iter().zip(answers) {
-            let mut dry = false;
+            let mut out_of_funds = false;
             for (_, outcome) in answer? {
                 match outcome {
                     Ok(view) => self.planner.placed(*account, &view),
                     Err(refusal) => {
-                        dry |= refusal == Refusal::InsufficientFunds;
+                        out_of_funds |= refusal == Refusal::InsufficientFunds;
                         self.hopeless |= !matches!(refusal, Refusal::InsufficientFunds | Refusal::WouldMatch);
                         self.refuse(refusal);
                     }
                 }
             }
-            if dry {
+            if out_of_funds {
                 self.desk.caller.top_up(*account).await?;
             }
         }

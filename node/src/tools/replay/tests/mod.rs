@@ -116,9 +116,9 @@ fn the_json_object_has_the_fields_that_were_promised() {
 }
 
 /// Stops responding once the flag is set, like a cluster that is shutting down.
-struct Leaving(Arc<Model>, AtomicBool);
+struct Unresponsive(Arc<Model>, AtomicBool);
 
-impl Exchange for Leaving {
+impl Exchange for Unresponsive {
     fn call(&self, request: Request) -> BoxFuture<'_, Result<Response, ClientError>> {
         if self.1.load(Ordering::Relaxed) { pending().boxed() } else { self.0.call(request) }
     }
@@ -129,11 +129,11 @@ impl Exchange for Leaving {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replay_that_is_given_up_lets_go_of_the_cluster() {
+async fn a_cancelled_replay_releases_its_connections() {
     let mut file = tempfile::NamedTempFile::new().unwrap();
     file.write_all(&generated(Shape { seed: 3, messages: 200, ..Shape::default() })).unwrap();
     let (files, progress) = ([file.path().to_owned()], |_: &Path, _| {});
-    let exchange = Arc::new(Leaving(Arc::default(), AtomicBool::new(false)));
+    let exchange = Arc::new(Unresponsive(Arc::default(), AtomicBool::new(false)));
     let replay = run(exchange.clone(), 1, &files, Speed::Times(1.0), Arc::new(Notes::default()), &progress);
     assert!(timeout(Duration::from_secs(10), replay).await.is_err(), "the recording is longer");
     assert!(Arc::strong_count(&exchange) > 1, "markets are being replayed");
@@ -144,9 +144,9 @@ async fn a_replay_that_is_given_up_lets_go_of_the_cluster() {
 }
 
 /// Panics on the first order.
-struct Fragile(Arc<Model>);
+struct Panicking(Arc<Model>);
 
-impl Exchange for Fragile {
+impl Exchange for Panicking {
     fn call(&self, request: Request) -> BoxFuture<'_, Result<Response, ClientError>> {
         assert!(!matches!(request, Request::Place { .. }), "an order came, as the test wants it");
         self.0.call(request)
@@ -158,12 +158,12 @@ impl Exchange for Fragile {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_comes_after_a_replay_broke_off_was_not_reproduced() {
+async fn messages_after_a_task_panics_count_as_unreproduced() {
     let lines = Lines::of(&OPEN, "").rc(r#"{"id":1,"atb":[[3,10]]}"#).rc(r#"{"id":1,"atb":[[3,9]]}"#);
     let mut file = tempfile::NamedTempFile::new().unwrap();
     file.write_all(lines.with(&CLOSED, "").text().as_bytes()).unwrap();
     let (files, progress) = ([file.path().to_owned()], |_: &Path, _| {});
-    let exchange = Arc::new(Fragile(Arc::default()));
+    let exchange = Arc::new(Panicking(Arc::default()));
     let report = run(exchange, 1, &files, Speed::Max, Arc::new(Notes::default()), &progress).await.unwrap();
     let broken = report.counts.unreproduced["the market's replay broke off"];
     assert!(broken >= 3 && broken + report.counts.reproduced == 4, "{report}");
@@ -174,7 +174,8 @@ proptest! {
 
     #[test]
     fn every_generated_recording_is_reproduced_message_by_message(
-        seed in any::<u64>(), messages in 10_u32..400, markets in 1_u32..4, runners in 2_u32..9, best_only in any::<bool>(),
+        seed in any::<u64>(), messages in 10_u32..400, markets in 1_u32..4, runners in 2_u32..9,
+        best_only in any::<bool>(),
     ) {
         let (report, _) = replay(&generated(Shape { seed, messages, markets, runners, best_only }));
         prop_assert_eq!(report.counts.reproduced, report.counts.messages, "{:?} {:?}", report.counts, report.notes);

@@ -179,7 +179,7 @@ fn an_offer_off_the_ladder_is_named_and_the_rest_goes_on() {
 }
 
 #[test]
-fn a_cluster_that_does_not_do_what_it_says_is_found_out() {
+fn a_wrong_book_in_the_feed_is_detected() {
     let text = Lines::of(&OPEN, r#"{"id":1,"atb":[[3,10]]}"#).rc(r#"{"id":1,"atb":[[2.9,10]]}"#).with(&CLOSED, "").0;
     let mut file = tempfile::NamedTempFile::new().unwrap();
     std::io::Write::write_all(&mut file, text.join("\n").as_bytes()).unwrap();
@@ -258,7 +258,7 @@ fn results_out_of_the_ordinary() {
     let share = |numerator, denominator| WinFraction { numerator, denominator };
     let cases = [
         ("a dead heat", ["WINNER", "WINNER", "LOSER"], Some([share(1, 2), share(1, 2), share(0, 1)])),
-        ("nobody won", ["LOSER", "LOSER", "LOSER"], None),
+        ("no winner", ["LOSER", "LOSER", "LOSER"], None),
         ("no result", ["ACTIVE", "ACTIVE", "ACTIVE"], None),
     ];
     for (name, runners, fractions) in cases {
@@ -316,7 +316,7 @@ fn markets_of_other_kinds_are_named_and_skipped() {
 }
 
 #[test]
-fn lines_that_make_no_sense_are_named_and_passed_over() {
+fn malformed_lines_are_reported_and_skipped() {
     let lines = Lines::default()
         .raw(r#"{"op":"connection","connectionId":"1"}"#)
         .raw("not json")
@@ -356,7 +356,7 @@ fn a_message_that_changes_two_markets_is_reproduced_when_both_are() {
 }
 
 #[test]
-fn calls_that_meet_trouble_are_made_again_and_nothing_is_lost() {
+fn transient_errors_are_retried_without_loss() {
     let text = super::generated(Shape { seed: 5, messages: 200, ..Shape::default() });
     let mut file = tempfile::NamedTempFile::new().unwrap();
     std::io::Write::write_all(&mut file, &text).unwrap();

@@ -86,7 +86,7 @@ fn a_recording_without_offers_says_so() {
 }
 
 #[test]
-fn volume_that_an_image_tells_again_was_not_traded_again() {
+fn volume_repeated_by_an_image_is_not_traded_again() {
     let lines = Lines::of(&OPEN, r#"{"id":1,"atb":[[3,10],[2,10]],"trd":[[3,4],[2,4]]}"#)
         .change(r#"{"id":"1.1","img":true,"rc":[{"id":1,"atb":[[3,7],[2,6]],"trd":[[3,7],[2,4]]}]}"#)
         .with(&CLOSED, "");
@@ -182,7 +182,7 @@ fn a_recording_that_is_cut_off_is_damaged_there_whether_it_is_packed_or_not() {
 }
 
 #[test]
-fn names_are_made_such_as_the_exchange_takes() {
+fn names_are_sanitised_for_the_exchange() {
     let change = r#"{"id":"LONG","marketDefinition":{"status":"OPEN","eventName":"two\nlines","marketType":"LONG","runners":[{"id":1,"name":"LONG"}]}}"#;
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), Lines::default().change(&change.replace("LONG", &"long".repeat(50))).text()).unwrap();
@@ -195,7 +195,7 @@ fn names_are_made_such_as_the_exchange_takes() {
 }
 
 #[test]
-fn where_any_number_may_win_nobody_shares_a_place() {
+fn a_market_with_any_number_of_winners_has_no_dead_heat() {
     let change = |status: &str, [first, second]: [&str; 2]| {
         format!(
             r#"{{"id":"1.1","marketDefinition":{{"status":"{status}","numberOfWinners":0,"runners":[{{"id":1,"status":"{first}"}},{{"id":2,"status":"{second}"}}]}}}}"#
