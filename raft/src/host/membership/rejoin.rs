@@ -158,7 +158,7 @@ fn list(nodes: &BTreeSet<NodeId>, last: &str) -> String {
     match names.split_last() {
         Some((only, [])) => only.clone(),
         Some((end, rest)) => format!("{} {last} {end}", rest.join(", ")),
-        None => "nobody".into(),
+        None => "no node".into(),
     }
 }
 
@@ -392,9 +392,10 @@ fn notice<M: Machine>(
         return Some(no_quorum(cell, &lost));
     }
     (leaderless > NO_LEADER_AFTER).then(|| {
-        let silent =
+        let silent: BTreeSet<NodeId> =
             replicas.iter().copied().filter(|node| *node != me.node() && !replies.contains_key(node)).collect();
-        format!("cell {cell} has no leader that could take {me} in; no answer from {}", list(&silent, "and"))
+        let notice = format!("cell {cell} has no leader that could take {me} in");
+        if silent.is_empty() { notice } else { format!("{notice}; no answer from {}", list(&silent, "and")) }
     })
 }
 
