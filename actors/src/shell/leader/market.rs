@@ -30,9 +30,12 @@ pub struct MarketActor {
     replica: Arc<CellReplica>,
     orphans: Arc<Orphans>,
     in_flight: InFlightOrders,
-    /// Polled in the order in which they were added or woken. An order's task yields itself and its result.
-    tasks: FuturesUnordered<BoxFuture<'static, Option<(Box<OrderTask>, OrderResult)>>>,
+    /// Polled in the order in which they were added or woken.
+    tasks: FuturesUnordered<Task>,
 }
+
+/// An order's task yields itself and its result; other tasks yield nothing.
+type Task = BoxFuture<'static, Option<(Box<OrderTask>, OrderResult)>>;
 
 pub enum MarketMessage {
     /// The orders of one call, or a new price for one order.

@@ -27,7 +27,7 @@ pub enum Promise {
     Straggler,
     /// The same, for most of the day.
     Latecomer,
-    /// A node is a [lemon](lemons).
+    /// A node is a [lemon](repeated_data_loss).
     Lemon,
     /// Many links break for the rest of the day: all between two sides, or any.
     TornNetwork,
