@@ -11,6 +11,7 @@ use tokio::sync::oneshot;
 use super::{
     MostlyOne,
     admission::{AdmissionControl, Permit, Priority},
+    arrival::ArrivalOrder,
     command::CommandMessage,
     in_flight::Decision,
     lock,
@@ -43,6 +44,7 @@ pub struct CellLeader {
     pub wallets: Arc<ActorPool<AccountId, WalletActor>>,
     /// Kept here because a funding that admission control rejects never reaches a wallet's mailbox.
     pub rejected_fundings: Arc<Mutex<RejectedFundings>>,
+    wallet_arrivals: Mutex<ArrivalOrder>,
     orphans: Arc<Orphans>,
 }
 
@@ -65,6 +67,7 @@ impl CellLeader {
             markets,
             wallets,
             rejected_fundings,
+            wallet_arrivals: Mutex::default(),
             orphans,
         }
     }
@@ -94,7 +97,9 @@ impl CellLeader {
 
     pub fn ask_wallet(&self, account: AccountId, command: Command, permit: Permit) -> Receiver<Verdict> {
         let (message, verdict) = CommandMessage::new(command, permit);
-        self.wallets.send(account, message);
+        // Locked until the message is sent: a mailbox with places out of order would deadlock.
+        let mut arrivals = lock(&self.wallet_arrivals);
+        self.wallets.send(account, (arrivals.join(), message));
         verdict
     }
 

@@ -8,6 +8,7 @@
 
 mod actor;
 mod admission;
+mod arrival;
 mod cancel;
 pub mod cell;
 mod command;

@@ -10,6 +10,7 @@ use std::{
 use super::{
     actor::Entity,
     admission::Permit,
+    arrival::Place,
     command::CommandMessage,
     lock,
     rejected_fundings::{RejectedFundings, first_funding_of},
@@ -26,6 +27,8 @@ use crate::{
 pub struct WalletActor {
     replica: Arc<CellReplica>,
     rejected_fundings: Arc<Mutex<RejectedFundings>>,
+    /// Commands that wait for another wallet to propose an earlier one.
+    queued: VecDeque<(Place, CommandMessage)>,
     /// In arrival order, which is also the order of the log and of the verdicts.
     pending: VecDeque<PendingProposal>,
 }
@@ -37,10 +40,33 @@ struct PendingProposal {
 }
 
 impl Entity for WalletActor {
-    type Message = CommandMessage;
+    type Message = (Place, CommandMessage);
     const KIND: &'static str = "wallet";
 
-    fn handle(&mut self, CommandMessage { command, permit, reply }: CommandMessage) {
+    fn handle(&mut self, message: Self::Message) {
+        self.queued.push_back(message);
+    }
+
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        while let Some((place, message)) = self.queued.pop_front_if(|(place, _)| place.poll_turn(cx).is_ready()) {
+            self.propose(message);
+            drop(place);
+        }
+        while let Some(oldest) = self.pending.front_mut() {
+            let verdict = ready!(self.replica.poll_verdict(&mut oldest.proposal, cx));
+            let decided = self.pending.pop_front().expect("the front was just polled");
+            let _ = decided.reply.send(verdict);
+        }
+        if self.queued.is_empty() { Poll::Ready(()) } else { Poll::Pending }
+    }
+}
+
+impl WalletActor {
+    pub fn new(replica: Arc<CellReplica>, rejected_fundings: Arc<Mutex<RejectedFundings>>) -> Self {
+        Self { replica, rejected_fundings, queued: VecDeque::new(), pending: VecDeque::new() }
+    }
+
+    fn propose(&mut self, CommandMessage { command, permit, reply }: CommandMessage) {
         let reply = reply.accept();
         let proposal = match command {
             Command::Fund(fund) => self.enqueue_funding(fund),
@@ -53,21 +79,6 @@ impl Entity for WalletActor {
             }
             Err(failure) => drop(reply.send(Err(failure))),
         }
-    }
-
-    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        while let Some(oldest) = self.pending.front_mut() {
-            let verdict = ready!(self.replica.poll_verdict(&mut oldest.proposal, cx));
-            let decided = self.pending.pop_front().expect("the front was just polled");
-            let _ = decided.reply.send(verdict);
-        }
-        Poll::Ready(())
-    }
-}
-
-impl WalletActor {
-    pub fn new(replica: Arc<CellReplica>, rejected_fundings: Arc<Mutex<RejectedFundings>>) -> Self {
-        Self { replica, rejected_fundings, pending: VecDeque::new() }
     }
 
     /// Enqueues a funding, unless it would overtake a rejected funding of its batch.
