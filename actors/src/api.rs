@@ -3,6 +3,7 @@
 //!
 //! Amounts are integers in minor units, prices are odds in hundredths, and times are milliseconds since the Unix epoch.
 
+pub mod journal;
 mod spec;
 
 use std::{

@@ -100,7 +100,7 @@ const LAYERS: &[Layers] = &[
         parent: "crate::shell",
         rows: &[
             &["exchange"],
-            &["auth", "query", "audit", "feed", "status"],
+            &["auth", "query", "audit", "feed", "journal", "status"],
             &["leader"],
             &["router"],
             &["replica"],

@@ -2,6 +2,7 @@
 //!
 //! A volume is stored without a header in `archive/<group>-<number>.volume`. Every read is verified against the hash in
 //! the machine's state. A file that does not match counts as missing and is fetched from another replica.
+//! The [journal's](crate::journal) volumes are named `<group>-<number>.journal`.
 
 mod volume_set;
 
@@ -19,6 +20,7 @@ use bytes::Bytes;
 use self::volume_set::VolumeSet;
 use crate::{
     history::{VolumeHash, hash},
+    journal::FIRST_VOLUME,
     seam::Disk,
     wal::Group,
 };
@@ -96,6 +98,20 @@ impl Archive {
         Ok(None)
     }
 
+    /// Deletes the group's journal volumes below `before`.
+    ///
+    /// # Errors
+    /// Returns any disk error.
+    pub async fn trim(&self, group: Group, before: u32) -> io::Result<()> {
+        loop {
+            let oldest = self.present().get(&group).and_then(|volumes| volumes.first_present(FIRST_VOLUME));
+            let Some(volume) = oldest.filter(|volume| *volume < before) else { return Ok(()) };
+            // First, so that a concurrent reader does not report the missing file as damage.
+            self.present().entry(group).or_default().remove(volume);
+            self.disk.remove(&file(group, volume)).await?;
+        }
+    }
+
     /// Number of times a read has found a volume damaged or deleted.
     pub fn damage_found(&self) -> u64 {
         self.damage_found.load(Ordering::Relaxed)
@@ -114,12 +130,20 @@ impl Archive {
 }
 
 fn file(group: Group, volume: u32) -> String {
-    format!("{DIR}/{group}-{volume}.volume")
+    match volume.checked_sub(FIRST_VOLUME) {
+        Some(number) => format!("{DIR}/{group}-{number}.journal"),
+        None => format!("{DIR}/{group}-{volume}.volume"),
+    }
 }
 
 fn parse(name: &str) -> Option<(Group, u32)> {
-    let (group, volume) = name.strip_suffix(".volume")?.split_once('-')?;
-    Some((group.parse().ok()?, volume.parse().ok()?))
+    let (stem, first) = match name.split_once('.')? {
+        (stem, "volume") => (stem, 0),
+        (stem, "journal") => (stem, FIRST_VOLUME),
+        _ => return None,
+    };
+    let (group, number) = stem.split_once('-')?;
+    Some((group.parse().ok()?, first.checked_add(number.parse().ok()?)?))
 }
 
 #[cfg(test)]
@@ -158,6 +182,19 @@ mod tests {
         round_trip(Arc::new(MemDisk::new(1).boot())).await;
         let dir = tempfile::tempdir().unwrap();
         round_trip(Arc::new(RealDisk::open(dir.path().to_owned()).unwrap())).await;
+    }
+
+    #[tokio::test]
+    async fn trimming_deletes_only_older_journal_volumes() {
+        let disk: Arc<dyn Disk> = Arc::new(MemDisk::new(1).boot());
+        let archive = Archive::open(disk.clone()).await.unwrap();
+        for (group, volume) in
+            [(7, 0), (7, FIRST_VOLUME), (7, FIRST_VOLUME + 2), (7, FIRST_VOLUME + 3), (8, FIRST_VOLUME)]
+        {
+            archive.write(group, volume, body(1)).await.unwrap();
+        }
+        Archive::open(disk.clone()).await.unwrap().trim(7, FIRST_VOLUME + 3).await.unwrap();
+        assert_eq!(disk.list("archive").await.unwrap(), ["7-0.volume", "7-3.journal", "8-0.journal"]);
     }
 
     #[tokio::test]

@@ -12,7 +12,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use bytes::Bytes;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::DeserializeOwned};
 
-use crate::{plain, reached};
+use crate::{journal::Journal, plain, reached};
 
 /// The BLAKE3 hash of a closed volume.
 pub type VolumeHash = [u8; 32];
@@ -37,6 +37,8 @@ pub trait Gather {
 /// A machine's append-only history. See the [module documentation](self).
 #[derive(Clone, Debug, Default)]
 pub struct History {
+    /// Number of the oldest volume. Zero except in a [`Journal`], which serialises it.
+    pub(crate) first: u32,
     /// Hashes of the closed volumes, oldest first.
     hashes: Arc<Vec<VolumeHash>>,
     /// The volume that is being written.
@@ -51,10 +53,16 @@ impl History {
     /// # Panics
     /// Panics if there are 2³² volumes.
     pub fn put<T: Serialize>(&mut self, entry: &T, volume_bytes: usize) -> Place {
+        self.put_with(|open| plain::write(entry, open), volume_bytes)
+    }
+
+    /// As [`put`](Self::put), for an entry that `write` appends to the open volume.
+    pub(crate) fn put_with(&mut self, write: impl FnOnce(Vec<u8>) -> Vec<u8>, volume_bytes: usize) -> Place {
         let place = Place { volume: self.closed(), at: self.open.len() as u32 };
         let open = Arc::make_mut(&mut self.open);
-        *open = plain::write(entry, std::mem::take(open));
+        *open = write(std::mem::take(open));
         if open.len() >= volume_bytes {
+            open.shrink_to_fit();
             let volume = Bytes::from(std::mem::take(open));
             Arc::make_mut(&mut self.hashes).push(hash(&volume));
             self.unsaved.insert(place.volume, volume);
@@ -78,14 +86,29 @@ impl History {
         }
     }
 
-    /// Number of closed volumes, which is also the number of the open volume.
+    pub(crate) fn starting_at(first: u32) -> Self {
+        Self { first, ..Self::default() }
+    }
+
+    pub(crate) fn open(&self) -> &[u8] {
+        &self.open
+    }
+
+    /// Removes the oldest `count` closed volumes from the state.
+    pub(crate) fn drop_oldest(&mut self, count: usize) {
+        Arc::make_mut(&mut self.hashes).drain(..count);
+        self.first += count as u32;
+        self.forget_before(self.first);
+    }
+
+    /// The number of the open volume. All lower ones are closed.
     pub fn closed(&self) -> u32 {
-        u32::try_from(self.hashes.len()).expect("fewer than 2^32 volumes")
+        u32::try_from(self.first as usize + self.hashes.len()).expect("fewer than 2^32 volumes")
     }
 
     /// The expected hash of a closed volume.
     pub fn hash(&self, volume: u32) -> Option<VolumeHash> {
-        self.hashes.get(volume as usize).copied()
+        self.hashes.get(volume.checked_sub(self.first)? as usize).copied()
     }
 
     /// Returns a closed volume if it is still in memory.
@@ -100,7 +123,7 @@ impl History {
 
     /// The closed volumes that must be on this node's disk.
     pub fn saved(&self) -> impl Iterator<Item = u32> {
-        (0..self.closed()).filter(|volume| !self.unsaved.contains_key(volume))
+        (self.first..self.closed()).filter(|volume| !self.unsaved.contains_key(volume))
     }
 
     /// Adopts the unsaved volumes of an earlier state of this history, where their hashes match.
@@ -114,6 +137,11 @@ impl History {
     pub fn forget_before(&mut self, volume: u32) {
         self.unsaved = self.unsaved.split_off(&volume);
     }
+}
+
+/// All of a machine's histories, by ascending volume number.
+pub(crate) fn all<'a>(history: Option<&'a History>, journal: Option<&'a Journal>) -> Vec<&'a History> {
+    history.into_iter().chain(journal.map(Journal::history)).collect()
 }
 
 /// Decodes the entry at `place` from its volume. Returns `None` if there is no valid entry.
@@ -135,7 +163,7 @@ impl Serialize for History {
 impl<'de> Deserialize<'de> for History {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let (hashes, open) = <(Vec<VolumeHash>, Bytes)>::deserialize(deserializer)?;
-        Ok(Self { hashes: Arc::new(hashes), open: Arc::new(open.into()), unsaved: BTreeMap::new() })
+        Ok(Self { hashes: Arc::new(hashes), open: Arc::new(open.into()), ..Self::default() })
     }
 }
 

@@ -8,6 +8,7 @@
 //! - [`wal`]: the write-ahead log that all cells of a node share, with one fsync per batch.
 //! - [`snapshots`]: the snapshot store.
 //! - [`history`]: a machine's immutable records, which `archive` stores on disk.
+//! - [`journal`]: a second history, whose records are numbered and read in order.
 //! - `consensus`: the openraft integration.
 //! - `mesh`: RPCs to peers, batched into frames.
 //! - `outbox`: delivery of messages between cells.
@@ -25,6 +26,7 @@ pub mod disk;
 pub mod history;
 pub mod host;
 pub mod ids;
+pub mod journal;
 pub mod machine;
 mod mesh;
 pub mod meta;

@@ -7,7 +7,7 @@ use std::{collections::BTreeSet, fmt::Debug};
 
 use serde::{Serialize, de::DeserializeOwned};
 
-use crate::{history::History, ids::CellId};
+use crate::{history::History, ids::CellId, journal::Journal};
 
 /// Milliseconds since the Unix epoch, as agreed in the cell's log: never decreases within a cell.
 pub type Stamp = u64;
@@ -71,6 +71,19 @@ pub trait Machine: Sized + Send + 'static {
 
     /// The history of a frozen view.
     fn frozen_history(_frozen: &Self::Frozen) -> Option<&History> {
+        None
+    }
+
+    /// The machine's journal, if it has one.
+    fn journal(&self) -> Option<&Journal> {
+        None
+    }
+
+    fn journal_mut(&mut self) -> Option<&mut Journal> {
+        None
+    }
+
+    fn frozen_journal(_frozen: &Self::Frozen) -> Option<&Journal> {
         None
     }
 }

@@ -12,6 +12,7 @@ use smol_str::SmolStr;
 use crate::{
     history::History,
     ids::{CellId, Cells, NodeId},
+    journal::Journal,
     machine::{Chunks, Coming, Machine, Out, Stamp},
     plain,
 };
@@ -297,6 +298,27 @@ impl<M: Machine> Machine for WithMeta<M> {
     fn frozen_history(frozen: &Self::Frozen) -> Option<&History> {
         match frozen {
             FrozenWithMeta::Cell(machine) => M::frozen_history(machine),
+            FrozenWithMeta::Meta(_) => None,
+        }
+    }
+
+    fn journal(&self) -> Option<&Journal> {
+        match self {
+            WithMeta::Cell(machine) => machine.journal(),
+            WithMeta::Meta(_) => None,
+        }
+    }
+
+    fn journal_mut(&mut self) -> Option<&mut Journal> {
+        match self {
+            WithMeta::Cell(machine) => machine.journal_mut(),
+            WithMeta::Meta(_) => None,
+        }
+    }
+
+    fn frozen_journal(frozen: &Self::Frozen) -> Option<&Journal> {
+        match frozen {
+            FrozenWithMeta::Cell(machine) => M::frozen_journal(machine),
             FrozenWithMeta::Meta(_) => None,
         }
     }

@@ -16,8 +16,9 @@ use serde::{Deserialize, Deserializer, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::{
-    history::History,
+    history::{self, History},
     ids::CellId,
+    journal::{self, Journal},
     machine::{Chunks, Coming, LOOK_AHEAD, Machine, Out, Stamp},
     plain, reached,
 };
@@ -248,11 +249,19 @@ impl<M: Machine> Replica<M> {
         self.stamp
     }
 
-    /// Drops the history volumes below `before` from memory, once they are on this node's disk.
+    /// Drops one history's volumes below `before` from memory, once they are on this node's disk.
     pub(crate) fn saved_history(&mut self, before: u32) {
-        if let Some(history) = self.machine.history_mut() {
+        let history = match before {
+            journal::FIRST_VOLUME.. => self.machine.journal_mut().map(Journal::history_mut),
+            _ => self.machine.history_mut(),
+        };
+        if let Some(history) = history {
             history.forget_before(before);
         }
+    }
+
+    pub(crate) fn histories(&self) -> Vec<&History> {
+        history::all(self.machine.history(), self.machine.journal())
     }
 
     /// Applies one committed entry, deterministically.
@@ -434,8 +443,8 @@ impl<M: Machine> FrozenReplica<M> {
         Box::new(std::iter::once_with(|| self.head.clone()).chain(M::snapshot(&self.machine)))
     }
 
-    pub(crate) fn history(&self) -> Option<&History> {
-        M::frozen_history(&self.machine)
+    pub(crate) fn histories(&self) -> Vec<&History> {
+        history::all(M::frozen_history(&self.machine), M::frozen_journal(&self.machine))
     }
 }
 

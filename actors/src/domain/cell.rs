@@ -4,6 +4,7 @@
 //! - Market commands: `orders`, `cancel`, `lifecycle`, `settle`, `archive`.
 //! - All money movement: `apply_context`.
 //! - Stored verdicts and their eviction: `dedup`, `refusals`.
+//! - The record of all changes: `journal`.
 //! - Reads: [`views`], `audit`, `snapshot`.
 //! - Memory access: `markets`, `prefetch`.
 
@@ -15,6 +16,7 @@ mod cancel;
 mod dedup;
 mod fund;
 mod heartbeat;
+mod journal;
 mod lifecycle;
 mod markets;
 mod orders;
@@ -31,13 +33,14 @@ use stakehold_raft::{
     CellId, Cells, Machine, Out,
     history::History,
     ids::kind,
+    journal::Journal,
     machine::{Chunks, Coming, Stamp},
     reached,
 };
 
 use self::{
-    apply_context::ApplyContext, archive::ArchiveState, audit::Audits, dedup::Verdicts, markets::Markets,
-    settle::ACCOUNTS_PER_STEP,
+    apply_context::ApplyContext, archive::ArchiveState, audit::Audits, dedup::Verdicts, journal::Recorder,
+    markets::Markets, settle::ACCOUNTS_PER_STEP,
 };
 pub use self::{
     archive::Orders,
@@ -50,7 +53,7 @@ use super::{
     format,
     funding::Funding,
     interruptions::{Interruption, Interruptions},
-    ledger::{Checkpoint, Journal, Posting, Totals},
+    ledger::{self, Checkpoint, Posting, Totals},
     market::{Changes, Market},
     options::{MarketOptions, NonRunners},
     references::References,
@@ -107,6 +110,7 @@ pub struct Cell {
     /// Locations of each account's archived statement lines, oldest first.
     filed: Buckets<AccountId, Vec<Tree>>,
     filing: Filing,
+    recorder: Recorder,
     verdicts: Verdicts,
     markets: Markets,
     /// Scratch buffers, empty between uses.
@@ -148,7 +152,7 @@ struct Books {
     posted: Totals,
     /// Wallets and debts are measured in [`Wallets`] and are zero here.
     measured: Totals,
-    journal: Journal,
+    journal: ledger::Journal,
 }
 
 impl Cell {
@@ -180,6 +184,7 @@ impl Cell {
             history: History::default(),
             filed: Buckets::default(),
             filing: Filing::default(),
+            recorder: Recorder::default(),
             verdicts: Verdicts::default(),
             markets: Markets::default(),
             changes: Changes::default(),
@@ -250,7 +255,7 @@ impl Cell {
 
     fn dispatch(&mut self, command: Command, ctx: &mut ApplyContext<'_>) -> Result<Verdict, Refusal> {
         match command {
-            Command::CreateAccount { account, name } => self.create_account(account, &name),
+            Command::CreateAccount { account, name } => self.create_account(ctx.stamp, account, &name),
             Command::Deposit { account, amount, reference } => self.deposit(ctx, account, amount, &reference),
             Command::Withdraw { account, amount, reference } => self.withdraw(ctx, account, amount, &reference),
             Command::SetCap { account, cap, reference } => self.set_cap(ctx, account, cap, &reference),
@@ -287,6 +292,10 @@ impl Cell {
                 self.start_audit(ctx, audit);
                 Ok(Verdict::Done)
             }
+            Command::TrimJournal { before } => {
+                self.recorder.journal.trim(before);
+                Ok(Verdict::Done)
+            }
             Command::Raise { format } => {
                 self.raise(format, ctx.stamp);
                 Ok(Verdict::Done)
@@ -306,8 +315,12 @@ impl Cell {
         if self.format < format::ORDERS_ARE_FILED && format >= format::ORDERS_ARE_FILED {
             self.backfill_settled_times(stamp);
         }
+        let had_journal = self.has_journal();
         self.format = self.format.max(format);
         assert!(self.format <= self.max_format, "{}", snapshot::too_new(self.format, self.max_format));
+        if self.has_journal() && !had_journal {
+            self.open_journal(stamp);
+        }
     }
 
     /// Must be called whenever a market epoch or cancel epoch advances.
@@ -443,6 +456,18 @@ impl Machine for Cell {
 
     fn frozen_history(frozen: &Cell) -> Option<&History> {
         Some(&frozen.history)
+    }
+
+    fn journal(&self) -> Option<&Journal> {
+        self.has_journal().then_some(&self.recorder.journal)
+    }
+
+    fn journal_mut(&mut self) -> Option<&mut Journal> {
+        self.has_journal().then_some(&mut self.recorder.journal)
+    }
+
+    fn frozen_journal(frozen: &Cell) -> Option<&Journal> {
+        frozen.journal()
     }
 }
 

@@ -225,6 +225,10 @@ pub enum Command {
         default_non_runners: NonRunners,
         reference: Reference,
     },
+    /// Drops the journal's closed volumes whose records are all older than `before`.
+    TrimJournal {
+        before: Stamp,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -69,5 +69,8 @@ pub const BOUNDED_REFUSALS: u16 = 11;
 /// A cell remembers which orders self-trade prevention cancelled for each order.
 pub const SELF_CANCELS: u16 = 11;
 
+/// A cell keeps a journal of [records](super::records).
+pub const JOURNAL: u16 = 11;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 11;

@@ -88,6 +88,11 @@ impl Funding {
         self.held
     }
 
+    /// The account and held money of each pending instruction.
+    pub fn holdings(&self) -> impl Iterator<Item = (AccountId, Minor)> {
+        self.pending.values().map(|pending| (pending.instruction.account(), pending.held))
+    }
+
     pub fn held_by(&self, account: AccountId) -> Minor {
         self.pending.values().filter(|pending| pending.instruction.account() == account).map(|p| p.held).sum()
     }

@@ -5,6 +5,7 @@ mod cancel;
 mod changes;
 mod check;
 mod chunks;
+mod fills;
 mod forecast;
 mod lifecycle;
 mod limits;

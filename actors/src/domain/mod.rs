@@ -1,6 +1,6 @@
 //! The exchange's rules as a pure state machine. Start with [`types`], then read [`market`] and [`cell`].
 //!
-//! - Interface: [`types`], [`command`], [`views`], [`options`], and [`format`](mod@format) for versioning.
+//! - Interface: [`types`], [`command`], [`views`], [`records`], [`options`], and [`format`](mod@format) for versioning.
 //! - Entities: a [`cell`] holds each [`wallet`] and [`market`], and a [`ledger`].
 //! - Trading: [`ladder`], [`book`], [`position`], `reserve`, [`settlement`].
 //! - Orders in flight: [`funding`], [`deadlines`], `interruptions`.
@@ -31,6 +31,7 @@ pub mod packed;
 mod participants;
 pub mod position;
 mod prefetch;
+pub mod records;
 pub mod references;
 mod reserve;
 pub mod settlement;

@@ -3,13 +3,14 @@
 use std::{fmt, pin::pin, sync::Arc};
 
 use futures::future::BoxFuture;
-use stakehold_raft::{CellId, Cells, host::Host, machine::Stamp, meta::MetaCommand, seam::World};
+use stakehold_raft::{CellId, Cells, host::Host, journal::Page, machine::Stamp, meta::MetaCommand, seam::World};
 
 use super::{
     audit::Auditor,
     auth::{Auth, rights::permitted},
     failure::Failure,
     feed::{BookReader, Feeds, subscription::MarketFeed},
+    journal::Journals,
     leader::{self, Leaders},
     limits::Limits,
     query::{Queries, details::details, fan_out::FanOut},
@@ -26,7 +27,10 @@ use super::{
     },
 };
 use crate::{
-    api::{ApiError, BookView, Call, Details, Principal, Request, Response},
+    api::{
+        ApiError, BookView, Call, Details, Principal, Request, Response,
+        journal::{JournalError, JournalRead},
+    },
     domain::types::MarketId,
 };
 
@@ -39,6 +43,7 @@ pub struct Exchange {
     queries: Queries,
     auditor: Arc<Auditor>,
     feeds: Feeds,
+    journals: Journals,
     status: Status,
 }
 
@@ -55,6 +60,7 @@ impl Exchange {
             queries: Queries::new(host.clone()),
             auditor: Arc::new(Auditor::new(router.clone(), replicas.clone())),
             feeds: Feeds::new(router.clone(), &replicas),
+            journals: Journals::new(router.clone(), replicas.clone()),
             status: Status::new(router.clone(), replicas.clone()),
             router,
             replicas,
@@ -117,6 +123,14 @@ impl Exchange {
         self.feeds.subscribe(market, self.clone())
     }
 
+    /// Reads a page of a cell's journal, through the cell's leader if this node has no current replica.
+    ///
+    /// # Errors
+    /// See [`JournalError`].
+    pub async fn read_journal(&self, cell: CellId, read: JournalRead) -> Result<Page, JournalError> {
+        self.journals.read(cell, read).await
+    }
+
     /// The default deadline of a call that begins now, in milliseconds since the Unix epoch.
     pub fn usual_deadline(&self) -> u64 {
         self.router.default_deadline()
@@ -142,6 +156,7 @@ impl Exchange {
             R::WholeAudit { within_ms } => {
                 Box::pin(self.auditor.coordinate(within_ms)).await.map(PeerResponse::Response)
             }
+            R::Journal { cell, read } => Box::pin(self.journals.serve(cell, read)).await.map(PeerResponse::Journal),
             R::Status => Ok(PeerResponse::Status(self.status.report())),
             R::Follow { cell, after } => {
                 Box::pin(self.feeds.serve_relay(cell, after)).await.map(PeerResponse::FeedBatch)

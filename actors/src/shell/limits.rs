@@ -21,6 +21,8 @@ pub struct Limits {
     pub final_after_ms: Option<u64>,
     /// The policy of a new market that names none.
     pub default_non_runners: NonRunners,
+    /// Milliseconds for which journal records are retained at least. With `None`, they are kept for good.
+    pub journal_keep_ms: Option<u64>,
 }
 
 impl Default for Limits {
@@ -32,6 +34,7 @@ impl Default for Limits {
             cancel_wait_ms: 250,
             final_after_ms: Some(30 * 24 * 3_600_000),
             default_non_runners: NonRunners::Uncovered,
+            journal_keep_ms: None,
         }
     }
 }

@@ -5,7 +5,7 @@
 //! | Modules | Job |
 //! |---|---|
 //! | [`exchange`] | Start-up, and dispatch of client and peer requests. Start here. |
-//! | [`auth`], [`query`], [`audit`], [`feed`], [`status`] | Tokens and rights, reads, audits, market feeds, health |
+//! | [`auth`], [`query`], [`audit`], [`feed`], [`journal`], [`status`] | Tokens, reads, audits, streams, health |
 //! | [`leader`] | Executes writes: admission control, market and wallet actors, their supervisor |
 //! | [`router`] | Finds a cell's leader and retries until the deadline; the peer RPC types |
 //! | [`replica`] | Reads from and proposes to one local cell |
@@ -19,6 +19,7 @@ mod auth;
 mod exchange;
 mod failure;
 mod feed;
+mod journal;
 mod leader;
 mod limits;
 mod query;

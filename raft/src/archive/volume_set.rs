@@ -22,6 +22,10 @@ impl VolumeSet {
         self.run_of(from).map_or(from, |(_, end)| end)
     }
 
+    pub fn first_present(&self, from: u32) -> Option<u32> {
+        if self.contains(from) { Some(from) } else { self.0.range(from..).next().map(|(first, _)| *first) }
+    }
+
     /// Adds a number. Ignores `u32::MAX`, which no closed volume can have.
     pub fn insert(&mut self, number: u32) {
         let Some(next) = number.checked_add(1).filter(|_| !self.contains(number)) else { return };
@@ -60,6 +64,7 @@ mod tests {
                     prop_assert_eq!(numbers.remove(number), plain.remove(&number));
                 }
                 for from in 0..14 {
+                    prop_assert_eq!(numbers.first_present(from), plain.range(from..).next().copied());
                     prop_assert_eq!(numbers.contains(from), plain.contains(&from));
                     prop_assert_eq!(Some(numbers.first_missing(from)), (from..14).find(|n| !plain.contains(n)));
                 }

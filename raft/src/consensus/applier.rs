@@ -51,7 +51,7 @@ pub(crate) trait DynReplica: Send + Sync + 'static {
     fn halted(&self, at: LogPosition, message: String);
     /// The snapshot metadata and a frozen copy of the current state. A halted replica returns no state.
     fn freeze(&self) -> (SnapshotMeta, Option<Box<dyn Frozen>>);
-    /// Reports that all history volumes numbered below `before` are on the local disk.
+    /// Reports that one history's volumes numbered below `before` are on the local disk.
     fn saved_history(&self, before: u32);
     /// Decodes a snapshot without installing it.
     ///
@@ -63,7 +63,7 @@ pub(crate) trait DynReplica: Send + Sync + 'static {
 /// A copy of the state that later entries do not affect.
 pub(crate) trait Frozen: Send + Sync {
     fn snapshot(&self) -> Chunks<'_>;
-    fn history(&self) -> Option<&History>;
+    fn histories(&self) -> Vec<&History>;
 }
 
 /// Delay that the simulator can inject before applying entries, to model a busy CPU.
@@ -263,7 +263,7 @@ impl Builder {
         while let Err(error) = self.save(&*frozen).await {
             wait_for_space(error).await?;
         }
-        if let Some(history) = frozen.history() {
+        for history in frozen.histories() {
             self.replica.saved_history(history.closed());
         }
         Ok(frozen)
@@ -273,7 +273,7 @@ impl Builder {
     async fn save(&self, frozen: &dyn Frozen) -> Result<(), SnapshotError> {
         // The volumes that a snapshot refers to must be durable first, because the snapshot allows the log to be
         // purged.
-        for (number, volume) in frozen.history().into_iter().flat_map(History::unsaved) {
+        for (number, volume) in frozen.histories().into_iter().flat_map(History::unsaved) {
             let written = self.archive.write(self.cell.0, number, volume.clone()).await;
             written.map_err(|source| SnapshotError::Io { file: format!("volume {number}"), source })?;
         }

@@ -187,8 +187,8 @@ impl<M: Machine> Frozen for FrozenReplica<M> {
         self.snapshot()
     }
 
-    fn history(&self) -> Option<&History> {
-        self.history()
+    fn histories(&self) -> Vec<&History> {
+        self.histories()
     }
 }
 

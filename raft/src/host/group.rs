@@ -128,6 +128,8 @@ pub struct Group<M: Machine> {
     leadership: watch::Sender<Leadership>,
     /// Changes with every receipt for this cell's messages.
     receipts: watch::Sender<()>,
+    /// Changes whenever the applied state does.
+    progress: watch::Sender<()>,
     readers: Mutex<Readers>,
 }
 
@@ -187,6 +189,7 @@ impl<M: Machine> Group<M> {
             effects: broadcast::Sender::new(config.effects_kept),
             leadership: watch::Sender::new(Leadership::default()),
             receipts: watch::Sender::new(()),
+            progress: watch::Sender::new(()),
             readers: Mutex::default(),
         }
     }
@@ -545,6 +548,8 @@ impl<M: Machine> Watcher<M> for Group<M> {
                 waiter.answer(outcome);
             }
         }
+        // Fails, at no cost, without subscribers.
+        let _ = self.progress.send(());
         if !sent_to.is_empty() {
             self.batcher.mark_streams(self.id, sent_to);
         }
@@ -561,6 +566,7 @@ impl<M: Machine> Watcher<M> for Group<M> {
         q.applied = at;
         q.next_deadline = next_deadline;
         drop(q);
+        self.progress.send_replace(());
         if missed > 0 {
             // There may be no subscribers.
             let _ = self.effects.send(EffectEvent::Gap(missed));

@@ -18,6 +18,7 @@ use super::Host;
 use crate::{
     history::{History, VolumeHash, hash},
     ids::{CellId, NodeId},
+    journal,
     machine::Machine,
     mesh::{Incoming, Kind},
     reached, timer,
@@ -26,6 +27,8 @@ use crate::{
 /// Interval between checks for volumes to fetch or scrub.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
+/// A journal volume is four times as large as the others.
+const JOURNAL_REPLY_TIMEOUT: Duration = Duration::from_secs(8);
 /// Limits scrubbing to 10 MB/s, because the log's syncs share the disk.
 const PAUSE_PER_BYTE: Duration = Duration::from_nanos(100);
 
@@ -51,10 +54,7 @@ impl<M: Machine> Host<M> {
     /// Reads a closed volume of a cell's history from memory, the disk or another replica. `None` if it does not exist
     /// or no replica supplies it.
     pub async fn volume(&self, cell: CellId, volume: u32) -> Option<Bytes> {
-        let (expected, here) = self.cell(cell)?.read(|replica| {
-            let history = replica.machine().history()?;
-            Some((history.hash(volume)?, history.volume(volume).cloned()))
-        })?;
+        let (expected, here) = self.look_up(cell, volume)?;
         if here.is_some() {
             return here;
         }
@@ -66,6 +66,12 @@ impl<M: Machine> Host<M> {
         self.fetch(cell, volume, &expected).await
     }
 
+    /// A closed volume's hash, and its bytes if they are in memory.
+    fn look_up(&self, cell: CellId, volume: u32) -> Option<(VolumeHash, Option<Bytes>)> {
+        let find = |history: &History| Some((history.hash(volume)?, history.volume(volume).cloned()));
+        self.cell(cell)?.read(|replica| replica.histories().into_iter().find_map(find))
+    }
+
     async fn fetch(&self, cell: CellId, volume: u32, expected: &VolumeHash) -> Option<Bytes> {
         let peers = self.placement.get(&cell)?.iter().copied().filter(|node| *node != self.world.node);
         for node in self.fetch_latencies.quickest_first(peers.collect()) {
@@ -74,7 +80,8 @@ impl<M: Machine> Host<M> {
                 to.extend_from_slice(&volume.to_le_bytes());
                 to.extend_from_slice(expected);
             });
-            let answer = timer::timeout(REPLY_TIMEOUT, call).await;
+            let timeout = if volume < journal::FIRST_VOLUME { REPLY_TIMEOUT } else { JOURNAL_REPLY_TIMEOUT };
+            let answer = timer::timeout(timeout, call).await;
             self.fetch_latencies.took().insert(node, asked.elapsed());
             let Ok(Ok(body)) = answer else { continue };
             if hash(&body) != *expected {
@@ -102,13 +109,11 @@ impl<M: Machine> Host<M> {
         let (cell, mut asked) = (CellId(incoming.group), incoming.body);
         let volume = asked.try_get_u32_le().ok();
         // A different hash means that the replicas have diverged. It must not mark the local file as corrupt.
-        let own = volume.and_then(|volume| self.cell(cell)?.read(|replica| replica.machine().history()?.hash(volume)));
+        let (own, here) = volume.and_then(|volume| self.look_up(cell, volume)).unzip();
         let expected = VolumeHash::try_from(&*asked).ok().filter(|expected| own.is_none_or(|own| own == *expected));
-        let here = volume
-            .and_then(|volume| self.cell(cell)?.read(|replica| replica.machine().history()?.volume(volume).cloned()));
         let (archive, mesh) = (self.archive.clone(), self.mesh.clone());
         let answer = async move {
-            let body = match (here, volume.zip(expected)) {
+            let body = match (here.flatten(), volume.zip(expected)) {
                 (None, Some((volume, expected))) => archive.read(cell.0, volume, &expected).await.ok().flatten(),
                 (here, _) => here,
             };
@@ -124,15 +129,26 @@ impl<M: Machine> Host<M> {
     }
 
     fn missing_from(&self, cell: CellId, first: u32) -> Option<u32> {
-        self.cell(cell)?.read(|replica| {
-            let history = replica.machine().history()?;
-            let mut volume = self.archive.first_missing(cell.0, first);
+        let missing = |history: &History| {
+            let mut volume = self.archive.first_missing(cell.0, first.max(history.first));
             // A volume that is still in memory need not be on disk yet.
             while history.volume(volume).is_some() {
                 volume = self.archive.first_missing(cell.0, volume + 1);
             }
             (volume < history.closed()).then_some(volume)
-        })
+        };
+        self.cell(cell)?.read(|replica| replica.histories().into_iter().find_map(missing))
+    }
+
+    /// Deletes the files of trimmed journal volumes. The trim is committed, so a restart applies it again.
+    async fn delete_trimmed(&self, cell: CellId) {
+        let oldest =
+            self.cell(cell).and_then(|group| group.read(|replica| Some(replica.machine().journal()?.history().first)));
+        if let Some(oldest) = oldest
+            && let Err(error) = self.archive.trim(cell.0, oldest).await
+        {
+            self.world.fate.end(&format!("deleting a journal volume of {cell}: {error}"));
+        }
     }
 
     /// Fetches missing volumes from `first` on, unthrottled. Stops at and returns one that cannot be fetched or stored.
@@ -164,6 +180,7 @@ pub(super) async fn fetch_missing<M: Machine>(host: Weak<Host<M>>) {
         timer::sleep(CHECK_INTERVAL).await;
         let Some(host) = host.upgrade() else { return };
         for cell in host.groups.keys() {
+            host.delete_trimmed(*cell).await;
             let first = next.remove(cell).unwrap_or(0);
             if let Some(failed) = host.fetch_from(*cell, first).await {
                 next.insert(*cell, failed + 1);
@@ -175,7 +192,7 @@ pub(super) async fn fetch_missing<M: Machine>(host: Weak<Host<M>>) {
 /// Scrubs all volumes at start-up, and then as often as [the log and snapshots](super::scrub). A pass stays open until
 /// the next starts, because a rebuilt replica learns the expected hashes only later.
 pub(super) async fn scrub_volumes<M: Machine>(host: Weak<Host<M>>) {
-    let (mut began, mut next) = (Instant::now(), BTreeMap::<CellId, u32>::new());
+    let (mut began, mut next) = (Instant::now(), BTreeMap::<(CellId, usize), u32>::new());
     loop {
         timer::sleep(CHECK_INTERVAL).await;
         let Some(host) = host.upgrade() else { return };
@@ -184,14 +201,18 @@ pub(super) async fn scrub_volumes<M: Machine>(host: Weak<Host<M>>) {
             next.clear();
         }
         for (cell, group) in &host.groups {
-            let closed = group.read(|replica| replica.machine().history().map_or(0, History::closed));
-            let mut first_in_doubt = None;
-            for volume in next.get(cell).copied().unwrap_or(0)..closed {
-                if !host.check(*cell, volume).await {
-                    first_in_doubt.get_or_insert(volume);
+            let ranges: Vec<_> = group
+                .read(|replica| replica.histories().iter().map(|history| (history.first, history.closed())).collect());
+            for (history, (first, closed)) in ranges.into_iter().enumerate() {
+                let next = next.entry((*cell, history)).or_default();
+                let mut first_in_doubt = None;
+                for volume in first.max(*next)..closed {
+                    if !host.check(*cell, volume).await {
+                        first_in_doubt.get_or_insert(volume);
+                    }
                 }
+                *next = first_in_doubt.unwrap_or(closed);
             }
-            next.insert(*cell, first_in_doubt.unwrap_or(closed));
         }
     }
 }

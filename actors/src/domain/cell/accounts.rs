@@ -27,7 +27,7 @@ enum Call {
 }
 
 impl Cell {
-    pub(super) fn create_account(&mut self, account: AccountId, name: &str) -> Result<Verdict, Refusal> {
+    pub(super) fn create_account(&mut self, now: Stamp, account: AccountId, name: &str) -> Result<Verdict, Refusal> {
         if !self.holds_wallet(account) || !account.is_allowed() {
             return Err(Refusal::UnknownAccount);
         }
@@ -36,7 +36,11 @@ impl Cell {
         if length > MAX_NAME {
             return Err(Refusal::InvalidDefinition);
         }
+        let is_new = self.wallets.get(account).is_none();
         self.wallets.create(account, name)?;
+        if is_new {
+            self.record_account(now, account);
+        }
         Ok(Verdict::Done)
     }
 
@@ -142,6 +146,9 @@ impl Cell {
                 let verdict = match act(self) {
                     Err(refusal) => Stored::Refused(refusal),
                     Ok(()) => {
+                        if matches!(call, Call::Cap(_) | Call::Discount(_)) {
+                            self.record_account(now, account);
+                        }
                         let available = self.wallets.get(account).map_or(Minor::ZERO, |wallet| wallet.available());
                         Stored::Wallet { amount, available }
                     }

@@ -264,7 +264,7 @@ impl Cell {
         measured.clearing += i128::from(market.clearing().0) - i128::from(before.1.0);
         measured.commission += i128::from(changes.commission.0);
         measured.rounding += i128::from(changes.rounding.0);
-        for order in changes.orders.drain(..) {
+        for &order in &changes.orders {
             ctx.emit_verbose(|| {
                 let (account, order) = market.changed(order);
                 Effect::Order { account, order }
@@ -281,6 +281,7 @@ impl Cell {
                 trades: Few::from_slice(&changes.trades),
             }));
         }
+        self.record_trading(ctx.stamp, id, &changes);
         self.apply_changes(ctx, id, kinds, &changes);
         changes.clear();
         self.changes = changes;
@@ -359,6 +360,7 @@ impl Cell {
             self.head.books.posted.post(posting);
             self.head.books.journal.note(posting);
         }
+        self.record_postings(ctx.stamp, &ctx.postings);
         let mut postings = std::mem::take(&mut ctx.postings);
         if self.quiet {
             postings.clear();

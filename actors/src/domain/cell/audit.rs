@@ -13,6 +13,7 @@ use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::{AuditPart, Effect, Message},
     ledger::{Checkpoint, Totals},
+    records::Record,
 };
 
 /// Number of audits retained. Older ones are evicted, finished or not.
@@ -70,6 +71,7 @@ impl Cell {
         // The receiving cell counts money in transit.
         let totals = Totals { transit: 0, ..self.totals() };
         let checkpoint = self.checkpoint();
+        self.record(ctx.stamp, &Record::Cut { audit: number, checkpoint });
         let audits = &mut self.head.audits;
         audits.running.insert(number, Audit { totals, checkpoint, in_flight: 0, missing: others });
         while audits.running.len() > AUDITS_KEPT {

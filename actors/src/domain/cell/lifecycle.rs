@@ -66,6 +66,7 @@ impl Cell {
             if let Some(start) = start.filter(|start| *start > ctx.stamp) {
                 cell.head.deadlines.set(start, Deadline::Start(id));
             }
+            cell.record_market(ctx.stamp, id);
             Ok(Stored::MarketCreated(id))
         })
     }
@@ -127,6 +128,7 @@ impl Cell {
         if self.market(id).map(Market::epoch) != before {
             self.record_interruption(ctx, Interruption::MarketChanged(id));
         }
+        self.record_market(ctx.stamp, id);
         self.refuse_stale_pending(ctx, id);
         Ok(Verdict::Done)
     }

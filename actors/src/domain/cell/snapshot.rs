@@ -14,7 +14,7 @@
 //!   archive state                                      format 4
 //!   non-runner policy, refusals, self-cancels          format 11
 //! interruptions                                        format 10
-//! wallets' refusals                                    format 11
+//! wallets' refusals; journal                           format 11
 //! ```
 //!
 //! The parts are concatenated postcard values, except for verdicts. Before format 3 those are buckets. Since then they
@@ -26,7 +26,7 @@ use std::{iter, sync::Arc};
 use serde::{Serialize, de::DeserializeOwned};
 use stakehold_raft::{history::History, limit, machine::Chunks, plain};
 
-use super::{Cell, Head, MarketSlot, archive::ArchiveState, dedup::Verdicts, markets::Markets};
+use super::{Cell, Head, MarketSlot, archive::ArchiveState, dedup::Verdicts, journal::Recorder, markets::Markets};
 use crate::domain::{
     buckets::Buckets,
     format,
@@ -82,6 +82,7 @@ impl Cell {
         let interruptions = (format >= format::DATES_INTERRUPTIONS).then_some(&*self.interruptions);
         let refusals = (format >= format::BOUNDED_REFUSALS).then_some(&self.verdicts.calls.refusals);
         let tail = interruptions.into_iter().map(bytes).chain(refusals.into_iter().map(bytes));
+        let tail = tail.chain(self.has_journal().then_some(&self.recorder.journal).into_iter().map(bytes));
         Box::new(parts.chain(tail).flat_map(split_chunk))
     }
 
@@ -164,6 +165,11 @@ impl Cell {
         if format >= format::BOUNDED_REFUSALS {
             verdicts.calls.refusals = take(rest, "refusals")?;
         }
+        let mut recorder = Recorder { volume_bytes: self.recorder.volume_bytes, ..Recorder::default() };
+        if format >= format::JOURNAL {
+            recorder.journal = take(rest, "journal")?;
+            recorder.journal.take_over(&self.recorder.journal);
+        }
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));
         }
@@ -179,6 +185,7 @@ impl Cell {
             history,
             filed,
             filing,
+            recorder,
             verdicts,
             markets,
             changes: Changes::default(),

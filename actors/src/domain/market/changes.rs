@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::fills::FillNo;
 use crate::domain::{
     book::OrderNo,
     ladder::Tick,
@@ -33,6 +34,8 @@ pub struct Changes {
     pub rounding: Minor,
     /// Resting orders that self-trade prevention cancelled, in the order in which they were reached.
     pub(crate) self_cancelled: Vec<OrderId>,
+    /// The fills behind `trades`.
+    pub(crate) fills: Vec<FillNo>,
     /// Scratch space for the running operation, kept here to reuse its allocations.
     pub(super) touched: Touched,
 }
@@ -64,6 +67,7 @@ impl Changes {
         self.orders.clear();
         self.levels.clear();
         self.trades.clear();
+        self.fills.clear();
         self.self_cancelled.clear();
         self.postings.clear();
         self.commission = Minor::ZERO;

@@ -5,6 +5,7 @@ use stakehold_raft::reached;
 
 use super::{
     Changes, Market, SELF_CANCELS_MAX,
+    fills::FillNo,
     orders::{Fill, Order},
 };
 use crate::domain::{
@@ -71,6 +72,7 @@ impl Market {
             Side::Lay => (taker, maker.order),
         };
         let runner = self.order_ref(taker).runner;
+        out.fills.push(FillNo { runner, position: self.runners[usize::from(runner)].fills.len() as u32 });
         let runner = &mut self.runners[usize::from(runner)];
         runner.record(Fill { stake, back, lay, price }, maker.tick);
         self.matched += stake;

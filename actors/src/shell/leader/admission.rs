@@ -68,6 +68,7 @@ impl Priority {
             | Command::Resettle { .. }
             | Command::Finalise { .. }
             | Command::Marker { .. }
+            | Command::TrimJournal { .. }
             | Command::Raise { .. } => Self::Operator,
         }
     }

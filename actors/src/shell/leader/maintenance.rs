@@ -1,4 +1,4 @@
-//! Periodic work for one cell: passivation, the outbox's age, format upgrades and making results final.
+//! Periodic work for one cell: passivation, the outbox's age, format upgrades, final results, journal retention.
 
 use std::{
     sync::{Arc, Weak},
@@ -6,7 +6,7 @@ use std::{
 };
 
 use futures::FutureExt;
-use stakehold_raft::{meta::MetaOr, reached, timer};
+use stakehold_raft::{Machine, meta::MetaOr, reached, timer};
 
 use super::cell::CellLeader;
 use crate::{
@@ -33,6 +33,9 @@ pub async fn run(leader: Arc<CellLeader>, host: Weak<ExchangeHost>) {
             let now = host.now_ms();
             if let Some(before) = leader.limits.final_after_ms.and_then(|after| now.checked_sub(after)) {
                 finalise_settled(replica, before);
+            }
+            if let Some(before) = leader.limits.journal_keep_ms.and_then(|keep| now.checked_sub(keep)) {
+                trim_journal(replica, before);
             }
         }
         timer::sleep(interval).await;
@@ -75,5 +78,13 @@ fn finalise_settled(replica: &CellReplica, before: u64) {
         tracing::debug!(cell = %replica.id, %market, "was settled long ago: its result is to be final");
         // A market whose proposal fails is found again next time.
         drop(replica.group.propose(MetaOr::Cell(Command::Finalise { market })));
+    }
+}
+
+fn trim_journal(replica: &CellReplica, before: u64) {
+    let is_due = |cell: &Cell| cell.journal().is_some_and(|journal| journal.volumes_before(before) > 0);
+    if replica.group.is_leader() && replica.read(is_due) {
+        // A failed proposal is repeated next time.
+        drop(replica.group.propose(MetaOr::Cell(Command::TrimJournal { before })));
     }
 }

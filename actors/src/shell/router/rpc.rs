@@ -1,10 +1,13 @@
 //! Requests and responses between nodes. They are postcard and cross releases during an upgrade: append variants only.
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::{CellId, machine::Stamp, meta::MetaCommand, plain};
+use stakehold_raft::{CellId, journal::Page, machine::Stamp, meta::MetaCommand, plain};
 
 use crate::{
-    api::{Call, Details, MarketDelta, NodeView, Principal, ReplicaView, Response},
+    api::{
+        Call, Details, MarketDelta, NodeView, Principal, ReplicaView, Response,
+        journal::{JournalError, JournalRead},
+    },
     domain::command::{AuditPart, Fund},
     shell::failure::Failure,
 };
@@ -31,6 +34,8 @@ pub enum PeerRequest {
     MetaIndex,
     /// A retry of a call with orders. `first_sent` is the time of the first attempt, by the gateway's clock.
     CallAgain { cell: CellId, call: Call, first_sent: Stamp },
+    /// A read of the journal, for the leader of `cell`.
+    Journal { cell: CellId, read: JournalRead },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -45,6 +50,7 @@ pub enum PeerResponse {
     FeedBatch(FeedBatch),
     /// From format 11 on.
     Detailed(Response, Details),
+    Journal(Result<Page, JournalError>),
 }
 
 impl From<(Response, Details)> for PeerResponse {

@@ -102,6 +102,11 @@ impl<M: Machine> Group<M> {
         self.is_led() && self.engine().is_some_and(Engine::has_reached_its_term) && !self.is_behind()
     }
 
+    /// Signals after each applied entry or installed snapshot.
+    pub fn on_progress(&self) -> tokio::sync::watch::Receiver<()> {
+        self.progress.subscribe()
+    }
+
     pub fn status(&self) -> CellStatus {
         let outbox = self.read(|replica| replica.outbox_depths().map(|(to, depth, _)| (to, depth)).collect());
         let applied = self.shared.applied();

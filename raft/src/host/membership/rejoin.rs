@@ -192,8 +192,11 @@ impl<M: Machine> Host<M> {
         }
         for cell in self.groups.keys() {
             if let Some(volume) = self.missing_volume(*cell) {
+                let (volume, of) = volume
+                    .checked_sub(crate::journal::FIRST_VOLUME)
+                    .map_or((volume, "history"), |number| (number, "journal"));
                 let reported =
-                    || format!("volume {volume} of its history is missing here, and asked for at the other replicas");
+                    || format!("volume {volume} of its {of} is missing here, and asked for at the other replicas");
                 notices.entry(*cell).or_insert_with(reported);
             }
         }

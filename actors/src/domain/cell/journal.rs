@@ -1,0 +1,122 @@
+//! Writes the cell's [records](crate::domain::records).
+
+use std::collections::BTreeMap;
+
+use stakehold_raft::{journal::Journal, machine::Stamp};
+
+use super::Cell;
+use crate::domain::{
+    format,
+    ledger::{Account, Posting},
+    market::Changes,
+    records::{LINES_MAX, Record},
+    types::{AccountId, MarketId, Minor},
+    views::Few,
+};
+
+/// A volume and its last record must fit in one mesh frame, which can be set as low as 3 MiB.
+const VOLUME_BYTES: usize = 2 << 20;
+
+/// A journal and the size at which its volumes close.
+#[derive(Clone, Debug)]
+pub(super) struct Recorder {
+    pub journal: Journal,
+    pub volume_bytes: usize,
+}
+
+impl Default for Recorder {
+    fn default() -> Self {
+        Self { journal: Journal::default(), volume_bytes: VOLUME_BYTES }
+    }
+}
+
+impl Recorder {
+    fn append(&mut self, at: Stamp, record: &Record) {
+        self.journal.append(at, record, self.volume_bytes);
+    }
+}
+
+impl Cell {
+    /// Sets the size of the journal's volumes. All replicas of a cell must use the same value.
+    #[must_use]
+    pub fn journal_volume_bytes(mut self, volume_bytes: usize) -> Self {
+        self.recorder.volume_bytes = volume_bytes;
+        self
+    }
+
+    pub(super) fn has_journal(&self) -> bool {
+        self.format >= format::JOURNAL
+    }
+
+    pub(super) fn record(&mut self, at: Stamp, record: &Record) {
+        if self.has_journal() {
+            self.recorder.append(at, record);
+        }
+    }
+
+    /// Starts the journal with the ledger's present state, from which later postings reproduce every balance.
+    pub(super) fn open_journal(&mut self, at: Stamp) {
+        self.record(at, &Record::Open { checkpoint: self.checkpoint(), transit: self.totals().transit });
+        let balances: Vec<_> = self.balances().into_iter().collect();
+        for chunk in balances.chunks(LINES_MAX) {
+            self.record(at, &Record::Balances(chunk.to_vec()));
+        }
+    }
+
+    /// Every ledger balance that is not zero, except those of the transit accounts.
+    pub fn balances(&self) -> BTreeMap<Account, i128> {
+        let totals = self.totals();
+        let house = [
+            (Account::External, totals.external),
+            (Account::Commission, totals.commission),
+            (Account::Rounding, totals.rounding),
+        ];
+        let mut balances: BTreeMap<_, _> = house.into_iter().filter(|(_, balance)| *balance != 0).collect();
+        let mut add = |account, amount: Minor| {
+            if amount != Minor::ZERO {
+                *balances.entry(account).or_default() += i128::from(amount.0);
+            }
+        };
+        for (account, wallet) in self.wallets.iter() {
+            add(Account::Wallet(account), wallet.available());
+            add(Account::Owed(account), -wallet.owed());
+        }
+        for slot in self.markets.iter() {
+            let id = slot.market.id();
+            add(Account::Clearing(id), slot.market.clearing());
+            slot.market.accounts().for_each(|account| add(Account::Margin(id, account), slot.market.margin(account)));
+            slot.funding.holdings().for_each(|(account, held)| add(Account::Held(id, account), held));
+        }
+        balances
+    }
+
+    pub(super) fn record_postings(&mut self, at: Stamp, postings: &[Posting]) {
+        for chunk in postings.chunks(LINES_MAX) {
+            self.record(at, &Record::Post(Few::from_slice(chunk)));
+        }
+    }
+
+    /// Records the fills and changed orders of one market operation.
+    pub(super) fn record_trading(&mut self, at: Stamp, id: MarketId, changes: &Changes) {
+        let Some(slot) = self.markets.get(&id).filter(|_| self.has_journal()) else { return };
+        for fill in changes.fills.iter().flat_map(|fill| slot.market.sides_of(*fill)) {
+            self.recorder.append(at, &Record::Fill(fill));
+        }
+        for order in &changes.orders {
+            let (account, order) = slot.market.changed(*order);
+            self.recorder.append(at, &Record::Order { account, order });
+        }
+    }
+
+    pub(super) fn record_market(&mut self, at: Stamp, id: MarketId) {
+        if let Some(view) = self.market_view(id) {
+            self.record(at, &Record::Market(Box::new(view)));
+        }
+    }
+
+    pub(super) fn record_account(&mut self, at: Stamp, account: AccountId) {
+        if let Some(wallet) = self.wallets.get(account) {
+            self.record(at, &Record::Account { account, cap: wallet.cap, discount_bp: wallet.discount_bp });
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! The records of a cell's [journal](stakehold_raft::journal): everything that the cell commits, in order.
+//!
+//! Records are stored as postcard, possibly for good. Append variants only, and keep personal names and addresses out,
+//! since a record cannot be erased.
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    ledger::{Account, Checkpoint, Posting},
+    types::{AccountId, MarketId, Minor, OrderId, OrderView, RunnerId, Side},
+    views::{Few, MarketView},
+};
+
+/// Postings or balances per record.
+pub const LINES_MAX: usize = 256;
+
+/// One entry of the journal. A market operation writes its fills, then the changed orders, then the market if its
+/// definition changed. The postings of a command, message or deadline come last.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Record {
+    /// The journal's first record: the ledger that later postings extend, and the sum of its transit accounts.
+    Open {
+        checkpoint: Checkpoint,
+        transit: i128,
+    },
+    /// Follows [`Record::Open`] with all other balances that are not zero.
+    Balances(Vec<(Account, i128)>),
+    Post(Few<Posting>),
+    /// An order's state after a change.
+    Order {
+        account: AccountId,
+        order: OrderView,
+    },
+    /// One side of a match. The taker's record comes first, and the maker's directly after it.
+    Fill(Fill),
+    /// A market's state after a change of its definition.
+    Market(Box<MarketView>),
+    /// An account's settings after its creation or a change.
+    Account {
+        account: AccountId,
+        cap: Option<Minor>,
+        discount_bp: u32,
+    },
+    /// An audit's marker. The postings before it, in all cells, form a consistent cut.
+    Cut {
+        audit: u64,
+        checkpoint: Checkpoint,
+    },
+}
+
+/// One side of a match. It does not name the other side.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fill {
+    pub account: AccountId,
+    pub market: MarketId,
+    pub runner: RunnerId,
+    /// The match's index among its runner's, from 0. With market and runner it identifies the match.
+    pub position: u32,
+    pub order: OrderId,
+    pub side: Side,
+    /// Odds in hundredths, before any reduction.
+    pub price: u32,
+    pub size: Minor,
+    /// Whether this side's order was the incoming one.
+    pub taker: bool,
+}
