@@ -1,5 +1,7 @@
 //! Pins the encoding of peer messages, which two releases exchange during an upgrade. `tests/golden` pins the payloads.
 
+use stakehold_raft::journal::Position;
+
 use super::*;
 use crate::{
     api::{ApiError, MarketDelta, Principal, Request},
@@ -14,6 +16,7 @@ use crate::{
 const CELL: CellId = CellId(37);
 const ACCOUNT: AccountId = AccountId(77);
 const MARKET: MarketId = MarketId(100_005_157);
+const POSITION: Position = Position { sequence: 9, at: 300 };
 
 fn fund() -> Fund {
     let instruction = Instruction::Replace(Replacement {
@@ -93,6 +96,7 @@ fn request_encoding_is_stable() {
             "whole audit": PeerRequest::WholeAudit { .. } => PeerRequest::WholeAudit { within_ms: 300 },
             "meta index": PeerRequest::MetaIndex => PeerRequest::MetaIndex,
             "call again": PeerRequest::CallAgain { .. } => PeerRequest::CallAgain { cell: CELL, call: call.clone(), first_sent: 300 },
+            "journal": PeerRequest::Journal { .. } => PeerRequest::Journal { cell: CELL, read: JournalRead::After(POSITION) },
         });
     });
 }
@@ -115,6 +119,7 @@ fn response_encoding_is_stable() {
             "failed": PeerResponse::Failed(_) => PeerResponse::Failed(Failure::NotLeader(None)),
             "told": PeerResponse::FeedBatch(_) => PeerResponse::FeedBatch(feed_batch()),
             "detailed": PeerResponse::Detailed(..) => PeerResponse::Detailed(Response::Done, details()),
+            "journal": PeerResponse::Journal(_) => PeerResponse::Journal(Ok(Page::empty(POSITION))),
         });
         variants!(lines, Failure {
             "error": Failure::Api(_) => Failure::Api(ApiError::Refused(Refusal::InsufficientFunds)),
