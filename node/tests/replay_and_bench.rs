@@ -136,6 +136,19 @@ async fn both_commands_warn_first_and_leave_only_the_houses_share() {
 }
 
 #[tokio::test]
+async fn the_feed_benchmark_delivers_every_change_to_every_follower() {
+    let shell = Shell::new().await;
+    let line = "bench --mode feed --followers 20 --rate 20 --warm-up 200ms --duration 1s --json";
+    let (code, report, said) = shell.run(line, b"").await;
+    assert_eq!(code, Some(0), "{said}");
+    let report: Value = serde_json::from_slice(&report).unwrap();
+    let number = |field: &str| report[field].as_u64().unwrap();
+    assert!(report["mode"] == "feed" && number("changes") > 0 && number("p50_ms") > 0, "{report}");
+    assert_eq!((number("delivered"), number("missed")), (20 * number("changes"), 0), "{report}");
+    assert_eq!(shell.audit().await.external, 0);
+}
+
+#[tokio::test]
 async fn an_interrupted_run_withdraws_everything() {
     let shell = Shell::new().await;
     let bench = format!("{BENCH} --duration 2m");

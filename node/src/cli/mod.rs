@@ -25,6 +25,7 @@ use self::commands::{
     init::{self, InitArgs},
     replay::{self, ReplayArgs},
     serve::{self, ServeArgs},
+    sink::{self, SinkCommand},
 };
 use crate::{
     server::logging,
@@ -60,6 +61,9 @@ enum Command {
     Health(HealthArgs),
     Replay(ReplayArgs),
     Bench(BenchArgs),
+    /// Copy the event stream to another system.
+    #[command(subcommand)]
+    Sink(SinkCommand),
     Completions(CompletionsArgs),
 }
 
@@ -83,6 +87,7 @@ pub fn run() -> ExitCode {
         Command::Health(args) => on_runtime(health::run(&args)),
         Command::Replay(args) => on_runtime(replay::run(&args)),
         Command::Bench(args) => on_runtime(bench::run(&args)),
+        Command::Sink(command) => on_runtime(sink::run(&command)),
         Command::Completions(args) => completions::run(&args),
     };
     match done {

@@ -6,11 +6,11 @@ use std::{
     time::Duration,
 };
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use futures::{StreamExt as _, stream};
-use http_body_util::{BodyExt as _, Full};
+use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::{
-    Method, StatusCode,
+    HeaderMap, Method, StatusCode,
     body::Incoming,
     client::conn::http1::{self, SendRequest},
     header::{AUTHORIZATION, CONTENT_TYPE, HOST, HeaderValue},
@@ -29,6 +29,7 @@ use tokio_rustls::TlsConnector;
 
 use super::{
     CONNECT_TIMEOUT, ClientError, Feed, FeedEvent, Target, connect_any, rest,
+    sse::Reader,
     target::{checked_token, trim},
     tls,
 };
@@ -39,8 +40,10 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(95);
 
 /// Longer than a node takes to fetch a market's book.
 const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(15);
-/// A feed sends a heartbeat every 15 s, so a silence this long means that the node is down or frozen.
+/// Nodes before format 11 send a heartbeat only every 15 s. A silence this long means that the node is down or frozen.
 const FEED_IDLE_TIMEOUT: Duration = Duration::from_secs(50);
+/// Limit of the body with which a subscription is refused.
+const REFUSAL_BYTES_MAX: usize = 1 << 20;
 
 /// An HTTP client for one node. Clones share the connection pool.
 #[derive(Clone)]
@@ -92,6 +95,25 @@ impl HttpClient {
         let shared = Arc::new(Shared { address, host, tls, idle: Mutex::default() });
         let token = target.token.as_deref().map(|token| checked_token(token, "The token")).transpose()?;
         Ok(Self { shared, authorization: None }.with_token(token))
+    }
+
+    /// One client for each distinct node that the targets name or list, in that order. Never empty.
+    pub(crate) fn for_each_node(targets: &[Target]) -> Result<Vec<Self>, ClientError> {
+        let mut clients: Vec<Self> = Vec::new();
+        for target in targets {
+            for url in std::iter::once(&target.http).chain(target.nodes.iter().map(|node| &node.http)) {
+                let client = Self::new(&Target { http: url.clone(), ..target.clone() })?;
+                if clients.iter().all(|known| known.address() != client.address()) {
+                    clients.push(client);
+                }
+            }
+        }
+        if clients.is_empty() { Err(ClientError::Setup("No node is named.".into())) } else { Ok(clients) }
+    }
+
+    /// `host:port`.
+    pub(super) fn address(&self) -> &str {
+        &self.shared.address
     }
 
     /// A client with another token that shares this one's connections.
@@ -212,28 +234,46 @@ impl HttpClient {
     /// # Errors
     /// When the market does not exist or the node cannot be reached.
     pub async fn feed(&self, market: MarketId, last: Option<u64>) -> Result<Feed, ClientError> {
-        let path = format!("/v1/markets/{market}/feed");
-        let begun = async {
-            let (response, sender) = self.send(Method::GET, &path, Bytes::new(), last).await?;
-            let status = response.status();
-            if status.is_success() {
-                return Ok((response, sender));
-            }
-            let body = response.into_body().collect().await.map_err(|error| self.lost(&error))?.to_bytes();
-            Err(rest::failure(status.as_u16(), &body))
-        };
-        let late = Err(ClientError::TimedOut { seconds: SUBSCRIBE_TIMEOUT.as_secs() });
-        let (response, sender) = tokio::time::timeout(SUBSCRIBE_TIMEOUT, begun).await.unwrap_or(late)?;
-        let state =
-            Some(Events { body: response.into_body(), text: BytesMut::new(), client: self.clone(), _sender: sender });
-        let events = stream::unfold(state, |state| async move {
-            let mut events = state?;
-            match events.next().await {
-                Ok(event) => Some((Ok(event), Some(events))),
-                Err(error) => Some((Err(error), None)),
+        let events = stream::try_unfold(self.raw_feed(market, last).await?, |mut reader| async move {
+            loop {
+                let message = reader.next().await?;
+                let event = match &*message.name {
+                    b"image" => FeedEvent::Image(rest::read::<books::Book>(&message.data)?.into()),
+                    b"delta" => FeedEvent::Delta(rest::read::<books::Delta>(&message.data)?.into()),
+                    _ => continue,
+                };
+                return Ok(Some((event, reader)));
             }
         });
         Ok(events.boxed())
+    }
+
+    /// As [`Self::feed`], without decoding the events.
+    pub(crate) async fn raw_feed(&self, market: MarketId, last: Option<u64>) -> Result<Reader, ClientError> {
+        match self.subscribe(&format!("/v1/markets/{market}/feed"), last, FEED_IDLE_TIMEOUT).await? {
+            Subscription::Open { reader, .. } => Ok(*reader),
+            Subscription::Refused { status, body } => Err(rest::failure(status, &body)),
+        }
+    }
+
+    /// Requests server-sent events. The connection does not return to the pool.
+    pub(super) async fn subscribe(
+        &self,
+        path: &str,
+        last: Option<u64>,
+        idle_timeout: Duration,
+    ) -> Result<Subscription, ClientError> {
+        let begun = async {
+            let (head, body) = self.send(Method::GET, path, Bytes::new(), last).await?.0.into_parts();
+            if head.status.is_success() {
+                let reader = Box::new(Reader::new(body, self.address(), idle_timeout));
+                return Ok(Subscription::Open { headers: head.headers, reader });
+            }
+            let body = Limited::new(body, REFUSAL_BYTES_MAX).collect().await.map_err(|error| self.lost(&error))?;
+            Ok(Subscription::Refused { status: head.status.as_u16(), body: body.to_bytes() })
+        };
+        let late = ClientError::TimedOut { seconds: SUBSCRIBE_TIMEOUT.as_secs() };
+        tokio::time::timeout(SUBSCRIBE_TIMEOUT, begun).await.map_err(|_| late)?
     }
 
     async fn send(
@@ -333,45 +373,8 @@ impl HttpClient {
     }
 }
 
-/// Reads server-sent events.
-struct Events {
-    body: Incoming,
-    text: BytesMut,
-    client: HttpClient,
-    _sender: Sender,
-}
-
-impl Events {
-    async fn next(&mut self) -> Result<FeedEvent, ClientError> {
-        let mut searched = 0;
-        loop {
-            let found = self.text[searched..].windows(2).position(|pair| pair == b"\n\n");
-            if let Some(end) = found {
-                let event = self.text.split_to(searched + end + 2);
-                searched = 0;
-                if let Some(event) = parse(&event)? {
-                    return Ok(event);
-                }
-                continue;
-            }
-            searched = self.text.len().saturating_sub(1);
-            let frame = tokio::time::timeout(FEED_IDLE_TIMEOUT, self.body.frame()).await;
-            match frame.map_err(|_| self.client.lost(&"nothing came for too long"))? {
-                Some(Ok(frame)) => self.text.extend_from_slice(frame.data_ref().map_or(&[], |data| data)),
-                Some(Err(error)) => return Err(self.client.lost(&error)),
-                None => return Err(self.client.lost(&"the node ended the feed")),
-            }
-        }
-    }
-}
-
-/// Parses one event. Returns `None` for comments and unknown event types.
-fn parse(event: &[u8]) -> Result<Option<FeedEvent>, ClientError> {
-    let field = |name: &[u8]| event.split(|b| *b == b'\n').find_map(|line| line.strip_prefix(name));
-    let (Some(kind), Some(data)) = (field(b"event: "), field(b"data: ")) else { return Ok(None) };
-    Ok(match kind {
-        b"image" => Some(FeedEvent::Image(rest::read::<books::Book>(data)?.into())),
-        b"delta" => Some(FeedEvent::Delta(rest::read::<books::Delta>(data)?.into())),
-        _ => None,
-    })
+/// The response to a request for server-sent events.
+pub(super) enum Subscription {
+    Open { headers: HeaderMap, reader: Box<Reader> },
+    Refused { status: u16, body: Bytes },
 }

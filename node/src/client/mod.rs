@@ -4,15 +4,18 @@
 //! - [`target`]: discovers the cluster's address and credentials.
 //! - [`http`]: HTTP/1.1 with keep-alive. [`rest`] maps requests and responses to HTTP.
 //! - [`quic`]: multiplexes requests over one connection.
+//! - [`events`]: follows the event stream across nodes. `sse` parses server-sent events.
 //! - [`tls`]: the trust configuration.
 //! - [`cluster`]: operator requests and feeds across all nodes, for the tools.
 //!
 //! The clients never retry a request that was sent. A caller that retries must reuse the reference.
 
 pub mod cluster;
+pub mod events;
 pub mod http;
 pub mod quic;
 pub mod rest;
+pub(crate) mod sse;
 pub mod target;
 pub mod tls;
 

@@ -3,12 +3,14 @@
 //! - [`mod@bench`]: the load generator.
 //! - [`recording`]: reads and generates recorded market streams.
 //! - [`replay`]: plays recordings against a cluster and checks the books.
+//! - [`kafka`]: copies the event stream to a Kafka topic.
 //! - [`bots`]: the demo's traders.
 //! - [`harness`]: a local cluster of real processes, for tools and integration tests.
 
 pub mod bench;
 pub mod bots;
 pub mod harness;
+pub mod kafka;
 pub mod recording;
 pub mod replay;
 

@@ -10,6 +10,7 @@ use crate::{
     client::{Target, cluster::Nodes},
     tools::{
         bench::{
+            feed,
             report::Report,
             run::{Mode, Options, Target as BenchTarget, run as measure},
             workload::WALLETS_SPAN,
@@ -25,6 +26,8 @@ pub enum ModeArg {
     Http,
     /// The native protocol.
     Quic,
+    /// Measure how fast one market's changes reach its followers over SSE.
+    Feed,
 }
 
 /// Measure a cluster's throughput, latency and resource use per bet.
@@ -34,14 +37,18 @@ Each client sends a bet and waits for the response before sending the next. Bets
 side, one of three runners and a price within ten ticks, so about two thirds match. A bet counts only if it is \
 acknowledged in time and a later retry of its reference through another node returns the same order.
 
+--mode feed places --rate bets a second in one market, whatever --clients, --batch, --wallets and --markets say. It \
+measures from the leader's stamp on a change, taken before the commit, until a follower has read it.
+
 At the end, also after an error or Ctrl-C, it voids its markets and withdraws its play money. The \
 closed markets and empty accounts stay in the cluster; use --embedded to leave nothing.
 
 Examples:
   stakehold bench --embedded --clients 64 --duration 20s
+  stakehold bench --embedded --mode feed --followers 1000 --rate 100
   stakehold bench --target http://127.0.0.1:8081 --wallets 1000 --markets 10 --json")]
 pub struct BenchArgs {
-    /// Protocol that the clients use.
+    /// Protocol that the clients use, or `feed`.
     #[arg(long, value_enum, default_value_t = ModeArg::Http)]
     pub mode: ModeArg,
     /// Bets per request, all from one wallet in one market.
@@ -56,6 +63,12 @@ pub struct BenchArgs {
     /// Number of concurrent clients, each with one request in flight.
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub clients: u32,
+    /// With --mode feed: followers of the market, each on its own connection.
+    #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..=20_000))]
+    pub followers: u32,
+    /// With --mode feed: changes of the market per second.
+    #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub rate: u32,
     /// Length of the measurement, such as 20s, 500ms or 2m.
     #[arg(long, value_name = "TIME", default_value = "20s", value_parser = nonzero_duration)]
     pub duration: Duration,
@@ -115,7 +128,8 @@ pub async fn run(args: &BenchArgs) -> Result<(), String> {
     if args.embedded {
         let work = async {
             let cluster = Arc::new(embedded(args.cells).await?);
-            bench(args, &bench_target(&cluster.target(), args.mode, Some(cluster))?).await
+            let target = cluster.target();
+            bench(args, &target, &bench_target(&target, args.mode, Some(cluster))?).await
         };
         return conclude(args, &until_asked_to_leave(work).await?, None);
     }
@@ -126,44 +140,62 @@ pub async fn run(args: &BenchArgs) -> Result<(), String> {
     }
     let money = PlayMoney::new(measured.exchange);
     measured.exchange = money.clone();
-    let report = until_asked_to_leave(bench(args, &measured)).await;
+    let report = until_asked_to_leave(bench(args, &target, &measured)).await;
     let withdrawal = safeguards::withdraw(&money).await;
     conclude(args, &report?, Some(&withdrawal))
 }
 
-async fn bench(args: &BenchArgs, measured: &BenchTarget) -> Result<Report, String> {
-    let options = Options {
-        mode: match args.mode {
-            ModeArg::Http => Mode::Http,
-            ModeArg::Quic => Mode::Quic,
-        },
-        batch: args.batch,
-        wallets: args.wallets,
-        markets: args.markets,
-        clients: args.clients,
-        duration: args.duration,
-        warm_up: args.warm_up,
-        seed: args.seed,
-        // Account ids must stay below 2^53.
-        run: run_number() / 1000,
-    };
+#[derive(serde::Serialize)]
+#[serde(untagged)]
+enum Outcome {
+    Bets(Box<Report>),
+    Feed(feed::Report),
+}
+
+async fn bench(args: &BenchArgs, target: &Target, measured: &BenchTarget) -> Result<Outcome, String> {
+    let BenchArgs { batch, wallets, markets, clients, followers, rate, duration, warm_up, seed, .. } = *args;
+    // Account ids must stay below 2^53.
+    let run = run_number() / 1000;
     let bar = progress_bar();
     let progress = |what: &str, permille: u64| {
         bar.set_message(what.to_owned());
         bar.set_position(permille);
     };
-    let report = measure(measured, &options, &progress).await.map_err(|error| error.to_string())?;
+    let bets = async |mode| {
+        let options = Options { mode, batch, wallets, markets, clients, duration, warm_up, seed, run };
+        measure(measured, &options, &progress).await.map(|report| Outcome::Bets(Box::new(report)))
+    };
+    let outcome = match args.mode {
+        ModeArg::Http => bets(Mode::Http).await,
+        ModeArg::Quic => bets(Mode::Quic).await,
+        ModeArg::Feed => {
+            let options = feed::Options { followers, rate, duration, warm_up, seed, run };
+            feed::run(target, &*measured.exchange, &options, &progress).await.map(Outcome::Feed)
+        }
+    };
     bar.finish_and_clear();
-    Ok(report)
+    outcome.map_err(|error| error.to_string())
 }
 
 /// Prints the report and decides the exit status.
-fn conclude(args: &BenchArgs, report: &Report, withdrawal: Option<&Withdrawal>) -> Result<(), String> {
-    if args.json {
-        print(safeguards::json(report, withdrawal)?)?;
-    } else {
-        print(report)?;
+fn conclude(args: &BenchArgs, outcome: &Outcome, withdrawal: Option<&Withdrawal>) -> Result<(), String> {
+    let (text, verdict) = match outcome {
+        Outcome::Bets(report) => (report.to_string(), check_bets(report)),
+        Outcome::Feed(report) => (report.to_string(), check_feed(report)),
+    };
+    print(if args.json { safeguards::json(outcome, withdrawal)? } else { text })?;
+    verdict.and(safeguards::check_withdrawn(withdrawal))
+}
+
+fn check_feed(report: &feed::Report) -> Result<(), String> {
+    match (report.changes, report.missed) {
+        (0, _) => Err("The market did not change, so nothing was measured.".into()),
+        (_, 1..) => Err("Followers missed deltas, which the latencies leave out; lower --rate or --followers.".into()),
+        (_, 0) => Ok(()),
     }
+}
+
+fn check_bets(report: &Report) -> Result<(), String> {
     let lost = report.acknowledged - report.found - report.unasked;
     match (report.conserved, lost, report.unasked) {
         (false, ..) => Err("Money is not conserved; see the audit.".into()),
@@ -171,7 +203,7 @@ fn conclude(args: &BenchArgs, report: &Report, withdrawal: Option<&Withdrawal>) 
         (true, 0, 1..) => {
             Err("Some acknowledged bets could not be asked for again; start the other nodes and run it again.".into())
         }
-        (true, 0, 0) => safeguards::check_withdrawn(withdrawal),
+        (true, 0, 0) => Ok(()),
     }
 }
 

@@ -8,3 +8,4 @@ pub mod health;
 pub mod init;
 pub mod replay;
 pub mod serve;
+pub mod sink;

@@ -20,6 +20,9 @@ pub(super) struct Failure {
     message: String,
     #[serde(flatten)]
     retry: Option<Retry>,
+    /// The oldest cursor, after a trimmed one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cursor: Option<String>,
 }
 
 /// How to repeat a write so that it takes effect at most once.
@@ -51,7 +54,12 @@ impl Writes {
 impl Failure {
     /// The error's own code and message.
     pub fn plain(error: &ClientError) -> Self {
-        Self { code: code(error), message: error.to_string(), retry: None }
+        Self { code: code(error), message: error.to_string(), retry: None, cursor: None }
+    }
+
+    /// The event stream's refusal of a cursor.
+    pub fn of_cursor(code: String, message: String, oldest: Option<String>) -> Self {
+        Self { code, message, retry: None, cursor: oldest }
     }
 
     /// The error with advice that fits what the session has sent.
@@ -92,14 +100,15 @@ impl Failure {
             (true, None) => "The outcome is unknown; check whether the command took effect before you repeat it.",
             (false, _) => "Try again.",
         };
-        Self { code: code(error), message: format!("{cause} {advice}"), retry }
+        Self { code: code(error), message: format!("{cause} {advice}"), retry, cursor: None }
     }
 
     pub fn text(&self) -> String {
         let message = show::name(&self.message);
-        match &self.retry {
-            Some(retry) => format!("{message}\n{}", retry.text()),
-            None => message,
+        match (&self.retry, &self.cursor) {
+            (Some(retry), _) => format!("{message}\n{}", retry.text()),
+            (None, Some(cursor)) => format!("{message}\nThe oldest cursor is {}", show::name(cursor)),
+            (None, None) => message,
         }
     }
 

@@ -1,13 +1,14 @@
 //! `stakehold ctl`: the command-line client of a running cluster.
 //!
-//! - [`accounts`], [`markets`], [`orders`], [`cluster`]: the commands.
+//! - [`accounts`], [`markets`], [`orders`], [`cluster`], [`events`]: the commands.
 //! - [`parse`]: argument parsers. [`show`]: tables and JSON.
 //! - [`mod@failure`], [`invocation`]: errors, and the command that retries. [`local_status`]: status without a quorum.
 //!
-//! A command sends its requests and returns an [`Output`]; only [`run`] writes to the terminal.
+//! A command sends its requests and returns an [`Output`]; only [`run`] and [`events::run`] write to the terminal.
 
 mod accounts;
 mod cluster;
+mod events;
 mod failure;
 mod invocation;
 mod local_status;
@@ -48,7 +49,7 @@ use crate::{
     protocol::rule_texts::REFERENCE_SCOPE,
 };
 
-/// Act on a running cluster: accounts, markets, orders, status and audit.
+/// Act on a running cluster: accounts, markets, orders, events, status and audit.
 #[derive(Debug, Args)]
 #[command(after_help = format!("\
 The cluster's address comes from the first of: --target, --data, STAKEHOLD_URL, and the info.json that \
@@ -96,6 +97,8 @@ pub enum CtlCommand {
     /// The cluster-wide ledger.
     #[command(subcommand)]
     Ledger(cluster::LedgerCommand),
+    /// Follow the event stream: orders, fills, postings and changes of markets.
+    Events(events::EventsArgs),
 }
 
 /// Notices about earlier tokens, printed with a new one.
@@ -139,6 +142,7 @@ impl Output {
 
 /// The client and context of one command.
 struct Session<'a> {
+    target: &'a Target,
     client: HttpClient,
     url: &'a str,
     token: &'a str,
@@ -168,6 +172,7 @@ impl<'a> Session<'a> {
         let (client, token) = (HttpClient::new(target)?, target.token.as_deref().unwrap_or_default());
         let (url, principal, accounts) = (target.http.as_str(), auth::claimed(token), target.accounts.as_slice());
         Ok(Self {
+            target,
             client,
             url,
             token,
@@ -188,6 +193,7 @@ impl<'a> Session<'a> {
             CtlCommand::Orders(command) => orders::run(self, command).await,
             CtlCommand::Cluster(command) => cluster::run(self, command).await,
             CtlCommand::Ledger(command) => cluster::audit(self, command).await,
+            CtlCommand::Events(args) => events::execute(self, &args).await,
         }
     }
 
@@ -240,6 +246,9 @@ pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
     let tell = |output: &Output| cli::tell(output.render(json));
     let found = match Target::discover(args.target.as_deref(), args.data.as_deref()) {
         Ok(target) => {
+            if let CtlCommand::Events(events) = &args.command {
+                return events::run(&target, &args.data.unwrap_or_else(data_dir), events, json).await;
+            }
             let notice = |retry: &Retry| {
                 let _ = writeln!(std::io::stderr(), "Still waiting for the answer. {}", retry.text());
             };
