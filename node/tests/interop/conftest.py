@@ -58,7 +58,7 @@ class Cluster:
     def bet(self, account, market, side, size=1000):
         """Places an order on runner 1 at 3.50, and returns its id."""
         order = {"account": account, "runner": 1, "side": side, "price": 350, "size": size}
-        return self.post(f"/v1/markets/{market}/orders", reference=uuid.uuid4().hex, **order)["order"]
+        return self.post(f"/v1/markets/{market}/orders", reference=uuid.uuid4().hex, **order)["orders"][0]["order"]
 
     @contextmanager
     def follow(self, path, token=None, node=0, last_id=None):
