@@ -19,6 +19,8 @@ pub enum Kind {
     Boolean,
     /// One of these words.
     Word(&'static [&'static str]),
+    /// Web origins: one text with commas, or an array in the file.
+    Origins,
 }
 
 /// One setting.
@@ -55,13 +57,20 @@ pub const KEYS: &[Key] = &[
     key("data", Kind::Path, "data", "Directory of the node's data; only one process may use it"),
     key("founding", Kind::Path, "founding.json", "The founding record that `stakehold init` wrote"),
     key("listen.http", Kind::Text, "127.0.0.1:8081", "Address and port of the HTTP API"),
-    key("listen.quic", Kind::Text, "127.0.0.1:9081", "Address and UDP port for other nodes and QUIC clients"),
+    key("listen.quic", Kind::Text, "127.0.0.1:9081", "Address and UDP port for other nodes, QUIC clients and HTTP/3"),
     key("tls.ca", Kind::Path, "ca.pem", "The cluster's CA certificate"),
     key("tls.cert", Kind::Path, "node.pem", "This node's certificate"),
     key("tls.key", Kind::Path, "node.key", "This node's private key"),
     key("tls.http", Kind::Boolean, "false", "Serve the HTTP API with TLS (QUIC always has it)"),
+    key(
+        "cors_origins",
+        Kind::Origins,
+        "",
+        "Origins whose web pages may call the HTTP API, separated by commas, such as https://app.example.org; * \
+         allows all",
+    ),
     bytes("limits.body_bytes", "1048576", "Maximum request body size; larger requests get 413"),
-    count("limits.connections", "8192", "Maximum client connections, for HTTP and QUIC each"),
+    count("limits.connections", "8192", "Maximum client connections, for TCP, HTTP/3 and native QUIC each"),
     count(
         "limits.in_flight",
         "16384",
@@ -149,6 +158,12 @@ pub const KEYS: &[Key] = &[
         "30",
         "Days during which a settlement can be corrected. The market then becomes final and its orders are evicted \
          from memory. 0 disables automatic finalisation",
+    ),
+    key(
+        "journal_keep_days",
+        Kind::Integer { min: 0, max: 36_500 },
+        "0",
+        "Days to keep the journal. Records older than this are dropped in whole 4 MiB volumes. 0 keeps them for good",
     ),
     key(
         "drain_ms",

@@ -5,6 +5,7 @@
 
 pub mod keys;
 pub mod mesh;
+pub mod origins;
 
 use std::{
     collections::BTreeMap,
@@ -18,7 +19,10 @@ use stakehold_actors::domain::options::NonRunners;
 use stakehold_raft::NodeId;
 use toml::{Table, Value};
 
-use self::keys::{KEYS, Key, Kind, PEERS, nearest, variable};
+use self::{
+    keys::{KEYS, Key, Kind, PEERS, nearest, variable},
+    origins::Origins,
+};
 use crate::sys::files;
 
 /// Bytes that a mesh frame needs beyond the largest request body, for the requests or log entries batched with it.
@@ -62,6 +66,8 @@ pub struct Config {
     pub tls: TlsFiles,
     /// Whether to serve HTTPS.
     pub tls_http: bool,
+    /// Origins whose web pages may call the HTTP API.
+    pub cors_origins: Origins,
     /// Overrides of the peer addresses in the founding record.
     pub peers: BTreeMap<NodeId, String>,
     pub limits: Limits,
@@ -79,6 +85,8 @@ pub struct Config {
     pub final_after_ms: Option<u64>,
     /// The policy of a new market that names none.
     pub default_non_runners: NonRunners,
+    /// Age after which journal records are dropped, in whole volumes. `None` keeps them for good.
+    pub journal_keep_days: Option<u64>,
     pub drain: Duration,
     pub log: Log,
 }
@@ -143,6 +151,7 @@ struct Raw {
     founding: PathBuf,
     listen: RawListen,
     tls: RawTls,
+    cors_origins: String,
     #[serde(default)]
     peers: BTreeMap<String, String>,
     limits: Limits,
@@ -154,6 +163,7 @@ struct Raw {
     format: u16,
     final_after_days: u64,
     default_non_runners: NonRunners,
+    journal_keep_days: u64,
     drain_ms: u64,
     log: Log,
 }
@@ -295,6 +305,8 @@ impl Config {
             listen_quic: address("listen.quic", &raw.listen.quic)?,
             tls: TlsFiles { ca: base.join(raw.tls.ca), cert: base.join(raw.tls.cert), key: base.join(raw.tls.key) },
             tls_http: raw.tls.http,
+            cors_origins: Origins::parse(&raw.cors_origins)
+                .map_err(|(entry, expected)| wrong("cors_origins", format!("{entry:?}"), expected))?,
             peers,
             limits: raw.limits,
             mesh: mesh::Limits {
@@ -311,6 +323,7 @@ impl Config {
             format_held,
             default_non_runners: raw.default_non_runners,
             final_after_ms: (raw.final_after_days > 0).then_some(raw.final_after_days * 24 * 3_600_000),
+            journal_keep_days: (raw.journal_keep_days > 0).then_some(raw.journal_keep_days),
             drain: Duration::from_millis(raw.drain_ms),
             log: raw.log,
         })
@@ -396,6 +409,7 @@ fn expected(kind: Kind) -> String {
         Kind::Integer { min, max } => format!("a whole number from {min} to {max}"),
         Kind::Boolean => "true or false".into(),
         Kind::Word(words) => words.join(" or "),
+        Kind::Origins => "origins in quotes, in an array or separated by commas".into(),
     }
 }
 
@@ -404,7 +418,10 @@ fn check_value(key: &Key, found: &Value, origin: &str) -> Result<Value, ConfigEr
     let fits = match (key.kind, found) {
         (Kind::Text | Kind::Path, Value::String(text)) => !text.is_empty(),
         (Kind::Integer { min, max }, Value::Integer(n)) => (min..=max).contains(n),
-        (Kind::Boolean, Value::Boolean(_)) => true,
+        (Kind::Boolean, Value::Boolean(_)) | (Kind::Origins, Value::String(_)) => true,
+        (Kind::Origins, Value::Array(entries)) if entries.iter().all(Value::is_str) => {
+            return Ok(entries.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(",").into());
+        }
         (Kind::Word(words), Value::String(text)) => words.contains(&text.as_str()),
         _ => false,
     };
@@ -420,7 +437,7 @@ fn value(key: &Key, text: &str, origin: &str) -> Result<Value, ConfigError> {
     let parsed = match key.kind {
         Kind::Integer { .. } => text.parse().ok().map(Value::Integer),
         Kind::Boolean => text.parse().ok().map(Value::Boolean),
-        Kind::Text | Kind::Path | Kind::Word(_) => None,
+        Kind::Text | Kind::Path | Kind::Word(_) | Kind::Origins => None,
     };
     check_value(key, &parsed.unwrap_or_else(|| Value::String(text.into())), origin)
 }

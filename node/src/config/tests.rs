@@ -153,3 +153,24 @@ fn the_annotated_file_sets_only_the_given_values() {
         Config { peers: [(NodeId(2), "10.0.0.2:9080".into())].into(), format_held: true, ..config }
     );
 }
+
+#[test]
+fn cors_origins_are_an_array_or_a_list_with_commas() {
+    let origins = |text: &str, flags: &[(&str, &str)]| {
+        parse(&format!("node = 1\n{text}"), flags).map(|config| config.cors_origins)
+    };
+    let array = r#"cors_origins = ["https://a.example", "https://B.example/"]"#;
+    assert!(origins("", &[]).unwrap().is_empty());
+    assert!(origins(array, &[]).unwrap().allows("https://b.example"));
+    assert_eq!(origins(array, &[]), origins("", &[("cors_origins", "https://b.example, https://a.example")]));
+    assert!(origins(array, &[("cors_origins", "")]).unwrap().is_empty());
+    assert!(origins("cors_origins = [1]", &[]).unwrap_err().contains("origins in quotes"));
+    let error = origins(r#"cors_origins = "*, a.example""#, &[]).unwrap_err();
+    assert!(error.starts_with(r#"`cors_origins` ("a.example") has to be an origin"#), "{error}");
+}
+
+#[test]
+fn the_journal_is_kept_for_good_unless_days_are_set() {
+    let days = |text: &str| parse(&format!("node = 1\n{text}"), &[]).unwrap().journal_keep_days;
+    assert_eq!(["", "journal_keep_days = 0", "journal_keep_days = 7"].map(days), [None, None, Some(7)]);
+}

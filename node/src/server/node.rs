@@ -109,6 +109,7 @@ impl Node {
         let ends_ms = credentials.ends_ms;
         let mesh =
             Mesh::bind(mesh_config, credentials, now).map_err(|error| prefer_lock_error(&config, error.into()))?;
+        let quic = mesh.local_addr().map_err(|error| MeshError::binding(config.listen_quic, error))?;
         let mut data = DataDir::open(&config.data, founding.cluster, config.node)?;
         tracing::info!(node = %config.node, data = %config.data.display(), "{}", data.standing().sentence());
         match data.standing() {
@@ -141,6 +142,8 @@ impl Node {
         let api =
             Api::new(Arc::new(Gateway(kernel.exchange.clone())), clock, Arc::new(SystemEntropy), limits, stop.clone());
         api.metrics.certificates_end(ends_ms);
+        api.allow_origins(config.cors_origins.clone());
+        api.announce_http3(quic.port());
         tokio::spawn(stop.clone().run_until_cancelled_owned(warn_of_expiry(config.node, ends_ms, api.clock.clone())));
         let serving = api.clone();
         let front = vec![
@@ -149,6 +152,7 @@ impl Node {
                     tracing::error!(%error, "HTTP has ended");
                 }
             }),
+            tokio::spawn(http::http3::serve(api.clone(), mesh.accept_http3())),
             tokio::spawn(quic::serve(api, mesh.accept_clients())),
         ];
         tokio::spawn(settle(kernel.clone(), data, founding));

@@ -33,7 +33,8 @@ use crate::{
 Examples:
   stakehold dev                               demo markets; a restart keeps the data
   stakehold dev --replay match.bz2            a recording instead of the demo markets
-  stakehold dev --data /tmp/x --info x.json   another directory; addresses and tokens in x.json")]
+  stakehold dev --data /tmp/x --info x.json   another directory; addresses and tokens in x.json
+  STAKEHOLD_CORS_ORIGINS='*' stakehold dev    let web pages call the API")]
 pub struct DevArgs {
     /// Data directory of the cluster; created if missing.
     #[arg(long, value_name = "DIR", env = DATA_VARIABLE, default_value = DATA_DIR)]

@@ -53,7 +53,7 @@ pub struct Settings(Vec<Override>);
 impl Args for Settings {
     fn augment_args(mut command: Command) -> Command {
         for key in KEYS {
-            let default = key.default.map_or(String::new(), |d| format!(" [default: {d}]"));
+            let default = key.default.filter(|d| !d.is_empty()).map_or(String::new(), |d| format!(" [default: {d}]"));
             let variable = key.variable();
             command = command.arg(
                 Arg::new(key.path)

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use hyper::{
-    Method, Request, Response, StatusCode,
+    Method, Request, Response, StatusCode, Version,
     body::{Body as _, Incoming},
     header::{self, HeaderMap, HeaderValue},
 };
@@ -17,11 +17,13 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     body::Body,
-    call, idempotency,
+    call,
+    cors::Cors,
+    idempotency,
     input::{Input, Query},
     request_id::{Identity, REQUEST_ID},
     routes::{self, Access, Act, Found, ROUTES},
-    upload::{Upload, discard},
+    upload::{RequestBody, Upload, discard},
 };
 use crate::{
     frontend::service::{Api, CallError, RequestContext},
@@ -62,12 +64,19 @@ impl Reply {
 impl Api {
     /// Serves one HTTP request. Cancels `end`, which closes the connection, if the client stops reading the response.
     pub async fn answer(self: Arc<Self>, request: Request<Incoming>, end: CancellationToken) -> Response<Body> {
+        self.respond(request, end).await
+    }
+
+    /// [`Api::answer`] for any HTTP version.
+    pub(super) async fn respond(&self, request: Request<impl RequestBody>, end: CancellationToken) -> Response<Body> {
         let started = self.clock.monotonic_ns();
         let identity = Identity::new(request.headers(), self.new_id());
         let (head, mut body) = request.into_parts();
         let found = routes::find(&head.method, head.uri.path());
         let at = if let Found::Route(at, _) = &found { Some(*at) } else { None };
+        let cors = Cors::of(self, &head);
         let result = match found {
+            _ if cors.is_preflight() => cors.preflight().map(|reply| (ANONYMOUS, reply)),
             Found::Route(at, path) => {
                 self.routed(at, path, &head.headers, head.uri.query(), &mut body, &identity).await
             }
@@ -89,7 +98,7 @@ impl Api {
             }
         };
         let reads = matches!(head.method, Method::GET | Method::HEAD);
-        let response = match result.and_then(|(who, reply)| self.unread.watch(reply, who, reads, &end)) {
+        let mut response = match result.and_then(|(who, reply)| self.unread.watch(reply, who, reads, &end)) {
             Ok(reply) => finish(reply, &identity),
             Err(problem) => {
                 tracing::debug!(request_id = %identity.logged(), code = %problem.code, "refused");
@@ -99,6 +108,10 @@ impl Api {
                 refuse(&problem.with_retry_advice(reads), &identity)
             }
         };
+        cors.add_headers(response.headers_mut());
+        if let Some(alt_svc) = self.alt_svc.get().filter(|_| head.version != Version::HTTP_3) {
+            response.headers_mut().insert(header::ALT_SVC, alt_svc.clone());
+        }
         let took = Duration::from_nanos(self.clock.monotonic_ns().saturating_sub(started));
         self.metrics.answered(at, response.status().as_u16(), took);
         if head.method == Method::HEAD { without_body(response) } else { response }
@@ -111,7 +124,7 @@ impl Api {
         path: Vec<(&'static str, u64)>,
         headers: &HeaderMap,
         query: Option<&str>,
-        body: &mut Incoming,
+        body: &mut impl RequestBody,
         identity: &Identity,
     ) -> Result<(Principal, Reply), Problem> {
         let route = &ROUTES[at];
@@ -181,7 +194,9 @@ fn finish(reply: Reply, identity: &Identity) -> Response<Body> {
     let mut response = Response::new(reply.body);
     *response.status_mut() = reply.status;
     let headers = response.headers_mut();
-    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(reply.media));
+    if reply.status != StatusCode::NO_CONTENT {
+        headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(reply.media));
+    }
     headers.insert(REQUEST_ID, identity.text.clone());
     if reply.media == "text/event-stream" {
         headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));

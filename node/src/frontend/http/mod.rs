@@ -2,11 +2,15 @@
 //! Exchange rules, placement and storage do not belong here.
 //!
 //! - [`answer`]: the path from a request to its response. Start here.
-//! - [`server`]: sockets and connections.
+//! - [`server`]: HTTP/1.1 and HTTP/2 over TCP.
+//! - [`http3`]: HTTP/3 over QUIC.
+//! - [`lifetime`]: when the server ends a connection.
+//! - [`cors`]: cross-origin requests from web pages.
 //! - [`routes`]: the route table, with a file per resource.
 //! - [`call`]: calls the service, and maps its responses and errors.
 //! - [`special`]: the few routes that are not a single call.
 //! - [`openapi`]: the document generated from the route table.
+//! - [`error_codes`]: the errors that each operation can return.
 //! - [`input`]: parses the path, query and body.
 //! - [`idempotency`]: the `Idempotency-Key` header.
 //! - [`request_id`]: the `X-Request-Id` header, and the id in the log.
@@ -20,8 +24,12 @@ mod accept;
 pub mod answer;
 pub mod body;
 mod call;
+mod cors;
+mod error_codes;
+pub mod http3;
 mod idempotency;
 pub mod input;
+mod lifetime;
 pub mod openapi;
 pub mod request_id;
 pub mod routes;

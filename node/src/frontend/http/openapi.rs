@@ -16,6 +16,7 @@ use utoipa::{
 };
 
 use super::{
+    error_codes,
     request_id::{GIVEN_MAX, REQUEST_ID},
     routes::{Access, Act, Answer, ROUTES, Route, Special},
 };
@@ -138,8 +139,20 @@ fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuil
     }
     operation = operation.response(status.to_string(), named(success));
     let content = ContentBuilder::new().schema(Some(error.clone())).build();
-    let failure = ResponseBuilder::new().description("Error").content("application/json", content);
-    operation = operation.response("default", named(failure));
+    let failure = |about: &str| ResponseBuilder::new().description(about).content("application/json", content.clone());
+    for (status, codes) in error_codes::of(route) {
+        let codes = Vec::from_iter(codes);
+        let about = format!("Error codes: `{}`.", codes.join("`, `"));
+        let response = if status == 503 && matches!(route.act, Act::Special(Special::Live | Special::Ready)) {
+            failure(&format!("A failed probe gives its cause as text. {about}"))
+                .content("text/plain", ContentBuilder::new().build())
+        } else {
+            failure(&about)
+        };
+        let response = response.extensions(Some([("x-error-codes", codes)].into_iter().collect()));
+        operation = operation.response(status.to_string(), named(response));
+    }
+    operation = operation.response("default", named(failure("Error")));
     let scopes: [&str; 0] = [];
     match route.access {
         Access::Public => operation,

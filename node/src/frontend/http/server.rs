@@ -1,17 +1,13 @@
-//! The HTTP listener: accepts connections up to the limit, serves HTTP/1.1 and HTTP/2 with optional TLS, and drains. No
-//! other part of this front end touches sockets.
+//! The HTTP listener: accepts connections up to the limit, serves HTTP/1.1 and HTTP/2 with optional TLS, and drains.
 
 use std::{
     convert::Infallible,
     io,
-    sync::{
-        Arc, LazyLock,
-        atomic::{AtomicBool, Ordering},
-    },
+    sync::{Arc, LazyLock},
     time::Duration,
 };
 
-use futures::{FutureExt as _, StreamExt as _, stream::FuturesUnordered};
+use futures::StreamExt as _;
 use hyper::service::service_fn;
 use hyper_util::{
     rt::{TokioExecutor, TokioIo, TokioTimer},
@@ -23,10 +19,16 @@ use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
 };
 use tokio_rustls::TlsAcceptor;
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use tokio_util::task::TaskTracker;
 
-use super::openapi;
+use super::{
+    lifetime::{Lifetime, Shutdown, grace_period},
+    openapi,
+};
 use crate::frontend::service::Api;
+
+/// Largest decoded header section in HTTP/2 and HTTP/3.
+pub(super) const HEADER_BYTES_MAX: u32 = 16 << 10;
 
 const FULL: &str =
     r#"{"error":{"code":"BUSY","message":"Too many connections; try again in a second.","request_id":"none"}}"#;
@@ -97,7 +99,7 @@ fn protocol(api: &Api) -> auto::Builder<TokioExecutor> {
         .http2()
         .timer(TokioTimer::new())
         .max_concurrent_streams(api.limits.per_connection_max)
-        .max_header_list_size(16 << 10)
+        .max_header_list_size(HEADER_BYTES_MAX)
         .keep_alive_interval(Duration::from_secs(20))
         .keep_alive_timeout(Duration::from_secs(20));
     protocol
@@ -124,43 +126,18 @@ async fn connection(
     }
 }
 
-/// How the server ends a connection.
-enum Shutdown {
-    /// Finish the requests in flight first.
-    Graceful,
-    /// Close at once, and log this reason.
-    Immediate(&'static str),
-}
-
 async fn serve_stream<S>(stream: S, protocol: auto::Builder<TokioExecutor>, api: &Arc<Api>, slots: &Semaphore)
 where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let (active, end) = (AtomicBool::new(false), CancellationToken::new());
+    let lifetime = Lifetime::default();
     let service = service_fn(|request| {
-        active.store(true, Ordering::Relaxed);
-        let (api, end) = (Arc::clone(api), end.clone());
+        let (api, end) = (Arc::clone(api), lifetime.begin_request());
         async move { Ok::<_, Infallible>(api.answer(request, end).await) }
     });
     let connection = protocol.serve_connection(TokioIo::new(stream), service);
     let mut connection = std::pin::pin!(connection);
-    // hyper's header timeout starts only after protocol detection, so a silent connection needs this timer. An HTTP/2
-    // connection that has sent a request may idle until connection slots run low.
-    let idle = async {
-        let mut new = true;
-        loop {
-            tokio::time::sleep(api.limits.header_time).await;
-            let scarce = slots.available_permits() < api.limits.connections_max / 4;
-            if !active.swap(false, Ordering::Relaxed) && (new || scarce) {
-                return if new { Shutdown::Immediate("a connection asked for nothing") } else { Shutdown::Graceful };
-            }
-            new = false;
-        }
-    };
-    let unread = end.cancelled().map(|()| Shutdown::Immediate("a client did not take what it had asked for"));
-    let draining = api.stop.cancelled().map(|()| Shutdown::Graceful);
-    // `FuturesUnordered` polls each of these only when it is woken, rather than several times per request.
-    let mut shutdowns = FuturesUnordered::from_iter([unread.boxed(), draining.boxed(), idle.boxed()]);
+    let mut shutdowns = lifetime.shutdowns(api, slots);
     let ended = loop {
         tokio::select! {
             biased;
@@ -169,9 +146,7 @@ where
                 Shutdown::Immediate(why) => return tracing::debug!("{why}"),
                 Shutdown::Graceful => {
                     connection.as_mut().graceful_shutdown();
-                    // Every request has timed out by then; only feeds and unread responses remain.
-                    let overstayed = tokio::time::sleep(api.limits.body_time + api.limits.answer_time_max);
-                    shutdowns.push(overstayed.map(|()| Shutdown::Immediate("a client did not leave")).boxed());
+                    shutdowns.push(grace_period(api));
                 }
             },
         }

@@ -13,7 +13,7 @@ use crate::{
     protocol::problem::Problem,
 };
 
-/// A response chunk. hyper drops it once it is sent, which signals progress.
+/// A response chunk. The transport drops it once it is sent, which signals progress.
 struct Piece {
     bytes: Bytes,
     _reservation: Arc<Option<Room>>,

@@ -4,10 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::BodyExt as _;
-use hyper::{
-    StatusCode,
-    body::{Body as _, Incoming},
-};
+use hyper::{StatusCode, body::Body};
 use smallvec::SmallVec;
 use stakehold_actors::api::Principal;
 
@@ -18,6 +15,11 @@ use crate::{
     },
     protocol::problem::Problem,
 };
+
+/// A request body in any HTTP version.
+pub(super) trait RequestBody: Body<Data = Bytes, Error: Send> + Unpin + Send + 'static {}
+
+impl<B: Body<Data = Bytes, Error: Send> + Unpin + Send + 'static> RequestBody for B {}
 
 /// A request body and its reservation in the [`Uploads`] budget.
 #[derive(Default)]
@@ -32,7 +34,7 @@ impl Uploads {
     ///
     /// # Errors
     /// The body is too large, too slow or truncated, or the memory budget is exhausted.
-    pub(super) async fn read(&self, who: Principal, body: &mut Incoming) -> Result<Upload<'_>, Problem> {
+    pub(super) async fn read(&self, who: Principal, body: &mut impl RequestBody) -> Result<Upload<'_>, Problem> {
         let size = body.size_hint();
         if size.exact() == Some(0) {
             return Ok(Upload::default());
@@ -47,7 +49,7 @@ impl Uploads {
     }
 
     /// Reserves memory as bytes arrive, so a client cannot exhaust the budget with `Content-Length` alone.
-    async fn gather(&self, who: Principal, body: &mut Incoming) -> Result<Upload<'_>, Problem> {
+    async fn gather(&self, who: Principal, body: &mut impl RequestBody) -> Result<Upload<'_>, Problem> {
         let mut upload = Upload::default();
         while let Some(frame) = body.frame().await {
             let frame = frame.map_err(|_| Problem::invalid("The body broke off before its end."))?;
@@ -75,7 +77,7 @@ fn too_large(max: usize) -> Problem {
 const LINGER: Duration = Duration::from_secs(1);
 const LINGER_BYTES: usize = 128 << 20;
 
-pub(super) async fn discard(mut body: Incoming) {
+pub(super) async fn discard(mut body: impl RequestBody) {
     let all = async {
         let mut left = LINGER_BYTES;
         while let Some(Ok(frame)) = body.frame().await {

@@ -1,8 +1,12 @@
 //! [`Api`]: the state that front ends share, and the steps that [`RequestContext`](super::RequestContext) runs.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use futures::{TryFutureExt as _, future::BoxFuture};
+use hyper::header::HeaderValue;
 use stakehold_actors::{
     api::{self, ApiError, Call, Details, Principal},
     shell::permitted,
@@ -21,7 +25,7 @@ use super::{
     unread::Unread,
     upload::Uploads,
 };
-use crate::protocol::bounds;
+use crate::{config::origins::Origins, protocol::bounds};
 
 /// How long authentication waits for a restarted node to catch up on issued tokens.
 const TOKEN_WAIT: Duration = Duration::from_secs(2);
@@ -49,6 +53,10 @@ pub struct Api {
     /// Ends feeds when the node drains.
     pub stop: CancellationToken,
     ids: Ids,
+    /// Set by [`Api::allow_origins`].
+    pub(in crate::frontend) cors_origins: OnceLock<Origins>,
+    /// Set by [`Api::announce_http3`].
+    pub(in crate::frontend) alt_svc: OnceLock<HeaderValue>,
 }
 
 impl std::fmt::Debug for Api {
@@ -79,6 +87,8 @@ impl Api {
             buckets: Buckets::new(limits.account_rate, limits.account_burst),
             efforts: Efforts::new(&limits),
             ids: Ids::new(entropy.next_u64()),
+            cors_origins: OnceLock::new(),
+            alt_svc: OnceLock::new(),
             stop,
             limits,
             backend,

@@ -21,7 +21,7 @@ pub struct Limits {
     pub body_time: Duration,
     /// Open connections. Each costs a file descriptor and about 20 KiB. Over QUIC, one account may use a quarter.
     pub connections_max: usize,
-    /// Requests in flight on one connection (HTTP/2 streams, calls of a QUIC client).
+    /// Requests in flight on one connection (HTTP/2 and HTTP/3 streams, calls of a QUIC client).
     pub per_connection_max: u32,
     /// Requests in flight on the node; more would only add latency. One account may use three quarters, enough for its
     /// full rate during a bet delay of five seconds.

@@ -14,7 +14,7 @@ use tokio::sync::{mpsc::error::TrySendError, oneshot};
 use tracing::{debug, warn};
 
 use super::{
-    ALPN_BULK, ALPN_CLIENT, ALPN_MESH, Mesh,
+    ALPN_BULK, ALPN_CLIENT, ALPN_HTTP3, ALPN_MESH, Mesh,
     lane::{CloseCode, LaneKind, close, greet},
     tls,
 };
@@ -53,6 +53,7 @@ pub(super) async fn run(mesh: Arc<Mesh>, inbound: Arc<dyn Inbound>) {
                     ALPN_MESH => peer(&mesh, connection, LaneKind::Main, &inbound).await,
                     ALPN_BULK => peer(&mesh, connection, LaneKind::Bulk, &inbound).await,
                     ALPN_CLIENT => client(&mesh, connection),
+                    ALPN_HTTP3 => hand_over(&mesh, ALPN_HTTP3, connection),
                     _ => close(&connection, CloseCode::Protocol, "unknown protocol"),
                 }
             }
@@ -113,8 +114,12 @@ async fn peer(mesh: &Mesh, connection: Connection, kind: LaneKind, inbound: &Arc
 fn client(mesh: &Mesh, connection: Connection) {
     connection.set_send_window(tls::CLIENT_SEND_WINDOW);
     connection.set_max_concurrent_uni_streams(VarInt::from_u32(0));
+    hand_over(mesh, ALPN_CLIENT, connection);
+}
+
+fn hand_over(mesh: &Mesh, alpn: &[u8], connection: Connection) {
     let clients = mesh.clients.lock().unwrap_or_else(PoisonError::into_inner);
-    let Some(sender) = clients.as_ref() else {
+    let Some(sender) = clients.get(alpn) else {
         return close(&connection, CloseCode::Busy, "this node does not serve clients now");
     };
     if let Err(TrySendError::Full(connection) | TrySendError::Closed(connection)) = sender.try_send(connection) {

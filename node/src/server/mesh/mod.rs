@@ -37,7 +37,7 @@ use self::lane::{Lane, LaneKind};
 pub(crate) use self::resolve::supports_family;
 pub use self::{
     lane::CloseCode,
-    tls::{ALPN_BULK, ALPN_CLIENT, ALPN_MESH},
+    tls::{ALPN_BULK, ALPN_CLIENT, ALPN_HTTP3, ALPN_MESH},
 };
 pub use crate::config::mesh::Limits;
 use crate::identity::{
@@ -95,7 +95,8 @@ pub struct Mesh {
     credentials: Credentials,
     endpoint: Endpoint,
     lanes: OnceLock<BTreeMap<(NodeId, LaneKind), Arc<Lane>>>,
-    clients: Mutex<Option<mpsc::Sender<ClientConnection>>>,
+    /// The front end for each client ALPN.
+    clients: Mutex<BTreeMap<&'static [u8], mpsc::Sender<ClientConnection>>>,
 }
 
 impl std::fmt::Debug for Mesh {
@@ -146,7 +147,7 @@ impl Mesh {
         let endpoint = tls::endpoint(&credentials, config.life);
         let endpoint = Endpoint::new_with_abstract_socket(endpoint, Some(server), socket, Arc::new(TokioRuntime))
             .map_err(|error| MeshError::Bind { address: config.listen, error })?;
-        let (lanes, clients) = (OnceLock::new(), Mutex::new(None));
+        let (lanes, clients) = (OnceLock::new(), Mutex::default());
         Ok(Arc::new(Self { config, credentials, endpoint, lanes, clients }))
     }
 
@@ -198,8 +199,17 @@ impl Mesh {
 
     /// Returns the channel of new client connections. Clients are refused while it is full or has no receiver.
     pub fn accept_clients(&self) -> mpsc::Receiver<ClientConnection> {
+        self.accept(ALPN_CLIENT)
+    }
+
+    /// As [`accept_clients`](Self::accept_clients), for HTTP/3 connections.
+    pub fn accept_http3(&self) -> mpsc::Receiver<ClientConnection> {
+        self.accept(ALPN_HTTP3)
+    }
+
+    fn accept(&self, alpn: &'static [u8]) -> mpsc::Receiver<ClientConnection> {
         let (sender, receiver) = mpsc::channel(CLIENT_BACKLOG);
-        *self.clients.lock().unwrap_or_else(PoisonError::into_inner) = Some(sender);
+        self.clients.lock().unwrap_or_else(PoisonError::into_inner).insert(alpn, sender);
         receiver
     }
 

@@ -462,3 +462,16 @@ async fn bind_errors_are_explained() {
     let error = Mesh::bind(config(2, taken), own, NOW).unwrap_err().to_string();
     assert!(error.contains(&format!("for n2.{CLUSTER}.stakehold")), "{error}");
 }
+
+#[tokio::test]
+async fn an_http3_client_is_no_peer_even_with_a_members_certificate() {
+    let ca = Authority::create(CLUSTER, NOW).unwrap();
+    let mesh = bind(2, &credentials(&ca, &ca, 2), "127.0.0.1:0", NOW, Limits::default());
+    let endpoint = Endpoint::client("127.0.0.1:0".parse().unwrap()).unwrap();
+    let mut events = start(&mesh, &[(1, endpoint.local_addr().unwrap().to_string())]);
+    let (mut native, mut http3) = (mesh.accept_clients(), mesh.accept_http3());
+    let config = tls::dialler(&credentials(&ca, &ca, 1), ALPN_HTTP3).unwrap();
+    let _client = endpoint.connect_with(config, mesh.local_addr().unwrap(), "localhost").unwrap().await.unwrap();
+    let _server = tokio::time::timeout(LONG, http3.recv()).await.unwrap().unwrap();
+    assert!(!mesh.connected(NodeId(1)) && native.try_recv().is_err() && events.try_recv().is_err());
+}

@@ -23,6 +23,8 @@ pub const ALPN_MESH: &[u8] = b"stakehold-mesh/1";
 pub const ALPN_BULK: &[u8] = b"stakehold-bulk/1";
 /// Clients of the exchange.
 pub const ALPN_CLIENT: &[u8] = b"stakehold-client/1";
+/// Clients of the HTTP API.
+pub const ALPN_HTTP3: &[u8] = b"h3";
 
 /// Idle timeout after which a peer is considered down.
 const PEER_IDLE: Duration = Duration::from_millis(1_500);
@@ -40,7 +42,8 @@ const PEER_SEND_WINDOW: u64 = 32 << 20;
 /// Clients get smaller windows, because there are many and their in-flight data uses this node's memory.
 const CLIENT_WINDOW: u32 = 1 << 20;
 pub(super) const CLIENT_SEND_WINDOW: u64 = 4 << 20;
-/// A client uses one bidirectional stream. Data on further streams would be buffered but never read.
+/// A native client uses one bidirectional stream. Data on further streams would be buffered but never read. The HTTP/3
+/// front end raises the limit for its connections.
 const CLIENT_STREAMS: u32 = 1;
 /// Upper bound for MTU discovery in bytes, reached on loopback or with jumbo frames. A GSO batch of ten packets stays
 /// under the operating system's 64 KiB limit.
@@ -95,7 +98,7 @@ pub(super) fn server(credentials: &Credentials) -> Result<quinn::ServerConfig, M
         .with_protocol_versions(&[&rustls::version::TLS13])
         .and_then(|b| b.with_client_cert_verifier(verifier).with_single_cert(credentials.chain, credentials.key))
         .map_err(|e| MeshError::Tls(e.to_string()))?;
-    tls.alpn_protocols = [ALPN_MESH, ALPN_BULK, ALPN_CLIENT].map(<[u8]>::to_vec).into();
+    tls.alpn_protocols = [ALPN_MESH, ALPN_BULK, ALPN_CLIENT, ALPN_HTTP3].map(<[u8]>::to_vec).into();
     // No session resumption: every connection authenticates in full, and connections are long-lived.
     tls.send_tls13_tickets = 0;
     let tls = QuicServerConfig::try_from(tls).map_err(|e| MeshError::Tls(e.to_string()))?;

@@ -306,7 +306,10 @@ fn config(args: &DevArgs, n: u16, ports: &Ports) -> Result<Config, String> {
         overrides.push(set(format!("peers.n{peer}"), format!("127.0.0.1:{quic}")));
     }
     let file = args.data.join(format!("cluster/n{n}/node.toml"));
-    Config::load(&file, std::iter::empty(), &overrides).map(|(config, _)| config).map_err(|e| e.to_string())
+    // Other variables are ignored, because most settings cannot be the same for three nodes.
+    let name = crate::config::keys::variable("cors_origins");
+    let cors = std::env::var_os(&name).map(|origins| (name, origins.to_string_lossy().into_owned()));
+    Config::load(&file, cors.into_iter(), &overrides).map(|(config, _)| config).map_err(|e| e.to_string())
 }
 
 #[cfg(test)]

@@ -143,8 +143,7 @@ async fn every_route_answers_as_the_document_says() {
         let answer = ask(served.address, route.method.as_str(), &path, OPERATOR_TOKEN, &text).await;
         let expected = if route.name == "withdraw" { 422 } else { status };
         assert_eq!(answer.status, expected, "{} {path}: {}", route.method, answer.body);
-        let key = if route.name == "withdraw" { "default".into() } else { status.to_string() };
-        let schema = &operation["responses"][&key]["content"]["application/json"]["schema"];
+        let schema = &operation["responses"][expected.to_string()]["content"]["application/json"]["schema"];
         check(&document, schema, &answer.json(), route.name).unwrap();
         driven += 1;
     }

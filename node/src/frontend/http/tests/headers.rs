@@ -17,7 +17,7 @@ use crate::frontend::{
 
 const DEPOSIT: &str = "/v1/accounts/7/deposit";
 
-async fn ask_with(served: &Served, header: &str, method: &str, path: &str, body: &str) -> Answer {
+pub(super) async fn ask_with(served: &Served, header: &str, method: &str, path: &str, body: &str) -> Answer {
     let text = String::from_utf8(request(method, path, Some(OPERATOR_TOKEN), body)).unwrap();
     send(served.address, text.replacen("\r\n", &format!("\r\n{header}\r\n"), 1).as_bytes()).await
 }

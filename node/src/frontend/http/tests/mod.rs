@@ -2,9 +2,12 @@
 
 mod bad_input;
 mod contract;
+mod cors;
+mod error_codes;
 mod fairness;
 mod feeds;
 mod headers;
+mod http3;
 mod messages;
 pub(crate) mod raw;
 mod spellings;

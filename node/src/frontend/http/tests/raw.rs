@@ -52,10 +52,13 @@ pub fn request(method: &str, path: &str, token: Option<&str>, body: &str) -> Vec
         .into_bytes()
 }
 
+/// Also asserts that the OpenAPI document lists the error, if the response is one.
 pub async fn send(address: SocketAddr, bytes: &[u8]) -> Answer {
     let mut stream = TcpStream::connect(address).await.unwrap();
     stream.write_all(bytes).await.unwrap();
-    read(&mut stream).await
+    let answer = read(&mut stream).await;
+    super::error_codes::assert_documented(bytes, &answer);
+    answer
 }
 
 pub async fn ask(address: SocketAddr, method: &str, path: &str, token: &str, body: &str) -> Answer {

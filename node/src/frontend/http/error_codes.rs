@@ -1,0 +1,137 @@
+//! The error codes that each operation can return, for the OpenAPI document.
+//!
+//! A new route needs a row in [`ROWS`] with its own errors. Those that follow from the route are [`implied`].
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hyper::Method;
+use stakehold_actors::domain::types::Refusal::{self, *};
+
+use super::routes::{Access, Route};
+use crate::protocol::problem::Problem;
+
+/// The status and code of an error that is not a [`Refusal`].
+type Code = (u16, &'static str);
+
+const DISK_FULL: Code = (507, "DISK_FULL");
+
+/// What can refuse both a new order and a replacement.
+const EXECUTION: &[Refusal] = &[
+    UnknownAccount,
+    UnknownMarket,
+    MarketNotOpen,
+    MarketSuspended,
+    MarketClosed,
+    MarketChanged,
+    MarketFinal,
+    Cancelled,
+    Expired,
+    ReferenceReused,
+    InvalidOdds,
+    InvalidProfitRatio,
+    WouldMatch,
+    AccountCap,
+    MarketCap,
+    EventCap,
+    InsufficientFunds,
+];
+const NEW_ORDER: &[Refusal] = &[InvalidRunner, RunnerRemoved, InvalidSize, InvalidMinFill, Conflict, NotFilled];
+const RESTING_ORDER: &[Refusal] = &[UnknownMarket, UnknownOrder, MarketClosed, OrderDone];
+const MARKET: &[Refusal] = &[UnknownMarket];
+const SETTLEMENT: &[Refusal] = &[UnknownMarket, WrongState, ReferenceReused];
+const REMOVAL: &[Refusal] = &[RemovalNotAllowed, InvalidRunner, RunnerRemoved, InvalidFactor];
+const ACCOUNT: &[Refusal] = &[UnknownAccount];
+const WALLET_CHANGE: &[Refusal] = &[UnknownAccount, ReferenceReused, InvalidAmount];
+
+/// An operation's name, its groups of refusals, and its other errors.
+type Row = (&'static str, &'static [&'static [Refusal]], &'static [Code]);
+
+/// Refusals that a batch reports inside a successful response are not errors of the operation.
+const ROWS: &[Row] = &[
+    ("place", &[EXECUTION, NEW_ORDER], &[DISK_FULL]),
+    ("replace", &[EXECUTION, RESTING_ORDER], &[DISK_FULL]),
+    ("cancel", &[MARKET], &[]),
+    ("cancel_order", &[RESTING_ORDER], &[]),
+    ("persistence", &[RESTING_ORDER], &[]),
+    ("list_orders", &[ACCOUNT, MARKET], &[]),
+    ("cancel_all", &[ACCOUNT, MARKET], &[]),
+    ("heartbeat", &[ACCOUNT], &[]),
+    ("book", &[MARKET], &[]),
+    ("feed", &[MARKET], &[]),
+    ("market", &[MARKET], &[]),
+    ("markets", &[], &[]),
+    ("create_market", &[&[InvalidDefinition, ReferenceReused]], &[]),
+    ("open", &[MARKET, &[MarketClosed]], &[]),
+    ("suspend", &[MARKET, &[MarketNotOpen, MarketClosed]], &[]),
+    ("in_play", &[MARKET, &[MarketNotOpen, MarketClosed, InvalidDefinition]], &[]),
+    ("settle", &[SETTLEMENT, &[InvalidResult, InvalidRunner]], &[]),
+    ("resettle", &[SETTLEMENT, &[InvalidResult, InvalidRunner]], &[]),
+    ("void", &[SETTLEMENT], &[]),
+    ("finalise", &[MARKET, &[WrongState]], &[]),
+    ("remove_runner", &[MARKET, REMOVAL, &[MarketClosed, ReferenceReused]], &[]),
+    ("account", &[ACCOUNT], &[]),
+    ("accounts", &[], &[]),
+    // Old formats limit a name in bytes, and refuse a longer one as an invalid definition.
+    ("create_account", &[&[AccountExists, InvalidDefinition]], &[]),
+    ("issue_token", &[ACCOUNT], &[]),
+    ("revoke_tokens", &[ACCOUNT], &[]),
+    ("issue_operator_token", &[], &[]),
+    ("revoke_operator_tokens", &[], &[]),
+    ("deposit", &[WALLET_CHANGE], &[]),
+    ("withdraw", &[WALLET_CHANGE, &[InsufficientFunds]], &[]),
+    ("set_cap", &[WALLET_CHANGE], &[]),
+    ("set_discount", &[WALLET_CHANGE], &[]),
+    ("statement", &[ACCOUNT], &[]),
+    ("cluster", &[], &[]),
+    ("audit", &[], &[]),
+    ("livez", &[], &[]),
+    ("readyz", &[], &[]),
+    ("metrics", &[], &[]),
+    ("openapi", &[], &[]),
+];
+
+/// The route's error codes by status.
+pub(super) fn of(route: &Route) -> BTreeMap<u16, BTreeSet<String>> {
+    let (_, refusals, others) = ROWS.iter().find(|(name, ..)| *name == route.name).copied().unwrap_or_default();
+    let mut codes: BTreeMap<u16, BTreeSet<String>> = BTreeMap::new();
+    for problem in refusals.concat().into_iter().map(Problem::refused) {
+        codes.entry(problem.status.as_u16()).or_default().insert(problem.code.into());
+    }
+    for &(status, code) in implied(route).iter().chain(others) {
+        codes.entry(status).or_default().insert(code.into());
+    }
+    codes
+}
+
+/// The errors of parsing, authentication, limits and routing.
+fn implied(route: &Route) -> Vec<Code> {
+    // Any request can have an unknown query parameter, or meet the connection limit.
+    let mut codes = vec![(400, "INVALID"), (503, "BUSY")];
+    match route.access {
+        Access::Public => return codes,
+        Access::Token => codes.push((429, "TOO_MANY_REQUESTS")),
+        Access::Operator => {}
+    }
+    let names_account = route.path.contains("{account}") || route.query.iter().any(|(name, _)| *name == "account");
+    if route.access == Access::Operator || route.method != Method::GET || names_account {
+        codes.push((403, "FORBIDDEN"));
+    }
+    codes.extend([(401, "UNAUTHORIZED"), (503, "UNAVAILABLE"), (504, "OUTCOME_UNKNOWN")]);
+    // A body is read even if the route has no use for it.
+    codes.extend([(408, "BODY_TOO_SLOW"), (413, "BODY_TOO_LARGE")]);
+    codes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::frontend::http::routes::ROUTES;
+
+    #[test]
+    fn every_route_has_exactly_one_row() {
+        let rows: BTreeSet<&str> = ROWS.iter().map(|(name, ..)| *name).collect();
+        let routes: BTreeSet<&str> = ROUTES.iter().map(|route| route.name).collect();
+        assert_eq!(&rows ^ &routes, BTreeSet::new());
+        assert_eq!(rows.len(), ROWS.len());
+    }
+}
