@@ -5,6 +5,7 @@
 
 pub mod journal;
 mod spec;
+mod validate;
 
 use std::{
     collections::BTreeMap,
@@ -16,12 +17,19 @@ use stakehold_raft::CellId;
 
 pub use self::spec::{Access, Kind, Retry, RoutingKey, Spec};
 use crate::domain::{
+    catalogue::{MarketRow, MarketState, MarketUpdate},
+    cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
     command::OrderKey,
+    events::Event,
+    filters::{EventFilter, MarketFilter},
     ledger::Checkpoint,
+    market_data::{DepthView, HistoryQuery, PositionView, RunnerHistory, TradesPage, TradesQuery},
     options::{MarketOptions, NonRunners},
+    order_details::{OrderDetail, OrderFacts, OrderRefs},
+    paging::Paged,
     types::{
-        AccountId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderView, Persistence, Reference,
-        Refusal, RunnerId, Side,
+        AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderView, Persistence,
+        Reference, Refusal, RunnerId, Side,
     },
 };
 pub use crate::domain::{
@@ -213,6 +221,104 @@ pub enum Request {
         options: MarketOptions,
         reference: Reference,
     },
+
+    // The writes below need format 11. The reads work in any format, and show defaults for what it did not record.
+    /// Creates or replaces an event's record. Returns [`Response::Event`], as it is now.
+    PutEvent {
+        event: Box<Event>,
+        reference: Reference,
+    },
+    /// Returns [`Response::Event`].
+    GetEvent {
+        event: EventId,
+    },
+    /// Returns [`Response::Events`], by ascending id.
+    ListEvents {
+        filter: Box<EventFilter>,
+        after: Option<EventId>,
+        limit: u32,
+    },
+    /// Returns [`Response::Market`], like the other changes of a market.
+    UpdateMarket {
+        market: MarketId,
+        update: Box<MarketUpdate>,
+        reference: Reference,
+    },
+    /// Returns [`Response::MarketState`].
+    GetMarketState {
+        market: MarketId,
+    },
+    /// Returns [`Response::MarketRows`], by ascending id.
+    FindMarkets {
+        filter: Box<MarketFilter>,
+        after: Option<MarketId>,
+        limit: u32,
+    },
+    /// The successor of [`Request::Place`], with the same response; see [`Request::place`].
+    PlaceWith {
+        account: AccountId,
+        market: MarketId,
+        reference: Reference,
+        orders: Vec<(NewOrder, OrderRefs)>,
+        /// Any other [version](MarketState::version) at execution gives `MARKET_CHANGED`.
+        market_version: Option<u64>,
+    },
+    /// The successor of [`Request::Replace`], with the same response.
+    ReplaceWith {
+        account: AccountId,
+        market: MarketId,
+        order: OrderId,
+        price: u32,
+        reference: Reference,
+        market_version: u64,
+    },
+    /// Returns [`Response::OrderDetail`]. Another account's order is `UNKNOWN_ORDER`, and so is one whose market was
+    /// final before format 11. Only the operator may omit the account.
+    GetOrder {
+        account: Option<AccountId>,
+        order: OrderId,
+    },
+    /// Returns [`Response::OrderDetails`], by ascending id: in a settled market, the cleared orders. Only the operator
+    /// may omit the account, which gives `MARKET_FINAL` if the market was final before format 11.
+    MarketOrders {
+        account: Option<AccountId>,
+        market: MarketId,
+        page: OrdersPage,
+    },
+    /// Returns [`Response::ClearedMarkets`], newest first. A corrected market appears once, as of its correction.
+    ClearedMarkets {
+        account: AccountId,
+        before: Option<ClearedKey>,
+        limit: u32,
+    },
+    /// Returns [`Response::Cleared`]: the account's latest result in the market, if it has one.
+    GetCleared {
+        account: AccountId,
+        market: MarketId,
+        /// Asks for the result before any correction instead.
+        first: bool,
+    },
+    /// Returns [`Response::Position`].
+    Position {
+        account: AccountId,
+        market: MarketId,
+    },
+    /// Returns [`Response::Depth`]: the best `depth` levels of each side, or all, and optionally the traded volume.
+    Depth {
+        market: MarketId,
+        depth: Option<u32>,
+        traded: bool,
+    },
+    /// Returns [`Response::PriceHistory`], or `MARKET_FINAL`.
+    PriceHistory {
+        market: MarketId,
+        query: HistoryQuery,
+    },
+    /// Returns [`Response::Trades`].
+    Trades {
+        market: MarketId,
+        query: TradesQuery,
+    },
 }
 
 impl Request {
@@ -226,10 +332,28 @@ impl Request {
         }
     }
 
+    /// Places orders. Without references or a version it is the variant that nodes of every release know.
+    pub fn place(
+        account: AccountId,
+        market: MarketId,
+        reference: Reference,
+        orders: Vec<(NewOrder, OrderRefs)>,
+        market_version: Option<u64>,
+    ) -> Self {
+        if market_version.is_none() && orders.iter().all(|(_, refs)| refs.is_empty()) {
+            Self::Place { account, market, reference, orders: orders.into_iter().map(|(order, _)| order).collect() }
+        } else {
+            Self::PlaceWith { account, market, reference, orders, market_version }
+        }
+    }
+
     /// The key of the first instruction of a place or replace request.
     pub fn first_order(&self) -> Option<OrderKey> {
         match self {
-            Self::Place { account, market, reference, .. } | Self::Replace { account, market, reference, .. } => {
+            Self::Place { account, market, reference, .. }
+            | Self::Replace { account, market, reference, .. }
+            | Self::PlaceWith { account, market, reference, .. }
+            | Self::ReplaceWith { account, market, reference, .. } => {
                 Some(OrderKey { account: *account, market: *market, reference: reference.clone(), index: 0 })
             }
             _ => None,
@@ -285,6 +409,18 @@ pub enum Response {
     Status(Box<ClusterStatus>),
     Audit(Box<AuditView>),
     Accounts(Vec<AccountSummary>),
+    Event(Box<Event>),
+    Events(Paged<Event, EventId>),
+    MarketState(Box<MarketState>),
+    MarketRows(Paged<MarketRow, MarketId>),
+    OrderDetail(Box<OrderDetail>),
+    OrderDetails(Paged<OrderDetail, OrderId>),
+    ClearedMarkets(Paged<ClearedMarket, ClearedKey>),
+    Cleared(Option<Box<ClearedMarket>>),
+    Position(PositionView),
+    Depth(Box<DepthView>),
+    PriceHistory(Vec<RunnerHistory>),
+    Trades(TradesPage),
 }
 
 /// Facts about a [`Response`] for which its types, whose encoding is fixed, have no field.
@@ -295,6 +431,14 @@ pub struct Details {
     /// For each order that was placed or replaced, the account's own resting orders that it cancelled instead of
     /// matching them, if any: the first [`SELF_CANCELS_MAX`](crate::domain::market::SELF_CANCELS_MAX).
     pub self_cancelled: BTreeMap<OrderId, Vec<OrderId>>,
+    /// The state of the market in a [`Response::Market`]. It is read just after the response, so it can be newer.
+    pub market: Option<Box<MarketState>>,
+    /// For [`Request::PageOrders`], the facts of each order that has any. For an order that was placed or changed, only
+    /// its references.
+    pub orders: BTreeMap<OrderId, OrderFacts>,
+    /// By line number, the result behind each `settle` line of a statement. A line is absent if its market's cell does
+    /// not answer within a second.
+    pub settlements: BTreeMap<u64, ClearedAmounts>,
 }
 
 /// Why a call failed.

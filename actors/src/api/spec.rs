@@ -3,7 +3,10 @@
 //! The matches here have no default arm, so a new request does not compile until it states them.
 
 use super::Request;
-use crate::domain::types::{AccountId, EventId, MarketId, Reference};
+use crate::domain::{
+    paging::PAGE_MAX,
+    types::{AccountId, EventId, MarketId, Reference},
+};
 
 /// Cost of a request that goes to every cell, or that a cell remembers permanently.
 const HEAVY_COST: usize = 10;
@@ -31,7 +34,7 @@ pub enum RoutingKey {
     Market(MarketId),
     /// A new market lives in its event's cell.
     Event(EventId),
-    /// The gateway gathers the response from all cells or nodes.
+    /// The gateway gathers the response from all cells or nodes, or finds the cell by an order's id.
     Cluster,
 }
 
@@ -95,15 +98,17 @@ impl Request {
                 (Event(definition.event), Operator, Write, Idempotent, Some(reference), 1)
             }
             Self::ListMarkets => (Cluster, AnyAccount, Read, Idempotent, None, 1),
-            Self::GetMarket { market } | Self::Book { market } => {
-                (Market(market), AnyAccount, Read, Idempotent, None, 1)
-            }
+            Self::GetMarket { market }
+            | Self::Book { market }
+            | Self::GetMarketState { market }
+            | Self::Depth { market, .. } => (Market(market), AnyAccount, Read, Idempotent, None, 1),
             Self::OpenMarket { market } | Self::TurnInPlay { market, .. } => {
                 (Market(market), Operator, Write, Overwrites, None, 1)
             }
             Self::SuspendMarket { market } => (Market(market), Operator, ReducesRisk, Overwrites, None, 1),
             Self::Settle { market, ref reference, .. }
             | Self::Resettle { market, ref reference, .. }
+            | Self::UpdateMarket { market, ref reference, .. }
             | Self::RemoveRunner { market, ref reference, .. } => {
                 (Market(market), Operator, Write, Idempotent, Some(reference), 1)
             }
@@ -112,7 +117,8 @@ impl Request {
             Self::Place { account, market, ref reference, ref orders } => {
                 (Market(market), Owner(account), Bet, Idempotent, Some(reference), orders.len())
             }
-            Self::Replace { account, market, ref reference, .. } => {
+            Self::Replace { account, market, ref reference, .. }
+            | Self::ReplaceWith { account, market, ref reference, .. } => {
                 (Market(market), Owner(account), Bet, Idempotent, Some(reference), 1)
             }
             Self::Cancel { account, market, ref orders } => {
@@ -133,6 +139,29 @@ impl Request {
             }
 
             Self::Status | Self::Audit | Self::ListAccounts { .. } => (Cluster, Operator, Read, Idempotent, None, 1),
+
+            Self::PutEvent { ref event, ref reference } => {
+                (Event(event.event), Operator, Write, Idempotent, Some(reference), 1)
+            }
+            Self::GetEvent { event } => (Event(event), AnyAccount, Read, Idempotent, None, 1),
+            Self::ListEvents { .. } | Self::FindMarkets { .. } => {
+                (Cluster, AnyAccount, Read, Idempotent, None, HEAVY_COST)
+            }
+            Self::PlaceWith { account, market, ref reference, ref orders, .. } => {
+                (Market(market), Owner(account), Bet, Idempotent, Some(reference), orders.len())
+            }
+            Self::GetOrder { account, .. } => (Cluster, account.map_or(Operator, Owner), Read, Idempotent, None, 1),
+            Self::MarketOrders { account, market, page } => {
+                (Market(market), account.map_or(Operator, Owner), Read, Idempotent, None, page_cost(page.limit))
+            }
+            Self::ClearedMarkets { account, .. } => (Cluster, Owner(account), Read, Idempotent, None, HEAVY_COST),
+            Self::GetCleared { account, market, .. } | Self::Position { account, market } => {
+                (Market(market), Owner(account), Read, Idempotent, None, 1)
+            }
+            Self::PriceHistory { market, .. } => (Market(market), AnyAccount, Read, Idempotent, None, HEAVY_COST),
+            Self::Trades { market, query } => {
+                (Market(market), AnyAccount, Read, Idempotent, None, page_cost(query.limit))
+            }
         };
         Spec { key, access, kind, retry, reference, cost: u32::try_from(cost.max(1)).unwrap_or(u32::MAX) }
     }
@@ -150,6 +179,10 @@ impl Request {
             | Self::Resettle { reference, .. }
             | Self::RemoveRunner { reference, .. }
             | Self::Place { reference, .. }
+            | Self::PutEvent { reference, .. }
+            | Self::UpdateMarket { reference, .. }
+            | Self::PlaceWith { reference, .. }
+            | Self::ReplaceWith { reference, .. }
             | Self::Replace { reference, .. } => Some(reference),
             Self::Cancel { .. }
             | Self::CancelAll { .. }
@@ -167,6 +200,18 @@ impl Request {
             | Self::Book { .. }
             | Self::ListOrders { .. }
             | Self::PageOrders { .. }
+            | Self::GetEvent { .. }
+            | Self::ListEvents { .. }
+            | Self::GetMarketState { .. }
+            | Self::FindMarkets { .. }
+            | Self::GetOrder { .. }
+            | Self::MarketOrders { .. }
+            | Self::ClearedMarkets { .. }
+            | Self::GetCleared { .. }
+            | Self::Position { .. }
+            | Self::Depth { .. }
+            | Self::PriceHistory { .. }
+            | Self::Trades { .. }
             | Self::ListMarkets
             | Self::Status
             | Self::Audit => None,
@@ -182,4 +227,9 @@ impl Spec<'_> {
             _ => None,
         }
     }
+}
+
+/// The largest page of orders or trades costs as much as a heavy request.
+fn page_cost(limit: u32) -> usize {
+    HEAVY_COST * limit.min(PAGE_MAX) as usize / PAGE_MAX as usize
 }

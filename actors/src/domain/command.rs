@@ -8,9 +8,12 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, machine::Stamp};
 
 use super::{
+    catalogue::{MarketState, MarketUpdate},
     content::content,
+    events::Event,
     ledger::{Checkpoint, Posting, Totals},
     options::{MarketOptions, NonRunners},
+    order_details::OrderRefs,
     types::{
         AccountId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderRequest, OrderView, Persistence,
         Reference, Refusal, RunnerId,
@@ -35,6 +38,29 @@ pub struct Admission {
 pub enum Instruction {
     Place(OrderRequest),
     Replace(Replacement),
+    /// The successor of `Place`, [from format 11 on](super::format::CATALOGUE).
+    PlaceWith(Box<Placement>),
+    /// The successor of `Replace`; see [`Placement::market_version`].
+    ReplaceWith {
+        replacement: Replacement,
+        market_version: u64,
+    },
+}
+
+/// A new order with references or a condition.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Placement {
+    pub order: OrderRequest,
+    pub refs: OrderRefs,
+    /// Any other [version](MarketState::version) at execution gives `MARKET_CHANGED`, as a stale epoch does.
+    pub market_version: Option<u64>,
+}
+
+/// What an [`Instruction`] does, whichever variant carries it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Action<'a> {
+    Place(&'a OrderRequest),
+    Replace(&'a Replacement),
 }
 
 /// Atomically moves an order's unmatched part to another price, under a new order id.
@@ -67,25 +93,58 @@ pub enum WhichOrder {
 }
 
 impl Instruction {
-    pub fn account(&self) -> AccountId {
+    /// Places an order. Without references or a version it is the variant that every format knows.
+    pub fn place(order: OrderRequest, refs: OrderRefs, market_version: Option<u64>) -> Self {
+        if refs.is_empty() && market_version.is_none() {
+            Self::Place(order)
+        } else {
+            Self::PlaceWith(Box::new(Placement { order, refs, market_version }))
+        }
+    }
+
+    pub fn action(&self) -> Action<'_> {
         match self {
-            Instruction::Place(order) => order.account,
-            Instruction::Replace(replacement) => replacement.account,
+            Self::Place(order) => Action::Place(order),
+            Self::PlaceWith(placement) => Action::Place(&placement.order),
+            Self::Replace(replacement) | Self::ReplaceWith { replacement, .. } => Action::Replace(replacement),
+        }
+    }
+
+    pub fn market_version(&self) -> Option<u64> {
+        match self {
+            Self::Place(_) | Self::Replace(_) => None,
+            Self::PlaceWith(placement) => placement.market_version,
+            Self::ReplaceWith { market_version, .. } => Some(*market_version),
+        }
+    }
+
+    /// The references that a new order brings.
+    pub fn refs(&self) -> Option<&OrderRefs> {
+        match self {
+            Self::PlaceWith(placement) => Some(&placement.refs),
+            Self::Place(_) | Self::Replace(_) | Self::ReplaceWith { .. } => None,
+        }
+    }
+
+    pub fn account(&self) -> AccountId {
+        match self.action() {
+            Action::Place(order) => order.account,
+            Action::Replace(replacement) => replacement.account,
         }
     }
 
     pub fn market(&self) -> MarketId {
-        match self {
-            Instruction::Place(order) => order.market,
-            Instruction::Replace(replacement) => replacement.market,
+        match self.action() {
+            Action::Place(order) => order.market,
+            Action::Replace(replacement) => replacement.market,
         }
     }
 
     /// The idempotency key and the position within the batch.
     pub fn reference(&self) -> (&Reference, u16) {
-        match self {
-            Instruction::Place(order) => (&order.reference, order.index),
-            Instruction::Replace(replacement) => (&replacement.reference, 0),
+        match self.action() {
+            Action::Place(order) => (&order.reference, order.index),
+            Action::Replace(replacement) => (&replacement.reference, 0),
         }
     }
 
@@ -228,6 +287,17 @@ pub enum Command {
     /// Drops the journal's closed volumes whose records are all older than `before`.
     TrimJournal {
         before: Stamp,
+    },
+    /// Creates or replaces an event's record. Before format 11, this and `UpdateMarket` give `WRONG_STATE`.
+    PutEvent {
+        event: Box<Event>,
+        reference: Reference,
+    },
+    /// Leaves the epoch unchanged.
+    UpdateMarket {
+        market: MarketId,
+        update: Box<MarketUpdate>,
+        reference: Reference,
     },
 }
 
@@ -395,6 +465,8 @@ pub enum Effect {
     Posted(Vec<Posting>),
     /// This cell's part of an audit is complete.
     Audited(AuditPart),
+    /// A market's version rose. The next effect is the [`Effect::Market`] with the same sequence.
+    Redefined(Box<MarketState>),
 }
 
 /// A cell's part of the cut: the parts of all cells add up to zero.

@@ -72,5 +72,9 @@ pub const SELF_CANCELS: u16 = 11;
 /// A cell keeps a journal of [records](super::records).
 pub const JOURNAL: u16 = 11;
 
+/// A cell keeps [events](super::events), a [catalogue](super::catalogue) and version for each market, [details of
+/// orders](super::order_details) and [cleared markets](super::cleared).
+pub const CATALOGUE: u16 = 11;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 11;

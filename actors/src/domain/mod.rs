@@ -1,6 +1,8 @@
 //! The exchange's rules as a pure state machine. Start with [`types`], then read [`market`] and [`cell`].
 //!
 //! - Interface: [`types`], [`command`], [`views`], [`records`], [`options`], and [`format`](mod@format) for versioning.
+//! - Catalogue and reports: [`events`], [`catalogue`], [`order_details`], [`cleared`], [`market_data`], with
+//!   [`filters`], [`paging`] and [`validation`].
 //! - Entities: a [`cell`] holds each [`wallet`] and [`market`], and a [`ledger`].
 //! - Trading: [`ladder`], [`book`], [`position`], `reserve`, [`settlement`].
 //! - Orders in flight: [`funding`], [`deadlines`], `interruptions`.
@@ -14,11 +16,15 @@
 
 pub mod book;
 pub mod buckets;
+pub mod catalogue;
 pub mod cell;
+pub mod cleared;
 pub mod command;
 pub mod content;
 pub mod deadlines;
+pub mod events;
 pub mod filed_orders;
+pub mod filters;
 pub mod format;
 pub mod funding;
 mod index;
@@ -26,8 +32,11 @@ mod interruptions;
 pub mod ladder;
 pub mod ledger;
 pub mod market;
+pub mod market_data;
 pub mod options;
+pub mod order_details;
 pub mod packed;
+pub mod paging;
 mod participants;
 pub mod position;
 mod prefetch;
@@ -37,5 +46,6 @@ mod reserve;
 pub mod settlement;
 pub mod statement;
 pub mod types;
+pub mod validation;
 pub mod views;
 pub mod wallet;

@@ -4,10 +4,14 @@ use std::{fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 
+use super::catalogue::Catalogue;
+
 /// What the operator may choose when creating a market. `None` takes the node's default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MarketOptions {
     pub non_runners: Option<NonRunners>,
+    /// Boxed, so that it does not enlarge every request and command.
+    pub catalogue: Box<Catalogue>,
 }
 
 /// How a market treats the removal of a runner.

@@ -6,9 +6,12 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
+    catalogue::MarketState,
+    events::Event,
     ledger::{Account, Checkpoint, Posting},
+    order_details::{LapseReason, OrderRefs},
     types::{AccountId, MarketId, Minor, OrderId, OrderView, RunnerId, Side},
-    views::{Few, MarketView},
+    views::Few,
 };
 
 /// Postings or balances per record.
@@ -30,11 +33,13 @@ pub enum Record {
     Order {
         account: AccountId,
         order: OrderView,
+        refs: OrderRefs,
+        lapse_reason: Option<LapseReason>,
     },
     /// One side of a match. The taker's record comes first, and the maker's directly after it.
     Fill(Fill),
-    /// A market's state after a change of its definition.
-    Market(Box<MarketView>),
+    /// A market's state at its creation, when the journal opens (unless it is final), and at each new version.
+    Market(Box<MarketState>),
     /// An account's settings after its creation or a change.
     Account {
         account: AccountId,
@@ -46,6 +51,8 @@ pub enum Record {
         audit: u64,
         checkpoint: Checkpoint,
     },
+    /// An event's record after a change.
+    Event(Box<Event>),
 }
 
 /// One side of a match. It does not name the other side.

@@ -145,6 +145,11 @@ impl OrderId {
     pub fn new(cell: u16, n: u64) -> Self {
         Self((u64::from(cell) + 1) << 40 | n)
     }
+
+    /// The cell that holds the order. `None` if the id is outside the valid range.
+    pub fn cell(self) -> Option<u16> {
+        u16::try_from(self.0 >> 40).ok()?.checked_sub(1)
+    }
 }
 
 /// A client-chosen idempotency key of 1 to 64 visible ASCII characters. Repeating it returns the stored verdict.
@@ -291,6 +296,11 @@ pub enum Refusal {
     MarketFinal,
     /// The market was created with `non_runners` set to `NONE`.
     RemovalNotAllowed,
+    UnknownEvent,
+    /// The market's flags rule out turning in-play.
+    InPlayNotAllowed,
+    /// The market's flags rule out `PERSIST`.
+    PersistenceNotAllowed,
 }
 
 impl Refusal {
@@ -347,6 +357,9 @@ impl Refusal {
             Refusal::RemovalNotAllowed => {
                 "This market allows no non-runners (`non_runners` is NONE); void it, or settle it with the runner as a loser."
             }
+            Refusal::UnknownEvent => "There is no such event; list the events to see which there are.",
+            Refusal::InPlayNotAllowed => "This market was created without in-play betting; suspend it instead.",
+            Refusal::PersistenceNotAllowed => "This market keeps no orders in play; use the persistence LAPSE.",
             Refusal::MarketFinal => {
                 "The market is final and takes nothing any more; the list of the account's orders there says what came of them."
             }

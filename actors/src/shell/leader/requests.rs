@@ -155,6 +155,18 @@ async fn serve_command(leaders: &Leaders, leader: &CellLeader, request: Request)
         | R::Book { .. }
         | R::ListOrders { .. }
         | R::PageOrders { .. }
+        | R::GetEvent { .. }
+        | R::ListEvents { .. }
+        | R::GetMarketState { .. }
+        | R::FindMarkets { .. }
+        | R::GetOrder { .. }
+        | R::MarketOrders { .. }
+        | R::ClearedMarkets { .. }
+        | R::GetCleared { .. }
+        | R::Position { .. }
+        | R::Depth { .. }
+        | R::PriceHistory { .. }
+        | R::Trades { .. }
         | R::Status
         | R::Audit => unreachable!("orders and reads are dispatched earlier"),
     };

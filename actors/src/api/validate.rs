@@ -1,0 +1,73 @@
+//! The limits of catalogue entries, order references, filters and pages.
+
+use super::{ApiError, Request};
+use crate::domain::{
+    market_data::{BUCKET_MS_MAX, BUCKET_MS_MIN},
+    paging::{PAGE_MAX, ROWS_MAX},
+    validation::{InvalidField, require, within},
+};
+
+impl Request {
+    /// Checks the limits that need no state. The exchange does so for every call, and a front end may do it earlier.
+    ///
+    /// # Errors
+    /// The first field that breaks a limit.
+    pub fn validate(&self) -> Result<(), InvalidField> {
+        match self {
+            Self::CreateMarketWith { definition, options, .. } => options.catalogue.validate(definition),
+            Self::PutEvent { event, .. } => event.validate(),
+            Self::UpdateMarket { update, .. } => update.validate(),
+            Self::PlaceWith { orders, .. } => orders.iter().try_for_each(|(_, refs)| refs.validate()),
+            Self::ListEvents { filter, limit, .. } => filter.validate().and(within("limit", *limit, 1..=ROWS_MAX)),
+            Self::FindMarkets { filter, limit, .. } => filter.validate().and(within("limit", *limit, 1..=ROWS_MAX)),
+            Self::ClearedMarkets { limit, .. } => within("limit", *limit, 1..=ROWS_MAX),
+            Self::MarketOrders { page, .. } => within("limit", page.limit, 1..=PAGE_MAX),
+            Self::Trades { query, .. } => within("limit", query.limit, 1..=PAGE_MAX),
+            Self::Depth { depth, .. } => require(*depth != Some(0), "depth", "must be at least 1"),
+            Self::PriceHistory { query, .. } => {
+                query.range.validate().and(within("bucket_ms", query.bucket_ms, BUCKET_MS_MIN..=BUCKET_MS_MAX))
+            }
+            Self::CreateAccount { .. }
+            | Self::GetAccount { .. }
+            | Self::Deposit { .. }
+            | Self::Withdraw { .. }
+            | Self::SetAccountCap { .. }
+            | Self::SetAccountDiscount { .. }
+            | Self::Statement { .. }
+            | Self::Heartbeat { .. }
+            | Self::CreateMarket { .. }
+            | Self::GetMarket { .. }
+            | Self::Book { .. }
+            | Self::OpenMarket { .. }
+            | Self::SuspendMarket { .. }
+            | Self::TurnInPlay { .. }
+            | Self::Settle { .. }
+            | Self::Resettle { .. }
+            | Self::Finalise { .. }
+            | Self::RemoveRunner { .. }
+            | Self::Place { .. }
+            | Self::Cancel { .. }
+            | Self::CancelAll { .. }
+            | Self::Replace { .. }
+            | Self::SetPersistence { .. }
+            | Self::ListOrders { .. }
+            | Self::PageOrders { .. }
+            | Self::ListAccounts { .. }
+            | Self::GetEvent { .. }
+            | Self::GetMarketState { .. }
+            | Self::ReplaceWith { .. }
+            | Self::GetOrder { .. }
+            | Self::GetCleared { .. }
+            | Self::Position { .. }
+            | Self::ListMarkets
+            | Self::Status
+            | Self::Audit => Ok(()),
+        }
+    }
+}
+
+impl From<InvalidField> for ApiError {
+    fn from(invalid: InvalidField) -> Self {
+        Self::Invalid(invalid.to_string())
+    }
+}
