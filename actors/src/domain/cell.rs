@@ -2,6 +2,7 @@
 //!
 //! - Wallet commands: `accounts`, `fund`, `heartbeat`.
 //! - Market commands: `orders`, `cancel`, `lifecycle`, `settle`, `archive`.
+//! - Events, searches and reports: `catalogue`, `order_details`, `cleared`.
 //! - All money movement: `apply_context`.
 //! - Stored verdicts and their eviction: `dedup`, `refusals`.
 //! - The record of all changes: `journal`.
@@ -13,12 +14,15 @@ mod apply_context;
 mod archive;
 mod audit;
 mod cancel;
+mod catalogue;
+mod cleared;
 mod dedup;
 mod fund;
 mod heartbeat;
 mod journal;
 mod lifecycle;
 mod markets;
+mod order_details;
 mod orders;
 mod prefetch;
 mod refusals;
@@ -50,12 +54,16 @@ use super::{
     buckets::Buckets,
     command::{Command, Effect, Message, Verdict},
     deadlines::{Deadline, Deadlines},
+    events::Event,
+    filed_details::DetailTree,
+    filed_results::Results,
     format,
     funding::Funding,
     interruptions::{Interruption, Interruptions},
     ledger::{self, Checkpoint, Posting, Totals},
     market::{Changes, Market},
     options::{MarketOptions, NonRunners},
+    order_locator::OrderLocator,
     references::References,
     statement::{Filing, STATEMENT_LINES, Tree},
     types::{AccountId, EventId, MarketId, OrderId, Refusal},
@@ -111,6 +119,10 @@ pub struct Cell {
     filed: Buckets<AccountId, Vec<Tree>>,
     filing: Filing,
     recorder: Recorder,
+    /// The events that have a record. This and the next two are empty before [`format::CATALOGUE`].
+    events: Buckets<EventId, Event>,
+    results: Buckets<AccountId, Results>,
+    locator: Arc<OrderLocator>,
     verdicts: Verdicts,
     markets: Markets,
     /// Scratch buffers, empty between uses.
@@ -144,6 +156,7 @@ struct MarketSlot {
     /// By order, the orders that self-trade prevention cancelled for it. Dropped with the verdicts.
     self_cancelled: Arc<BTreeMap<OrderId, Vec<OrderId>>>,
     archive: ArchiveState,
+    details: DetailTree,
 }
 
 /// The ledger totals, tracked twice so that they can be compared: from postings, and from the actual balances.
@@ -185,6 +198,9 @@ impl Cell {
             filed: Buckets::default(),
             filing: Filing::default(),
             recorder: Recorder::default(),
+            events: Buckets::default(),
+            results: Buckets::default(),
+            locator: Arc::default(),
             verdicts: Verdicts::default(),
             markets: Markets::default(),
             changes: Changes::default(),
@@ -271,6 +287,8 @@ impl Cell {
             Command::CreateMarketWith { definition, options, default_non_runners, reference } => {
                 self.create_market(ctx, *definition, &options, default_non_runners, &reference)
             }
+            Command::PutEvent { event, reference } => self.put_event(ctx.stamp, event, &reference),
+            Command::UpdateMarket { market, update, reference } => self.update_market(ctx, market, *update, &reference),
             Command::Open { market } => self.open(ctx, market),
             Command::Suspend { market } => self.suspend(ctx, market),
             Command::TurnInPlay { market, bet_delay_s } => self.turn_in_play(ctx, market, bet_delay_s),
@@ -314,6 +332,11 @@ impl Cell {
         }
         if self.format < format::ORDERS_ARE_FILED && format >= format::ORDERS_ARE_FILED {
             self.backfill_settled_times(stamp);
+        }
+        if self.format < format::CATALOGUE && format >= format::CATALOGUE {
+            self.extend_markets(stamp);
+            self.backfill_results();
+            self.backfill_locator();
         }
         let had_journal = self.has_journal();
         self.format = self.format.max(format);

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::history::{Gather, Place};
 
 use super::{
+    order_details::OrderDetail,
     types::{AccountId, OrderId, OrderView},
     views::OrdersPage,
 };
@@ -22,6 +23,8 @@ pub enum Sheet {
     Orders(Vec<(AccountId, OrderView)>),
     /// An inner node: the highest key and the location of each child.
     Others(Vec<(Key, Place)>),
+    /// A leaf of the [second tree](super::filed_details), whose keys all have account 0.
+    Details(Vec<OrderDetail>),
 }
 
 /// Builds the tree from orders in descending key order.
@@ -39,6 +42,13 @@ impl Filer {
         if self.orders.len() >= width {
             self.close_orders(width, put);
         }
+    }
+
+    /// Adds a whole leaf to a tree of details.
+    pub(super) fn file_details(&mut self, leaf: Vec<OrderDetail>, width: usize, put: &mut impl FnMut(&Sheet) -> Place) {
+        let Some(highest) = leaf.first().map(|detail| (AccountId(0), detail.order.order)) else { return };
+        let place = put(&Sheet::Details(leaf));
+        self.add_child(0, (highest, place), width, put);
     }
 
     fn close_orders(&mut self, width: usize, put: &mut impl FnMut(&Sheet) -> Place) {
@@ -127,6 +137,7 @@ impl Gather for Search {
                 let own = |(account, order): &(AccountId, OrderView)| keys.contains(&(*account, order.order));
                 self.found.extend(orders.into_iter().rev().filter(own).take(remaining).map(|(_, order)| order));
             }
+            Sheet::Details(_) => {}
             Sheet::Others(sheets) => {
                 // A child's keys all lie above the highest key of the next child.
                 let next = sheets.iter().skip(1).map(|(highest, _)| Some(highest)).chain([None]);

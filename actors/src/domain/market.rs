@@ -5,19 +5,26 @@ mod cancel;
 mod changes;
 mod check;
 mod chunks;
+mod details;
+mod extension;
 mod fills;
 mod forecast;
 mod lifecycle;
 mod limits;
+mod listing;
 mod lookups;
 mod margin;
 mod matching;
+mod notes;
 mod orders;
 mod place;
 mod prefetch;
+mod refs;
 mod removal;
 mod rounding;
+mod screens;
 mod settle;
+mod trades;
 mod unmatched;
 mod views;
 
@@ -29,6 +36,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use self::{
     accounts::Accounts,
     chunks::Chunks,
+    extension::Extension,
     limits::{BASIS_POINTS, RUNNER_ID_MAX},
     lookups::Lookups,
     orders::{Account, Order, Runner},
@@ -102,9 +110,11 @@ pub struct Market {
     settlement: Settlement,
     #[serde(skip)]
     lookups: Lookups,
-    /// The cell's snapshot stores this separately, because the market's encoding is fixed.
+    /// The cell's snapshot stores this and the next field separately, because the market's encoding is fixed.
     #[serde(skip)]
     non_runners: NonRunners,
+    #[serde(skip)]
+    extension: Extension,
 }
 
 /// Mirrors the fields of [`Market`], so that deserialising can rebuild the lookups afterwards.
@@ -130,6 +140,8 @@ struct MarketFields {
     lookups: Lookups,
     #[serde(skip)]
     non_runners: NonRunners,
+    #[serde(skip)]
+    extension: Extension,
 }
 
 impl<'de> Deserialize<'de> for Market {
@@ -178,6 +190,7 @@ impl Market {
             settlement: Settlement::default(),
             lookups: Lookups::default(),
             non_runners: NonRunners::default(),
+            extension: Extension::default(),
             definition,
         })
     }

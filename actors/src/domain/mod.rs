@@ -7,7 +7,8 @@
 //! - Trading: [`ladder`], [`book`], [`position`], `reserve`, [`settlement`].
 //! - Orders in flight: [`funding`], [`deadlines`], `interruptions`.
 //! - Deduplication: [`references`], [`content`].
-//! - Archive: [`statement`], [`filed_orders`]. To *file* is to archive, and a *sheet* is one archived node.
+//! - Archive: [`statement`], [`filed_orders`], [`filed_details`], [`filed_results`], [`order_locator`]. To *file* is to
+//!   archive, and a *sheet* is one archived node.
 //! - Data structures: [`buckets`], [`packed`], `index`, `participants`, `prefetch`.
 //!
 //! Everything here is deterministic: no clock (time comes with the command), I/O, randomness, floating point or
@@ -23,7 +24,9 @@ pub mod command;
 pub mod content;
 pub mod deadlines;
 pub mod events;
+pub mod filed_details;
 pub mod filed_orders;
+pub mod filed_results;
 pub mod filters;
 pub mod format;
 pub mod funding;
@@ -35,6 +38,7 @@ pub mod market;
 pub mod market_data;
 pub mod options;
 pub mod order_details;
+pub mod order_locator;
 pub mod packed;
 pub mod paging;
 mod participants;

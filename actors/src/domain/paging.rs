@@ -1,5 +1,7 @@
 //! Keyset pagination with bounded work.
 
+use std::ops::Bound;
+
 use serde::{Deserialize, Serialize};
 
 /// The largest `limit` of a list that all cells contribute to: events, markets and cleared markets.
@@ -47,6 +49,11 @@ impl<T, K: Copy> Paged<T, K> {
         }
         self
     }
+}
+
+/// The range of keys that follow a cursor.
+pub(super) fn above<K>(after: Option<K>) -> (Bound<K>, Bound<K>) {
+    (after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded)
 }
 
 #[cfg(test)]

@@ -20,7 +20,7 @@ pub use self::refusals::REFUSALS_KEPT;
 pub(crate) use self::refusals::{Refusals, Refused};
 use super::{
     buckets::{Buckets, Keyed},
-    command::Instruction,
+    command::{Action, Instruction},
     content::ANY_CONTENT,
     index::{Hashed, Index},
     types::{AccountId, MarketId, Minor, OrderId, OrderRequest, OrderView, Reference, Refusal},
@@ -110,9 +110,9 @@ pub enum Stored {
 
 impl Stored {
     pub fn order(instruction: &Instruction, outcome: &Result<OrderView, Refusal>) -> Self {
-        match (outcome, instruction) {
+        match (outcome, instruction.action()) {
             (Err(refusal), _) => Stored::Refused(*refusal),
-            (Ok(view), Instruction::Place(order)) if *view == rested(order, view.order, view.placed) => {
+            (Ok(view), Action::Place(order)) if *view == rested(order, view.order, view.placed) => {
                 Stored::Rested { order: view.order, placed: view.placed }
             }
             (Ok(view), _) => Stored::Accepted(view.clone()),
@@ -121,8 +121,8 @@ impl Stored {
 
     /// Rebuilds the instruction's original outcome.
     pub fn outcome(&self, instruction: &Instruction) -> Result<OrderView, Refusal> {
-        match (self, instruction) {
-            (Stored::Rested { order, placed }, Instruction::Place(request)) => Ok(rested(request, *order, *placed)),
+        match (self, instruction.action()) {
+            (Stored::Rested { order, placed }, Action::Place(request)) => Ok(rested(request, *order, *placed)),
             (Stored::Accepted(view), _) => Ok(view.clone()),
             (Stored::Refused(refusal), _) => Err(*refusal),
             _ => Err(Refusal::ReferenceReused),

@@ -36,7 +36,7 @@ pub enum LineKind {
 }
 
 impl LineKind {
-    fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             LineKind::Deposit => "deposit",
             LineKind::Withdraw => "withdraw",
@@ -93,10 +93,26 @@ impl<'de> Deserialize<'de> for Statement {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tree {
     /// Location of the newest sheet.
-    root: Place,
+    pub(super) root: Place,
     sheets: u32,
-    /// Number of the tree's oldest line.
-    first: u64,
+    /// The key of the tree's oldest entry: in a statement, the line's number.
+    pub(super) first: u64,
+}
+
+impl Tree {
+    /// Adds a sheet whose oldest entry has the key `first`. `put` writes it with its older and newer subtree.
+    pub(super) fn push(trees: &mut Vec<Tree>, first: u64, put: impl FnOnce(Option<(Tree, Tree)>) -> Place) {
+        let below = match trees[..] {
+            [.., older, newer] if older.sheets == newer.sheets => Some((older, newer)),
+            _ => None,
+        };
+        trees.truncate(trees.len() - if below.is_some() { 2 } else { 0 });
+        trees.push(Tree {
+            root: put(below),
+            sheets: 1 + below.map_or(0, |(older, newer)| older.sheets + newer.sheets),
+            first: below.map_or(first, |(older, _)| older.first),
+        });
+    }
 }
 
 /// A tree node: consecutive lines that were archived together.
@@ -146,18 +162,9 @@ impl Statement {
     /// Archives the oldest `lines` lines as one sheet and updates `trees`, the account's roots, oldest first.
     pub fn file(&mut self, account: AccountId, lines: usize, trees: &mut Vec<Tree>, put: impl FnOnce(&Sheet) -> Place) {
         let first = self.first();
-        let below = match trees[..] {
-            [.., older, newer] if older.sheets == newer.sheets => Some((older, newer)),
-            _ => None,
-        };
-        trees.truncate(trees.len() - if below.is_some() { 2 } else { 0 });
-        let sheet = Sheet { account, first, lines: self.lines.iter().take(lines).collect(), below };
-        trees.push(Tree {
-            root: put(&sheet),
-            sheets: 1 + below.map_or(0, |(older, newer)| older.sheets + newer.sheets),
-            first: below.map_or(first, |(older, _)| older.first),
-        });
-        self.keep_newest(self.resident() - sheet.lines.len());
+        let lines: Vec<Line> = self.lines.iter().take(lines).collect();
+        self.keep_newest(self.resident() - lines.len());
+        Tree::push(trees, first, |below| put(&Sheet { account, first, lines, below }));
     }
 
     /// Number of the oldest line that is not archived.

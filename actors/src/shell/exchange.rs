@@ -31,7 +31,7 @@ use crate::{
         ApiError, BookView, Call, Details, Principal, Request, Response,
         journal::{JournalError, JournalRead},
     },
-    domain::types::MarketId,
+    domain::types::{MarketId, Refusal},
 };
 
 /// The entry to the exchange on one node. Any node serves any call, by itself or through the cell's leader.
@@ -88,7 +88,7 @@ impl Exchange {
     /// # Errors
     /// See [`ApiError`].
     pub async fn call(self: &Arc<Self>, call: Call) -> Result<Response, ApiError> {
-        self.call_detailed(call).await.map(|(response, _)| response)
+        self.dispatch(&call).await.map(|(response, _)| response)
     }
 
     /// As [`Exchange::call`], with the response's details.
@@ -96,20 +96,38 @@ impl Exchange {
     /// # Errors
     /// As for [`Exchange::call`].
     pub async fn call_detailed(self: &Arc<Self>, call: Call) -> Result<(Response, Details), ApiError> {
+        let (response, mut details) = self.dispatch(&call).await?;
+        if let (Request::Statement { account, .. }, Response::Statement { lines }) = (&call.request, &response) {
+            let fan_out = FanOut { router: &self.router, local: &**self, call: &call };
+            details.settlements = Box::pin(fan_out.settlements(*account, lines)).await;
+        }
+        Ok((response, details))
+    }
+
+    async fn dispatch(&self, call: &Call) -> Result<(Response, Details), ApiError> {
         permitted(call.principal, &call.request)?;
-        let fan_out = FanOut { router: &self.router, local: &**self, call: &call };
+        call.request.validate()?;
+        let fan_out = FanOut { router: &self.router, local: self, call };
         let response = match call.request {
             Request::ListMarkets => Box::pin(fan_out.markets()).await?,
             Request::ListAccounts { after, limit } => Box::pin(fan_out.accounts(after, limit)).await?,
-            Request::ListOrders { account, market: None } => Box::pin(fan_out.orders(account, None)).await?,
+            Request::ListOrders { account, market: None } => return Box::pin(fan_out.orders(account, None)).await,
             Request::PageOrders { account, market: None, page } => {
-                Box::pin(fan_out.orders(account, Some(page))).await?
+                return Box::pin(fan_out.orders(account, Some(page))).await;
+            }
+            Request::ListEvents { limit, .. } => Box::pin(fan_out.events(limit)).await?,
+            Request::FindMarkets { limit, .. } => Box::pin(fan_out.market_rows(limit)).await?,
+            Request::ClearedMarkets { limit, .. } => Box::pin(fan_out.cleared_markets(limit)).await?,
+            Request::GetOrder { order, .. } => {
+                let cell = order.cell().filter(|cell| *cell < self.router.cells.count());
+                let cell = CellId(cell.ok_or(ApiError::Refused(Refusal::UnknownOrder))?);
+                return Box::pin(route(&self.router, self, cell, call)).await;
             }
             Request::Status => Response::Status(Box::new(Box::pin(self.status.cluster()).await)),
             Request::Audit => Box::pin(self.auditor.audit(call.good_until)).await?,
             ref request => {
                 let cell = self.router.cell_of(request.spec().key)?;
-                return route(&self.router, &**self, cell, &call).await;
+                return route(&self.router, self, cell, call).await;
             }
         };
         Ok((response, Details::default()))
@@ -177,11 +195,10 @@ impl LocalHandler for Exchange {
             if leader.replica.awaits_founding_format() {
                 return Err(Failure::UNAVAILABLE);
             }
-            let response = if call.request.is_read() {
-                Box::pin(self.queries.serve(&leader.replica, &call.request)).await?
-            } else {
-                leader::requests::serve(&self.leaders, leader, call, first_sent).await?
-            };
+            if call.request.is_read() {
+                return Box::pin(self.queries.serve(&leader.replica, &call.request)).await;
+            }
+            let response = leader::requests::serve(&self.leaders, leader, call, first_sent).await?;
             let details = leader.replica.read(|cell| details(cell, &call.request, &response));
             Ok((response, details))
         });

@@ -258,6 +258,8 @@ impl Cell {
         let market = Arc::make_mut(&mut slot.market);
         let mut changes = std::mem::take(&mut self.changes);
         let before = (market.margins_total(), market.clearing(), market.sequence());
+        let version = market.version();
+        changes.now = ctx.stamp;
         let result = act(market, &mut changes);
         let measured = &mut self.head.books.measured;
         measured.margin += market.margins_total() - before.0;
@@ -269,6 +271,10 @@ impl Cell {
                 let (account, order) = market.changed(order);
                 Effect::Order { account, order }
             });
+        }
+        let is_redefined = market.version() != version;
+        if is_redefined {
+            ctx.emit(Effect::Redefined(Box::new(market.state())));
         }
         if market.sequence() != before.2 {
             ctx.emit(Effect::Market(MarketDelta {
@@ -282,6 +288,9 @@ impl Cell {
             }));
         }
         self.record_trading(ctx.stamp, id, &changes);
+        if is_redefined {
+            self.record_market(ctx.stamp, id);
+        }
         self.apply_changes(ctx, id, kinds, &changes);
         changes.clear();
         self.changes = changes;

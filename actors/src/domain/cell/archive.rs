@@ -12,6 +12,7 @@ use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
     command::Verdict,
     deadlines::Deadline,
+    filed_details::DetailTree,
     filed_orders::{Filer, Search},
     format,
     market::Market,
@@ -87,10 +88,12 @@ impl Cell {
         let before = slot.map(|slot| slot.market.clone());
         self.transition(ctx, id, |market, _| market.finalise())?;
         if let (Some(market), Some(slot)) = (before, self.markets.get_mut(&id)) {
+            slot.details = DetailTree::begin(&market);
             slot.archive = ArchiveState::Filing(market, None, Filer::default());
             self.head.deadlines.set(ctx.stamp, Deadline::Filing(id));
         }
         self.drop_verdicts(id);
+        self.markets.retire(id);
         reached!("settle.final");
         let entered = self.on_funding(id, |funding| funding.leave()).unwrap_or_default();
         self.notify_left(ctx, id, entered);
@@ -103,6 +106,7 @@ impl Cell {
         let ArchiveState::Filing(market, last, filer) = &mut slot.archive else { return };
         let (width, most) = (self.filing.lines, self.head.accounts_per_step as usize);
         let mut put = |sheet: &_| self.history.put(sheet, self.filing.volume_bytes);
+        slot.details.step(market, self.head.accounts_per_step, width, &mut put);
         let mut filed = 0;
         for (account, order) in market.orders_below(*last).take(most) {
             *last = Some(order.order);

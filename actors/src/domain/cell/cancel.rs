@@ -8,7 +8,7 @@ use super::{
     apply_context::{ApplyContext, TRADING},
 };
 use crate::domain::{
-    command::{Effect, Instruction, OrderKey, Verdict, WhichOrder},
+    command::{Action, Effect, OrderKey, Verdict, WhichOrder},
     content::ANY_CONTENT,
     interruptions::Interruption,
     market::Changes,
@@ -46,10 +46,10 @@ impl Cell {
                 }
                 if let Some(pending) = self.refuse_pending(ctx, market, key, Refusal::Cancelled) {
                     reached!("pending.cancelled");
-                    let cancelled = match &pending.instruction {
-                        Instruction::Place(order) => order.size,
+                    let cancelled = match pending.instruction.action() {
+                        Action::Place(order) => order.size,
                         // The order that was to be replaced stays as it is.
-                        Instruction::Replace(_) => Minor::ZERO,
+                        Action::Replace(_) => Minor::ZERO,
                     };
                     return Ok(Verdict::Cancelled { order: None, cancelled, released: pending.held });
                 }

@@ -11,7 +11,8 @@ use crate::domain::{
     market::Changes,
     records::{LINES_MAX, Record},
     types::{AccountId, MarketId, Minor},
-    views::Few,
+    validation::NAME_CHARS_MAX,
+    views::{Few, MarketView},
 };
 
 /// A volume and its last record must fit in one mesh frame, which can be set as low as 3 MiB.
@@ -61,6 +62,9 @@ impl Cell {
         for chunk in balances.chunks(LINES_MAX) {
             self.record(at, &Record::Balances(chunk.to_vec()));
         }
+        for id in self.markets.live_after(None).collect::<Vec<_>>() {
+            self.record_market(at, id);
+        }
     }
 
     /// Every ledger balance that is not zero, except those of the transit accounts.
@@ -103,20 +107,38 @@ impl Cell {
             self.recorder.append(at, &Record::Fill(fill));
         }
         for order in &changes.orders {
+            let (refs, lapse_reason) = (slot.market.refs_of(*order), slot.market.lapse_reason(*order));
             let (account, order) = slot.market.changed(*order);
-            self.recorder.append(at, &Record::Order { account, order });
+            self.recorder.append(at, &Record::Order { account, order, refs, lapse_reason });
         }
     }
 
     pub(super) fn record_market(&mut self, at: Stamp, id: MarketId) {
-        if let Some(view) = self.market_view(id) {
-            self.record(at, &Record::Market(Box::new(view)));
+        if self.has_journal()
+            && let Some(mut state) = self.market_state(id)
+        {
+            clip_names(&mut state.view);
+            self.record(at, &Record::Market(Box::new(state)));
         }
     }
 
     pub(super) fn record_account(&mut self, at: Stamp, account: AccountId) {
         if let Some(wallet) = self.wallets.get(account) {
             self.record(at, &Record::Account { account, cap: wallet.cap, discount_bp: wallet.discount_bp });
+        }
+    }
+}
+
+/// Keeps a record under 1 MiB. Front ends limit a definition's names, but the cell accepts any length.
+fn clip_names(MarketView { summary, definition, runners, .. }: &mut MarketView) {
+    let names = [&mut summary.name, &mut summary.event_name, &mut summary.market_type]
+        .into_iter()
+        .chain([&mut definition.name, &mut definition.event_name, &mut definition.market_type])
+        .chain(definition.runners.iter_mut().map(|runner| &mut runner.name))
+        .chain(runners.iter_mut().map(|runner| &mut runner.name));
+    for name in names {
+        if let Some((end, _)) = name.char_indices().nth(NAME_CHARS_MAX) {
+            name.truncate(end);
         }
     }
 }

@@ -11,9 +11,12 @@ use super::{
     archive::ArchiveState,
 };
 use crate::domain::{
+    catalogue::{Catalogue, MarketUpdate},
     command::Verdict,
     content::content,
     deadlines::Deadline,
+    events::Event,
+    filed_details::DetailTree,
     format,
     interruptions::Interruption,
     market::{Changes, Market},
@@ -30,6 +33,8 @@ pub(super) enum Call<'a> {
     Settle(MarketId, &'a MarketResult),
     Resettle(MarketId, &'a MarketResult),
     CreateWith(&'a MarketDefinition, &'a MarketOptions),
+    PutEvent(&'a Event),
+    Update(MarketId, &'a MarketUpdate),
 }
 
 impl Cell {
@@ -53,14 +58,28 @@ impl Cell {
             if cell.head.cells.cell_of(kind::EVENT, definition.event.0) != cell.head.id {
                 return Err(Refusal::InvalidDefinition);
             }
+            if *options.catalogue != Catalogue::default()
+                && (!cell.has_catalogue() || options.catalogue.validate(&definition).is_err())
+            {
+                return Err(Refusal::InvalidDefinition);
+            }
             let id = MarketId::new(cell.head.id.0, cell.head.markets + 1);
             let (event, start) = (definition.event, definition.start);
             let mut market = Market::new(id, definition)?;
             market.set_non_runners(non_runners);
+            if cell.has_catalogue() {
+                market.extend_new(Catalogue::clone(&options.catalogue));
+            }
             cell.head.markets += 1;
             let (funding, verdicts, self_cancelled) = Default::default();
-            let slot =
-                MarketSlot { market: Arc::new(market), funding, verdicts, self_cancelled, archive: ArchiveState::None };
+            let slot = MarketSlot {
+                market: Arc::new(market),
+                funding,
+                verdicts,
+                self_cancelled,
+                archive: ArchiveState::None,
+                details: DetailTree::None,
+            };
             assert!(cell.markets.push(slot), "market {id} is the next");
             cell.head.events.entry(event).or_default().push(id);
             if let Some(start) = start.filter(|start| *start > ctx.stamp) {
@@ -128,7 +147,6 @@ impl Cell {
         if self.market(id).map(Market::epoch) != before {
             self.record_interruption(ctx, Interruption::MarketChanged(id));
         }
-        self.record_market(ctx.stamp, id);
         self.refuse_stale_pending(ctx, id);
         Ok(Verdict::Done)
     }

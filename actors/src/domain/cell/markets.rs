@@ -1,11 +1,17 @@
 //! A cell's markets, in a vector. Ids are sequential and markets are never removed, so an id gives the index. Each bet
 //! looks its market up many times.
 
+use std::collections::BTreeSet;
+
 use super::MarketSlot;
-use crate::domain::types::MarketId;
+use crate::domain::{paging::above, types::MarketId};
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Markets(Vec<MarketSlot>);
+pub(super) struct Markets {
+    slots: Vec<MarketSlot>,
+    /// The markets that are not final, so that searches do not slow down with history.
+    live: BTreeSet<MarketId>,
+}
 
 impl Markets {
     /// The index that the id has in its own cell.
@@ -15,7 +21,7 @@ impl Markets {
 
     /// The slot at the id's index, without checking that the id belongs to this cell.
     pub fn slot_at(&self, id: MarketId) -> Option<&MarketSlot> {
-        self.0.get(Self::index_of(id)?)
+        self.slots.get(Self::index_of(id)?)
     }
 
     pub fn get(&self, id: &MarketId) -> Option<&MarketSlot> {
@@ -23,29 +29,46 @@ impl Markets {
     }
 
     pub fn get_mut(&mut self, id: &MarketId) -> Option<&mut MarketSlot> {
-        self.0.get_mut(Self::index_of(*id)?).filter(|slot| slot.market.id() == *id)
+        self.slots.get_mut(Self::index_of(*id)?).filter(|slot| slot.market.id() == *id)
     }
 
     /// Appends the market if it has the next id, and returns whether it did.
     #[must_use]
     pub fn push(&mut self, slot: MarketSlot) -> bool {
-        let next = Self::index_of(slot.market.id()) == Some(self.0.len());
+        let next = Self::index_of(slot.market.id()) == Some(self.slots.len());
         if next {
-            self.0.push(slot);
+            self.live.extend((!slot.market.finalised()).then(|| slot.market.id()));
+            self.slots.push(slot);
         }
         next
     }
 
     pub fn len(&self) -> usize {
-        self.0.len()
+        self.slots.len()
     }
 
     /// Iterates by ascending id.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = &MarketSlot> {
-        self.0.iter()
+        self.slots.iter()
     }
 
     pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut MarketSlot> {
-        self.0.iter_mut()
+        self.slots.iter_mut()
+    }
+
+    /// Notes that the market has become final.
+    pub fn retire(&mut self, id: MarketId) {
+        self.live.remove(&id);
+    }
+
+    /// The ids above `after`, ascending.
+    pub fn ids_after(&self, after: Option<MarketId>) -> impl Iterator<Item = MarketId> {
+        let first = self.slots.partition_point(|slot| Some(slot.market.id()) <= after);
+        self.slots[first..].iter().map(|slot| slot.market.id())
+    }
+
+    /// As [`Self::ids_after`], without final markets.
+    pub fn live_after(&self, after: Option<MarketId>) -> impl Iterator<Item = MarketId> {
+        self.live.range(above(after)).copied()
     }
 }

@@ -11,7 +11,7 @@ use super::{
     dedup::DedupLookup,
 };
 use crate::domain::{
-    command::{Admission, CreditKind, CreditLine, Effect, Funded, Instruction, Replacement, Verdict},
+    command::{Action, Admission, CreditKind, CreditLine, Effect, Funded, Instruction, Replacement, Verdict},
     deadlines::Deadline,
     format,
     funding::{MAX_PENDING_MS, Pending, max_attempts},
@@ -163,6 +163,7 @@ impl Cell {
     fn grant_discount(&mut self, market: MarketId, account: AccountId, discount_bp: u32) {
         if let Some(slot) = self.markets.get_mut(&market)
             && slot.market.discount(account).is_some_and(|known| known != discount_bp)
+            && slot.market.flags().discount
         {
             Arc::make_mut(&mut slot.market).set_discount(account, discount_bp);
         }
@@ -194,21 +195,25 @@ impl Cell {
             reached!("order.market_changed_meanwhile");
             return Err(Refusal::MarketChanged.into());
         }
+        self.check_terms(&slot.market, instruction)?;
         self.check_rounding(&slot.market, instruction)?;
         let stamp = ctx.stamp;
         let (order, others) = (self.next_order(), self.event_exposure_others(id, account));
         let stays_post_only = self.format >= format::STAYS_POST_ONLY;
         let (view, self_cancelled) = self
             .on_market(ctx, id, TRADING, |market, changes| {
-                let view = match instruction {
-                    Instruction::Place(request) => {
+                let view = match instruction.action() {
+                    Action::Place(request) => {
                         let placed = market.place(stamp, order, request, money, others, changes)?;
                         if request.post_only && stays_post_only {
                             market.stay_post_only(order);
                         }
+                        if let Some(refs) = instruction.refs() {
+                            market.label_newest(refs);
+                        }
                         placed
                     }
-                    Instruction::Replace(replacement) => {
+                    Action::Replace(replacement) => {
                         market.replace(stamp, order, &replacement.into(), money, others, changes)?
                     }
                 };
@@ -222,15 +227,33 @@ impl Cell {
             Arc::make_mut(&mut slot.self_cancelled).insert(order, self_cancelled);
         }
         self.head.orders += 1;
+        if self.has_catalogue() {
+            self.index_order(order, id);
+        }
         ctx.post(Account::Held(id, account), Account::Margin(id, account), money);
         Ok(view)
     }
 
+    /// Checks an instruction's references and market version.
+    pub(super) fn check_terms(&self, market: &Market, instruction: &Instruction) -> Result<(), Refusal> {
+        if let Some(refs) = instruction.refs() {
+            self.require_catalogue()?;
+            refs.validate().map_err(|_| Refusal::InvalidDefinition)?;
+        }
+        if let Some(version) = instruction.market_version() {
+            self.require_catalogue()?;
+            if version != market.version() {
+                return Err(Refusal::MarketChanged);
+            }
+        }
+        Ok(())
+    }
+
     /// See [`Market::check_rounding`].
     pub(super) fn check_rounding(&self, market: &Market, instruction: &Instruction) -> Result<(), Refusal> {
-        match instruction {
-            Instruction::Place(order) => market.check_rounding(order, self.format),
-            Instruction::Replace(replacement) => market.check_rounding_of_move(&replacement.into(), self.format),
+        match instruction.action() {
+            Action::Place(order) => market.check_rounding(order, self.format),
+            Action::Replace(replacement) => market.check_rounding_of_move(&replacement.into(), self.format),
         }
     }
 

@@ -5,7 +5,7 @@ use stakehold_raft::machine::{Coming, LOOK_AHEAD};
 
 use super::{Cell, MarketSlot};
 use crate::domain::{
-    command::{Command, Instruction, Message},
+    command::{Action, Command, Instruction, Message},
     market, prefetch,
     references::Key,
     types::{AccountId, OrderRequest},
@@ -77,7 +77,7 @@ impl Cell {
     }
 
     fn bet<'a>(&'a self, instruction: &'a Instruction) -> Option<Bet<'a>> {
-        let Instruction::Place(order) = instruction else { return None };
+        let Action::Place(order) = instruction.action() else { return None };
         let is_here = self.market_cell(order.market) == Some(self.head.id);
         let slot = self.markets.slot_at(order.market).filter(|_| is_here)?;
         prefetch::value(slot);

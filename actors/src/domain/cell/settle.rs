@@ -57,12 +57,14 @@ impl Cell {
 
     pub(super) fn settlement_step(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) {
         let Some(slot) = self.markets.get(&id) else { return };
+        let paid = slot.market.accounts_paid();
         let kinds = match slot.market.settlement() {
             0 | 1 => TransferKinds { credit: CreditKind::Settlement, collect: CollectKind::Correction },
             _ => TransferKinds { credit: CreditKind::Correction, collect: CollectKind::Correction },
         };
         let step = self.head.accounts_per_step as usize;
         let finished = self.on_market(ctx, id, kinds, |market, changes| market.settlement_step(step, changes));
+        self.record_results(ctx.stamp, id, paid, step);
         if finished == Some(false) {
             reached!("settle.in_steps");
             return self.head.deadlines.set(self.next_step(ctx), Deadline::Settlement(id));

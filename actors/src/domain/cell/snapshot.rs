@@ -13,8 +13,11 @@
 //!   verdicts                                           format 3
 //!   archive state                                      format 4
 //!   non-runner policy, refusals, self-cancels          format 11
+//!   extension, detail tree                             format 11
+//!   extension of the copy that is being archived       format 11
 //! interruptions                                        format 10
 //! wallets' refusals; journal                           format 11
+//! buckets of events, of results; order locator         format 11
 //! ```
 //!
 //! The parts are concatenated postcard values, except for verdicts. Before format 3 those are buckets. Since then they
@@ -29,6 +32,7 @@ use stakehold_raft::{history::History, limit, machine::Chunks, plain};
 use super::{Cell, Head, MarketSlot, archive::ArchiveState, dedup::Verdicts, journal::Recorder, markets::Markets};
 use crate::domain::{
     buckets::Buckets,
+    filed_details::DetailTree,
     format,
     funding::Funding,
     market::{Changes, Market},
@@ -71,7 +75,11 @@ impl Cell {
             let archive = is_filed.then(|| bytes(&slot.archive));
             let extension = (format >= format::MARKET_OPTIONS)
                 .then(|| bytes(&(slot.market.non_runners(), &slot.verdicts.refusals, &*slot.self_cancelled)));
-            iter::once(market).chain(verdicts).chain(archive).chain(extension)
+            iter::once(market)
+                .chain(verdicts)
+                .chain(archive)
+                .chain(extension)
+                .chain(self.has_catalogue().then(|| details_bytes(slot)))
         });
         let everywhere = format >= format::CANCELS_EVERYWHERE;
         let cancels = everywhere.then(|| self.cancels.chunks()).into_iter().flatten();
@@ -83,6 +91,10 @@ impl Cell {
         let refusals = (format >= format::BOUNDED_REFUSALS).then_some(&self.verdicts.calls.refusals);
         let tail = interruptions.into_iter().map(bytes).chain(refusals.into_iter().map(bytes));
         let tail = tail.chain(self.has_journal().then_some(&self.recorder.journal).into_iter().map(bytes));
+        let catalogue = self.has_catalogue().then(|| {
+            self.events.chunks().chain(self.results.chunks()).chain(iter::once_with(|| bytes(&*self.locator)))
+        });
+        let tail = tail.chain(catalogue.into_iter().flatten());
         Box::new(parts.chain(tail).flat_map(split_chunk))
     }
 
@@ -148,15 +160,22 @@ impl Cell {
             let (id, mut market, funding): (MarketId, Market, Funding) = take(rest, "markets")?;
             let mut verdicts =
                 if by_market { verdicts_or_error(References::read(rest))? } else { References::default() };
-            let archive = if format >= format::ORDERS_ARE_FILED { take(rest, "past")? } else { ArchiveState::None };
+            let mut archive = if format >= format::ORDERS_ARE_FILED { take(rest, "past")? } else { ArchiveState::None };
             let mut self_cancelled = Arc::default();
             if format >= format::MARKET_OPTIONS {
                 market.set_non_runners(take(rest, "non-runner policy")?);
                 verdicts.refusals = take(rest, "refusals")?;
                 self_cancelled = Arc::new(take(rest, "self-cancels")?);
             }
+            let details = if format >= format::CATALOGUE {
+                take_details(rest, &mut market, &mut archive)?
+            } else {
+                DetailTree::None
+            };
             let (market, funding, verdicts) = (Arc::new(market), Arc::new(funding), Arc::new(verdicts));
-            if market.id() != id || !markets.push(MarketSlot { market, funding, verdicts, self_cancelled, archive }) {
+            if market.id() != id
+                || !markets.push(MarketSlot { market, funding, verdicts, self_cancelled, archive, details })
+            {
                 return Err(format!("the snapshot's market {id} is out of its place"));
             }
         }
@@ -169,6 +188,12 @@ impl Cell {
         if format >= format::JOURNAL {
             recorder.journal = take(rest, "journal")?;
             recorder.journal.take_over(&self.recorder.journal);
+        }
+        let (mut events, mut results, mut locator) = Default::default();
+        if format >= format::CATALOGUE {
+            events = Buckets::read(rest).map_err(|e| format!("the snapshot's events are unreadable: {e}"))?;
+            results = Buckets::read(rest).map_err(|e| format!("the snapshot's results are unreadable: {e}"))?;
+            locator = Arc::new(take(rest, "order locator")?);
         }
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));
@@ -186,12 +211,32 @@ impl Cell {
             filed,
             filing,
             recorder,
+            events,
+            results,
+            locator,
             verdicts,
             markets,
             changes: Changes::default(),
             postings: Vec::new(),
         })
     }
+}
+
+fn details_bytes(slot: &MarketSlot) -> Vec<u8> {
+    let written = bytes(&(slot.market.saved_extension(), &slot.details));
+    match &slot.archive {
+        ArchiveState::Filing(market, ..) => plain::write(&market.saved_extension(), written),
+        _ => written,
+    }
+}
+
+fn take_details(bytes: &mut &[u8], market: &mut Market, archive: &mut ArchiveState) -> Result<DetailTree, String> {
+    market.restore_extension(take(bytes, "market extension")?);
+    let details = take(bytes, "detail tree")?;
+    if let ArchiveState::Filing(market, ..) = archive {
+        Arc::make_mut(market).restore_extension(take(bytes, "market extension")?);
+    }
+    Ok(details)
 }
 
 /// The error message for a format that this node does not support.

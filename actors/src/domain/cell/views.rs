@@ -5,7 +5,7 @@ use stakehold_raft::{history::Place, machine::Stamp, reached};
 
 use super::{Cell, MarketSlot, dedup::DedupLookup};
 use crate::domain::{
-    command::{Admission, Instruction},
+    command::{Action, Admission, Instruction},
     interruptions::Interruption,
     market::Market,
     references::Key,
@@ -163,11 +163,12 @@ impl Cell {
             }
             return Needed::More { short: pending.short, attempt: pending.attempt };
         }
-        let exposure = match instruction {
-            Instruction::Place(order) => slot.market.exposure_with(order),
-            Instruction::Replace(replacement) => slot.market.exposure_with_replacement(&replacement.into()),
+        let exposure = match instruction.action() {
+            Action::Place(order) => slot.market.exposure_with(order),
+            Action::Replace(replacement) => slot.market.exposure_with_replacement(&replacement.into()),
         };
         let exposure = exposure.and_then(|exposure| self.check_rounding(&slot.market, instruction).map(|()| exposure));
+        let exposure = self.check_terms(&slot.market, instruction).and(exposure);
         let margin = slot.market.margin(instruction.account());
         let least = slot.market.entrance(instruction.account());
         Needed::Funds(exposure.map_or(Minor::ZERO, |exposure| (exposure.max(least) - margin).or_zero()))

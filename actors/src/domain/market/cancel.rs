@@ -68,6 +68,7 @@ impl Market {
         self.begin(out);
         self.allows_changes()?;
         let number = self.own_resting(account, id)?;
+        self.check_persistence(persistence)?;
         self.order_mut(number).persistence = persistence;
         out.touched.orders.push(number);
         self.report(out, false);

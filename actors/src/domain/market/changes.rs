@@ -36,6 +36,8 @@ pub struct Changes {
     pub(crate) self_cancelled: Vec<OrderId>,
     /// The fills behind `trades`.
     pub(crate) fills: Vec<FillNo>,
+    /// The time of the operation, which the cell sets beforehand.
+    pub(crate) now: u64,
     /// Scratch space for the running operation, kept here to reuse its allocations.
     pub(super) touched: Touched,
 }

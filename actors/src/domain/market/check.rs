@@ -1,5 +1,5 @@
 //! Read-only order validation. The checks run in this order: market state, runner, odds, size, minimum fill, profit
-//! ratio, post-only, fill-or-kill, caps, funds. The first failure is the verdict.
+//! ratio, persistence, post-only, fill-or-kill, caps, funds. The first failure is the verdict.
 
 use super::{
     Market, PlaceError, ReplaceRequest,
@@ -64,6 +64,7 @@ impl Market {
             return Err(Refusal::InvalidMinFill);
         }
         check_profit_ratio(order.size, tick)?;
+        self.check_persistence(order.persistence)?;
         let book = &self.runners[usize::from(runner)].book;
         if order.post_only && order.fill_or_kill {
             return Err(Refusal::Conflict);

@@ -1,6 +1,6 @@
 //! Queries on a market's fills.
 
-use super::Market;
+use super::{Market, chunks::Chunks, orders::Fill};
 use crate::domain::records;
 
 /// Locates a fill: the runner's index, and the fill's index among that runner's.
@@ -15,8 +15,7 @@ impl Market {
     pub(crate) fn sides_of(&self, FillNo { runner, position }: FillNo) -> [records::Fill; 2] {
         let runner = &self.runners[usize::from(runner)];
         let fill = &runner.fills[position as usize];
-        // The maker was in the book already, so it is the earlier order.
-        let (taker, maker) = (fill.back.max(fill.lay), fill.back.min(fill.lay));
+        let (taker, maker) = (fill.taker(), fill.maker());
         [taker, maker].map(|number| {
             let order = self.order_ref(number);
             records::Fill {
@@ -26,10 +25,27 @@ impl Market {
                 position,
                 order: order.id,
                 side: order.side,
-                price: self.order_ref(maker).tick.price(),
+                price: self.original_price(fill),
                 size: fill.stake,
                 taker: number == taker,
             }
         })
+    }
+
+    /// A runner's fills in execution order, even if it was removed.
+    pub(super) fn fills_on(&self, runner: u16) -> &Chunks<Fill> {
+        self.extension.void_fills.get(&runner).unwrap_or(&self.runners[usize::from(runner)].fills)
+    }
+
+    pub(super) fn fills_on_mut(&mut self, runner: u16) -> &mut Chunks<Fill> {
+        self.extension.void_fills.get_mut(&runner).unwrap_or(&mut self.runners[usize::from(runner)].fills)
+    }
+
+    pub(super) fn time_of(&self, fill: &Fill) -> u64 {
+        self.order_ref(fill.taker()).placed
+    }
+
+    pub(super) fn original_price(&self, fill: &Fill) -> u32 {
+        self.order_ref(fill.maker()).tick.price()
     }
 }

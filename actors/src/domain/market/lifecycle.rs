@@ -6,7 +6,10 @@
 use stakehold_raft::reached;
 
 use super::{Changes, Market, limits::BET_DELAY_MAX_S, matching::WithdrawReason};
-use crate::domain::types::{MarketStatus, Persistence, Refusal};
+use crate::domain::{
+    order_details::LapseReason,
+    types::{MarketStatus, Persistence, Refusal},
+};
 
 impl Market {
     /// Starts or resumes accepting orders.
@@ -46,7 +49,7 @@ impl Market {
     /// only changes the delay.
     ///
     /// # Errors
-    /// If the market is inactive or closed, or the delay is too long.
+    /// If the market is inactive or closed, allows no in-play betting, or the delay is too long.
     pub fn turn_in_play(&mut self, bet_delay_s: u16, out: &mut Changes) -> Result<(), Refusal> {
         self.begin(out);
         match self.status {
@@ -54,6 +57,10 @@ impl Market {
             MarketStatus::Closed => return Err(Refusal::MarketClosed),
             MarketStatus::Open | MarketStatus::Suspended => {}
         }
+        if !self.flags().in_play {
+            return Err(Refusal::InPlayNotAllowed);
+        }
+        let is_new_delay = self.definition.bet_delay_s != bet_delay_s;
         if bet_delay_s > BET_DELAY_MAX_S {
             return Err(Refusal::InvalidDefinition);
         }
@@ -61,9 +68,13 @@ impl Market {
         if !self.in_play {
             self.in_play = true;
             self.epoch += 1;
-            self.withdraw_all(out, |order| (order.persistence == Persistence::Lapse).then_some(WithdrawReason::Lapsed));
+            self.withdraw_all(out, |order| {
+                (order.persistence == Persistence::Lapse).then_some(WithdrawReason::Lapsed(LapseReason::TurnedInPlay))
+            });
             reached!("market.lapsed_in_play", !out.touched.orders.is_empty());
             self.finish(out, true);
+        } else if is_new_delay && self.is_extended() {
+            self.report(out, true);
         }
         Ok(())
     }

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::domain::{
     book::{OrderNo, Resting},
+    order_details::LapseReason,
     position::liability,
     types::{Minor, Side},
     views::{LevelChange, Trade},
@@ -19,7 +20,7 @@ use crate::domain::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum WithdrawReason {
     Cancelled,
-    Lapsed,
+    Lapsed(LapseReason),
 }
 
 impl Market {
@@ -72,11 +73,13 @@ impl Market {
             Side::Lay => (taker, maker.order),
         };
         let runner = self.order_ref(taker).runner;
-        out.fills.push(FillNo { runner, position: self.runners[usize::from(runner)].fills.len() as u32 });
+        let number = FillNo { runner, position: self.runners[usize::from(runner)].fills.len() as u32 };
+        out.fills.push(number);
         let runner = &mut self.runners[usize::from(runner)];
-        runner.record(Fill { stake, back, lay, price }, maker.tick);
+        runner.record(Fill { stake, back, lay, price, earlier: 0, sequence: 0 }, maker.tick);
         self.matched += stake;
         out.trades.push(Trade { runner: runner.id, price, size: stake });
+        self.note_fill(number, out.now);
     }
 
     /// Queues the order's unmatched part at its price.
@@ -95,10 +98,11 @@ impl Market {
 
     /// Removes `amount` of an order's unmatched size, whether or not it is in the book.
     pub(super) fn withdraw(&mut self, number: OrderNo, amount: Minor, how: WithdrawReason, out: &mut Changes) {
+        self.note_withdrawal(number, how, out.now);
         self.leave_book(number, amount, out);
         self.change(number, out, |order| match how {
             WithdrawReason::Cancelled => order.cancelled += amount,
-            WithdrawReason::Lapsed => order.lapsed += amount,
+            WithdrawReason::Lapsed(_) => order.lapsed += amount,
         });
     }
 
@@ -184,6 +188,9 @@ impl Market {
         }));
         if state_changed || !out.levels.is_empty() || !out.trades.is_empty() {
             self.sequence += 1;
+        }
+        if state_changed {
+            self.raise_version(out.now);
         }
     }
 }

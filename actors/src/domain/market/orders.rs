@@ -68,7 +68,7 @@ impl Order {
     }
 }
 
-/// A match, retained only so that a non-runner can void or reprice it.
+/// A match. The skipped fields belong to the [extension](super::extension), and are 0 without it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Fill {
     pub stake: Minor,
@@ -76,6 +76,23 @@ pub(super) struct Fill {
     pub lay: OrderNo,
     /// Odds in hundredths. A reduced price may be off the ladder.
     pub price: u32,
+    /// The maker's previous fill; see [`Note::last_fill`](super::notes::Note::last_fill).
+    #[serde(skip)]
+    pub earlier: u32,
+    /// The feed sequence of the delta that carried it.
+    #[serde(skip)]
+    pub sequence: u64,
+}
+
+impl Fill {
+    /// The maker was in the book already, so it is the earlier order.
+    pub fn maker(&self) -> OrderNo {
+        self.back.min(self.lay)
+    }
+
+    pub fn taker(&self) -> OrderNo {
+        self.back.max(self.lay)
+    }
 }
 
 const _: () = assert!(size_of::<Fill>() <= 32 && size_of::<Order>() <= 112);

@@ -122,6 +122,7 @@ impl Market {
             index: request.index,
         };
         let number = self.record_order(new, checked, funded, out);
+        self.label_newest(&self.refs_of(old));
         self.cross(number, out);
         self.rest(number, out);
         self.finish(out, false);
@@ -169,6 +170,7 @@ impl Market {
         self.resting += order.size;
         self.orders.push(order);
         self.index_order(number);
+        self.note_order();
         out.touched.accounts.push(new.account);
         out.touched.orders.push(number);
         number

@@ -17,6 +17,7 @@ impl Market {
             (0, _) => {
                 prefetch::value(&*self.by_runner_id);
                 self.orders.prefetch_end();
+                self.extension.notes.prefetch_end();
             }
             (1, Some(runner)) => prefetch::value(runner),
             (2, Some(runner)) => {
@@ -25,7 +26,10 @@ impl Market {
                 prefetch::value(&*runner.traded);
             }
             (3, Some(runner)) => limit().into_iter().for_each(|limit| runner.book.prefetch_queues(order.side, limit)),
-            (4, Some(runner)) => maker(runner).into_iter().for_each(|OrderNo(at)| self.orders.prefetch(at as usize)),
+            (4, Some(runner)) => maker(runner).into_iter().for_each(|OrderNo(at)| {
+                self.orders.prefetch(at as usize);
+                self.extension.notes.prefetch(at as usize);
+            }),
             (5, Some(runner)) => {
                 maker(runner).into_iter().for_each(|maker| self.accounts.prefetch(self.order_ref(maker).account));
             }

@@ -7,6 +7,7 @@ use super::{Changes, Market, matching::WithdrawReason, orders::Flags};
 use crate::domain::{
     format,
     options::NonRunners,
+    order_details::LapseReason,
     position::liability,
     settlement::{SMALL_FACTOR, WHOLE_FACTOR, reduced_place_price, reduced_price},
     types::{MarketStatus, Minor, Refusal, RunnerId, Side},
@@ -50,7 +51,7 @@ impl Market {
         }
         self.epoch += 1;
         self.withdraw_all(out, |order| match order.side {
-            _ if order.runner == number => Some(WithdrawReason::Lapsed),
+            _ if order.runner == number => Some(WithdrawReason::Lapsed(LapseReason::RunnerRemoved)),
             Side::Lay => Some(WithdrawReason::Cancelled),
             Side::Back => None,
         });
@@ -62,6 +63,7 @@ impl Market {
             self.reduce_prices(|price| reduced_price(price, factor), out);
         }
         self.rebuild_stakes();
+        self.relink_fills();
         self.cover(out);
         self.finish(out, true);
         Ok(())
@@ -71,12 +73,14 @@ impl Market {
         let runner = &mut self.runners[usize::from(number)];
         assert!(runner.book.is_empty(), "the orders of a removed runner have lapsed");
         runner.removed = Some(factor);
-        for fill in std::mem::take(&mut runner.fills).iter() {
+        let fills = std::mem::take(&mut runner.fills);
+        for fill in fills.iter() {
             for order in [fill.back, fill.lay] {
                 self.order_mut(order).flags.set(Flags::VOIDED);
                 out.touched.orders.push(order);
             }
         }
+        self.note_removal(number, fills, out.now);
         self.live -= 1;
         for account in self.accounts.iter_mut() {
             account.positions.remove(number);

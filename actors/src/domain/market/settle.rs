@@ -16,8 +16,10 @@ use super::{
 };
 use crate::domain::{
     book::{Book, OrderNo},
+    cleared::ClearedAmounts,
+    order_details::LapseReason,
     settlement::{Shares, commission},
-    types::{MarketResult, MarketStatus, Minor, Refusal, RunnerId},
+    types::{AccountId, MarketResult, MarketStatus, Minor, Refusal, RunnerId},
 };
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,7 +72,7 @@ impl Market {
         let shares = self.shares(&result)?;
         self.status = MarketStatus::Closed;
         self.epoch += 1;
-        self.withdraw_all(out, |_| Some(WithdrawReason::Lapsed));
+        self.withdraw_all(out, |_| Some(WithdrawReason::Lapsed(LapseReason::MarketClosed)));
         self.settle_by(result, shares);
         self.report(out, true);
         Ok(())
@@ -153,6 +155,7 @@ impl Market {
             self.orders = Chunks::default();
             self.accounts = Accounts::default();
             self.lookups = Lookups::default();
+            self.extension.finalise();
             for runner in &mut self.runners {
                 runner.fills = Chunks::default();
                 runner.book = Book::default();
@@ -169,6 +172,30 @@ impl Market {
     /// Whether the account at this index has been paid out and so has no exposure.
     pub(super) fn is_paid_out(&self, number: u32) -> bool {
         self.settlement.reached(number)
+    }
+
+    /// Number of accounts that the latest settlement has paid.
+    pub(crate) fn accounts_paid(&self) -> usize {
+        match &self.settlement.progress {
+            Some(progress) => progress.next as usize,
+            None if self.settlement.version == 0 => 0,
+            None => self.accounts.len(),
+        }
+    }
+
+    /// The number of the latest settlement that has reached the account; 0 if none has.
+    pub(crate) fn settlement_of(&self, account: AccountId) -> u32 {
+        let waits = self.settling()
+            && self.account_number(account).is_some_and(|number| number as usize >= self.accounts_paid());
+        self.settlement.version - u32::from(waits)
+    }
+
+    /// Each account's latest result, in order of payment from index `first` on.
+    pub(crate) fn results_from(&self, first: usize) -> impl Iterator<Item = (AccountId, ClearedAmounts)> {
+        (first..self.accounts.len()).map(|number| {
+            let Account { id, settled: Settled { net, commission }, .. } = self.accounts[number];
+            (id, ClearedAmounts { net, commission })
+        })
     }
 
     fn shares(&self, result: &MarketResult) -> Result<Option<Shares>, Refusal> {

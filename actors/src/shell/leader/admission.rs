@@ -60,6 +60,8 @@ impl Priority {
             | Command::SetDiscount { .. }
             | Command::CreateMarket { .. }
             | Command::CreateMarketWith { .. }
+            | Command::PutEvent { .. }
+            | Command::UpdateMarket { .. }
             | Command::Open { .. }
             | Command::Suspend { .. }
             | Command::TurnInPlay { .. }

@@ -1,10 +1,8 @@
 //! Chooses the command that creates a market, by the cell's format and the node's defaults.
 
-use super::cell::CellLeader;
+use super::{cell::CellLeader, formats};
 use crate::{
-    api::ApiError,
     domain::{
-        cell::Cell,
         command::Command,
         format::MARKET_OPTIONS,
         options::{MarketOptions, NonRunners},
@@ -25,16 +23,12 @@ pub async fn command(
     if !names_options && default_non_runners == NonRunners::Uncovered {
         return Ok(Command::CreateMarket { definition, reference });
     }
-    if replica.read(Cell::format) < MARKET_OPTIONS {
-        // A new leader may not have applied the entry that raised the format yet.
-        replica.read_barrier().await?;
+    if names_options {
+        let what = if options.non_runners.is_some() { "`non_runners`" } else { "A market's catalogue" };
+        formats::require(replica, MARKET_OPTIONS, what).await?;
     }
-    match replica.read(Cell::format) {
+    match formats::current(replica, MARKET_OPTIONS).await? {
         MARKET_OPTIONS.. => Ok(Command::CreateMarketWith { definition, options, default_non_runners, reference }),
-        format if names_options => Err(Failure::Api(ApiError::Invalid(format!(
-            "`non_runners` needs format {MARKET_OPTIONS}, and the market's cell has format {format}; upgrade every node \
-             and remove `format` from its configuration."
-        )))),
         format => {
             tracing::warn!(cell = %replica.id, format, "`default_non_runners` needs a newer format: the market is UNCOVERED");
             Ok(Command::CreateMarket { definition, reference })

@@ -20,7 +20,7 @@ use crate::{
     api::{ApiError, RequestId},
     domain::{
         cell::{Cell, views::Needed},
-        command::{Admission, Command, Fund, Instruction, OrderKey, Verdict},
+        command::{Action, Admission, Command, Fund, Instruction, OrderKey, Verdict},
         format,
         market::Forecast,
         types::{Minor, Refusal},
@@ -167,7 +167,7 @@ impl OrderTask {
     /// Adds the order to its batch's [`Forecast`] and returns the money that it needs beyond the earlier orders. The
     /// forecast restarts when none of them is in flight. `None` if each order is funded by itself.
     fn share(&self, is_next: bool) -> Option<Minor> {
-        let Instruction::Place(order) = &self.order.instruction else { return None };
+        let Action::Place(order) = self.order.instruction.action() else { return None };
         let mut forecast = self.sequencer.forecast()?;
         if is_next {
             *forecast = None;

@@ -9,8 +9,9 @@ use super::{
     admission::{self, Priority},
     cancel,
     cell::CellLeader,
-    creation,
+    creation, formats,
     in_flight::OrderVerdict,
+    instructions,
     market::{AdmittedOrder, MarketMessage},
     order::CallContext,
     reply, verdicts,
@@ -18,14 +19,15 @@ use super::{
 use crate::{
     api::{Call, PlaceReport, Request, Response},
     domain::{
-        command::{Command, Instruction, Replacement},
+        command::{Command, Instruction},
+        format::CATALOGUE,
         options::MarketOptions,
-        types::{AccountId, MarketId, OrderRequest},
+        types::{AccountId, EventId, MarketId},
     },
     shell::failure::Failure,
 };
 
-/// A market has no id until it is created, so all creations in a cell go through the actor with this key.
+/// A market has no id until it is created, so creations and events go through the actor with this key.
 const NEW_MARKET: MarketId = MarketId(0);
 
 pub async fn serve(
@@ -35,34 +37,21 @@ pub async fn serve(
     first_sent: Option<Stamp>,
 ) -> Result<Response, Failure> {
     let context = CallContext { request_id: call.request_id, first_sent, good_until: call.good_until };
+    if matches!(call.request, Request::PlaceWith { .. } | Request::ReplaceWith { .. }) {
+        Box::pin(formats::require(&leader.replica, CATALOGUE, "An order with references or a `market_version`"))
+            .await?;
+    }
     match call.request {
-        Request::Place { account, market, ref reference, ref orders } => {
-            let instructions = orders.iter().zip(0..).map(|(order, index)| {
-                Instruction::Place(OrderRequest {
-                    account,
-                    market,
-                    runner: order.runner,
-                    side: order.side,
-                    price: order.price,
-                    size: order.size,
-                    persistence: order.persistence,
-                    fill_or_kill: order.fill_or_kill,
-                    min_fill: order.min_fill,
-                    post_only: order.post_only,
-                    reference: reference.clone(),
-                    index,
-                })
-            });
-            let replies = submit(leaders, leader, market, instructions.collect(), context)?;
+        Request::Place { market, ref reference, .. } | Request::PlaceWith { market, ref reference, .. } => {
+            let replies = submit(leaders, leader, market, instructions::of(&call.request), context)?;
             let mut results = Vec::with_capacity(replies.len());
             for (reply, index) in replies.into_iter().zip(0..) {
                 results.push(reply.await.map(|outcome| PlaceReport { index, outcome }));
             }
             Ok(Response::Placed { market, reference: reference.clone(), reports: verdicts::all_or_unknown(results)? })
         }
-        Request::Replace { account, market, order, price, ref reference } => {
-            let replacement = Replacement { account, market, order, price, reference: reference.clone() };
-            let reply = submit(leaders, leader, market, [Instruction::Replace(replacement)].into(), context)?.remove(0);
+        Request::Replace { market, .. } | Request::ReplaceWith { market, .. } => {
+            let reply = submit(leaders, leader, market, instructions::of(&call.request), context)?.remove(0);
             Ok(Response::Order(reply.await??))
         }
         // Boxed: this rare branch would enlarge the future of every order.
@@ -106,11 +95,13 @@ enum Target {
     Wallet(AccountId),
     /// The wallet's actor too, but the response shows the account.
     Account(AccountId),
+    /// The response shows the event.
+    Event(EventId),
 }
 
 async fn serve_command(leaders: &Leaders, leader: &CellLeader, request: Request) -> Result<Response, Failure> {
     use Request as R;
-    use Target::{Account, Market, Wallet};
+    use Target::{Account, Event, Market, Wallet};
     let (target, command) = match request {
         R::CreateAccount { account, name } => (Account(account), Command::CreateAccount { account, name }),
         R::Deposit { account, amount, reference } => (Wallet(account), Command::Deposit { account, amount, reference }),
@@ -127,6 +118,14 @@ async fn serve_command(leaders: &Leaders, leader: &CellLeader, request: Request)
         }
         R::CreateMarketWith { definition, options, reference } => {
             (Market(NEW_MARKET), creation::command(leader, definition, options, reference).await?)
+        }
+        R::PutEvent { event, reference } => {
+            formats::require(&leader.replica, CATALOGUE, "An event's record").await?;
+            (Event(event.event), Command::PutEvent { event, reference })
+        }
+        R::UpdateMarket { market, update, reference } => {
+            formats::require(&leader.replica, CATALOGUE, "Updating a market").await?;
+            (Market(market), Command::UpdateMarket { market, update, reference })
         }
         R::OpenMarket { market } => (Market(market), Command::Open { market }),
         R::SuspendMarket { market } => (Market(market), Command::Suspend { market }),
@@ -146,6 +145,8 @@ async fn serve_command(leaders: &Leaders, leader: &CellLeader, request: Request)
         }
         R::CancelAll { account, market: None } => return cancel::everywhere(leaders, leader, account).await,
         R::Place { .. }
+        | R::PlaceWith { .. }
+        | R::ReplaceWith { .. }
         | R::Replace { .. }
         | R::GetAccount { .. }
         | R::Statement { .. }
@@ -172,6 +173,7 @@ async fn serve_command(leaders: &Leaders, leader: &CellLeader, request: Request)
     };
     let replica = &leader.replica;
     match target {
+        Event(event) => verdicts::with_event(leader.market_command(NEW_MARKET, command).await?, replica, event),
         Market(market) => verdicts::with_market(leader.market_command(market, command).await?, replica, market),
         Wallet(account) => verdicts::plain(leader.wallet_command(account, command).await?),
         Account(account) => verdicts::with_account(leader.wallet_command(account, command).await?, replica, account),

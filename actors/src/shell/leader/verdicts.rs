@@ -4,7 +4,7 @@ use crate::{
     api::Response,
     domain::{
         command::Verdict,
-        types::{AccountId, MarketId, Refusal},
+        types::{AccountId, EventId, MarketId, Refusal},
     },
     shell::{failure::Failure, replica::CellReplica},
 };
@@ -35,6 +35,12 @@ pub fn with_market(verdict: Verdict, replica: &CellReplica, market: MarketId) ->
 pub fn with_account(verdict: Verdict, replica: &CellReplica, account: AccountId) -> Result<Response, Failure> {
     plain(verdict)?;
     Ok(Response::Account(replica.read(|cell| cell.account_view(account)).ok_or(Refusal::UnknownAccount)?))
+}
+
+/// Shows the event after a successful change.
+pub fn with_event(verdict: Verdict, replica: &CellReplica, event: EventId) -> Result<Response, Failure> {
+    plain(verdict)?;
+    Ok(Response::Event(Box::new(replica.read(|cell| cell.event(event)).ok_or(Refusal::UnknownEvent)?)))
 }
 
 /// Combines the results of a batch. A failure that promises "nothing happened" is returned only if that holds for every

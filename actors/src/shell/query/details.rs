@@ -2,24 +2,47 @@
 
 use crate::{
     api::{Details, Request, Response},
-    domain::{cell::Cell, market::Market, types::OrderView},
+    domain::{
+        cell::Cell,
+        order_details::OrderFacts,
+        types::{OrderId, OrderView},
+    },
 };
 
 pub fn details(cell: &Cell, request: &Request, response: &Response) -> Details {
     match (request, response) {
-        (_, Response::Market(view)) => {
-            let non_runners = cell.market(view.summary.market).map(Market::non_runners).unwrap_or_default();
-            Details { non_runners, ..Details::default() }
+        (_, Response::Market(view)) if cell.has_catalogue() => {
+            let market = cell.market_state(view.summary.market).map(Box::new);
+            let non_runners = market.as_ref().map(|state| state.non_runners).unwrap_or_default();
+            Details { non_runners, market, ..Details::default() }
         }
         (_, Response::Placed { reports, .. }) => {
             of_orders(cell, reports.iter().filter_map(|report| report.outcome.as_ref().ok()))
         }
-        (Request::Replace { .. }, Response::Order(order)) => of_orders(cell, [order].into_iter()),
+        (Request::Replace { .. } | Request::ReplaceWith { .. }, Response::Order(order)) => {
+            of_orders(cell, [order].into_iter())
+        }
+        (_, Response::Order(order)) => {
+            Details { orders: refs(cell, order).into_iter().collect(), ..Details::default() }
+        }
         _ => Details::default(),
     }
 }
 
 fn of_orders<'a>(cell: &Cell, orders: impl Iterator<Item = &'a OrderView>) -> Details {
-    let lists = orders.map(|order| (order.order, cell.self_cancelled(order.market, order.order).to_vec()));
-    Details { self_cancelled: lists.filter(|(_, cancelled)| !cancelled.is_empty()).collect(), ..Details::default() }
+    let mut details = Details::default();
+    for order in orders {
+        let cancelled = cell.self_cancelled(order.market, order.order);
+        if !cancelled.is_empty() {
+            details.self_cancelled.insert(order.order, cancelled.to_vec());
+        }
+        details.orders.extend(refs(cell, order));
+    }
+    details
+}
+
+/// Only the references: other facts change, and a retry must get the same answer.
+fn refs(cell: &Cell, order: &OrderView) -> Option<(OrderId, OrderFacts)> {
+    let refs = cell.market(order.market)?.order_refs(order.order)?;
+    Some((order.order, OrderFacts { refs, ..OrderFacts::default() }))
 }

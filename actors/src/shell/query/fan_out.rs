@@ -4,7 +4,7 @@ use futures::future::{join_all, try_join_all};
 use stakehold_raft::{CellId, limit, reached, seldom};
 
 use crate::{
-    api::{AccountSummary, ApiError, Call, OrdersPage, Request, Response},
+    api::{AccountSummary, ApiError, Call, Details, OrdersPage, Request, Response},
     domain::types::{AccountId, MarketId, OrderId},
     shell::router::{
         Router,
@@ -70,7 +70,7 @@ impl<H: LocalHandler> FanOut<'_, H> {
     }
 
     /// The account's orders in every market that it has entered: one page, or all.
-    pub async fn orders(self, account: AccountId, page: Option<OrdersPage>) -> Result<Response, ApiError> {
+    pub async fn orders(self, account: AccountId, page: Option<OrdersPage>) -> Result<(Response, Details), ApiError> {
         let Response::Account(wallet) =
             self.read(self.router.wallet_cell(account), Request::GetAccount { account }).await?
         else {
@@ -85,9 +85,11 @@ impl<H: LocalHandler> FanOut<'_, H> {
             }),
         };
         let mut orders = Vec::new();
+        let mut details = Details::default();
         for markets in wallet.markets.chunks(limit!(MARKETS_AT_ONCE, miniature = wallet.markets.len() / 2 + 1)) {
-            let reads = markets.iter().filter_map(|market| Some(self.read(CellId(market.cell()?), request(*market)?)));
-            for response in try_join_all(reads).await? {
+            let reads = markets.iter().filter_map(|market| Some(self.ask(CellId(market.cell()?), request(*market)?)));
+            for (response, facts) in try_join_all(reads).await? {
+                details.orders.extend(facts.orders);
                 if let Response::Orders(more) = response {
                     orders.extend(more);
                 }
@@ -95,14 +97,19 @@ impl<H: LocalHandler> FanOut<'_, H> {
             if let Some(page) = page {
                 orders.sort_unstable_by_key(|order| order.order);
                 orders.truncate(page.limit as usize);
+                details.orders.retain(|id, _| orders.last().is_some_and(|last| *id <= last.order));
             }
         }
-        Ok(Response::Orders(orders))
+        Ok((Response::Orders(orders), details))
     }
 
-    async fn read(&self, cell: CellId, request: Request) -> Result<Response, ApiError> {
+    pub(super) async fn read(&self, cell: CellId, request: Request) -> Result<Response, ApiError> {
+        self.ask(cell, request).await.map(|(response, _)| response)
+    }
+
+    async fn ask(&self, cell: CellId, request: Request) -> Result<(Response, Details), ApiError> {
         let call = Call { request, ..*self.call };
-        route(self.router, self.local, cell, &call).await.map(|(response, _)| response)
+        route(self.router, self.local, cell, &call).await
     }
 }
 

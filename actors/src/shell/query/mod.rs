@@ -2,6 +2,9 @@
 
 pub mod details;
 pub mod fan_out;
+mod orders;
+mod pages;
+mod settlements;
 
 use std::sync::Arc;
 
@@ -16,11 +19,8 @@ use super::{
     replica::{CellReplica, ExchangeHost},
 };
 use crate::{
-    api::{ApiError, OrdersPage, Request, Response},
-    domain::{
-        cell::{Cell, Orders},
-        types::{AccountId, MarketId, Refusal},
-    },
+    api::{ApiError, Details, OrdersPage, Request, Response},
+    domain::{cell::Cell, types::Refusal},
 };
 
 /// Concurrent reads from the archive. Each holds a whole volume in memory.
@@ -39,9 +39,14 @@ impl Queries {
     }
 
     /// Serves a linearizable read.
-    pub async fn serve(&self, replica: &CellReplica, request: &Request) -> Result<Response, Failure> {
+    pub async fn serve(&self, replica: &CellReplica, request: &Request) -> Result<(Response, Details), Failure> {
         replica.read_barrier().await?;
-        self.read_with_archive(replica, request).await
+        let response = self.read_with_archive(replica, request).await?;
+        let details = match (request, &response) {
+            (Request::PageOrders { .. }, Response::Orders(orders)) => self.order_facts(replica, orders).await?,
+            _ => replica.read(|cell| details::details(cell, request, &response)),
+        };
+        Ok((response, details))
     }
 
     async fn read_with_archive(&self, replica: &CellReplica, request: &Request) -> Result<Response, Failure> {
@@ -55,30 +60,33 @@ impl Queries {
                 Ok(Response::Statement { lines: page.lines() })
             }
             Request::ListOrders { account, market: Some(market) } => {
-                self.orders(replica, account, market, OrdersPage::ALL).await
+                self.orders(replica, account, market, OrdersPage::ALL).await.map(Response::Orders)
             }
             Request::PageOrders { account, market: Some(market), page } => {
-                self.orders(replica, account, market, page).await
+                self.orders(replica, account, market, page).await.map(Response::Orders)
+            }
+            Request::GetOrder { account, order } => {
+                Ok(Response::OrderDetail(Box::new(self.order(replica, account, order).await?)))
+            }
+            Request::MarketOrders { account, market, page } => {
+                self.market_orders(replica, account, market, page).await.map(Response::OrderDetails)
+            }
+            Request::ClearedMarkets { account, before, limit } => {
+                let mut search = replica.read(|cell| cell.search_results(account, before, limit));
+                self.gather(replica, &mut search).await?;
+                Ok(Response::ClearedMarkets(replica.read(|cell| cell.cleared_markets(account, search))))
+            }
+            Request::GetCleared { account, market, first } => {
+                let search =
+                    replica.read(|cell| cell.market(market).map(|_| cell.search_result(account, market, first)));
+                let Some(mut search) = search.ok_or(Refusal::UnknownMarket)? else {
+                    return Ok(Response::Cleared(None));
+                };
+                self.gather(replica, &mut search).await?;
+                Ok(Response::Cleared(replica.read(|cell| cell.cleared_market(search)).map(Box::new)))
             }
             _ => replica.read(|cell| read_in_memory(cell, request)),
         }
-    }
-
-    async fn orders(
-        &self,
-        replica: &CellReplica,
-        account: AccountId,
-        market: MarketId,
-        page: OrdersPage,
-    ) -> Result<Response, Failure> {
-        Ok(Response::Orders(match replica.read(|cell| cell.orders_in(account, market, page)) {
-            Orders::Here(orders) => orders,
-            Orders::Filed(mut search) => {
-                let from_disk = self.gather(replica, &mut search).await?;
-                reached!("orders.read_from_disk", from_disk);
-                search.orders()
-            }
-        }))
     }
 
     /// Feeds `gather` the history entries that it wants, from memory or from archived volumes. Returns whether it read
@@ -111,6 +119,7 @@ impl Queries {
 }
 
 fn read_in_memory(cell: &Cell, request: &Request) -> Result<Response, Failure> {
+    let known = |market| cell.market(market).ok_or(Refusal::UnknownMarket);
     Ok(match *request {
         Request::GetAccount { account } => {
             Response::Account(cell.account_view(account).ok_or(Refusal::UnknownAccount)?)
@@ -121,6 +130,16 @@ fn read_in_memory(cell: &Cell, request: &Request) -> Result<Response, Failure> {
         Request::Book { market } => Response::Book(cell.book(market).ok_or(Refusal::UnknownMarket)?),
         Request::ListMarkets => Response::Markets(cell.market_summaries()),
         Request::ListAccounts { after, limit } => Response::Accounts(cell.account_summaries(after, limit as usize)),
+        Request::GetEvent { event } => Response::Event(Box::new(cell.event(event).ok_or(Refusal::UnknownEvent)?)),
+        Request::ListEvents { ref filter, after, limit } => Response::Events(cell.find_events(filter, after, limit)),
+        Request::FindMarkets { ref filter, after, limit } => {
+            Response::MarketRows(cell.find_markets(filter, after, limit))
+        }
+        Request::GetMarketState { market } => Response::MarketState(Box::new(known(market)?.state())),
+        Request::Position { account, market } => Response::Position(known(market)?.position(account)),
+        Request::Depth { market, depth, traded } => Response::Depth(Box::new(known(market)?.depth(depth, traded))),
+        Request::PriceHistory { market, query } => Response::PriceHistory(known(market)?.price_history(query)?),
+        Request::Trades { market, query } => Response::Trades(known(market)?.trades(query)),
         _ => return Err(Failure::UNAVAILABLE),
     })
 }

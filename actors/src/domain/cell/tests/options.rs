@@ -12,7 +12,7 @@ fn place(cell: &mut Cell, instruction: Instruction) -> OrderId {
 fn a_retried_creation_finds_its_market_whatever_the_default_is_by_then() {
     let create = |name: &str, non_runners, default_non_runners| Command::CreateMarketWith {
         definition: Box::new(definition(1)),
-        options: MarketOptions { non_runners },
+        options: MarketOptions { non_runners, ..MarketOptions::default() },
         default_non_runners,
         reference: reference(name),
     };

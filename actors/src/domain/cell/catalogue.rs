@@ -1,0 +1,137 @@
+//! Writes and searches of events and of markets' catalogue entries.
+
+use std::sync::Arc;
+
+use stakehold_raft::{ids::kind, machine::Stamp};
+
+use super::{Cell, apply_context::ApplyContext, archive::ArchiveState, lifecycle::Call};
+use crate::domain::{
+    buckets::Keyed,
+    catalogue::{MarketRow, MarketState, MarketUpdate},
+    command::Verdict,
+    content::content,
+    deadlines::Deadline,
+    events::Event,
+    filters::{EventFilter, MarketFilter},
+    format,
+    market::Market,
+    paging::{Paged, SCAN_MAX, above},
+    records::Record,
+    references::Stored,
+    types::{EventId, MarketId, Reference, Refusal},
+};
+
+impl Keyed for EventId {
+    fn bucket(&self) -> usize {
+        self.0 as usize
+    }
+}
+
+impl Cell {
+    pub fn market_state(&self, market: MarketId) -> Option<MarketState> {
+        self.market(market).map(Market::state)
+    }
+
+    /// The event's record, or defaults if it exists only through its markets.
+    pub fn event(&self, event: EventId) -> Option<Event> {
+        self.events.get(&event).cloned().or_else(|| {
+            let first = self.market(*self.head.events.get(&event)?.first()?)?;
+            Some(Event::named(event, &first.definition().event_name))
+        })
+    }
+
+    /// A page of this cell's events, by ascending id.
+    pub fn find_events(&self, filter: &EventFilter, after: Option<EventId>, limit: u32) -> Paged<Event, EventId> {
+        let ids = self.head.events.range(above(after)).map(|(id, _)| *id);
+        Paged::scan(ids, limit, |id| self.event(id).filter(|event| filter.matches(event)))
+    }
+
+    /// A page of this cell's markets, by ascending id.
+    pub fn find_markets(
+        &self,
+        filter: &MarketFilter,
+        after: Option<MarketId>,
+        limit: u32,
+    ) -> Paged<MarketRow, MarketId> {
+        let select = |id| {
+            let market = self.market(id)?;
+            Some(market.row(self.event(market.definition().event)?)).filter(|row| filter.matches(row))
+        };
+        if !filter.events.is_empty() {
+            Paged::scan(self.markets_of(&filter.events, after).into_iter(), limit, select)
+        } else if filter.include_final {
+            Paged::scan(self.markets.ids_after(after), limit, select)
+        } else {
+            Paged::scan(self.markets.live_after(after), limit, select)
+        }
+    }
+
+    /// The events' markets above `after`, ascending, as far as one scan can reach.
+    fn markets_of(&self, events: &[EventId], after: Option<MarketId>) -> Vec<MarketId> {
+        let mut ids = Vec::new();
+        for markets in events.iter().filter_map(|event| self.head.events.get(event)) {
+            ids.extend(markets[markets.partition_point(|id| Some(*id) <= after)..].iter().take(SCAN_MAX + 1));
+        }
+        ids.sort();
+        ids.dedup();
+        ids
+    }
+
+    pub(crate) fn has_catalogue(&self) -> bool {
+        self.format >= format::CATALOGUE
+    }
+
+    pub(super) fn require_catalogue(&self) -> Result<(), Refusal> {
+        if self.has_catalogue() { Ok(()) } else { Err(Refusal::WrongState) }
+    }
+
+    /// Migrates the markets to [`format::CATALOGUE`].
+    pub(super) fn extend_markets(&mut self, now: Stamp) {
+        for slot in self.markets.iter_mut() {
+            let at = if let ArchiveState::Settled(at) = slot.archive { at } else { now };
+            Arc::make_mut(&mut slot.market).extend_old(at);
+        }
+    }
+
+    pub(super) fn put_event(
+        &mut self,
+        now: Stamp,
+        event: Box<Event>,
+        reference: &Reference,
+    ) -> Result<Verdict, Refusal> {
+        self.require_catalogue()?;
+        self.operator_call(reference, content(&Call::PutEvent(&event)), |cell| {
+            if event.validate().is_err() || cell.head.cells.cell_of(kind::EVENT, event.event.0) != cell.head.id {
+                return Err(Refusal::InvalidDefinition);
+            }
+            cell.head.events.entry(event.event).or_default();
+            if cell.events.insert(event.event, Event::clone(&event)).as_ref() != Some(&event) {
+                cell.record(now, &Record::Event(event));
+            }
+            Ok(Stored::Done)
+        })
+    }
+
+    pub(super) fn update_market(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        id: MarketId,
+        update: MarketUpdate,
+        reference: &Reference,
+    ) -> Result<Verdict, Refusal> {
+        self.require_catalogue()?;
+        self.operator_call(reference, content(&Call::Update(id, &update)), |cell| {
+            update.validate().map_err(|_| Refusal::InvalidDefinition)?;
+            let old_start = cell.market(id).and_then(|market| market.definition().start);
+            let new_start = update.start.unwrap_or(old_start);
+            cell.transition(ctx, id, |market, changes| market.update(update, changes))?;
+            if let Some(start) = old_start {
+                cell.head.deadlines.clear(start, Deadline::Start(id));
+            }
+            if let Some(start) = new_start.filter(|start| *start > ctx.stamp) {
+                cell.head.deadlines.set(start, Deadline::Start(id));
+            }
+            Ok(Stored::Done)
+        })
+    }
+}

@@ -1,0 +1,102 @@
+//! Reads of an order's [details](crate::domain::order_details).
+
+use super::Market;
+use crate::domain::{
+    book::OrderNo,
+    filed_details::Selection,
+    order_details::{
+        BetOutcome, ClearedBet, LapseReason, ORDER_FILLS_MAX, OrderDetail, OrderFacts, OrderFill, OrderRefs,
+    },
+    paging::Paged,
+    types::{MarketResult, Minor, OrderId, OrderView, Side, WinFraction},
+};
+
+impl Market {
+    /// `None` unless the order has a reference.
+    pub fn order_refs(&self, order: OrderId) -> Option<OrderRefs> {
+        self.extension.refs.as_ref()?;
+        Some(self.refs_of(self.order_number(order)?)).filter(|refs| !refs.is_empty())
+    }
+
+    pub(crate) fn lapse_reason(&self, order: OrderNo) -> Option<LapseReason> {
+        self.note(order).lapse_reason
+    }
+
+    pub(crate) fn order_count(&self) -> u32 {
+        self.orders.len() as u32
+    }
+
+    pub(crate) fn order_ids(&self) -> impl Iterator<Item = OrderId> {
+        self.orders.iter().map(|order| order.id)
+    }
+
+    pub(crate) fn select(&self, selection: &Selection) -> Paged<OrderDetail, OrderId> {
+        match selection {
+            Selection::Ids { ids, with_fills } => {
+                let numbers = ids.iter().filter_map(|id| self.order_number(*id));
+                Paged { items: numbers.map(|number| self.detail(number, *with_fills)).collect(), next: None }
+            }
+            Selection::Page(page) => {
+                let numbers = (self.first_after(page.after).0..self.order_count()).map(OrderNo);
+                let Paged { items, next } = Paged::scan(numbers, page.limit, |number| {
+                    (!page.open || self.order_ref(number).slot.is_some()).then(|| self.detail(number, true))
+                });
+                Paged { items, next: next.map(|number| self.order_ref(number).id) }
+            }
+        }
+    }
+
+    pub(crate) fn detail(&self, number: OrderNo, with_fills: bool) -> OrderDetail {
+        let ((account, order), note) = (self.changed(number), self.note(number));
+        let mut latest = self.fills_of(number).map(|(position, fill)| OrderFill {
+            position,
+            at: self.time_of(fill),
+            price: fill.price,
+            original_price: self.original_price(fill),
+            size: fill.stake,
+            taker: fill.taker() == number,
+        });
+        let facts = OrderFacts {
+            refs: self.refs_of(number),
+            matched_at: self.fills_of(number).next().map(|(_, fill)| self.time_of(fill)),
+            cancelled_at: Some(note.cancelled_at.into()).filter(|at| *at != 0),
+            lapsed_at: note.lapse_reason.and_then(|reason| self.extension.listing.lapsed_at(reason, order.runner)),
+            lapse_reason: note.lapse_reason,
+            price_reduced: note.price_reduced,
+            cleared: self.cleared_bet(&order, note.rounded_off),
+        };
+        let mut fills: Vec<_> = latest.by_ref().take(if with_fills { ORDER_FILLS_MAX } else { 0 }).collect();
+        fills.reverse();
+        OrderDetail { account, order, facts, fills, more_fills: latest.next().is_some() }
+    }
+
+    fn cleared_bet(&self, order: &OrderView, rounded_off: u32) -> Option<ClearedBet> {
+        let settled_at = self.extension.listing.settled_at?;
+        let (outcome, profit) = match self.settlement.result.as_ref()? {
+            MarketResult::Fractions(fractions) if order.matched.is_positive() => {
+                let (_, fraction) = fractions.iter().find(|(runner, _)| *runner == order.runner)?;
+                bet_result(order, rounded_off, *fraction)
+            }
+            _ if order.voided.is_positive() => (BetOutcome::Void, Minor::ZERO),
+            _ => return None,
+        };
+        Some(ClearedBet { outcome, profit, settled_at })
+    }
+}
+
+/// A back gains the fraction of what its fills return, less its stake. A lay gains the opposite.
+fn bet_result(order: &OrderView, rounded_off: u32, fraction: WinFraction) -> (BetOutcome, Minor) {
+    let (share, whole) = (i128::from(fraction.numerator), i128::from(fraction.denominator));
+    let returned = (order.matched_value - i128::from(rounded_off)) / 100;
+    let backers = share * returned - whole * i128::from(order.matched.0);
+    let (won, gain) = match order.side {
+        Side::Back => (share, backers),
+        Side::Lay => (whole - share, -backers),
+    };
+    let outcome = match won {
+        0 => BetOutcome::Lost,
+        _ if won == whole => BetOutcome::Won,
+        _ => BetOutcome::DeadHeat,
+    };
+    (outcome, Minor(i64::try_from(gain.div_euclid(whole)).expect("a profit is bounded by the order's value")))
+}

@@ -1,0 +1,134 @@
+//! A market's catalogue entry, its version and the times of its transitions.
+
+use std::{collections::BTreeMap, ops::RangeInclusive};
+
+use serde::{Deserialize, Serialize};
+
+use super::{Changes, Market, chunks::Chunks, orders::Fill};
+use crate::domain::{
+    catalogue::{Catalogue, MarketFlags, MarketRow, MarketState, MarketUpdate},
+    events::Event,
+    order_details::LapseReason,
+    types::{MarketStatus, Persistence, Refusal, RunnerId},
+};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Listing {
+    pub catalogue: Catalogue,
+    removed_at: BTreeMap<RunnerId, u64>,
+    in_play_at: Option<u64>,
+    closed_at: Option<u64>,
+    /// When the first payout finished, and that of the present result.
+    first_settled_at: Option<u64>,
+    pub settled_at: Option<u64>,
+}
+
+impl Listing {
+    /// Each reason arises once for a runner, so orders need not store the time.
+    pub fn lapsed_at(&self, reason: LapseReason, runner: RunnerId) -> Option<u64> {
+        match reason {
+            LapseReason::TurnedInPlay => self.in_play_at,
+            LapseReason::RunnerRemoved => self.removed_at.get(&runner).copied(),
+            LapseReason::MarketClosed => self.closed_at,
+        }
+    }
+}
+
+impl Market {
+    /// See [`MarketState::version`].
+    pub fn version(&self) -> u64 {
+        self.extension.version
+    }
+
+    pub fn flags(&self) -> MarketFlags {
+        self.extension.listing.catalogue.flags
+    }
+
+    pub fn state(&self) -> MarketState {
+        let listing = &self.extension.listing;
+        MarketState {
+            view: self.view(),
+            catalogue: listing.catalogue.clone(),
+            non_runners: self.non_runners,
+            version: self.version(),
+            sequence: self.sequence,
+            removed_at: listing.removed_at.clone(),
+            settled_at: listing.settled_at,
+            last_match_at: self.extension.last_match_at,
+        }
+    }
+
+    pub(crate) fn row(&self, event: Event) -> MarketRow {
+        let Listing { catalogue, settled_at, .. } = &*self.extension.listing;
+        MarketRow {
+            summary: self.summary(),
+            event,
+            market_time: catalogue.market_time.or(self.definition.start),
+            start: self.definition.start,
+            betting_type: catalogue.betting_type,
+            ladder_type: catalogue.ladder_type,
+            race_type: catalogue.race_type.clone(),
+            flags: catalogue.flags,
+            version: self.version(),
+            settled_at: *settled_at,
+            finalised: self.finalised(),
+        }
+    }
+
+    /// A period that includes the first or the latest payout, if the market has recorded one.
+    pub(crate) fn payout_period(&self, first: bool) -> Option<RangeInclusive<u64>> {
+        let listing = &self.extension.listing;
+        let end = if first { listing.first_settled_at } else { listing.settled_at };
+        Some(listing.closed_at?..=end.unwrap_or(u64::MAX))
+    }
+
+    /// Changes names and times. The caller moves the start deadline.
+    pub(crate) fn update(&mut self, update: MarketUpdate, out: &mut Changes) -> Result<(), Refusal> {
+        self.begin(out);
+        self.allows_changes()?;
+        let mut definition = self.definition.clone();
+        for (runner, name) in update.runner_names {
+            let number = self.runner_number(runner).ok_or(Refusal::InvalidRunner)?;
+            definition.runners[usize::from(number)].name = name;
+        }
+        definition.name = update.name.unwrap_or(definition.name);
+        definition.event_name = update.event_name.unwrap_or(definition.event_name);
+        definition.start = update.start.unwrap_or(definition.start);
+        let catalogue = &mut self.extension.listing.catalogue;
+        let market_time = update.market_time.unwrap_or(catalogue.market_time);
+        let is_changed = definition != self.definition || market_time != catalogue.market_time;
+        (self.definition, catalogue.market_time) = (definition, market_time);
+        self.report(out, is_changed);
+        Ok(())
+    }
+
+    pub(super) fn check_persistence(&self, persistence: Persistence) -> Result<(), Refusal> {
+        let is_allowed = persistence == Persistence::Lapse || self.flags().persistence;
+        if is_allowed { Ok(()) } else { Err(Refusal::PersistenceNotAllowed) }
+    }
+
+    pub(super) fn raise_version(&mut self, now: u64) {
+        if self.is_extended() {
+            self.extension.version += 1;
+            self.note_times(now);
+        }
+    }
+
+    /// Dates the states that the market has newly reached.
+    pub(super) fn note_times(&mut self, now: u64) {
+        let is_closed = self.status == MarketStatus::Closed;
+        let is_paid = is_closed && !self.settling();
+        let listing = &mut self.extension.listing;
+        listing.in_play_at = listing.in_play_at.or(self.in_play.then_some(now));
+        listing.closed_at = listing.closed_at.or(is_closed.then_some(now));
+        listing.settled_at = is_paid.then_some(now);
+        listing.first_settled_at = listing.first_settled_at.or(listing.settled_at);
+    }
+
+    pub(super) fn note_removal(&mut self, runner: u16, fills: Chunks<Fill>, now: u64) {
+        if self.is_extended() {
+            self.extension.listing.removed_at.insert(self.runners[usize::from(runner)].id, now);
+            self.extension.void_fills.insert(runner, fills);
+        }
+    }
+}
