@@ -6,6 +6,7 @@ mod archive;
 mod audits;
 mod bet_delay;
 mod capacity;
+mod catalogue;
 mod exact_funds;
 mod final_markets;
 mod leaders;

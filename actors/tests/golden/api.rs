@@ -8,7 +8,9 @@ use stakehold_actors::{
         WalletReceipt, WhichOrder,
     },
     domain::{
+        market_data::DepthView,
         options::{MarketOptions, NonRunners},
+        paging::Paged,
         types::{EventId, MarketResult, MarketStatus, Minor, Persistence, Refusal, Side},
     },
 };
@@ -18,7 +20,7 @@ use crate::{
     commands::{dead_heat, definition},
     enums::view,
     lines::{check, variants},
-    reference,
+    reference, samples,
 };
 
 fn new_order() -> NewOrder {
@@ -70,7 +72,7 @@ pub(crate) fn requests() -> Vec<(&'static str, Request)> {
         "heartbeat": Request::Heartbeat { .. } => Request::Heartbeat { account: ACCOUNT, timeout_ms: 5_000 },
         "create market with options": Request::CreateMarketWith { .. } => Request::CreateMarketWith {
             definition: Box::new(definition()),
-            options: MarketOptions { non_runners: Some(NonRunners::None) },
+            options: MarketOptions { non_runners: Some(NonRunners::None), catalogue: samples::catalogue() },
             reference: reference("market-1"),
         },
         "create market": Request::CreateMarket { .. } =>
@@ -124,6 +126,46 @@ pub(crate) fn requests() -> Vec<(&'static str, Request)> {
             page: OrdersPage { open: true, after: Some(ORDER), limit: 300 },
         },
         "list accounts": Request::ListAccounts { .. } => Request::ListAccounts { after: Some(ACCOUNT), limit: 300 },
+        "put event": Request::PutEvent { .. } =>
+            Request::PutEvent { event: samples::event(), reference: reference("event-1") },
+        "update market": Request::UpdateMarket { .. } =>
+            Request::UpdateMarket { market: MARKET, update: samples::update(), reference: reference("update-1") },
+        "get event": Request::GetEvent { .. } => Request::GetEvent { event: EventId(12) },
+        "list events": Request::ListEvents { .. } =>
+            Request::ListEvents { filter: samples::event_filter(), after: Some(EventId(11)), limit: 20 },
+        "get market state": Request::GetMarketState { .. } => Request::GetMarketState { market: MARKET },
+        "find markets": Request::FindMarkets { .. } =>
+            Request::FindMarkets { filter: samples::market_filter(), after: Some(MARKET), limit: 20 },
+        "place with": Request::PlaceWith { .. } => Request::PlaceWith {
+            account: ACCOUNT,
+            market: MARKET,
+            reference: reference("place-1"),
+            orders: vec![(new_order(), samples::refs()); 2],
+            market_version: Some(5),
+        },
+        "replace with": Request::ReplaceWith { .. } => Request::ReplaceWith {
+            account: ACCOUNT,
+            market: MARKET,
+            order: ORDER,
+            price: 360,
+            reference: reference("replace-1"),
+            market_version: 5,
+        },
+        "get order": Request::GetOrder { .. } => Request::GetOrder { account: Some(ACCOUNT), order: ORDER },
+        "market orders": Request::MarketOrders { .. } => Request::MarketOrders {
+            account: None,
+            market: MARKET,
+            page: OrdersPage { open: true, after: Some(ORDER), limit: 300 },
+        },
+        "cleared markets": Request::ClearedMarkets { .. } =>
+            Request::ClearedMarkets { account: ACCOUNT, before: Some(samples::cleared().key), limit: 20 },
+        "get cleared": Request::GetCleared { .. } =>
+            Request::GetCleared { account: ACCOUNT, market: MARKET, first: true },
+        "position": Request::Position { .. } => Request::Position { account: ACCOUNT, market: MARKET },
+        "depth": Request::Depth { .. } => Request::Depth { market: MARKET, depth: Some(3), traded: true },
+        "price history": Request::PriceHistory { .. } =>
+            Request::PriceHistory { market: MARKET, query: samples::HISTORY },
+        "trades": Request::Trades { .. } => Request::Trades { market: MARKET, query: samples::TRADES },
     });
     samples.0
 }
@@ -159,7 +201,7 @@ fn summary() -> MarketSummary {
     }
 }
 
-fn market() -> MarketView {
+pub(crate) fn market() -> MarketView {
     let runner = |removed, last_price| RunnerView {
         runner: RUNNER,
         name: "First".into(),
@@ -307,6 +349,27 @@ fn response_encoding_is_stable() {
             "status": Response::Status(_) => Response::Status(Box::new(status())),
             "audit": Response::Audit(_) => Response::Audit(Box::new(audit())),
             "accounts": Response::Accounts(_) => Response::Accounts(vec![listed()]),
+            "event": Response::Event(_) => Response::Event(samples::event()),
+            "events": Response::Events(_) =>
+                Response::Events(Paged { items: vec![*samples::event()], next: Some(EventId(12)) }),
+            "market state": Response::MarketState(_) => Response::MarketState(samples::state()),
+            "market rows": Response::MarketRows(_) =>
+                Response::MarketRows(Paged { items: vec![samples::row()], next: Some(MARKET) }),
+            "order detail": Response::OrderDetail(_) => Response::OrderDetail(Box::new(samples::detail())),
+            "order details": Response::OrderDetails(_) =>
+                Response::OrderDetails(Paged { items: vec![samples::detail()], next: Some(ORDER) }),
+            "cleared markets": Response::ClearedMarkets(_) =>
+                Response::ClearedMarkets(Paged { items: vec![samples::cleared()], next: None }),
+            "cleared": Response::Cleared(_) => Response::Cleared(Some(Box::new(samples::cleared()))),
+            "position": Response::Position(_) => Response::Position(samples::position()),
+            "depth": Response::Depth(_) => Response::Depth(Box::new(DepthView {
+                book: book(),
+                version: 5,
+                last_match_at: Some(1_000),
+                traded: vec![vec![(355, Minor(900))]],
+            })),
+            "price history": Response::PriceHistory(_) => Response::PriceHistory(vec![samples::history()]),
+            "trades": Response::Trades(_) => Response::Trades(samples::trades()),
         });
         lines.value(
             "change",

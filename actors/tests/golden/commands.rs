@@ -21,7 +21,7 @@ use stakehold_raft::{
 use crate::{
     ACCOUNT, MARKET, ORDER, RUNNER, admission,
     lines::{check, variants},
-    place, reference, replace,
+    place, reference, replace, samples,
 };
 
 /// The command type in a node's log.
@@ -74,7 +74,7 @@ fn command_encoding_is_stable() {
             "cancel everywhere": Command::CancelEverywhere { .. } => Command::CancelEverywhere { account: ACCOUNT },
             "create market with options": Command::CreateMarketWith { .. } => Command::CreateMarketWith {
                 definition: Box::new(definition()),
-                options: MarketOptions { non_runners: Some(NonRunners::None) },
+                options: MarketOptions { non_runners: Some(NonRunners::None), catalogue: samples::catalogue() },
                 default_non_runners: NonRunners::Covered,
                 reference: reference("market-1"),
             },
@@ -121,6 +121,11 @@ fn command_encoding_is_stable() {
             "finalise": Command::Finalise { .. } => Command::Finalise { market: MARKET },
             "marker": Command::Marker { .. } => Command::Marker { audit: 300 },
             "raise": Command::Raise { .. } => Command::Raise { format: 2 },
+            "trim journal": Command::TrimJournal { .. } => Command::TrimJournal { before: 1_700_000_000_000 },
+            "put event": Command::PutEvent { .. } =>
+                Command::PutEvent { event: samples::event(), reference: reference("event-1") },
+            "update market": Command::UpdateMarket { .. } =>
+                Command::UpdateMarket { market: MARKET, update: samples::update(), reference: reference("update-1") },
         });
     });
 }

@@ -7,6 +7,7 @@ use stakehold_actors::{
         deadlines::Deadline,
         ledger::{Account, Posting},
         options::NonRunners,
+        order_details::{BetOutcome, LapseReason},
         references::{Key, Stored},
         statement::LineKind,
         types::{MarketResult, MarketStatus, Minor, OrderView, Persistence, Refusal, Side},
@@ -18,7 +19,7 @@ use crate::{
     ACCOUNT, MARKET, ORDER, RUNNER,
     commands::dead_heat,
     lines::{check, variants},
-    place, reference, replace,
+    place, reference, replace, samples,
 };
 
 /// Pins every variant of a fieldless enum.
@@ -44,11 +45,19 @@ fn enum_encoding_is_stable() {
             InvalidRunner RunnerRemoved InvalidOdds InvalidSize InvalidMinFill InvalidProfitRatio WouldMatch NotFilled
             Conflict AccountCap MarketCap EventCap InsufficientFunds Cancelled Expired Busy InvalidResult
             InvalidReduction InvalidAmount InvalidDefinition AccountExists ReferenceReused WrongState OrderDone
-            InvalidFactor MarketFinal RemovalNotAllowed
+            InvalidFactor MarketFinal RemovalNotAllowed UnknownEvent InPlayNotAllowed PersistenceNotAllowed
         });
+        unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed });
+        unit_variants!(lines, BetOutcome { Won Lost DeadHeat Void });
+        let (Instruction::Place(order), Instruction::Replace(replacement)) = (place(), replace()) else {
+            unreachable!()
+        };
         variants!(lines, Instruction {
             "place": Instruction::Place(_) => place(),
             "replace": Instruction::Replace(_) => replace(),
+            "place with": Instruction::PlaceWith(_) => Instruction::place(order, samples::refs(), Some(5)),
+            "replace with": Instruction::ReplaceWith { .. } =>
+                Instruction::ReplaceWith { replacement, market_version: 5 },
         });
         variants!(lines, WhichOrder {
             "order by id": WhichOrder::Id(_) => WhichOrder::Id(ORDER),

@@ -10,6 +10,8 @@ mod api;
 mod commands;
 mod enums;
 mod messages;
+mod records;
+mod samples;
 mod sizes;
 mod snapshot;
 mod spec;

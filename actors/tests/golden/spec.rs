@@ -55,17 +55,28 @@ fn every_request_has_the_expected_spec() {
             "resettle" => (market, Operator, Write, Idempotent, 1, Some("resettle-1")),
             "finalise" => (market, Operator, Write, Idempotent, 1, None),
             "remove runner" => (market, Operator, Write, Idempotent, 1, Some("remove-1")),
-            "place" => (market, owner, Bet, Idempotent, 2, Some("place-1")),
+            "place" | "place with" => (market, owner, Bet, Idempotent, 2, Some("place-1")),
             "cancel" => (market, owner, ReducesRisk, Accumulates, 2, None),
             "cancel all" => (market, owner, ReducesRisk, Idempotent, 1, None),
             "cancel everywhere" => (wallet, owner, ReducesRisk, Idempotent, 10, None),
-            "replace" => (market, owner, Bet, Idempotent, 1, Some("replace-1")),
+            "replace" | "replace with" => (market, owner, Bet, Idempotent, 1, Some("replace-1")),
             "set persistence" => (market, owner, Write, Overwrites, 1, None),
             "list orders" => (market, owner, Read, Idempotent, 1, None),
             "status" => (Cluster, Operator, Read, Idempotent, 1, None),
             "audit" => (Cluster, Operator, Read, Idempotent, 1, None),
             "page orders" => (market, owner, Read, Idempotent, 1, None),
             "list accounts" => (Cluster, Operator, Read, Idempotent, 1, None),
+            "put event" => (event, Operator, Write, Idempotent, 1, Some("event-1")),
+            "update market" => (market, Operator, Write, Idempotent, 1, Some("update-1")),
+            "get event" => (event, AnyAccount, Read, Idempotent, 1, None),
+            "list events" | "find markets" => (Cluster, AnyAccount, Read, Idempotent, 10, None),
+            "get market state" | "depth" => (market, AnyAccount, Read, Idempotent, 1, None),
+            "get order" => (Cluster, owner, Read, Idempotent, 1, None),
+            "market orders" => (market, Operator, Read, Idempotent, 3, None),
+            "cleared markets" => (Cluster, owner, Read, Idempotent, 10, None),
+            "get cleared" | "position" => (market, owner, Read, Idempotent, 1, None),
+            "price history" => (market, AnyAccount, Read, Idempotent, 10, None),
+            "trades" => (market, AnyAccount, Read, Idempotent, 3, None),
             "cancel without a reduction" => (market, owner, ReducesRisk, Idempotent, 3, None),
             "cancel nothing" => (market, owner, ReducesRisk, Idempotent, 1, None),
             "list orders everywhere" => (wallet, owner, Read, Idempotent, 1, None),
@@ -78,7 +89,11 @@ fn every_request_has_the_expected_spec() {
         let spec = request.spec();
         let reference = spec.reference.map(Reference::as_str);
         assert_eq!((spec.key, spec.access, spec.kind, spec.retry, spec.cost, reference), expected, "{name}");
-        assert_eq!(spec.delayed_in(), matches!(name, "place" | "replace").then_some(MARKET), "{name}");
+        assert_eq!(
+            spec.delayed_in(),
+            matches!(name, "place" | "replace" | "place with" | "replace with").then_some(MARKET),
+            "{name}"
+        );
     }
 }
 

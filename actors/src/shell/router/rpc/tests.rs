@@ -103,7 +103,11 @@ fn request_encoding_is_stable() {
 
 fn details() -> crate::api::Details {
     use crate::domain::{options::NonRunners, types::OrderId};
-    crate::api::Details { non_runners: NonRunners::Covered, self_cancelled: [(OrderId(9), vec![OrderId(7)])].into() }
+    crate::api::Details {
+        non_runners: NonRunners::Covered,
+        self_cancelled: [(OrderId(9), vec![OrderId(7)])].into(),
+        ..Default::default()
+    }
 }
 
 #[test]

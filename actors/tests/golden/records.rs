@@ -1,0 +1,52 @@
+//! What a cell stores for good: its journal's records and archived order details.
+
+use stakehold_actors::domain::{
+    filed_orders::Sheet,
+    ledger::{Account, Checkpoint, Posting},
+    order_details::LapseReason,
+    records::{Fill, Record},
+    types::{Minor, Side},
+};
+
+use crate::{
+    ACCOUNT, MARKET, ORDER, RUNNER,
+    enums::view,
+    lines::{check, variants},
+    samples,
+};
+
+#[test]
+fn record_encoding_is_stable() {
+    let checkpoint = Checkpoint { postings: 600, hash: [7; 32] };
+    let posting = Posting { debit: Account::External, credit: Account::Wallet(ACCOUNT), amount: Minor(900) };
+    check("records.txt", include_str!("records.txt"), |lines| {
+        variants!(lines, Record {
+            "open": Record::Open { .. } => Record::Open { checkpoint, transit: -5 },
+            "balances": Record::Balances(_) => Record::Balances(vec![(Account::External, -900)]),
+            "post": Record::Post(_) => Record::Post(vec![posting].into()),
+            "order": Record::Order { .. } => Record::Order {
+                account: ACCOUNT,
+                order: view(),
+                refs: samples::refs(),
+                lapse_reason: Some(LapseReason::RunnerRemoved),
+            },
+            "fill": Record::Fill(_) => Record::Fill(Fill {
+                account: ACCOUNT,
+                market: MARKET,
+                runner: RUNNER,
+                position: 2,
+                order: ORDER,
+                side: Side::Lay,
+                price: 350,
+                size: Minor(900),
+                taker: true,
+            }),
+            "market": Record::Market(_) => Record::Market(samples::state()),
+            "account": Record::Account { .. } =>
+                Record::Account { account: ACCOUNT, cap: Some(Minor(9_000)), discount_bp: 2_500 },
+            "cut": Record::Cut { .. } => Record::Cut { audit: 300, checkpoint },
+            "event": Record::Event(_) => Record::Event(samples::event()),
+        });
+        lines.value("details", &Sheet::Details(vec![samples::detail()]));
+    });
+}
