@@ -1,13 +1,24 @@
 //! Maps API requests to HTTP and decodes the responses. It mirrors the server's route table, and a test sends every
 //! request through both.
 
+mod decode;
+mod url;
+
 use hyper::Method;
 use serde::{Serialize, de::DeserializeOwned};
-use stakehold_actors::api::{ApiError, Details, OrdersPage, Request, Response};
+use stakehold_actors::{
+    api::{ApiError, Request, Response},
+    domain::types::{AccountId, MarketId, OrderId, Reference},
+};
 
+pub(super) use self::decode::details;
+use self::{
+    decode::{account_view, cancelled, done, market, order_view, orders_list, placed, receipt},
+    url::Url,
+};
 use super::ClientError;
 use crate::protocol::{
-    json::{Empty, ErrorBody, accounts, books, changes, cluster, markets, orders},
+    json::{Empty, ErrorBody, accounts, all, books, catalogue, changes, cluster, market_data, markets, orders, word},
     problem::Problem,
 };
 
@@ -40,15 +51,14 @@ fn post<T: Serialize>(path: String, body: &T, decode: Decode) -> Outgoing {
 pub fn outgoing(request: Request) -> Outgoing {
     use Request as R;
     match request {
-        R::Place { account, market, reference, orders } => {
-            let orders = Some(orders.into_iter().map(Into::into).collect());
-            let body = orders::Place {
-                reference: Some(reference),
-                account: Some(account),
-                orders,
-                ..orders::Place::default()
-            };
-            post(format!("/v1/markets/{market}/orders"), &body, placed)
+        R::Place { account, market, reference, orders } => place(account, market, reference, all(orders), None),
+        R::PlaceWith { account, market, reference, orders, market_version } => {
+            let orders = orders.into_iter().map(|(order, refs)| orders::PlaceOrder {
+                order_ref: refs.order_ref,
+                strategy_ref: refs.strategy_ref,
+                ..order.into()
+            });
+            place(account, market, reference, orders.collect(), market_version)
         }
         R::Cancel { account, market, orders } => {
             let orders = orders.into_iter().map(Into::into).collect();
@@ -59,22 +69,20 @@ pub fn outgoing(request: Request) -> Outgoing {
             post("/v1/orders/cancel-all".into(), &changes::CancelAll { account: Some(account), market }, cancelled)
         }
         R::Replace { account, market, order, price, reference } => {
-            let body = changes::Replace { account: Some(account), price, reference: Some(reference) };
-            post(format!("/v1/markets/{market}/orders/{order}/replace"), &body, order_view)
+            replace(account, market, order, price, reference, None)
+        }
+        R::ReplaceWith { account, market, order, price, reference, market_version } => {
+            replace(account, market, order, price, reference, Some(market_version))
         }
         R::SetPersistence { account, market, order, persistence } => {
             let body = changes::ChangePersistence { account: Some(account), persistence };
             send(Method::PUT, format!("/v1/markets/{market}/orders/{order}/persistence"), &body, order_view)
         }
         R::ListOrders { account, market } => {
-            let market = market.map(|market| format!("&market={market}")).unwrap_or_default();
-            get(format!("/v1/orders?account={account}{market}"), orders_list)
+            Url::new("/v1/orders").with("account", account).each("market", market).get(orders_list)
         }
-        R::PageOrders { account, market, page: OrdersPage { open, after, limit } } => {
-            let market = market.map(|market| format!("&market={market}")).unwrap_or_default();
-            let after = after.map(|after| format!("&after={}", after.0)).unwrap_or_default();
-            let open = u8::from(open);
-            get(format!("/v1/orders?account={account}{market}&open={open}{after}&limit={limit}"), orders_list)
+        R::PageOrders { account, market, page } => {
+            Url::new("/v1/orders").with("account", account).each("market", market).page(page).get(orders_list)
         }
         R::Heartbeat { account, timeout_ms } => {
             post("/v1/heartbeat".into(), &accounts::Heartbeat { account: Some(account), timeout_ms }, done)
@@ -112,7 +120,8 @@ pub fn outgoing(request: Request) -> Outgoing {
             post("/v1/markets".into(), &markets::CreateMarket::from_parts(*definition, Some(reference)), market)
         }
         R::CreateMarketWith { definition, options, reference } => {
-            let body = markets::CreateMarket::from_parts(*definition, Some(reference));
+            let body =
+                markets::CreateMarket::from_parts(*definition, Some(reference)).with_catalogue(*options.catalogue);
             post("/v1/markets".into(), &markets::CreateMarket { non_runners: options.non_runners, ..body }, market)
         }
         R::ListMarkets => get("/v1/markets".into(), |bytes| {
@@ -153,31 +162,105 @@ pub fn outgoing(request: Request) -> Outgoing {
                 Ok(Response::Accounts(list.accounts.into_iter().map(Into::into).collect()))
             })
         }
+        R::PutEvent { event, reference } => {
+            let path = format!("/v1/catalogue/events/{}", event.event);
+            send(Method::PUT, path, &catalogue::PutEvent::new(*event, reference), decode::event)
+        }
+        R::GetEvent { event } => get(format!("/v1/catalogue/events/{event}"), decode::event),
+        R::ListEvents { filter, after, limit } => Url::new("/v1/catalogue/events")
+            .each("sports", filter.sports)
+            .each("competitions", filter.competitions)
+            .each("countries", filter.countries)
+            .each("text", filter.text)
+            .range(filter.open_date)
+            .each("after", after)
+            .with("limit", limit)
+            .get(decode::events),
+        R::UpdateMarket { market: id, update, reference } => {
+            post(format!("/v1/markets/{id}/update"), &catalogue::UpdateMarket::new(*update, reference), market)
+        }
+        R::GetMarketState { market } => get(format!("/v1/markets/{market}"), decode::market_state),
+        R::FindMarkets { filter, after, limit } => Url::new("/v1/markets")
+            .each("events", filter.events)
+            .each("sports", filter.sports)
+            .each("competitions", filter.competitions)
+            .each("market_types", filter.market_types)
+            .each("statuses", filter.statuses.iter().map(word))
+            .each("in_play", filter.in_play)
+            .each("text", filter.text)
+            .range(filter.market_time)
+            .with("include_final", filter.include_final)
+            .each("after", after)
+            .with("limit", limit)
+            .get(decode::market_rows),
+        R::GetOrder { account, order } => {
+            Url::new(format!("/v1/orders/{order}")).each("account", account).get(decode::order_detail)
+        }
+        R::MarketOrders { account, market, page } => Url::new(format!("/v1/markets/{market}/orders"))
+            .each("account", account)
+            .page(page)
+            .get(decode::order_details),
+        R::ClearedMarkets { account, before, limit } => Url::new(format!("/v1/accounts/{account}/cleared"))
+            .each("cursor", before)
+            .with("limit", limit)
+            .get(decode::cleared_markets),
+        R::GetCleared { account, market, first } => {
+            get(format!("/v1/accounts/{account}/cleared/{market}?first={first}"), decode::cleared)
+        }
+        R::Position { account, market } => {
+            get(format!("/v1/markets/{market}/position?account={account}"), decode::position)
+        }
+        R::Depth { market, depth, traded } => Url::new(format!("/v1/markets/{market}/book"))
+            .each("depth", depth)
+            .with("traded", traded)
+            .get(decode::depth),
+        R::PriceHistory { market, query } => Url::new(format!("/v1/markets/{market}/prices"))
+            .each("runner", query.runner)
+            .range(query.range)
+            .with("bucket_ms", query.bucket_ms)
+            .get(decode::prices),
+        R::Trades { market, query } => Url::new(format!("/v1/markets/{market}/trades"))
+            .with("after", query.after)
+            .with("through", query.through)
+            .each("cursor", query.resume.map(market_data::trade_cursor))
+            .with("limit", query.limit)
+            .get(decode::trades),
     }
+}
+
+fn place(
+    account: AccountId,
+    market: MarketId,
+    reference: Reference,
+    orders: Vec<orders::PlaceOrder>,
+    market_version: Option<u64>,
+) -> Outgoing {
+    let body = orders::Place {
+        reference: Some(reference),
+        account: Some(account),
+        orders: Some(orders),
+        market_version,
+        ..orders::Place::default()
+    };
+    post(format!("/v1/markets/{market}/orders"), &body, placed)
+}
+
+fn replace(
+    account: AccountId,
+    market: MarketId,
+    order: OrderId,
+    price: u32,
+    reference: Reference,
+    market_version: Option<u64>,
+) -> Outgoing {
+    let body = changes::Replace { account: Some(account), price, reference: Some(reference), market_version };
+    post(format!("/v1/markets/{market}/orders/{order}/replace"), &body, order_view)
 }
 
 /// Decodes a JSON response body.
 pub fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, ClientError> {
     serde_json::from_slice(bytes)
         .map_err(|error| ClientError::Protocol(format!("The answer is not one of this version of Stakehold: {error}.")))
-}
-
-/// Reads the details from the body that `response` was decoded from.
-pub(super) fn details(response: &Response, body: &[u8]) -> Result<Details, ClientError> {
-    let mut details = Details::default();
-    match response {
-        Response::Market(_) => details.non_runners = read::<markets::Market>(body)?.non_runners,
-        Response::Placed { .. } => {
-            let placed = read::<orders::Placed>(body)?.orders.into_iter();
-            details.self_cancelled = placed.filter_map(|order| Some((order.order?, order.self_cancelled))).collect();
-        }
-        Response::Order(view) => {
-            details.self_cancelled = [(view.order, read::<orders::Order>(body)?.self_cancelled)].into()
-        }
-        _ => {}
-    }
-    details.self_cancelled.retain(|_, cancelled| !cancelled.is_empty());
-    Ok(details)
 }
 
 /// Decodes a response with an error status.
@@ -193,44 +276,4 @@ pub fn failure(status: u16, body: &[u8]) -> ClientError {
         None if status < 500 => ClientError::Api(ApiError::Invalid(body.error.message)),
         None => ClientError::Protocol(body.error.message),
     }
-}
-
-fn placed(bytes: &[u8]) -> Result<Response, ClientError> {
-    let placed: orders::Placed = read(bytes)?;
-    let (market, reference) = (placed.market, placed.reference);
-    let report = |order: orders::PlacedOrder| order.into_report(market, &reference);
-    let reports = placed.orders.into_iter().map(report).collect::<Option<Vec<_>>>();
-    let reports = reports.ok_or_else(|| ClientError::Protocol("An order in the answer lacks a field.".into()))?;
-    Ok(Response::Placed { market, reference, reports })
-}
-
-fn cancelled(bytes: &[u8]) -> Result<Response, ClientError> {
-    let answer: changes::Cancelled = read(bytes)?;
-    let reports = answer.orders.into_iter().map(Into::into).collect();
-    Ok(Response::Cancelled { reports, funds_pending: answer.funds_pending })
-}
-
-fn order_view(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Order(read::<orders::Order>(bytes)?.into()))
-}
-
-fn orders_list(bytes: &[u8]) -> Result<Response, ClientError> {
-    let list: orders::Orders = read(bytes)?;
-    Ok(Response::Orders(list.orders.into_iter().map(Into::into).collect()))
-}
-
-fn account_view(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Account(read::<accounts::Account>(bytes)?.into()))
-}
-
-fn receipt(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Wallet(read::<accounts::Receipt>(bytes)?.into()))
-}
-
-fn market(bytes: &[u8]) -> Result<Response, ClientError> {
-    Ok(Response::Market(Box::new(read::<markets::Market>(bytes)?.into())))
-}
-
-fn done(bytes: &[u8]) -> Result<Response, ClientError> {
-    read::<Empty>(bytes).map(|_| Response::Done)
 }

@@ -4,6 +4,7 @@
 use stakehold_actors::{
     api::Request,
     domain::{
+        catalogue::MarketUpdate,
         cell::{MAX_HEARTBEAT_MS, MIN_HEARTBEAT_MS},
         types::{AccountId, MarketDefinition},
     },
@@ -26,8 +27,10 @@ pub const NAME_CHARACTERS_MAX: usize = 100;
 /// # Errors
 /// A message that names the offending field.
 pub fn check(request: &Request) -> Result<(), String> {
+    request.validate().map_err(|invalid| invalid.to_string())?;
     match request {
         Request::Place { orders, .. } => count(orders.len()),
+        Request::PlaceWith { orders, .. } => count(orders.len()),
         Request::Cancel { orders, .. } => count(orders.len()),
         Request::Statement { limit, .. } if !(1..=STATEMENT_LINES_MAX).contains(limit) => {
             Err(format!("`limit` is between 1 and {STATEMENT_LINES_MAX}, not {limit}."))
@@ -40,9 +43,12 @@ pub fn check(request: &Request) -> Result<(), String> {
         }
         Request::Heartbeat { timeout_ms, .. } => heartbeat(*timeout_ms),
         Request::CreateAccount { account, name } => new_account(*account, name),
-        Request::CreateMarket { definition, .. } | Request::CreateMarketWith { definition, .. } => {
-            new_market(definition)
+        Request::CreateMarket { definition, .. } => new_market(definition),
+        Request::CreateMarketWith { definition, options, .. } => {
+            new_market(definition).and(time("market_time", options.catalogue.market_time))
         }
+        Request::PutEvent { event, .. } => time("open_date", event.open_date),
+        Request::UpdateMarket { update, .. } => market_update(update),
         Request::GetAccount { .. }
         | Request::ListAccounts { .. }
         | Request::Deposit { .. }
@@ -65,6 +71,19 @@ pub fn check(request: &Request) -> Result<(), String> {
         | Request::SetPersistence { .. }
         | Request::ListOrders { .. }
         | Request::PageOrders { .. }
+        | Request::GetEvent { .. }
+        | Request::ListEvents { .. }
+        | Request::GetMarketState { .. }
+        | Request::FindMarkets { .. }
+        | Request::ReplaceWith { .. }
+        | Request::GetOrder { .. }
+        | Request::MarketOrders { .. }
+        | Request::ClearedMarkets { .. }
+        | Request::GetCleared { .. }
+        | Request::Position { .. }
+        | Request::Depth { .. }
+        | Request::PriceHistory { .. }
+        | Request::Trades { .. }
         | Request::Status
         | Request::Audit => Ok(()),
     }
@@ -97,20 +116,26 @@ fn new_account(account: AccountId, text: &str) -> Result<(), String> {
 }
 
 /// A market whose start is in the wrong unit would never suspend itself.
-fn start(ms: u64) -> Result<(), String> {
-    if PLAUSIBLE_MS.contains(&ms) {
-        return Ok(());
-    }
+fn time(field: &str, at: Option<u64>) -> Result<(), String> {
+    let Some(ms) = at.filter(|ms| !PLAUSIBLE_MS.contains(ms)) else { return Ok(()) };
     let (when, unit) =
         if ms < PLAUSIBLE_MS.start { ("before 2001-09-09", "seconds") } else { ("after 9999", "a smaller unit") };
-    Err(format!("`start` is {ms}, which is {when}; give milliseconds since the Unix epoch, not {unit}."))
+    Err(format!("`{field}` is {ms}, which is {when}; give milliseconds since the Unix epoch, not {unit}."))
+}
+
+/// An empty update would raise the version, and so refuse the orders that name the present one.
+fn market_update(update: &MarketUpdate) -> Result<(), String> {
+    if *update == MarketUpdate::default() {
+        return Err("The update changes nothing; give a name or a time.".into());
+    }
+    time("market_time", update.market_time.flatten()).and(time("start", update.start.flatten()))
 }
 
 fn new_market(definition: &MarketDefinition) -> Result<(), String> {
     name("name", &definition.name)?;
     name("event_name", &definition.event_name)?;
     name("market_type", &definition.market_type)?;
-    definition.start.map_or(Ok(()), start)?;
+    time("start", definition.start)?;
     let mut runners = definition.runners.iter().enumerate();
     runners.try_for_each(|(at, runner)| name(&format!("runners[{at}].name"), &runner.name))
 }

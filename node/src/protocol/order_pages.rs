@@ -1,7 +1,7 @@
 //! Pages through an account's orders. One unbounded list could stall the market's leader and overflow a frame.
 
 use stakehold_actors::{
-    api::{OrdersPage, Request, Response},
+    api::{Details, OrdersPage, Request, Response},
     domain::types::{AccountId, MarketId, OrderId, OrderView},
 };
 
@@ -29,6 +29,7 @@ pub struct Orders {
     after: Option<OrderId>,
     limit: usize,
     came: Vec<OrderView>,
+    details: Details,
     done: bool,
 }
 
@@ -36,7 +37,16 @@ impl Orders {
     /// Selects the account's orders in `market`, or in all markets that it has not left. With `open`, selects only
     /// orders that still rest in the book.
     pub fn of(account: AccountId, market: Option<MarketId>, open: bool) -> Self {
-        Self { account, market, open, after: None, limit: usize::MAX, came: Vec::new(), done: false }
+        Self {
+            account,
+            market,
+            open,
+            after: None,
+            limit: usize::MAX,
+            came: Vec::new(),
+            details: Details::default(),
+            done: false,
+        }
     }
 
     /// Restricts the query to at most `limit` orders with ids greater than `after`.
@@ -66,6 +76,17 @@ impl Orders {
         self.done = page.len() < self.next_limit() as usize;
         self.came.extend(page);
         Ok(())
+    }
+
+    /// As [`came`](Self::came), keeping the orders' facts.
+    pub(crate) fn came_detailed(&mut self, (answer, details): (Response, Details)) -> Result<(), Box<Response>> {
+        self.details.orders.extend(details.orders);
+        self.came(answer)
+    }
+
+    /// As [`all`](Self::all), with the orders' facts.
+    pub(crate) fn all_detailed(self) -> (Vec<OrderView>, Details) {
+        (self.came, self.details)
     }
 
     /// Whether any orders have been received.

@@ -54,7 +54,9 @@ impl Problem {
 
     pub fn refused(refusal: Refusal) -> Self {
         let status = match refusal {
-            Refusal::UnknownAccount | Refusal::UnknownMarket | Refusal::UnknownOrder => StatusCode::NOT_FOUND,
+            Refusal::UnknownAccount | Refusal::UnknownMarket | Refusal::UnknownOrder | Refusal::UnknownEvent => {
+                StatusCode::NOT_FOUND
+            }
             Refusal::MarketNotOpen
             | Refusal::MarketSuspended
             | Refusal::MarketClosed
@@ -66,6 +68,8 @@ impl Problem {
             | Refusal::WrongState
             | Refusal::OrderDone
             | Refusal::RemovalNotAllowed
+            | Refusal::InPlayNotAllowed
+            | Refusal::PersistenceNotAllowed
             | Refusal::MarketFinal => StatusCode::CONFLICT,
             Refusal::Busy => StatusCode::SERVICE_UNAVAILABLE,
             Refusal::InvalidRunner

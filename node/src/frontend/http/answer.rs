@@ -149,6 +149,7 @@ impl Api {
         };
         let query = Query::new(query, route.query)?;
         let mut input = Input { who, path, query, body: &body.bytes, fresh: identity.fresh, single: false };
+        input.resolve_me()?;
         let reply = match route.act {
             Act::Call(read) => {
                 let mut request = read(&mut input)?;

@@ -72,7 +72,8 @@ fn follow_up_read(request: &api::Request) -> Option<api::Request> {
 fn price_of(request: &api::Request) -> Option<u32> {
     match request {
         api::Request::Place { orders, .. } if orders.len() == 1 => Some(orders[0].price),
-        api::Request::Replace { price, .. } => Some(*price),
+        api::Request::PlaceWith { orders, .. } if orders.len() == 1 => Some(orders[0].0.price),
+        api::Request::Replace { price, .. } | api::Request::ReplaceWith { price, .. } => Some(*price),
         _ => None,
     }
 }

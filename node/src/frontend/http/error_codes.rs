@@ -35,7 +35,8 @@ const EXECUTION: &[Refusal] = &[
     EventCap,
     InsufficientFunds,
 ];
-const NEW_ORDER: &[Refusal] = &[InvalidRunner, RunnerRemoved, InvalidSize, InvalidMinFill, Conflict, NotFilled];
+const NEW_ORDER: &[Refusal] =
+    &[InvalidRunner, RunnerRemoved, InvalidSize, InvalidMinFill, Conflict, NotFilled, PersistenceNotAllowed];
 const RESTING_ORDER: &[Refusal] = &[UnknownMarket, UnknownOrder, MarketClosed, OrderDone];
 const MARKET: &[Refusal] = &[UnknownMarket];
 const SETTLEMENT: &[Refusal] = &[UnknownMarket, WrongState, ReferenceReused];
@@ -52,7 +53,7 @@ const ROWS: &[Row] = &[
     ("replace", &[EXECUTION, RESTING_ORDER], &[DISK_FULL]),
     ("cancel", &[MARKET], &[]),
     ("cancel_order", &[RESTING_ORDER], &[]),
-    ("persistence", &[RESTING_ORDER], &[]),
+    ("persistence", &[RESTING_ORDER, &[PersistenceNotAllowed]], &[]),
     ("list_orders", &[ACCOUNT, MARKET], &[]),
     ("cancel_all", &[ACCOUNT, MARKET], &[]),
     ("heartbeat", &[ACCOUNT], &[]),
@@ -63,12 +64,26 @@ const ROWS: &[Row] = &[
     ("create_market", &[&[InvalidDefinition, ReferenceReused]], &[]),
     ("open", &[MARKET, &[MarketClosed]], &[]),
     ("suspend", &[MARKET, &[MarketNotOpen, MarketClosed]], &[]),
-    ("in_play", &[MARKET, &[MarketNotOpen, MarketClosed, InvalidDefinition]], &[]),
+    ("in_play", &[MARKET, &[MarketNotOpen, MarketClosed, InvalidDefinition, InPlayNotAllowed]], &[]),
     ("settle", &[SETTLEMENT, &[InvalidResult, InvalidRunner]], &[]),
     ("resettle", &[SETTLEMENT, &[InvalidResult, InvalidRunner]], &[]),
     ("void", &[SETTLEMENT], &[]),
     ("finalise", &[MARKET, &[WrongState]], &[]),
     ("remove_runner", &[MARKET, REMOVAL, &[MarketClosed, ReferenceReused]], &[]),
+    ("update_market", &[MARKET, &[MarketClosed, InvalidRunner, InvalidDefinition, ReferenceReused]], &[]),
+    ("catalogue_events", &[], &[]),
+    ("catalogue_event", &[&[UnknownEvent]], &[]),
+    ("put_catalogue_event", &[&[ReferenceReused]], &[]),
+    ("traded", &[MARKET], &[]),
+    ("position", &[MARKET], &[]),
+    ("prices", &[MARKET, &[InvalidRunner, MarketFinal]], &[]),
+    ("trades", &[MARKET], &[]),
+    ("order", &[&[UnknownOrder]], &[]),
+    ("market_order", &[&[UnknownOrder]], &[]),
+    ("market_orders", &[MARKET, &[MarketFinal]], &[]),
+    ("cleared_markets", &[ACCOUNT], &[]),
+    ("cleared_market", &[MARKET], &[]),
+    ("cleared_orders", &[MARKET], &[]),
     ("account", &[ACCOUNT], &[]),
     ("accounts", &[], &[]),
     // Old formats limit a name in bytes, and refuse a longer one as an invalid definition.

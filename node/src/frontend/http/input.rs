@@ -1,13 +1,17 @@
-//! Parses a request's path parameters, query and body. Each error is one sentence that names the field.
+//! Parses a request's path parameters and body. Each error is one sentence that names the field.
 
 use serde::{Deserialize as _, de::DeserializeOwned};
 use serde_json::value::RawValue;
 use stakehold_actors::{
     api::Principal,
-    domain::types::{AccountId, MarketId, OrderId, Reference},
+    domain::types::{AccountId, EventId, MarketId, OrderId, Reference},
 };
 
+pub use super::query::Query;
 use crate::protocol::{json::lenient::Lenient, problem::Problem};
+
+/// Stands for the caller in an account's path, and names that parameter until [`Input::resolve_me`].
+pub(super) const ME: &str = "me";
 
 /// A request as a route sees it.
 #[derive(Debug)]
@@ -39,6 +43,30 @@ impl Input<'_> {
 
     pub fn order(&self) -> Result<OrderId, Problem> {
         self.number("order").map(OrderId)
+    }
+
+    pub fn event(&self) -> Result<EventId, Problem> {
+        self.number("event").map(EventId)
+    }
+
+    /// Replaces `me` in the path with the caller's account.
+    pub(super) fn resolve_me(&mut self) -> Result<(), Problem> {
+        let Some(parameter) = self.path.iter_mut().find(|(name, _)| *name == ME) else { return Ok(()) };
+        match self.who {
+            Principal::Account(own) => *parameter = ("account", own.0),
+            Principal::Operator => {
+                return Err(Problem::invalid("The operator has no account; replace `me` with an account's number."));
+            }
+        }
+        Ok(())
+    }
+
+    /// The account whose orders to read. `None`, for the operator alone, means all accounts.
+    pub(super) fn owner(&self) -> Option<AccountId> {
+        self.query.get("account").map(AccountId).or(match self.who {
+            Principal::Account(own) => Some(own),
+            Principal::Operator => None,
+        })
     }
 
     /// The account to act for: `named`, or else the caller's own. Rights are checked later.
@@ -96,51 +124,11 @@ fn unit_hint(path: &str) -> &'static str {
         | "event_cap" => "; amounts are whole minor units, 1000 is 10.00",
         "commission_bp" | "discount_bp" => "; it is in basis points, 250 is 2.5 %",
         "factor" => "; it is in thousandths of a percent, 16200 is 16.2 %",
-        "start" => "; times are milliseconds since the Unix epoch, or RFC 3339 such as \"2030-06-01T15:00:00Z\"",
+        "start" | "market_time" | "open_date" => {
+            "; times are milliseconds since the Unix epoch, or RFC 3339 such as \"2030-06-01T15:00:00Z\""
+        }
         "timeout_ms" => "; it is in milliseconds",
         "bet_delay_s" => "; it is in seconds",
         _ => "",
-    }
-}
-
-/// The query parameters that also take `true` for 1 and `false` for 0.
-const FLAGS: [&str; 1] = ["open"];
-
-fn query_value(key: &str, value: &str) -> Option<u64> {
-    let flag = || value.to_ascii_lowercase().parse::<bool>().ok().filter(|_| FLAGS.contains(&key));
-    value.parse().ok().or_else(|| flag().map(u64::from))
-}
-
-/// A query string of plain numbers and flags.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Query<'a>(Option<&'a str>);
-
-impl<'a> Query<'a> {
-    /// Validates a query string.
-    ///
-    /// # Errors
-    /// A parameter is not in `known`, or its value is malformed.
-    pub fn new(text: Option<&'a str>, known: &[(&str, &str)]) -> Result<Self, Problem> {
-        for (key, value) in Self(text).pairs() {
-            if !known.iter().any(|(name, _)| *name == key) {
-                let names: Vec<&str> = known.iter().map(|(name, _)| *name).collect();
-                let takes = if names.is_empty() { "none".into() } else { format!("`{}`", names.join("`, `")) };
-                return Err(Problem::invalid(format!("There is no query parameter `{key}` here; it takes {takes}.")));
-            }
-            if query_value(key, value).is_none() {
-                let expected = if FLAGS.contains(&key) { "`true` or `false`" } else { "a whole number" };
-                return Err(Problem::invalid(format!("The query parameter `{key}` is {expected}, not `{value}`.")));
-            }
-        }
-        Ok(Self(text))
-    }
-
-    fn pairs(self) -> impl Iterator<Item = (&'a str, &'a str)> {
-        let pairs = self.0.unwrap_or("").split('&').filter(|pair| !pair.is_empty());
-        pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")))
-    }
-
-    pub fn get(self, name: &str) -> Option<u64> {
-        self.pairs().find(|(key, _)| *key == name).and_then(|(key, value)| query_value(key, value))
     }
 }

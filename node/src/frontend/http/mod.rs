@@ -9,9 +9,10 @@
 //! - [`routes`]: the route table, with a file per resource.
 //! - [`call`]: calls the service, and maps its responses and errors.
 //! - [`special`]: the few routes that are not a single call.
+//! - [`reads`]: those among them that combine or filter reads.
 //! - [`openapi`]: the document generated from the route table.
 //! - [`error_codes`]: the errors that each operation can return.
-//! - [`input`]: parses the path, query and body.
+//! - [`input`], [`query`]: parse the path, query and body.
 //! - [`idempotency`]: the `Idempotency-Key` header.
 //! - [`request_id`]: the `X-Request-Id` header, and the id in the log.
 //! - [`upload`]: reads request bodies within their limits.
@@ -31,6 +32,8 @@ mod idempotency;
 pub mod input;
 mod lifetime;
 pub mod openapi;
+mod query;
+mod reads;
 pub mod request_id;
 pub mod routes;
 pub mod server;

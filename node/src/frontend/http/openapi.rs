@@ -10,18 +10,20 @@ use utoipa::{
         OpenApi, OpenApiBuilder, PathsBuilder, Ref, RefOr, Required, ResponseBuilder, SchemaFormat,
         path::{OperationBuilder, Parameter, ParameterBuilder, ParameterIn, PathItem},
         request_body::RequestBodyBuilder,
-        schema::{Object, ObjectBuilder, Schema, SchemaType, Type},
+        schema::{Object, ObjectBuilder, OneOfBuilder, Schema, SchemaType, Type},
         security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme},
     },
 };
 
 use super::{
     error_codes,
+    input::ME,
+    query::{self, Kind},
     request_id::{GIVEN_MAX, REQUEST_ID},
     routes::{Access, Act, Answer, ROUTES, Route, Special},
 };
 use crate::protocol::{
-    json::{ErrorBody, named},
+    json::{ErrorBody, named, time::BOUND_FORMS},
     rule_texts::{DISCOUNT, MINIMUM_STAKE, REFERENCE_SCOPE, REMOVAL, SELF_TRADE},
 };
 
@@ -103,10 +105,10 @@ fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuil
     let mut operation = OperationBuilder::new().operation_id(Some(route.name)).summary(Some(route.summary));
     operation = operation.tag(tag(route.path)).description(description(route));
     for name in route.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}')) {
-        operation = operation.parameter(number(name, ParameterIn::Path, Required::True));
+        operation = operation.parameter(path_parameter(name, route.access));
     }
     for (name, about) in route.query {
-        let parameter = number(name, ParameterIn::Query, Required::False);
+        let parameter = query_parameter(name);
         operation = operation.parameter(parameter.description(Some(*about)));
     }
     for (name, about) in route.headers {
@@ -188,15 +190,45 @@ fn idempotency_key(schemas: &mut Schemas) -> ParameterBuilder {
 /// The route's tag, by which documentation viewers and generated clients group operations.
 fn tag(path: &str) -> &'static str {
     // `orders` comes first because order paths also contain `markets`.
-    ["orders", "markets", "accounts"].into_iter().find(|tag| path.contains(tag)).unwrap_or("cluster")
+    ["orders", "markets", "accounts", "catalogue"].into_iter().find(|tag| path.contains(tag)).unwrap_or("cluster")
+}
+
+fn typed(kind: Type) -> ObjectBuilder {
+    ObjectBuilder::new().schema_type(kind)
+}
+
+fn integer(name: &str) -> ObjectBuilder {
+    let least = i32::from(matches!(name, "limit" | "depth"));
+    typed(Type::Integer).minimum(Some(least)).format(Some(SchemaFormat::KnownFormat(KnownFormat::Int64)))
+}
+
+fn integer_or(name: &str, other: ObjectBuilder) -> Schema {
+    Schema::OneOf(OneOfBuilder::new().item(integer(name)).item(other).build())
 }
 
 fn number(name: &str, place: ParameterIn, required: Required) -> ParameterBuilder {
-    // A `limit` of 0 is invalid.
-    let least = i32::from(name == "limit");
-    let schema = ObjectBuilder::new().schema_type(SchemaType::Type(Type::Integer)).minimum(Some(least));
-    let schema = schema.format(Some(SchemaFormat::KnownFormat(KnownFormat::Int64)));
-    ParameterBuilder::new().name(name).parameter_in(place).required(required).schema(Some(schema))
+    ParameterBuilder::new().name(name).parameter_in(place).required(required).schema(Some(integer(name)))
+}
+
+fn path_parameter(name: &str, access: Access) -> ParameterBuilder {
+    let parameter = number(name, ParameterIn::Path, Required::True);
+    if name != "account" || access == Access::Operator {
+        return parameter;
+    }
+    let schema = integer_or(name, typed(Type::String).enum_values(Some([ME])));
+    parameter.schema(Some(schema)).description(Some("An account's number, or `me` for the token's account."))
+}
+
+fn query_parameter(name: &str) -> ParameterBuilder {
+    let parameter = number(name, ParameterIn::Query, Required::False);
+    match Kind::of(name) {
+        Kind::Integer => parameter,
+        // `open` was released as an integer.
+        Kind::Flag if name == "open" => parameter.schema(Some(integer_or(name, typed(Type::Boolean)))),
+        Kind::Flag => parameter.schema(Some(typed(Type::Boolean))),
+        Kind::Time => parameter.schema(Some(integer_or(name, typed(Type::String).description(Some(BOUND_FORMS))))),
+        Kind::Text | Kind::List => parameter.schema(Some(typed(Type::String).max_length(Some(query::bytes_max(name))))),
+    }
 }
 
 /// The `X-Request-Id` request header.

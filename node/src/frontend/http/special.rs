@@ -8,7 +8,7 @@ use hyper::{
 };
 use stakehold_actors::{
     api::{self, ApiError, Principal},
-    domain::types::{AccountId, MarketId, MarketResult, OrderId, Refusal, RunnerId},
+    domain::types::{AccountId, MarketId, MarketResult, Refusal, RunnerId},
 };
 
 use super::{
@@ -16,7 +16,7 @@ use super::{
     answer::{Reply, authenticated},
     call, idempotency,
     input::Input,
-    openapi,
+    openapi, reads,
     routes::{Answer, Special},
     sse,
 };
@@ -24,8 +24,7 @@ use crate::{
     frontend::service::{Api, CallError, RequestContext},
     protocol::{
         bounds,
-        json::{self, Empty, accounts, markets},
-        order_pages::Orders,
+        json::{Empty, accounts, markets},
         problem::Problem,
     },
 };
@@ -45,7 +44,11 @@ impl Api {
         headers: &HeaderMap,
     ) -> Result<Reply, Problem> {
         match special {
-            Special::ListOrders => list_orders(authenticated(context)?, &input).await,
+            Special::ListOrders => Box::pin(reads::list_orders(authenticated(context)?, &input)).await,
+            Special::ListMarkets => Box::pin(reads::list_markets(authenticated(context)?, &input)).await,
+            Special::Traded => Box::pin(reads::traded(authenticated(context)?, &input)).await,
+            Special::MarketOrder => Box::pin(reads::market_order(authenticated(context)?, &input)).await,
+            Special::ClearedOrders => Box::pin(reads::cleared_orders(authenticated(context)?, &input)).await,
             Special::CreateAccount => {
                 let body: accounts::CreateAccount = input.json()?;
                 if body.account.is_none() {
@@ -158,23 +161,6 @@ impl Api {
         let subscription = self.feeds.subscribe(market, last).await?;
         Ok(sse::reply(self, subscription, slot))
     }
-}
-
-async fn list_orders(context: &mut RequestContext<'_>, input: &Input<'_>) -> Result<Reply, Problem> {
-    let (query, wrong) = (input.query, |message: &str| Err(Problem::invalid(message.to_owned())));
-    let open = match query.get("open") {
-        None | Some(0) => false,
-        Some(1) => true,
-        Some(_) => return wrong("`open` is `true` or 1 (only open orders), or `false` or 0 (all)."),
-    };
-    let limit = match query.get("limit") {
-        Some(0) => return wrong("`limit` is at least 1."),
-        limit => limit.map_or(usize::MAX, |limit| usize::try_from(limit).unwrap_or(usize::MAX)),
-    };
-    let account = input.acting(query.get("account").map(AccountId))?;
-    let (market, after) = (query.get("market").map(MarketId), query.get("after").map(OrderId));
-    let orders = Orders::of(account, market, open).from(after, limit);
-    Ok(Reply::encoded(200, json::encode(context.list_orders(orders).await?)))
 }
 
 async fn outright(

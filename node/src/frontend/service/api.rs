@@ -1,14 +1,18 @@
 //! [`Api`]: the state that front ends share, and the steps that [`RequestContext`](super::RequestContext) runs.
 
 use std::{
-    sync::{Arc, OnceLock},
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
-use futures::{TryFutureExt as _, future::BoxFuture};
+use futures::future::BoxFuture;
 use hyper::header::HeaderValue;
 use stakehold_actors::{
     api::{self, ApiError, Call, Details, Principal},
+    domain::format::CATALOGUE,
     shell::permitted,
 };
 use stakehold_raft::seam::{Clock, Entropy};
@@ -53,6 +57,8 @@ pub struct Api {
     /// Ends feeds when the node drains.
     pub stop: CancellationToken,
     ids: Ids,
+    /// Remembers a true [`Api::has_catalogue`].
+    catalogue_seen: AtomicBool,
     /// Set by [`Api::allow_origins`].
     pub(in crate::frontend) cors_origins: OnceLock<Origins>,
     /// Set by [`Api::announce_http3`].
@@ -87,6 +93,7 @@ impl Api {
             buckets: Buckets::new(limits.account_rate, limits.account_burst),
             efforts: Efforts::new(&limits),
             ids: Ids::new(entropy.next_u64()),
+            catalogue_seen: AtomicBool::new(false),
             cors_origins: OnceLock::new(),
             alt_svc: OnceLock::new(),
             stop,
@@ -95,6 +102,16 @@ impl Api {
             clock,
             entropy,
         })
+    }
+
+    /// Whether every node understands catalogue reads. A cell reaches their format only after all nodes support it.
+    pub(super) fn has_catalogue(&self) -> bool {
+        if !self.catalogue_seen.load(Ordering::Relaxed)
+            && self.backend.gauges().cells.iter().any(|cell| cell.format >= CATALOGUE)
+        {
+            self.catalogue_seen.store(true, Ordering::Relaxed);
+        }
+        self.catalogue_seen.load(Ordering::Relaxed)
     }
 
     /// Generates a request id.
@@ -153,8 +170,8 @@ impl Api {
         let call_of = move |request| Call { principal: who, request_id, good_until, request };
         let call: BoxFuture<'_, _> = match self.efforts.of(who, &request) {
             Some(effort) => {
-                let send = move |request| self.backend.call(call_of(request));
-                Box::pin(self.on_credit(effort, request, send).map_ok(|response| (response, Details::default())))
+                let send = move |request| self.backend.call_detailed(call_of(request));
+                Box::pin(self.on_credit(effort, request, send))
             }
             None => self.backend.call_detailed(call_of(request)),
         };

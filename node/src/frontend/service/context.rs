@@ -2,6 +2,7 @@
 
 use stakehold_actors::{
     api::{AccountView, ApiError, Details, Principal, Request, Response},
+    domain::{catalogue::MarketRow, paging::ROWS_MAX},
     shell::is_harmless,
 };
 
@@ -10,6 +11,9 @@ use super::{
     limits::{Permit, Share},
 };
 use crate::protocol::order_pages::Orders;
+
+/// Pages that [`RequestContext::catalogue_rows`] reads.
+const CATALOGUE_PAGES_MAX: usize = 5;
 
 /// One authenticated client request.
 ///
@@ -100,18 +104,38 @@ impl<'a> RequestContext<'a> {
         let (api, who) = (self.api, self.principal());
         if let (Principal::Account(_), &Request::ListOrders { account, market }) = (who, &request) {
             // Boxed: this rare branch would enlarge the future of every bet.
-            let orders = Box::pin(api.orders(who, self.request_id, Orders::of(account, market, false))).await?;
-            return Ok((orders, Details::default()));
+            return Ok(Box::pin(api.orders_detailed(who, self.request_id, Orders::of(account, market, false))).await?);
         }
         Ok(api.call_detailed(who, self.request_id, request).await?)
     }
 
     /// As [`call`](Self::call), for a filtered list of any length, which no single [`Request`] can express.
-    pub async fn list_orders(&mut self, orders: Orders) -> Result<Response, CallError> {
+    pub async fn list_orders(&mut self, orders: Orders) -> Result<(Response, Details), CallError> {
         if let Some(first_page) = orders.next() {
             self.check(&first_page).await?;
         }
-        Ok(self.api.orders(self.principal(), self.request_id, orders).await?)
+        Ok(self.api.orders_detailed(self.principal(), self.request_id, orders).await?)
+    }
+
+    /// The first catalogue rows, to add to a list of markets that this context has read. They are charged only as
+    /// effort, and a failure ends them early, because the list must not depend on them.
+    pub async fn catalogue_rows(&self) -> Vec<MarketRow> {
+        let (mut rows, mut after) = (Vec::new(), None);
+        if !self.api.has_catalogue() {
+            return rows;
+        }
+        for _ in 0..CATALOGUE_PAGES_MAX {
+            let request = Request::FindMarkets { filter: Box::default(), after, limit: ROWS_MAX };
+            let Ok(Response::MarketRows(page)) = self.api.call(self.principal(), self.request_id, request).await else {
+                break;
+            };
+            rows.extend(page.items);
+            after = page.next;
+            if after.is_none() {
+                break;
+            }
+        }
+        rows
     }
 
     /// The steps before rights and bounds, which [`Api::call`] checks for each backend call.

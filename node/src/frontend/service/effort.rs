@@ -8,7 +8,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures::future::BoxFuture;
 use stakehold_actors::{
-    api::{ApiError, Principal, Request, Response, RoutingKey},
+    api::{ApiError, Details, Principal, Request, Response, RoutingKey},
     domain::types::AccountId,
 };
 
@@ -27,12 +27,13 @@ const FAN_OUTS_MAX: usize = 16;
 const LONG_LISTS_MAX: usize = 4;
 const BUSY: ApiError = ApiError::Busy { retry_after_ms: 100 };
 
-type Outcome = Result<Response, ApiError>;
+type Outcome = Result<(Response, Details), ApiError>;
 
 #[derive(Debug)]
 pub(super) struct Efforts {
     lists: Effort,
     cancels: Effort,
+    market_data: Effort,
     long_lists: Arc<Shares>,
 }
 
@@ -49,15 +50,22 @@ impl Efforts {
             buckets: Arc::new(Buckets::new(limits.account_rate, limits.account_burst)),
             fan_outs: Shares::new(FAN_OUTS_MAX),
         };
-        Self { lists: effort(), cancels: effort(), long_lists: Shares::new(LONG_LISTS_MAX) }
+        Self { lists: effort(), cancels: effort(), market_data: effort(), long_lists: Shares::new(LONG_LISTS_MAX) }
     }
 
     /// The account to charge and the kind of effort, if the call runs on credit.
     pub fn of(&self, who: Principal, request: &Request) -> Option<(AccountId, &Effort)> {
         let Principal::Account(account) = who else { return None };
         match request {
-            Request::ListMarkets | Request::ListOrders { .. } | Request::PageOrders { .. } => {
-                Some((account, &self.lists))
+            Request::ListMarkets
+            | Request::ListOrders { .. }
+            | Request::PageOrders { .. }
+            | Request::ListEvents { .. }
+            | Request::FindMarkets { .. }
+            | Request::MarketOrders { .. }
+            | Request::ClearedMarkets { .. } => Some((account, &self.lists)),
+            Request::PriceHistory { .. } | Request::Trades { .. } | Request::Depth { traded: true, .. } => {
+                Some((account, &self.market_data))
             }
             Request::CancelAll { market: None, .. } => Some((account, &self.cancels)),
             Request::CancelAll { market: Some(_), .. }
@@ -85,6 +93,16 @@ impl Efforts {
             | Request::Replace { .. }
             | Request::Cancel { .. }
             | Request::SetPersistence { .. }
+            | Request::PutEvent { .. }
+            | Request::GetEvent { .. }
+            | Request::UpdateMarket { .. }
+            | Request::GetMarketState { .. }
+            | Request::PlaceWith { .. }
+            | Request::ReplaceWith { .. }
+            | Request::GetOrder { .. }
+            | Request::GetCleared { .. }
+            | Request::Position { .. }
+            | Request::Depth { traded: false, .. }
             | Request::Status
             | Request::Audit => None,
         }
@@ -113,13 +131,13 @@ impl Api {
         let owe = move |requests: usize| buckets.owe(account, u32::try_from(requests).unwrap_or(u32::MAX), now_ms);
         // A list or cancel that names no market is routed to the wallet, and from there to all of its markets.
         let fans_out = matches!(request.spec().key, RoutingKey::Account(_));
-        let response = if fans_out {
+        let (response, details) = if fans_out {
             let slot = effort.fan_outs.enter(account, 1).ok_or(BUSY)?;
             // Only the wallet knows the number of markets. Reading it in a task does not hold up the call, and
             // charges the client even if it disconnects.
             let (wallet, owe) = (send(Request::GetAccount { account }), owe.clone());
             let counted = tokio::spawn(async move {
-                if let Ok(Response::Account(wallet)) = wallet.await {
+                if let Ok((Response::Account(wallet), _)) = wallet.await {
                     owe(wallet.markets.len() / MARKETS_PER_REQUEST);
                 }
                 slot
@@ -130,12 +148,8 @@ impl Api {
         } else {
             send(request).await?
         };
-        match &response {
-            Response::Orders(orders) => owe(orders.len() / LINES_PER_REQUEST),
-            Response::Markets(markets) => owe(markets.len() / LINES_PER_REQUEST),
-            _ => {}
-        }
-        Ok(response)
+        owe(lines(&response) / LINES_PER_REQUEST);
+        Ok((response, details))
     }
 
     /// Fetches orders page by page. Later pages wait for debt to be repaid instead of failing, because a retry would
@@ -143,7 +157,12 @@ impl Api {
     ///
     /// # Errors
     /// The backend's error, or `Busy` if the account has too many long lists in flight or too much debt.
-    pub async fn orders(&self, who: Principal, request_id: u64, mut orders: Orders) -> Outcome {
+    pub async fn orders(&self, who: Principal, request_id: u64, orders: Orders) -> Result<Response, ApiError> {
+        self.orders_detailed(who, request_id, orders).await.map(|(response, _)| response)
+    }
+
+    /// As [`Api::orders`], with the details of all pages.
+    pub(super) async fn orders_detailed(&self, who: Principal, request_id: u64, mut orders: Orders) -> Outcome {
         let mut slot = None;
         while let Some(request) = orders.next() {
             if let (Principal::Account(account), true) = (who, orders.has_begun()) {
@@ -156,8 +175,27 @@ impl Api {
                     tokio::time::sleep(wait).await;
                 }
             }
-            orders.came(self.call(who, request_id, request).await?).map_err(|_| ApiError::Unavailable)?;
+            orders
+                .came_detailed(self.call_detailed(who, request_id, request).await?)
+                .map_err(|_| ApiError::Unavailable)?;
         }
-        Ok(Response::Orders(orders.all()))
+        let (orders, details) = orders.all_detailed();
+        Ok((Response::Orders(orders), details))
+    }
+}
+
+/// The list entries in the response to a call on credit.
+fn lines(response: &Response) -> usize {
+    match response {
+        Response::Orders(orders) => orders.len(),
+        Response::Markets(markets) => markets.len(),
+        Response::Events(page) => page.items.len(),
+        Response::MarketRows(page) => page.items.len(),
+        Response::ClearedMarkets(page) => page.items.len(),
+        Response::OrderDetails(page) => page.items.iter().map(|order| 1 + order.fills.len()).sum(),
+        Response::PriceHistory(runners) => runners.iter().map(|runner| 1 + runner.candles.len()).sum(),
+        Response::Trades(page) => page.trades.len(),
+        Response::Depth(view) => view.traded.iter().map(Vec::len).sum(),
+        _ => 0,
     }
 }

@@ -176,6 +176,13 @@ mirror! {
         #[schema(value_type = Option<String>)]
         reference: Option<Reference>,
     }
+    optional {
+        /// On a `settle` line: the account's whole result in the market, before commission.
+        #[schema(value_type = Option<i64>)]
+        net: Option<Minor>,
+        #[schema(value_type = Option<i64>)]
+        commission: Option<Minor>,
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]

@@ -135,6 +135,9 @@ pub struct Replace {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::Reference>)]
     pub reference: Option<Reference>,
+    /// Refuses with `MARKET_CHANGED` unless the market has this `version` when the order executes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub market_version: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]

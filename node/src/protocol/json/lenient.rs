@@ -7,7 +7,7 @@
 //!
 //! Each level is parsed when the target type asks for it, so the type bounds the recursion.
 
-use std::fmt;
+use std::{collections::BTreeMap, fmt};
 
 use serde::{
     Deserialize, Deserializer,
@@ -54,6 +54,11 @@ impl<'a> Lenient<'a> {
     }
 }
 
+/// Reads a word of an enumeration from a query or a command line.
+pub(crate) fn word<T: serde::de::DeserializeOwned>(text: &str) -> Result<T, Error> {
+    T::deserialize(Lenient(&serde_json::value::to_raw_value(text.trim())?))
+}
+
 /// The value of a JSON number without a fractional part, saturating.
 fn whole_number(text: &str) -> Option<i128> {
     let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
@@ -84,7 +89,7 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
     integers!(deserialize_u8 visit_u8, deserialize_u16 visit_u16, deserialize_u32 visit_u32, deserialize_u64 visit_u64);
     integers!(deserialize_i8 visit_i8, deserialize_i16 visit_i16, deserialize_i32 visit_i32, deserialize_i64 visit_i64);
     serde::forward_to_deserialize_any! {
-        f32 f64 char bytes byte_buf unit unit_struct tuple tuple_struct map identifier ignored_any
+        f32 f64 char bytes byte_buf unit unit_struct tuple tuple_struct identifier ignored_any
     }
 
     /// Requests use this only for times, which are strings or unsigned integers.
@@ -115,6 +120,12 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         let items: Vec<&RawValue> = self.parse("an array")?;
         visitor.visit_seq(SeqDeserializer::new(items.into_iter().map(Lenient)))
+    }
+
+    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        let members: BTreeMap<String, &RawValue> = self.parse("an object")?;
+        let members = members.into_iter().map(|(key, value)| (key, Lenient(value)));
+        visitor.visit_map(MapDeserializer::new(members.filter(|(_, value)| !value.is_null())))
     }
 
     fn deserialize_struct<V: Visitor<'de>>(

@@ -1,12 +1,13 @@
 //! Markets, their definitions and results as JSON.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::{MarketSummary as ApiSummary, MarketView, RunnerView},
     domain::{
-        options::{MarketOptions, NonRunners},
+        catalogue::{BettingType, Catalogue, LadderType, MarketState, RunnerCatalogue},
+        options::NonRunners,
         types::{
             EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, Reference, RunnerDefinition,
             RunnerId, WinFraction,
@@ -15,192 +16,15 @@ use stakehold_actors::{
 };
 use utoipa::ToSchema;
 
-use super::{mirror, named, time};
-
-mirror! {
-    #[serde(deny_unknown_fields)]
-    NewRunner = RunnerDefinition {
-        /// Chosen by the operator; below 2^31. If left out, the lowest free number from 1.
-        #[schema(value_type = u64, example = 1, maximum = 2_147_483_647, required = false)]
-        id: RunnerId,
-        #[schema(example = "Bold Venture", max_length = 100)]
-        name: String,
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct CreateMarket {
-    /// The market's event. All markets of an event share a cell. Ids above 2^53 are accepted, but JavaScript rounds
-    /// them when it reads or writes JSON numbers.
-    #[schema(value_type = u64, example = 1)]
-    pub event: EventId,
-    #[serde(default)]
-    #[schema(max_length = 100)]
-    pub event_name: String,
-    /// Like all names, at most 100 characters and no control characters.
-    #[schema(example = "Winner", max_length = 100)]
-    pub name: String,
-    /// Free text such as `WIN`, `PLACE`, `MATCH_ODDS`.
-    #[serde(default = "win")]
-    #[schema(max_length = 100)]
-    pub market_type: String,
-    #[serde(deserialize_with = "runners")]
-    #[schema(min_items = 1, max_items = 1_000)]
-    pub runners: Vec<NewRunner>,
-    #[serde(default = "one")]
-    #[schema(minimum = 1)]
-    pub winners: u16,
-    /// Whether one of the listed runners must win.
-    #[serde(default = "yes")]
-    pub complete: bool,
-    /// Seconds that a new order waits while the market is in play.
-    #[serde(default)]
-    #[schema(maximum = 30)]
-    pub bet_delay_s: u16,
-    #[serde(default = "min_stake")]
-    #[schema(value_type = named::Amount)]
-    pub min_stake: Minor,
-    #[serde(default = "max_stake")]
-    #[schema(value_type = named::Amount)]
-    pub max_stake: Minor,
-    /// Commission in basis points of net winnings.
-    #[serde(default)]
-    #[schema(maximum = 10_000)]
-    pub commission_bp: u32,
-    /// Time at which the market suspends automatically. A start in the past has no effect.
-    #[serde(default, deserialize_with = "time::optional", skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<named::Time>)]
-    pub start: Option<u64>,
-    /// Maximum exposure per account in this market, in minor units.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<i64>, minimum = 0)]
-    pub market_cap: Option<Minor>,
-    /// Maximum exposure per account over all markets of the event, in minor units.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<i64>, minimum = 0)]
-    pub event_cap: Option<Minor>,
-    /// Defaults to the setting `default_non_runners`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<named::NonRunners>)]
-    pub non_runners: Option<NonRunners>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<named::Reference>)]
-    pub reference: Option<Reference>,
-}
-
-fn runners<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<NewRunner>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(deny_unknown_fields)]
-    struct Given {
-        id: Option<RunnerId>,
-        name: String,
-    }
-
-    let given = Vec::<Given>::deserialize(deserializer)?.into_iter().map(|runner| (runner.id, runner.name));
-    Ok(super::all(number_runners(given.collect())))
-}
-
-/// Runners without a number get the lowest that is free, in order.
-pub(crate) fn number_runners(runners: Vec<(Option<RunnerId>, String)>) -> Vec<RunnerDefinition> {
-    let taken: BTreeSet<RunnerId> = runners.iter().filter_map(|(id, _)| *id).collect();
-    let mut free = (1..).map(RunnerId).filter(|id| !taken.contains(id));
-    let runner = |(id, name): (Option<RunnerId>, String)| RunnerDefinition {
-        id: id.or_else(|| free.next()).unwrap_or(RunnerId(0)),
-        name,
-    };
-    runners.into_iter().map(runner).collect()
-}
-
-fn win() -> String {
-    "WIN".into()
-}
-
-fn one() -> u16 {
-    1
-}
-
-fn yes() -> bool {
-    true
-}
-
-fn min_stake() -> Minor {
-    Minor(100)
-}
-
-fn max_stake() -> Minor {
-    Minor::MAX_AMOUNT
-}
-
-impl CreateMarket {
-    pub fn options(&self) -> MarketOptions {
-        MarketOptions { non_runners: self.non_runners }
-    }
-
-    pub fn into_parts(self) -> (MarketDefinition, Option<Reference>) {
-        let definition = MarketDefinition {
-            event: self.event,
-            event_name: self.event_name,
-            name: self.name,
-            market_type: self.market_type,
-            runners: self.runners.into_iter().map(Into::into).collect(),
-            winners: self.winners,
-            complete: self.complete,
-            bet_delay_s: self.bet_delay_s,
-            min_stake: self.min_stake,
-            max_stake: self.max_stake,
-            commission_bp: self.commission_bp,
-            start: self.start,
-            market_cap: self.market_cap,
-            event_cap: self.event_cap,
-        };
-        (definition, self.reference)
-    }
-
-    pub fn from_parts(definition: MarketDefinition, reference: Option<Reference>) -> Self {
-        Self {
-            event: definition.event,
-            event_name: definition.event_name,
-            name: definition.name,
-            market_type: definition.market_type,
-            runners: definition.runners.into_iter().map(Into::into).collect(),
-            winners: definition.winners,
-            complete: definition.complete,
-            bet_delay_s: definition.bet_delay_s,
-            min_stake: definition.min_stake,
-            max_stake: definition.max_stake,
-            commission_bp: definition.commission_bp,
-            start: definition.start,
-            market_cap: definition.market_cap,
-            event_cap: definition.event_cap,
-            non_runners: None,
-            reference,
-        }
-    }
-}
-
-mirror! {
-    MarketSummary = ApiSummary {
-        #[schema(value_type = u64)]
-        market: MarketId,
-        #[schema(value_type = u64)]
-        event: EventId,
-        event_name: String,
-        name: String,
-        market_type: String,
-        #[schema(value_type = named::MarketStatus)]
-        status: MarketStatus,
-        in_play: bool,
-        /// Total of backers' stakes matched, in minor units.
-        #[schema(value_type = i64)]
-        matched: Minor,
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Markets {
-    pub markets: Vec<MarketSummary>,
-}
+pub(crate) use super::new_market::number_runners;
+use super::{
+    catalogue::{MarketFlags, catalogue_fields},
+    mirror, named,
+};
+pub use super::{
+    market_list::{MarketSummary, Markets},
+    new_market::{CreateMarket, NewRunner},
+};
 
 mirror! {
     Runner = RunnerView {
@@ -213,6 +37,14 @@ mirror! {
         #[schema(value_type = i64)]
         matched: Minor,
     }
+    optional {
+        /// The advertised reduction factor, in thousandths of a percent.
+        factor: Option<u32>,
+        /// Jockey, draw and the like: up to 40 entries, each limited as a name is.
+        metadata: BTreeMap<String, String>,
+        status: Option<RunnerStatus>,
+        removed_at: Option<u64>,
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -223,6 +55,17 @@ pub struct RunnerFraction {
     /// 1/1 for a winner, 0/1 for a loser, j/k in a dead heat of k for j places.
     pub numerator: u32,
     pub denominator: u32,
+}
+
+/// A runner in a dead heat is a `WINNER`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "UPPERCASE")]
+pub enum RunnerStatus {
+    Active,
+    Removed,
+    Winner,
+    Loser,
+    Void,
 }
 
 /// The result a market was settled with.
@@ -399,11 +242,59 @@ pub struct Market {
     pub settlement: u32,
     pub result: Option<ResultView>,
     pub finalised: bool,
+    /// Rises with every change of the market's definition or status. An order can require it as `market_version`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<u64>,
+    /// The feed sequence of the last change that this state includes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sequence: Option<u64>,
+    /// When the payout of the present result finished.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settled_at: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_match_at: Option<u64>,
+    /// The advertised start. Unlike `start`, it suspends nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub market_time: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<named::BettingType>)]
+    pub betting_type: Option<BettingType>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<named::LadderType>)]
+    pub ladder_type: Option<LadderType>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub race_type: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub regulator: Option<String>,
+    /// Plain text of at most 8,000 characters.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rules: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub flags: Option<MarketFlags>,
+    /// Up to 16 labels that markets with related outcomes share.
+    #[serde(default, skip_serializing_if = "super::is_default")]
+    pub related: Vec<String>,
 }
 
 impl From<MarketView> for Market {
     fn from(view: MarketView) -> Self {
         let (summary, definition) = (view.summary, view.definition);
+        let winners: BTreeSet<RunnerId> = match &view.result {
+            Some(MarketResult::Fractions(shares)) => {
+                shares.iter().filter(|(_, share)| share.numerator > 0).map(|(runner, _)| *runner).collect()
+            }
+            Some(MarketResult::Void) | None => BTreeSet::new(),
+        };
+        let with_status = |runner: RunnerView| {
+            let status = match view.result {
+                _ if runner.removed.is_some() => RunnerStatus::Removed,
+                None => RunnerStatus::Active,
+                Some(MarketResult::Void) => RunnerStatus::Void,
+                Some(MarketResult::Fractions(_)) if winners.contains(&runner.runner) => RunnerStatus::Winner,
+                Some(MarketResult::Fractions(_)) => RunnerStatus::Loser,
+            };
+            Runner { status: Some(status), ..runner.into() }
+        };
         Self {
             market: summary.market,
             event: summary.event,
@@ -413,7 +304,7 @@ impl From<MarketView> for Market {
             status: summary.status,
             in_play: summary.in_play,
             matched: summary.matched,
-            runners: view.runners.into_iter().map(Into::into).collect(),
+            runners: view.runners.into_iter().map(with_status).collect(),
             winners: definition.winners,
             complete: definition.complete,
             bet_delay_s: definition.bet_delay_s,
@@ -428,6 +319,18 @@ impl From<MarketView> for Market {
             settlement: view.settlement,
             result: view.result.map(Into::into),
             finalised: view.finalised,
+            version: None,
+            sequence: None,
+            settled_at: None,
+            last_match_at: None,
+            market_time: None,
+            betting_type: None,
+            ladder_type: None,
+            race_type: None,
+            regulator: None,
+            rules: None,
+            flags: None,
+            related: Vec::new(),
         }
     }
 }
@@ -463,5 +366,40 @@ impl From<Market> for MarketView {
         };
         let (epoch, settlement, finalised) = (market.epoch, market.settlement, market.finalised);
         Self { summary, definition, runners, epoch, settlement, result: market.result.map(Into::into), finalised }
+    }
+}
+
+catalogue_fields!(Market, runner);
+
+impl From<MarketState> for Market {
+    fn from(state: MarketState) -> Self {
+        let mut market = Self {
+            non_runners: state.non_runners,
+            version: Some(state.version),
+            sequence: Some(state.sequence),
+            settled_at: state.settled_at,
+            last_match_at: state.last_match_at,
+            ..state.view.into()
+        };
+        for runner in &mut market.runners {
+            runner.removed_at = state.removed_at.get(&runner.runner).copied();
+        }
+        market.with_catalogue(state.catalogue)
+    }
+}
+
+impl Market {
+    /// `None` for the answer of a node that predates format 11.
+    pub(crate) fn into_state(self) -> Option<MarketState> {
+        Some(MarketState {
+            version: self.version?,
+            sequence: self.sequence?,
+            catalogue: self.catalogue(),
+            non_runners: self.non_runners,
+            removed_at: self.runners.iter().filter_map(|runner| Some((runner.runner, runner.removed_at?))).collect(),
+            settled_at: self.settled_at,
+            last_match_at: self.last_match_at,
+            view: self.into(),
+        })
     }
 }

@@ -2,9 +2,14 @@
 //! the Unix epoch. Server and client share these types, and their doc comments become OpenAPI descriptions.
 //!
 //! - [`accounts`]: wallets, statements and tokens.
-//! - [`markets`]: definitions and results.
+//! - [`markets`], [`new_market`]: definitions and results.
+//! - [`catalogue`]: sporting events, and updates of markets.
+//! - [`market_list`]: lists of markets.
+//! - [`market_data`]: depth, positions, price history and trades.
+//! - [`cleared`]: results in settled markets.
 //! - [`books`]: books and feed events.
 //! - [`orders`], [`changes`]: placing, cancelling and changing orders.
+//! - [`order_state`]: an order's state and fills.
 //! - [`cluster`]: status and audit.
 //! - [`named`]: schemas of bounded scalars and enumerations.
 //! - [`lenient`], [`time`]: other spellings that requests may use.
@@ -15,30 +20,44 @@ use utoipa::ToSchema;
 
 pub mod accounts;
 pub mod books;
+pub mod catalogue;
 pub mod changes;
+pub mod cleared;
 pub mod cluster;
 pub(crate) mod lenient;
+pub mod market_data;
+mod market_list;
 pub mod markets;
 pub mod named;
+mod new_market;
+mod order_state;
 pub mod orders;
 pub(crate) mod time;
 
 /// Defines a JSON object with the fields of an API type, and conversions both ways. A `derived` field is computed from
-/// the others.
+/// the others. `optional` fields come from elsewhere, and are left out while they have their default.
 macro_rules! mirror {
     (
         $(#[$meta:meta])* $name:ident = $api:ident { $($(#[$field_meta:meta])* $field:ident : $type:ty),* $(,)? }
         $(derived { $(#[$derived_meta:meta])* $derived:ident : $derived_type:ty = $value:expr })?
+        $(optional { $($(#[$optional_meta:meta])* $optional:ident : $optional_type:ty),* $(,)? })?
     ) => {
         #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize, utoipa::ToSchema)]
         $(#[$meta])*
         pub struct $name {
             $($(#[$field_meta])* pub $field: $type,)*
-            $($(#[$derived_meta])* pub $derived: $derived_type)?
+            $($(#[$derived_meta])* pub $derived: $derived_type,)?
+            $($(
+                $(#[$optional_meta])*
+                #[serde(default, skip_serializing_if = "super::is_default")]
+                pub $optional: $optional_type,
+            )*)?
         }
 
         impl From<$api> for $name {
-            fn from($api { $($field),* }: $api) -> Self { Self { $($derived: $value,)? $($field),* } }
+            fn from($api { $($field),* }: $api) -> Self {
+                Self { $($derived: $value,)? $($($optional: Default::default(),)*)? $($field),* }
+            }
         }
         impl From<$name> for $api {
             fn from($name { $($field,)* .. }: $name) -> Self { Self { $($field),* } }
@@ -83,6 +102,11 @@ pub fn bytes<T: Serialize>(value: &T) -> Vec<u8> {
     bytes
 }
 
+/// An enumeration's value as the API spells it.
+pub(crate) fn word(value: impl Serialize) -> String {
+    String::from_utf8_lossy(&bytes(&value)).trim_matches('"').to_owned()
+}
+
 /// A response of the API as JSON text.
 pub fn encode(response: Response) -> Vec<u8> {
     encode_detailed(response, Details::default())
@@ -92,30 +116,68 @@ pub fn encode(response: Response) -> Vec<u8> {
 pub fn encode_detailed(response: Response, mut details: Details) -> Vec<u8> {
     use Response as R;
     let mut cancelled_by = |order| details.self_cancelled.remove(&order).unwrap_or_default();
+    let mut facts_of = |order| details.orders.remove(&order).unwrap_or_default();
     match response {
         R::Account(view) => bytes(&accounts::Account::from(view)),
         R::Wallet(receipt) => bytes(&accounts::Receipt::from(receipt)),
-        R::Statement { lines } => bytes(&accounts::Statement { lines: all(lines) }),
-        R::Market(view) => bytes(&markets::Market { non_runners: details.non_runners, ..(*view).into() }),
-        R::Markets(list) => bytes(&markets::Markets { markets: all(list) }),
+        R::Statement { lines } => {
+            let mut lines: Vec<accounts::StatementLine> = all(lines);
+            for line in &mut lines {
+                (line.net, line.commission) =
+                    details.settlements.get(&line.number).map(|paid| (paid.net, paid.commission)).unzip();
+            }
+            bytes(&accounts::Statement { lines })
+        }
+        R::Market(view) => match details.market {
+            // The state can be newer than the view, and a version must describe the fields beside it.
+            Some(state) => bytes(&markets::Market::from(*state)),
+            None => bytes(&markets::Market { non_runners: details.non_runners, ..(*view).into() }),
+        },
+        R::Markets(list) => bytes(&markets::Markets { markets: all(list), next: None }),
         R::Book(view) => bytes(&books::Book::from(view)),
         R::Placed { market, reference, reports } => {
             let mut orders: Vec<orders::PlacedOrder> = all(reports);
             for placed in &mut orders {
                 placed.self_cancelled = placed.order.map(&mut cancelled_by).unwrap_or_default();
+                let refs = placed.order.map(&mut facts_of).unwrap_or_default().refs;
+                (placed.order_ref, placed.strategy_ref) = (refs.order_ref, refs.strategy_ref);
             }
             bytes(&orders::Placed { market, reference, orders })
         }
         R::Cancelled { reports, funds_pending } => bytes(&changes::Cancelled { orders: all(reports), funds_pending }),
-        R::Order(view) => bytes(&orders::Order { self_cancelled: cancelled_by(view.order), ..view.into() }),
-        R::Orders(list) => bytes(&orders::Orders { orders: all(list) }),
+        R::Order(view) => bytes(&orders::Order {
+            self_cancelled: cancelled_by(view.order),
+            ..orders::Order::new(facts_of(view.order), view)
+        }),
+        R::Orders(list) => {
+            let orders = list.into_iter().map(|view| orders::Order::new(facts_of(view.order), view)).collect();
+            bytes(&orders::Orders { orders, next: None })
+        }
         R::Done => bytes(&Empty {}),
         R::Status(view) => bytes(&cluster::Status::from(*view)),
         R::Audit(view) => bytes(&cluster::Audit::from(*view)),
         R::Accounts(list) => bytes(&accounts::Accounts { accounts: all(list) }),
+        R::Event(event) => bytes(&catalogue::CatalogueEvent::from(*event)),
+        R::Events(page) => bytes(&catalogue::CatalogueEvents { events: all(page.items), next: page.next }),
+        R::MarketState(state) => bytes(&markets::Market::from(*state)),
+        R::MarketRows(page) => bytes(&markets::Markets { markets: all(page.items), next: page.next }),
+        R::OrderDetail(detail) => bytes(&orders::Order::from(*detail)),
+        R::OrderDetails(page) => bytes(&orders::Orders { orders: all(page.items), next: page.next }),
+        R::ClearedMarkets(page) => {
+            bytes(&cleared::ClearedMarkets { markets: all(page.items), next: page.next.map(|key| key.to_string()) })
+        }
+        R::Cleared(result) => bytes(&cleared::Cleared { cleared: result.map(|result| (*result).into()) }),
+        R::Position(view) => bytes(&market_data::Position::from(view)),
+        R::Depth(view) => bytes(&market_data::BookDepth::from(*view)),
+        R::PriceHistory(runners) => bytes(&market_data::Prices { runners: all(runners) }),
+        R::Trades(page) => bytes(&market_data::Trades::from(page)),
     }
 }
 
-fn all<A, B: From<A>>(list: Vec<A>) -> Vec<B> {
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+pub(crate) fn all<A, B: From<A>>(list: Vec<A>) -> Vec<B> {
     list.into_iter().map(Into::into).collect()
 }

@@ -105,3 +105,7 @@ words!(
     "`COVERED`: margins include a reserve, so removing a runner leaves no account in debt. `UNCOVERED`: margins are \
      smaller, and the operator bears such debts. `NONE`: no runner can be removed."
 );
+words!(BettingType, "ODDS", "What a price means: decimal odds.");
+words!(LadderType, "CLASSIC", "The prices that orders may have.");
+words!(LapseReason, "TURNED_IN_PLAY" "RUNNER_REMOVED" "MARKET_CLOSED", "Why an order's unmatched part lapsed.");
+words!(BetOutcome, "WON" "LOST" "DEAD_HEAT" "VOID", "From the bettor's side: a lay on a loser has won.");

@@ -1,13 +1,17 @@
-//! Order placement, reports and state as JSON.
+//! Order placement and its reports as JSON.
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::{
-    api::{NewOrder, PlaceReport},
-    domain::types::{AccountId, MarketId, Minor, OrderId, OrderView, Persistence, Reference, Refusal, RunnerId, Side},
+    api::{NewOrder, PlaceReport, Request},
+    domain::{
+        order_details::OrderRefs,
+        types::{AccountId, MarketId, Minor, OrderId, OrderView, Persistence, Reference, Refusal, RunnerId, Side},
+    },
 };
 use utoipa::ToSchema;
 
 use super::named;
+pub use super::order_state::{Order, OrderFill, OrderStatus, Orders};
 
 /// One order of a batch.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -33,11 +37,19 @@ pub struct PlaceOrder {
     pub min_fill: Option<Minor>,
     #[serde(default)]
     pub post_only: bool,
+    /// The client's label for the order. It need not be unique, and a replacement inherits it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, max_length = 32)]
+    pub order_ref: Option<Reference>,
+    /// The client's label for a group of orders.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, max_length = 15)]
+    pub strategy_ref: Option<Reference>,
 }
 
 impl From<PlaceOrder> for NewOrder {
     fn from(order: PlaceOrder) -> Self {
-        let PlaceOrder { runner, side, price, size, persistence, fill_or_kill, min_fill, post_only } = order;
+        let PlaceOrder { runner, side, price, size, persistence, fill_or_kill, min_fill, post_only, .. } = order;
         Self { runner, side, price, size, persistence, fill_or_kill, min_fill, post_only }
     }
 }
@@ -45,7 +57,18 @@ impl From<PlaceOrder> for NewOrder {
 impl From<NewOrder> for PlaceOrder {
     fn from(order: NewOrder) -> Self {
         let NewOrder { runner, side, price, size, persistence, fill_or_kill, min_fill, post_only } = order;
-        Self { runner, side, price, size, persistence, fill_or_kill, min_fill, post_only }
+        Self {
+            runner,
+            side,
+            price,
+            size,
+            persistence,
+            fill_or_kill,
+            min_fill,
+            post_only,
+            order_ref: None,
+            strategy_ref: None,
+        }
     }
 }
 
@@ -88,9 +111,51 @@ pub struct Place {
     pub min_fill: Option<Minor>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub post_only: Option<bool>,
+    /// The client's label for the order. It need not be unique, and a replacement inherits it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, max_length = 32)]
+    pub order_ref: Option<Reference>,
+    /// The client's label for a group of orders. In a batch, the default for each order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, max_length = 15)]
+    pub strategy_ref: Option<Reference>,
+    /// Refuses with `MARKET_CHANGED` unless the market has this `version` when the order executes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub market_version: Option<u64>,
 }
 
 impl Place {
+    /// The request, and whether it is a batch. Fails as [`Self::orders`] does.
+    pub(crate) fn into_request(
+        self,
+        account: AccountId,
+        market: MarketId,
+        reference: Reference,
+    ) -> Result<(Request, bool), String> {
+        let market_version = self.market_version;
+        // A plain bet allocates no list of references.
+        let is_plain = market_version.is_none() && self.refs().all(|refs| refs.is_empty());
+        let refs = (!is_plain).then(|| self.refs().collect::<Vec<_>>());
+        let (orders, batch) = self.orders()?;
+        let request = match refs {
+            None => Request::Place { account, market, reference, orders },
+            Some(refs) => {
+                Request::place(account, market, reference, orders.into_iter().zip(refs).collect(), market_version)
+            }
+        };
+        Ok((request, batch))
+    }
+
+    /// Each order's references.
+    fn refs(&self) -> impl Iterator<Item = OrderRefs> {
+        let batch = self.orders.iter().flatten().map(|order| (&order.order_ref, &order.strategy_ref));
+        let single = self.orders.is_none().then_some((&self.order_ref, &self.strategy_ref));
+        batch.chain(single).map(|(order_ref, strategy_ref)| OrderRefs {
+            order_ref: order_ref.clone(),
+            strategy_ref: strategy_ref.as_ref().or(self.strategy_ref.as_ref()).cloned(),
+        })
+    }
+
     /// The orders, and whether they came as a batch.
     ///
     /// # Errors
@@ -106,6 +171,7 @@ impl Place {
                 ("fill_or_kill", self.fill_or_kill.is_some()),
                 ("min_fill", self.min_fill.is_some()),
                 ("post_only", self.post_only.is_some()),
+                ("order_ref", self.order_ref.is_some()),
             ];
             if let Some((name, _)) = single.iter().find(|(_, given)| *given) {
                 return Err(format!("`{name}` belongs into each of the `orders`, or leave `orders` out to place one."));
@@ -125,118 +191,6 @@ impl Place {
         };
         Ok((vec![order], false))
     }
-}
-
-/// An order's current state.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Order {
-    #[schema(value_type = u64)]
-    pub order: OrderId,
-    /// `OPEN` while a part is unmatched, else `DONE`.
-    pub status: OrderStatus,
-    #[schema(value_type = u64)]
-    pub market: MarketId,
-    #[schema(value_type = u64)]
-    pub runner: RunnerId,
-    #[schema(value_type = named::Side)]
-    pub side: Side,
-    pub price: u32,
-    #[schema(value_type = i64)]
-    pub size: Minor,
-    #[schema(value_type = named::Persistence)]
-    pub persistence: Persistence,
-    #[schema(value_type = i64)]
-    pub matched: Minor,
-    /// Average matched price in hundredths, rounded half up; `null` if nothing has matched.
-    pub average_price: Option<u64>,
-    /// Sum of size × price in hundredths over all fills. Divide by `matched` for the exact average price.
-    pub matched_value: i64,
-    #[schema(value_type = i64)]
-    pub remaining: Minor,
-    #[schema(value_type = i64)]
-    pub cancelled: Minor,
-    #[schema(value_type = i64)]
-    pub lapsed: Minor,
-    #[schema(value_type = i64)]
-    pub voided: Minor,
-    pub placed: u64,
-    #[schema(value_type = String)]
-    pub reference: Reference,
-    /// Position in the call that placed it.
-    pub index: u16,
-    /// In the answer to a replace: the account's own orders that self-trade prevention cancelled, the first 200.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schema(value_type = Vec<u64>, max_items = 200)]
-    pub self_cancelled: Vec<OrderId>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "UPPERCASE")]
-pub enum OrderStatus {
-    Open,
-    Done,
-    Refused,
-}
-
-/// The average price, rounded half up in integer arithmetic.
-fn average(value: i128, matched: Minor) -> Option<u64> {
-    let matched = i128::from(matched.0);
-    (matched > 0).then(|| u64::try_from((2 * value + matched) / (2 * matched)).unwrap_or(0))
-}
-
-impl From<OrderView> for Order {
-    fn from(view: OrderView) -> Self {
-        Self {
-            order: view.order,
-            status: if view.remaining.is_positive() { OrderStatus::Open } else { OrderStatus::Done },
-            market: view.market,
-            runner: view.runner,
-            side: view.side,
-            price: view.price,
-            size: view.size,
-            persistence: view.persistence,
-            matched: view.matched,
-            average_price: average(view.matched_value, view.matched),
-            // Always fits: a size is at most 10^12 and a price at most 10^5.
-            matched_value: i64::try_from(view.matched_value).unwrap_or(i64::MAX),
-            remaining: view.remaining,
-            cancelled: view.cancelled,
-            lapsed: view.lapsed,
-            voided: view.voided,
-            placed: view.placed,
-            reference: view.reference,
-            index: view.index,
-            self_cancelled: Vec::new(),
-        }
-    }
-}
-
-impl From<Order> for OrderView {
-    fn from(order: Order) -> Self {
-        Self {
-            order: order.order,
-            market: order.market,
-            runner: order.runner,
-            side: order.side,
-            price: order.price,
-            size: order.size,
-            persistence: order.persistence,
-            matched: order.matched,
-            matched_value: i128::from(order.matched_value),
-            remaining: order.remaining,
-            cancelled: order.cancelled,
-            lapsed: order.lapsed,
-            voided: order.voided,
-            placed: order.placed,
-            reference: order.reference,
-            index: order.index,
-        }
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Orders {
-    pub orders: Vec<Order>,
 }
 
 /// The result of placing orders.
@@ -303,6 +257,14 @@ pub struct PlacedOrder {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<u64>, max_items = 200)]
     pub self_cancelled: Vec<OrderId>,
+    /// The client's label for the order. It need not be unique, and a replacement inherits it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, max_length = 32)]
+    pub order_ref: Option<Reference>,
+    /// The client's label for a group of orders.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, max_length = 15)]
+    pub strategy_ref: Option<Reference>,
 }
 
 impl From<PlaceReport> for PlacedOrder {
@@ -330,6 +292,8 @@ impl From<PlaceReport> for PlacedOrder {
                     voided: Some(order.voided),
                     placed: Some(order.placed),
                     self_cancelled: order.self_cancelled,
+                    order_ref: None,
+                    strategy_ref: None,
                 }
             }
             Err(refusal) => Self {
@@ -352,6 +316,8 @@ impl From<PlaceReport> for PlacedOrder {
                 voided: None,
                 placed: None,
                 self_cancelled: Vec::new(),
+                order_ref: None,
+                strategy_ref: None,
             },
         }
     }

@@ -19,6 +19,19 @@ pub(crate) fn parse(text: &str) -> Option<u64> {
     u64::try_from(local.as_millis() - i128::from(pieces.to_numeric_offset()?.seconds()) * 1000).ok()
 }
 
+/// The spellings that [`bound`] accepts.
+pub(crate) const BOUND_FORMS: &str =
+    "a date such as 2030-06-01, a time such as 2030-06-01T15:00Z, or milliseconds since the Unix epoch";
+
+/// One end of a time range. A date alone is its midnight in UTC.
+pub(crate) fn bound(text: &str) -> Option<u64> {
+    let text = text.trim();
+    match text.parse() {
+        Ok(ms) => (ms == 0 || PLAUSIBLE_MS.contains(&ms)).then_some(ms),
+        Err(_) => parse(text).or_else(|| parse(&format!("{text}T00:00Z"))),
+    }
+}
+
 pub(super) fn optional<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u64>, D::Error> {
     deserializer.deserialize_option(Time)
 }

@@ -218,7 +218,7 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
         MarketsCommand::Create(args) => {
             check_start(args.start)?;
             let (open, reference) = (args.open, session.reference(args.reference.clone()));
-            let options = MarketOptions { non_runners: args.non_runners };
+            let options = MarketOptions { non_runners: args.non_runners, ..MarketOptions::default() };
             let create = Request::create_market(args.definition(), options, reference);
             if open { Request::OpenMarket { market: view(session, create).await?.summary.market } } else { create }
         }

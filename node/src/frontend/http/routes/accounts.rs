@@ -3,15 +3,8 @@
 use hyper::Method;
 use stakehold_actors::{api::Request, domain::types::AccountId};
 
-use super::{Act, Input, Route, Special, call, route};
+use super::{Act, Route, Special, call, route};
 use crate::protocol::json::accounts;
-
-/// Default page size for statements and account lists.
-const PAGE: u32 = 100;
-
-fn limit(input: &Input<'_>) -> u32 {
-    input.query.get("limit").map_or(PAGE, |limit| u32::try_from(limit).unwrap_or(u32::MAX))
-}
 
 pub(super) const ACCOUNT: Route =
     call(Method::GET, "/v1/accounts/{account}", "account", "Get an account and its wallet", |input| {
@@ -21,7 +14,7 @@ pub(super) const ACCOUNT: Route =
 
 pub(super) const ACCOUNTS: Route =
     call(Method::GET, "/v1/accounts", "accounts", "List accounts by number, page by page", |input| {
-        Ok(Request::ListAccounts { after: input.query.get("after").map(AccountId), limit: limit(input) })
+        Ok(Request::ListAccounts { after: input.query.get("after").map(AccountId), limit: input.query.limit() })
     })
     .operator()
     .query(&[
@@ -92,7 +85,7 @@ pub(super) const STATEMENT: Route = call(
     "Page through a wallet's full history, newest first",
     |input| {
         let (account, before) = (input.account()?, input.query.get("before"));
-        Ok(Request::Statement { account, before, limit: limit(input) })
+        Ok(Request::Statement { account, before, limit: input.query.limit() })
     },
 )
 .query(&[("before", "Only lines with a smaller number."), ("limit", "Maximum number of lines. Defaults to 100.")])

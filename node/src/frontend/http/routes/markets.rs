@@ -4,13 +4,18 @@ use hyper::Method;
 use stakehold_actors::{api::Request, domain::types::MarketResult};
 
 use super::{Act, Route, Special, call, route};
-use crate::protocol::json::{Empty, books, markets};
+use crate::protocol::json::{Empty, books, market_data, markets};
 
 pub(super) const BOOK: Route =
     call(Method::GET, "/v1/markets/{market}/book", "book", "Get a market's order book", |input| {
-        Ok(Request::Book { market: input.market()? })
+        let (market, query) = (input.market()?, input.query);
+        if query.is_empty() {
+            return Ok(Request::Book { market });
+        }
+        Ok(Request::Depth { market, depth: query.count("depth"), traded: query.flag("traded") })
     })
-    .answer::<books::Book>();
+    .query(&[("depth", "Price levels on each side. Defaults to all."), ("traded", "Adds the traded volume by price.")])
+    .answer::<market_data::BookDepth>();
 
 pub(super) const FEED: Route = route(
     Method::GET,
@@ -28,10 +33,6 @@ pub(super) const MARKET: Route =
         Ok(Request::GetMarket { market: input.market()? })
     })
     .answer::<markets::Market>();
-
-pub(super) const MARKETS: Route =
-    call(Method::GET, "/v1/markets", "markets", "List the markets that are not final", |_| Ok(Request::ListMarkets))
-        .answer::<markets::Markets>();
 
 pub(super) const CREATE_MARKET: Route =
     call(Method::POST, "/v1/markets", "create_market", "Create a market", |input| {

@@ -4,7 +4,10 @@
 //! [`Input`] to a [`Request`]. The others are named in [`Special`] and handled in [`special`](super::special).
 
 mod accounts;
+mod catalogue;
+mod cleared;
 mod cluster;
+mod market_data;
 mod markets;
 mod node;
 mod orders;
@@ -14,7 +17,10 @@ use hyper::Method;
 use stakehold_actors::api::Request;
 use utoipa::ToSchema;
 
-use super::{input::Input, openapi::Schemas};
+use super::{
+    input::{Input, ME},
+    openapi::Schemas,
+};
 use crate::protocol::{json::Empty, problem::Problem};
 
 /// Registers a type's schema and returns a reference to it.
@@ -29,7 +35,7 @@ pub struct Route {
     pub name: &'static str,
     pub summary: &'static str,
     pub access: Access,
-    /// Name and description of each query parameter. All are integers.
+    /// Name and description of each query parameter. The name determines its [type](super::query::Kind).
     pub query: &'static [(&'static str, &'static str)],
     /// Name and description of each route-specific request header. All are integers.
     pub headers: &'static [(&'static str, &'static str)],
@@ -77,7 +83,20 @@ pub enum Special {
     Ready,
     Metrics,
     OpenApi,
+    ListMarkets,
+    Traded,
+    MarketOrder,
+    ClearedOrders,
 }
+
+/// Name and description of a query parameter.
+type Parameter = (&'static str, &'static str);
+
+const ACCOUNT: Parameter = ("account", "The account to act for. Required with the operator's token.");
+const AFTER: Parameter = ("after", "Only greater ids. Pass the previous page's `next`.");
+const CURSOR: Parameter = ("cursor", "The previous page's `next`.");
+const ROWS_LIMIT: Parameter = ("limit", "Maximum size of the page, up to 200. Defaults to 100.");
+const PAGE_LIMIT: Parameter = ("limit", "Maximum size of the page, up to 1000. Defaults to 100.");
 
 fn shape<T: ToSchema>(schemas: &mut Schemas) -> utoipa::openapi::Ref {
     schemas.add::<T>()
@@ -158,7 +177,18 @@ pub static ROUTES: &[Route] = &[
     markets::BOOK,
     markets::FEED,
     markets::MARKET,
-    markets::MARKETS,
+    catalogue::MARKETS,
+    orders::ORDER,
+    orders::MARKET_ORDER,
+    orders::MARKET_ORDERS,
+    market_data::TRADED,
+    market_data::POSITION,
+    market_data::PRICES,
+    market_data::TRADES,
+    catalogue::EVENTS,
+    catalogue::EVENT,
+    catalogue::PUT_EVENT,
+    catalogue::UPDATE_MARKET,
     markets::CREATE_MARKET,
     markets::OPEN,
     markets::SUSPEND,
@@ -180,6 +210,9 @@ pub static ROUTES: &[Route] = &[
     accounts::SET_CAP,
     accounts::SET_DISCOUNT,
     accounts::STATEMENT,
+    cleared::MARKETS,
+    cleared::MARKET,
+    cleared::ORDERS,
     cluster::CLUSTER,
     cluster::AUDIT,
     node::LIVEZ,
@@ -241,6 +274,7 @@ fn matches(template: &'static str, path: &str) -> Match {
             (Some(wanted), Some(given)) => match wanted.strip_prefix('{').and_then(|w| w.strip_suffix('}')) {
                 Some(name) => match given.parse() {
                     Ok(value) => values.push((name, value)),
+                    Err(_) if name == "account" && given.eq_ignore_ascii_case(ME) => values.push((ME, 0)),
                     Err(_) => not_a_number = Some((name, given)),
                 },
                 None if wanted == given => {}
@@ -262,7 +296,7 @@ mod tests {
     #[test]
     fn every_route_is_found_by_its_own_path_and_only_once() {
         for (at, route) in ROUTES.iter().enumerate() {
-            let path = route.path.replace("{market}", "7").replace("{order}", "8").replace("{account}", "9");
+            let path = crate::frontend::http::tests::sample_path(route);
             assert!(matches!(find(&route.method, &path), Found::Route(found, _) if found == at), "{path}");
         }
     }

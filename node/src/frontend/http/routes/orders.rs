@@ -2,18 +2,20 @@
 
 use hyper::Method;
 use stakehold_actors::{
-    api::{CancelOrder, Request, WhichOrder},
-    domain::types::AccountId,
+    api::{CancelOrder, OrdersPage, Request, WhichOrder},
+    domain::types::{AccountId, OrderId},
 };
 
-use super::{Act, Route, Special, call, route};
+use super::{ACCOUNT, AFTER, Act, PAGE_LIMIT, Parameter, Route, Special, call, route};
 use crate::protocol::{
     json::{accounts, changes, orders},
     problem::Problem,
 };
 
-const ACCOUNT: (&str, &str) = ("account", "The account to act for. Required with the operator's token.");
-const MARKET: (&str, &str) = ("market", "Only in this market.");
+const OWNER: Parameter =
+    ("account", "Only this account's orders. Without it, the operator sees those of all accounts.");
+const OPEN: Parameter = ("open", "1 or `true`: only orders that still rest in the book.");
+const MARKET: Parameter = ("market", "Only in this market.");
 
 pub(super) const PLACE: Route =
     call(Method::POST, "/v1/markets/{market}/orders", "place", "Place one order or many", |input| {
@@ -21,9 +23,9 @@ pub(super) const PLACE: Route =
         let account = input.acting(body.account)?;
         let reference = input.reference(body.reference.take());
         let problem = |sentence| Problem::invalid(sentence).with_reference(Some(reference.clone()));
-        let (orders, batch) = body.orders().map_err(problem)?;
+        let (request, batch) = body.into_request(account, market, reference.clone()).map_err(problem)?;
         input.single = !batch;
-        Ok(Request::Place { account, market, reference, orders })
+        Ok(request)
     })
     .body::<orders::Place>()
     .answer::<orders::Placed>();
@@ -56,7 +58,11 @@ pub(super) const REPLACE: Route = call(
     |input| {
         let body = input.json::<changes::Replace>()?;
         let (account, reference) = (input.acting(body.account)?, input.reference(body.reference));
-        Ok(Request::Replace { account, market: input.market()?, order: input.order()?, price: body.price, reference })
+        let (market, order, price) = (input.market()?, input.order()?, body.price);
+        Ok(match body.market_version {
+            None => Request::Replace { account, market, order, price, reference },
+            Some(market_version) => Request::ReplaceWith { account, market, order, price, reference, market_version },
+        })
     },
 )
 .body::<changes::Replace>()
@@ -86,10 +92,42 @@ pub(super) const LIST_ORDERS: Route = route(
 .query(&[
     ACCOUNT,
     MARKET,
-    ("open", "1 or `true`: only orders that still rest in the book."),
+    OPEN,
     ("after", "Only orders with a greater id. Pass the last id for the next page."),
     ("limit", "Maximum number of orders. Defaults to all."),
 ])
+.answer::<orders::Orders>();
+
+pub(super) const ORDER: Route =
+    call(Method::GET, "/v1/orders/{order}", "order", "Get an order with its fills and result", |input| {
+        Ok(Request::GetOrder { account: input.owner(), order: input.order()? })
+    })
+    .query(&[OWNER])
+    .answer::<orders::Order>();
+
+pub(super) const MARKET_ORDER: Route = route(
+    Method::GET,
+    "/v1/markets/{market}/orders/{order}",
+    "market_order",
+    "Get an order of this market with its fills and result",
+    Act::Special(Special::MarketOrder),
+)
+.query(&[OWNER])
+.answer::<orders::Order>();
+
+pub(super) const MARKET_ORDERS: Route = call(
+    Method::GET,
+    "/v1/markets/{market}/orders",
+    "market_orders",
+    "List a market's orders by id, with owners, fills and results",
+    |input| {
+        let query = input.query;
+        let page =
+            OrdersPage { open: query.flag("open"), after: query.get("after").map(OrderId), limit: query.limit() };
+        Ok(Request::MarketOrders { account: input.owner(), market: input.market()?, page })
+    },
+)
+.query(&[OWNER, OPEN, AFTER, PAGE_LIMIT])
 .answer::<orders::Orders>();
 
 pub(super) const CANCEL_ALL: Route =

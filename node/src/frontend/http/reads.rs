@@ -1,0 +1,101 @@
+//! Handlers for the reads that combine or filter the backend's responses.
+
+use std::collections::BTreeMap;
+
+use stakehold_actors::{
+    api::{OrdersPage, Request, Response},
+    domain::{
+        filters::MarketFilter,
+        types::{AccountId, EventId, MarketId, OrderId, Refusal},
+    },
+};
+
+use super::{
+    answer::Reply,
+    call::unexpected,
+    input::{Input, Query},
+};
+use crate::{
+    frontend::service::RequestContext,
+    protocol::{
+        json::{self, lenient, market_data::Traded, markets::Markets},
+        order_pages::Orders,
+        problem::Problem,
+    },
+};
+
+fn reply(response: Response) -> Reply {
+    Reply::encoded(200, json::encode(response))
+}
+
+pub(super) async fn list_orders(context: &mut RequestContext<'_>, input: &Input<'_>) -> Result<Reply, Problem> {
+    let query = input.query;
+    let limit = match query.get("limit") {
+        Some(0) => return Err(Problem::invalid("`limit` is at least 1.")),
+        limit => limit.map_or(usize::MAX, |limit| usize::try_from(limit).unwrap_or(usize::MAX)),
+    };
+    let account = input.acting(query.get("account").map(AccountId))?;
+    let (market, after) = (query.get("market").map(MarketId), query.get("after").map(OrderId));
+    let orders = Orders::of(account, market, query.flag("open")).from(after, limit);
+    let (response, details) = context.list_orders(orders).await?;
+    Ok(Reply::encoded(200, json::encode_detailed(response, details)))
+}
+
+/// Without parameters, the list is unpaged and comes from the request that nodes of every release know.
+pub(super) async fn list_markets(context: &mut RequestContext<'_>, input: &Input<'_>) -> Result<Reply, Problem> {
+    if !input.query.is_empty() {
+        return Ok(reply(context.call(market_search(input.query)?).await?.0));
+    }
+    let summaries = match context.call(Request::ListMarkets).await?.0 {
+        Response::Markets(summaries) => summaries,
+        other => return Err(unexpected(&other)),
+    };
+    let mut rows: BTreeMap<_, _> =
+        context.catalogue_rows().await.into_iter().map(|row| (row.summary.market, row)).collect();
+    let markets =
+        summaries.into_iter().map(|summary| rows.remove(&summary.market).map_or_else(|| summary.into(), Into::into));
+    Ok(Reply::json(200, &Markets { markets: markets.collect(), next: None }))
+}
+
+fn market_search(query: Query<'_>) -> Result<Request, Problem> {
+    let filter = Box::new(MarketFilter {
+        events: query.ids("events")?.into_iter().map(EventId).collect(),
+        sports: query.ids("sports")?,
+        competitions: query.ids("competitions")?,
+        market_types: query.list("market_types"),
+        statuses: query.items("statuses", lenient::word)?,
+        in_play: query.get("in_play").map(|flag| flag == 1),
+        text: query.text("text"),
+        market_time: query.range(),
+        include_final: query.flag("include_final"),
+    });
+    Ok(Request::FindMarkets { filter, after: query.get("after").map(MarketId), limit: query.limit() })
+}
+
+pub(super) async fn traded(context: &mut RequestContext<'_>, input: &Input<'_>) -> Result<Reply, Problem> {
+    match context.call(Request::Depth { market: input.market()?, depth: Some(1), traded: true }).await?.0 {
+        Response::Depth(view) => Ok(Reply::json(200, &Traded::from(*view))),
+        other => Err(unexpected(&other)),
+    }
+}
+
+pub(super) async fn market_order(context: &mut RequestContext<'_>, input: &Input<'_>) -> Result<Reply, Problem> {
+    match context.call(Request::GetOrder { account: input.owner(), order: input.order()? }).await?.0 {
+        Response::OrderDetail(detail) if detail.order.market != input.market()? => {
+            Err(Problem::refused(Refusal::UnknownOrder))
+        }
+        response => Ok(reply(response)),
+    }
+}
+
+pub(super) async fn cleared_orders(context: &mut RequestContext<'_>, input: &Input<'_>) -> Result<Reply, Problem> {
+    let page = OrdersPage { open: false, after: input.query.get("after").map(OrderId), limit: input.query.limit() };
+    let request = Request::MarketOrders { account: Some(input.account()?), market: input.market()?, page };
+    match context.call(request).await?.0 {
+        Response::OrderDetails(mut page) => {
+            page.items.retain(|order| order.facts.cleared.is_some());
+            Ok(reply(Response::OrderDetails(page)))
+        }
+        other => Err(unexpected(&other)),
+    }
+}
