@@ -1,6 +1,8 @@
 //! Tests the binary's messages, exit codes and signal handling, with real processes.
 #![expect(clippy::disallowed_methods, reason = "real processes are given real time")]
 
+#[path = "program/catalogue.rs"]
+mod catalogue;
 #[path = "program/markets.rs"]
 mod markets;
 #[path = "program/operation.rs"]

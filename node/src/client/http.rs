@@ -150,6 +150,8 @@ impl HttpClient {
             self.create_account(Some(account), name).await?;
             request = Request::GetAccount { account };
         }
+        // JSON cannot express all invalid requests: it would drop the metadata of an unknown runner, for example.
+        request.validate().map_err(|invalid| ClientError::Api(invalid.into()))?;
         let rest::Outgoing { method, path, body, decode } = rest::outgoing(request);
         let answer = self.exchange(method, &path, body.into()).await?;
         Ok((decode(&answer)?, answer))

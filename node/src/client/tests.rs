@@ -2,15 +2,24 @@
 
 use stakehold_actors::{
     api::{ApiError, CancelOrder, MarketDelta, NewOrder, OrdersPage, Principal, Request, Response, WhichOrder},
-    domain::types::{
-        AccountId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, Persistence, Reference,
-        Refusal, RunnerId, Side, WinFraction,
+    domain::{
+        catalogue::MarketUpdate,
+        filters::{EventFilter, MarketFilter, TimeRange},
+        market_data::{HistoryQuery, TradesQuery},
+        options::MarketOptions,
+        types::{
+            AccountId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, Persistence,
+            Reference, Refusal, RunnerId, Side, WinFraction,
+        },
     },
 };
 
 use super::*;
 use crate::frontend::{
-    fake::{ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN, market_view},
+    fake::{
+        ADA, ADA_TOKEN, MARKET, OPERATOR_TOKEN, market_view,
+        samples::{self, AT},
+    },
     quic::tests::{Bridged, bridged},
     service::limits::Limits,
 };
@@ -97,18 +106,81 @@ fn requests() -> Vec<Request> {
     ]
 }
 
+fn catalogue_requests() -> Vec<Request> {
+    let (account, market, order, r) = (ADA, MARKET, OrderId::new(0, 9), || reference("r-1"));
+    let (range, text) = (TimeRange { from: Some(AT), to: Some(AT + 1) }, || Some("a&b=c, 5% + é?#".into()));
+    let events = EventFilter {
+        sports: vec![1, 2],
+        competitions: vec![3],
+        countries: vec!["GB".into()],
+        text: text(),
+        open_date: range,
+    };
+    let markets = MarketFilter {
+        events: vec![EventId(4)],
+        sports: vec![1, 2],
+        competitions: vec![3],
+        market_types: vec!["TO WIN".into()],
+        statuses: vec![MarketStatus::Open, MarketStatus::Closed],
+        in_play: Some(false),
+        text: text(),
+        market_time: range,
+        include_final: true,
+    };
+    let update = MarketUpdate {
+        name: text(),
+        event_name: Some("Ascot".into()),
+        runner_names: [(RunnerId(1), "A".into())].into(),
+        market_time: Some(Some(AT)),
+        start: Some(None),
+    };
+    let options = MarketOptions { non_runners: None, catalogue: Box::new(samples::state().catalogue) };
+    let bet = || NewOrder::plain(RunnerId(1), Side::Back, 350, Minor(100));
+    vec![
+        Request::PutEvent { event: Box::new(samples::event()), reference: r() },
+        Request::GetEvent { event: EventId(1) },
+        Request::ListEvents { filter: Box::new(events), after: Some(EventId(5)), limit: 6 },
+        Request::FindMarkets { filter: Box::new(markets), after: Some(market), limit: 6 },
+        Request::create_market(market_view().definition, options, r()),
+        Request::UpdateMarket { market, update: Box::new(update), reference: r() },
+        Request::place(
+            account,
+            market,
+            r(),
+            vec![(bet(), Default::default()), (bet(), samples::order().facts.refs)],
+            None,
+        ),
+        Request::place(account, market, r(), vec![(bet(), Default::default())], Some(4)),
+        Request::ReplaceWith { account, market, order, price: 360, reference: r(), market_version: 4 },
+        Request::GetOrder { account: Some(account), order },
+        Request::MarketOrders { account: None, market, page: OrdersPage { open: true, after: Some(order), limit: 6 } },
+        Request::ClearedMarkets { account, before: Some(samples::cleared().key), limit: 6 },
+        Request::GetCleared { account, market, first: true },
+        Request::Position { account, market },
+        Request::Depth { market, depth: Some(3), traded: true },
+        Request::Depth { market, depth: None, traded: false },
+        Request::PriceHistory { market, query: HistoryQuery { runner: Some(RunnerId(1)), range, bucket_ms: 5_000 } },
+        Request::Trades {
+            market,
+            query: TradesQuery { after: 1, through: 20, resume: samples::trades().next, limit: 6 },
+        },
+    ]
+}
+
 #[tokio::test]
 async fn every_request_arrives_and_every_answer_comes_back() {
     let bridged = bridged(Limits::default()).await;
     let [http, quic] = both(&bridged, OPERATOR_TOKEN);
-    for request in requests() {
-        let over_quic = quic.call(request.clone()).await;
+    for request in requests().into_iter().chain(catalogue_requests()) {
+        let over_quic = quic.call_detailed(request.clone()).await;
         assert_eq!(bridged.fake().last().request, request);
         let before = bridged.fake().asked();
-        let over_http = http.call(request.clone()).await;
+        let over_http = http.call_detailed(request.clone()).await;
         assert_eq!(bridged.fake().calls.lock().unwrap()[before].request, request);
         assert_eq!(over_http, over_quic, "{request:?}");
     }
+    let state = http.call(Request::GetMarketState { market: MARKET }).await;
+    assert_eq!(state, Ok(Response::MarketState(Box::new(samples::state()))));
     let open = Request::OpenMarket { market: MARKET };
     let shown = Ok(Response::Market(Box::new(market_view())));
     assert_eq!(http.call(open.clone()).await, shown, "over HTTP the new state is shown");

@@ -1,6 +1,8 @@
 //! A fake backend for front-end tests. It records calls, returns plausible views and lets a test publish market deltas.
 //! It implements no exchange rules.
 
+pub mod samples;
+
 use std::{
     collections::{BTreeMap, VecDeque},
     sync::{
@@ -9,12 +11,12 @@ use std::{
     },
 };
 
-use futures::{StreamExt as _, future::BoxFuture, stream};
+use futures::{StreamExt as _, TryFutureExt as _, future::BoxFuture, stream};
 use stakehold_actors::{
     api::{
         AccountSummary, AccountView, ApiError, AuditView, BookView, Call, CancelReport, CellView, ClusterStatus,
-        LedgerView, MarketDelta, MarketSummary, MarketView, NewOrder, NodeView, PlaceReport, Principal, ReplicaView,
-        Request, Response, RunnerBook, RunnerView, StatementLine, WalletReceipt,
+        Details, LedgerView, MarketDelta, MarketSummary, MarketView, NewOrder, NodeView, PlaceReport, Principal,
+        ReplicaView, Request, Response, RunnerBook, RunnerView, StatementLine, WalletReceipt,
     },
     domain::types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, OrderView, Persistence,
@@ -144,6 +146,7 @@ impl Fake {
             Request::ListMarkets => Ok(Response::Markets(vec![market_view().summary])),
             Request::GetMarket { market }
             | Request::TurnInPlay { market, .. }
+            | Request::UpdateMarket { market, .. }
             | Request::Settle { market, .. }
             | Request::Resettle { market, .. }
             | Request::RemoveRunner { market, .. } => done(market),
@@ -169,8 +172,31 @@ impl Fake {
                 let reports = vec![CancelReport { order: None, outcome: Err(Refusal::OrderDone) }];
                 Ok(Response::Cancelled { reports, funds_pending: true })
             }
-            Request::Replace { .. } | Request::SetPersistence { .. } => Ok(Response::Order(order_view())),
+            Request::Replace { .. } | Request::ReplaceWith { .. } | Request::SetPersistence { .. } => {
+                Ok(Response::Order(order_view()))
+            }
             Request::ListOrders { .. } | Request::PageOrders { .. } => Ok(Response::Orders(vec![order_view()])),
+            Request::PlaceWith { account, market, reference, orders, .. } => {
+                let orders = orders.into_iter().map(|(order, _)| order).collect();
+                self.respond(Call { request: Request::Place { account, market, reference, orders }, ..call })
+            }
+            Request::PutEvent { event, .. } => Ok(Response::Event(event)),
+            Request::GetEvent { .. } => Ok(Response::Event(Box::new(samples::event()))),
+            Request::ListEvents { .. } => Ok(Response::Events(samples::page(samples::event(), EventId(1)))),
+            Request::GetMarketState { .. } => Ok(Response::MarketState(Box::new(samples::state()))),
+            Request::FindMarkets { .. } => Ok(Response::MarketRows(samples::page(samples::row(), MARKET))),
+            Request::GetOrder { .. } => Ok(Response::OrderDetail(Box::new(samples::order()))),
+            Request::MarketOrders { .. } => {
+                Ok(Response::OrderDetails(samples::page(samples::order(), order_view().order)))
+            }
+            Request::ClearedMarkets { .. } => {
+                Ok(Response::ClearedMarkets(samples::page(samples::cleared(), samples::cleared().key)))
+            }
+            Request::GetCleared { .. } => Ok(Response::Cleared(Some(Box::new(samples::cleared())))),
+            Request::Position { .. } => Ok(Response::Position(samples::position())),
+            Request::Depth { traded, .. } => Ok(Response::Depth(Box::new(samples::depth(traded)))),
+            Request::PriceHistory { .. } => Ok(Response::PriceHistory(vec![samples::history()])),
+            Request::Trades { .. } => Ok(Response::Trades(samples::trades())),
             Request::Status => Ok(Response::Status(Box::new(status()))),
             Request::Audit => Ok(Response::Audit(Box::new(audit()))),
             Request::ListAccounts { after, limit } => {
@@ -196,6 +222,13 @@ impl Backend for Fake {
             let _ = held.wait_for(|held| !held).await;
             answer
         })
+    }
+
+    fn call_detailed(&self, call: Call) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
+        Box::pin(self.call(call).map_ok(|response| {
+            let details = samples::details(&response);
+            (response, details)
+        }))
     }
 
     fn feed(&self, market: MarketId) -> BoxFuture<'static, Result<MarketFeed, ApiError>> {

@@ -30,7 +30,7 @@ fn clients(cluster: &Cluster) -> Vec<Client> {
 }
 
 /// Runs `ctl`, which must succeed, and returns its output.
-fn ctl(cluster: &Cluster, line: &str) -> String {
+pub fn ctl(cluster: &Cluster, line: &str) -> String {
     let (target, mut command) = (cluster.target(), super::stakehold(&["ctl"]));
     command.args(line.split(' ')).env("STAKEHOLD_URL", target.http).env("STAKEHOLD_TOKEN", target.token.unwrap());
     let output = command.output().unwrap();
@@ -44,8 +44,11 @@ fn reference(text: &str) -> Reference {
 
 async fn create(client: &Client, non_runners: Option<NonRunners>) -> Result<(MarketId, NonRunners), ClientError> {
     let definition = MarketDefinition::win(EventId(1), "race", (1..=3).map(|n| (n, n.to_string())));
-    let request =
-        Request::create_market(definition, MarketOptions { non_runners }, reference(&format!("{non_runners:?}")));
+    let request = Request::create_market(
+        definition,
+        MarketOptions { non_runners, ..MarketOptions::default() },
+        reference(&format!("{non_runners:?}")),
+    );
     let (Response::Market(view), details) = client.call_detailed(request).await? else { panic!("not a market") };
     Ok((view.summary.market, details.non_runners))
 }

@@ -56,9 +56,10 @@ impl Kind {
         }
     }
 
-    fn check(self, text: &str) -> Result<(), String> {
+    fn check(self, name: &str, text: &str) -> Result<(), String> {
         let expected = match self {
             Self::Integer => "a whole number",
+            Self::Flag if name == "open" => "`true` or 1 (only open orders), or `false` or 0 (all)",
             Self::Flag => "`true` or `false`",
             Self::Time => time::BOUND_FORMS,
             Self::Text | Self::List => return Ok(()),
@@ -107,7 +108,7 @@ impl<'a> Query<'a> {
             if index > 0 && matches!(kind, Kind::Text | Kind::Time) {
                 return Err("is given twice".into());
             }
-            kind.check(&value)?;
+            kind.check(name, &value)?;
         }
         Ok(())
     }

@@ -2,11 +2,11 @@
 
 use clap::{Subcommand, builder::NonEmptyStringValueParser};
 use stakehold_actors::{
-    api::{AccountSummary, AccountView, Request, Response, StatementLine},
+    api::{AccountSummary, AccountView, Details, Request, Response, StatementLine},
     domain::types::{AccountId, Minor, Reference},
 };
 
-use super::{Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, parse, show, unexpected};
+use super::{Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, cleared, parse, show, unexpected};
 use crate::{
     client::{ClientError, target::renew_token},
     protocol::{bounds::ACCOUNTS_MAX, json::accounts::IssuedToken, rule_texts::DISCOUNT},
@@ -101,6 +101,8 @@ pub enum AccountsCommand {
         #[arg(long)]
         only: bool,
     },
+    /// List an account's net and commission in settled markets, newest first.
+    Cleared(cleared::ClearedArgs),
     /// Show a wallet's transactions, newest first. The whole history is available.
     Statement {
         /// The account's number. Defaults to the token's account.
@@ -140,16 +142,13 @@ pub async fn run(session: &Session<'_>, command: AccountsCommand) -> Result<Outp
             let reference = session.reference(reference);
             transfer(session, Request::Withdraw { account, amount, reference }, "Paid out").await
         }
+        AccountsCommand::Cleared(args) => cleared::run(session, args).await,
         AccountsCommand::Token { account, only } => token(session, account, only).await,
         AccountsCommand::Statement { account, limit, before } => {
             let account = session.account(account, "stakehold ctl accounts statement ACCOUNT")?;
-            match session.call(Request::Statement { account, before, limit }).await? {
-                Response::Statement { lines } => {
-                    let text = statement(account, before, &lines);
-                    Ok(Output::new(text, Response::Statement { lines }))
-                }
-                other => Err(unexpected(&other)),
-            }
+            let (response, details) = session.call_detailed(Request::Statement { account, before, limit }).await?;
+            let Response::Statement { lines } = &response else { return Err(unexpected(&response)) };
+            Ok(Output::detailed(statement(account, before, lines, &details), response, details))
         }
     }
 }
@@ -290,16 +289,17 @@ fn wallet(view: &AccountView) -> String {
     show::facts(&facts)
 }
 
-fn statement(account: AccountId, before: Option<u64>, lines: &[StatementLine]) -> String {
+fn statement(account: AccountId, before: Option<u64>, lines: &[StatementLine], details: &Details) -> String {
     if lines.is_empty() {
         return match before {
             Some(_) => "There are no older lines.".into(),
             None => format!("Nothing has moved in account {account} yet."),
         };
     }
-    let header = ["#", "Time", "What", "Amount", "Available", "Owed", "Market", "Reference"];
-    let mut table = show::table(&header, &["#", "Amount", "Available", "Owed"]);
+    let header = ["#", "Time", "What", "Amount", "Available", "Owed", "Market", "Reference", "Net", "Commission"];
+    let mut table = show::table(&header, &["#", "Amount", "Available", "Owed", "Net", "Commission"]);
     for line in lines {
+        let result = details.settlements.get(&line.number);
         table.add_row(vec![
             line.number.to_string().into(),
             show::time(line.at).into(),
@@ -309,6 +309,8 @@ fn statement(account: AccountId, before: Option<u64>, lines: &[StatementLine]) -
             show::money(line.owed),
             show::maybe(line.market).into(),
             show::maybe(line.reference.as_ref()).into(),
+            show::maybe(result.map(|result| result.net)).into(),
+            show::maybe(result.map(|result| result.commission)).into(),
         ]);
     }
     table.to_string()

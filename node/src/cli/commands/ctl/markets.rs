@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 use stakehold_actors::{
-    api::{BookView, MarketSummary, MarketView, Request, Response},
+    api::{BookView, Details, MarketSummary, MarketView, Request, Response},
     domain::{
         options::{MarketOptions, NonRunners},
         types::{EventId, MarketDefinition, MarketId, MarketResult, Minor, Reference, RunnerId, WinFraction},
@@ -10,7 +10,7 @@ use stakehold_actors::{
 };
 use stakehold_raft::seam::Clock as _;
 
-use super::{Output, Session, parse, show, unexpected};
+use super::{Output, Session, market_catalogue, market_data, parse, show, unexpected};
 use crate::{
     client::ClientError,
     protocol::{
@@ -28,8 +28,12 @@ pub enum MarketsCommand {
                             --commission 5 --open"
     )]
     Create(Box<CreateArgs>),
-    /// List all markets that are not final.
-    List,
+    /// List all markets that are not final, or search page by page. --from and --to apply to the market time.
+    List(Box<market_catalogue::ListArgs>),
+    /// Change a market's names and times.
+    Update(Box<market_catalogue::UpdateArgs>),
+    #[command(flatten)]
+    Data(market_data::DataCommand),
     /// Show a market's state and runners.
     Show {
         /// The market's number.
@@ -158,6 +162,8 @@ pub struct CreateArgs {
     /// NONE: no runner can be removed. Defaults to the cluster's `default_non_runners`.
     #[arg(long, value_name = "POLICY")]
     non_runners: Option<NonRunners>,
+    #[command(flatten)]
+    catalogue: market_catalogue::CatalogueArgs,
     /// Open the market immediately.
     #[arg(long)]
     open: bool,
@@ -218,11 +224,17 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
         MarketsCommand::Create(args) => {
             check_start(args.start)?;
             let (open, reference) = (args.open, session.reference(args.reference.clone()));
-            let options = MarketOptions { non_runners: args.non_runners, ..MarketOptions::default() };
+            let options =
+                MarketOptions { non_runners: args.non_runners, catalogue: Box::new(args.catalogue.clone().into()) };
             let create = Request::create_market(args.definition(), options, reference);
             if open { Request::OpenMarket { market: view(session, create).await?.summary.market } } else { create }
         }
-        MarketsCommand::List => return list(session).await,
+        MarketsCommand::List(args) => return market_catalogue::list(session, *args).await,
+        MarketsCommand::Update(args) => {
+            check_start(args.start)?;
+            args.request(session)?
+        }
+        MarketsCommand::Data(command) => return market_data::run(session, command).await,
         MarketsCommand::Show { market } => Request::GetMarket { market },
         MarketsCommand::Book { market, depth } => return book(session, market, depth).await,
         MarketsCommand::Open { market } => Request::OpenMarket { market },
@@ -252,7 +264,7 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
     };
     let (response, details) = session.call_detailed(request).await?;
     let Response::Market(view) = &response else { return Err(unexpected(&response)) };
-    Ok(Output::detailed(market(view, details.non_runners), response, details))
+    Ok(Output::detailed(market(view, &details), response, details))
 }
 
 /// Rejects a start in the past, which would suspend the market immediately. The exchange itself allows one, because
@@ -287,13 +299,6 @@ async fn result(session: &Session<'_>, market: MarketId, args: ResultArgs) -> Re
     })
 }
 
-async fn list(session: &Session<'_>) -> Result<Output, ClientError> {
-    match session.call(Request::ListMarkets).await? {
-        Response::Markets(markets) => Ok(Output::new(markets_table(&markets), Response::Markets(markets))),
-        other => Err(unexpected(&other)),
-    }
-}
-
 async fn book(session: &Session<'_>, id: MarketId, depth: Option<usize>) -> Result<Output, ClientError> {
     let view = view(session, Request::GetMarket { market: id }).await?;
     match session.call(Request::Book { market: id }).await? {
@@ -310,39 +315,12 @@ async fn book(session: &Session<'_>, id: MarketId, depth: Option<usize>) -> Resu
     }
 }
 
-fn markets_table(markets: &[MarketSummary]) -> String {
-    if markets.is_empty() {
-        return "There are no markets now; `stakehold ctl markets create` makes one.".into();
-    }
-    let mut table = show::table(&["Market", "Event", "Name", "Type", "Status", "Matched"], &["Matched"]);
-    for market in markets {
-        table.add_row(vec![
-            market.market.into_cell(),
-            show::short_name(&event(market)).into(),
-            show::short_name(&market.name).into(),
-            show::short_name(&market.market_type).into(),
-            show::status(market.status, market.in_play),
-            show::money(market.matched),
-        ]);
-    }
-    table.to_string()
-}
-
-trait IntoCell {
-    fn into_cell(self) -> comfy_table::Cell;
-}
-
-impl IntoCell for MarketId {
-    fn into_cell(self) -> comfy_table::Cell {
-        comfy_table::Cell::new(self)
-    }
-}
-
 fn event(market: &MarketSummary) -> String {
     if market.event_name.is_empty() { market.event.to_string() } else { market.event_name.clone() }
 }
 
-fn market(view: &MarketView, non_runners: NonRunners) -> String {
+fn market(view: &MarketView, details: &Details) -> String {
+    let view = details.market.as_ref().map_or(view, |state| &state.view);
     let (summary, definition) = (&view.summary, &view.definition);
     let settled = match (&view.result, view.finalised) {
         (None, _) => "no".to_owned(),
@@ -350,20 +328,21 @@ fn market(view: &MarketView, non_runners: NonRunners) -> String {
         (Some(MarketResult::Fractions(_)), last) => format!("version {}{}", view.settlement, final_suffix(last)),
     };
     let commission = u64::from(definition.commission_bp);
-    let mut text = show::facts(&[
+    let mut facts = vec![
         ("Market", summary.market.to_string()),
         ("Event", show::name(&event(summary))),
         ("Name", show::name(&format!("{} ({})", summary.name, summary.market_type))),
         ("Status", show::status(summary.status, summary.in_play).content()),
         ("Winners", format!("{}{}", definition.winners, if definition.complete { "" } else { ", others may win" })),
-        ("Non-runners", non_runners.to_string()),
+        ("Non-runners", details.non_runners.to_string()),
         ("Commission", format!("{} %", show::price(commission))),
         ("Stakes", format!("{} to {}", definition.min_stake, definition.max_stake)),
         ("Bet delay", format!("{} s in play", definition.bet_delay_s)),
         ("Start", definition.start.map_or_else(|| "-".into(), show::time)),
         ("Matched", summary.matched.to_string()),
         ("Settled", settled),
-    ]);
+    ];
+    facts.extend(details.market.iter().flat_map(|state| market_catalogue::facts(state)));
     let mut table =
         show::table(&["Runner", "Name", "Last price", "Matched", "State"], &["Runner", "Last price", "Matched"]);
     for runner in &view.runners {
@@ -374,7 +353,7 @@ fn market(view: &MarketView, non_runners: NonRunners) -> String {
             _ => None,
         };
         let state = match (runner.removed, share) {
-            (Some(factor), _) => format!("removed, {}.{:03} %", factor / 1000, factor % 1000),
+            (Some(factor), _) => format!("removed, {}", show::factor(factor)),
             (None, Some(WinFraction { numerator: 0, .. })) => "lost".into(),
             (None, Some(f)) if f.numerator == f.denominator => "won".into(),
             (None, Some(f)) => format!("dead heat {}/{}", f.numerator, f.denominator),
@@ -388,8 +367,8 @@ fn market(view: &MarketView, non_runners: NonRunners) -> String {
             state,
         ]);
     }
-    text += "\n";
-    text + &table.to_string()
+    let notes = details.market.as_deref().map(market_catalogue::runner_notes).unwrap_or_default();
+    format!("{}\n{table}{notes}", show::facts(&facts))
 }
 
 fn final_suffix(last: bool) -> &'static str {

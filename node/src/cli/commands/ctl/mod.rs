@@ -1,20 +1,27 @@
 //! `stakehold ctl`: the command-line client of a running cluster.
 //!
 //! - [`accounts`], [`markets`], [`orders`], [`cluster`], [`events`]: the commands.
-//! - [`parse`]: argument parsers. [`show`]: tables and JSON.
+//! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`]: further commands.
+//! - [`parse`]: argument parsers. [`selection`]: shared filters. [`show`]: tables and JSON.
 //! - [`mod@failure`], [`invocation`]: errors, and the command that retries. [`local_status`]: status without a quorum.
 //!
 //! A command sends its requests and returns an [`Output`]; only [`run`] and [`events::run`] write to the terminal.
 
 mod accounts;
+mod catalogue;
+mod cleared;
 mod cluster;
 mod events;
 mod failure;
 mod invocation;
 mod local_status;
+mod market_catalogue;
+mod market_data;
 mod markets;
+mod order_details;
 mod orders;
 mod parse;
+mod selection;
 mod show;
 
 use std::{
@@ -99,6 +106,9 @@ pub enum CtlCommand {
     Ledger(cluster::LedgerCommand),
     /// Follow the event stream: orders, fills, postings and changes of markets.
     Events(events::EventsArgs),
+    /// Sporting events: the races and matches that markets belong to.
+    #[command(subcommand)]
+    Catalogue(catalogue::CatalogueCommand),
 }
 
 /// Notices about earlier tokens, printed with a new one.
@@ -129,14 +139,17 @@ impl Output {
         Self { text, json: String::from_utf8_lossy(&json).into_owned(), failed: false }
     }
 
+    fn with_body(text: String, body: &impl serde::Serialize) -> Self {
+        Self { text, json: String::from_utf8_lossy(&crate::protocol::json::bytes(body)).into_owned(), failed: false }
+    }
+
     fn render(&self, json: bool) -> String {
         if json { show::json(&self.json) } else { self.text.trim_end().to_owned() }
     }
 
     /// A new token. `others` says whether the earlier ones remain valid.
     fn token(whose: &str, issued: &impl serde::Serialize, token: &str, others: &str) -> Self {
-        let json = String::from_utf8_lossy(&crate::protocol::json::bytes(issued)).into_owned();
-        Self { text: format!("A new token of {whose}, shown this once:\n  {token}\n\n{others}"), json, failed: false }
+        Self::with_body(format!("A new token of {whose}, shown this once:\n  {token}\n\n{others}"), issued)
     }
 }
 
@@ -193,6 +206,7 @@ impl<'a> Session<'a> {
             CtlCommand::Orders(command) => orders::run(self, command).await,
             CtlCommand::Cluster(command) => cluster::run(self, command).await,
             CtlCommand::Ledger(command) => cluster::audit(self, command).await,
+            CtlCommand::Catalogue(command) => catalogue::run(self, command).await,
             CtlCommand::Events(args) => events::execute(self, &args).await,
         }
     }

@@ -2,14 +2,17 @@
 
 use clap::{Args, Subcommand};
 use stakehold_actors::{
-    api::{CancelOrder, CancelReport, NewOrder, PlaceReport, Request, Response, WhichOrder},
-    domain::types::{
-        AccountId, MarketDefinition, MarketId, Minor, OrderId, OrderView, Persistence, Reference, Refusal, RunnerId,
-        Side,
+    api::{CancelOrder, CancelReport, Details, NewOrder, PlaceReport, Request, Response, WhichOrder},
+    domain::{
+        order_details::OrderRefs,
+        types::{
+            AccountId, MarketDefinition, MarketId, Minor, OrderId, OrderView, Persistence, Reference, Refusal,
+            RunnerId, Side,
+        },
     },
 };
 
-use super::{Output, Session, parse, show, unexpected};
+use super::{Output, Session, order_details, parse, show, unexpected};
 use crate::{
     client::ClientError,
     protocol::{
@@ -35,6 +38,10 @@ pub enum OrdersCommand {
                             stakehold ctl orders cancel --all --account 1000000001"
     )]
     Cancel(CancelArgs),
+    /// Move an order's unmatched part to a new price.
+    Replace(ReplaceArgs),
+    #[command(flatten)]
+    Details(order_details::DetailsCommand),
     /// List an account's orders in all its current markets, ordered by number.
     List {
         /// The account's number. Defaults to the token's account.
@@ -77,6 +84,15 @@ pub struct PlaceArgs {
     /// Refuse the order if it would match at once.
     #[arg(long, conflicts_with = "fill_or_kill")]
     post_only: bool,
+    /// A label for the order, of up to 32 characters.
+    #[arg(long, value_parser = parse::reference)]
+    order_ref: Option<Reference>,
+    /// A label for a group of orders, of up to 15 characters.
+    #[arg(long, value_parser = parse::reference)]
+    strategy_ref: Option<Reference>,
+    /// Refuse the order unless the market has this version when it executes.
+    #[arg(long, value_name = "VERSION")]
+    market_version: Option<u64>,
     /// Idempotency key: a retry with the same reference takes effect only once.
     #[arg(long, value_parser = parse::reference)]
     reference: Option<Reference>,
@@ -112,18 +128,42 @@ pub struct CancelArgs {
     reduce: Option<Minor>,
 }
 
+#[derive(Debug, Args)]
+pub struct ReplaceArgs {
+    /// The order's number.
+    #[arg(value_parser = parse::order)]
+    order: OrderId,
+    /// The market's number.
+    #[arg(long, value_parser = parse::market)]
+    market: MarketId,
+    /// The account's number. Defaults to the token's account.
+    #[arg(long, value_parser = parse::account)]
+    account: Option<AccountId>,
+    /// The new decimal odds, such as 3.50.
+    #[arg(long, value_parser = parse::price)]
+    price: u32,
+    /// Refuse the order unless the market has this version when it executes.
+    #[arg(long, value_name = "VERSION")]
+    market_version: Option<u64>,
+    /// Idempotency key: a retry with the same reference takes effect only once.
+    #[arg(long, value_parser = parse::reference)]
+    reference: Option<Reference>,
+}
+
 pub async fn run(session: &Session<'_>, command: OrdersCommand) -> Result<Output, ClientError> {
     match command {
         OrdersCommand::Place(args) => place(session, args).await,
         OrdersCommand::Cancel(args) => cancel(session, args).await,
+        OrdersCommand::Replace(args) => replace(session, args).await,
+        OrdersCommand::Details(command) => order_details::run(session, command).await,
         OrdersCommand::List { account, market, open } => {
             let account = session.account(account, "--account ACCOUNT")?;
             let mut orders = Orders::of(account, market, open);
             while let Some(request) = orders.next() {
-                orders.came(session.call(request).await?).map_err(|other| unexpected(&other))?;
+                orders.came_detailed(session.call_detailed(request).await?).map_err(|other| unexpected(&other))?;
             }
-            let orders = orders.all();
-            Ok(Output::new(orders_table(account, &orders, open), Response::Orders(orders)))
+            let (orders, details) = orders.all_detailed();
+            Ok(Output::detailed(orders_table(account, &orders, &details, open), Response::Orders(orders), details))
         }
     }
 }
@@ -146,15 +186,13 @@ async fn place(session: &Session<'_>, args: PlaceArgs) -> Result<Output, ClientE
     };
     let account = session.account(args.account, "--account ACCOUNT")?;
     let (market, reference) = (args.market, session.reference(args.reference));
-    let request = Request::Place { account, market, reference, orders: vec![order.clone()] };
+    let refs = OrderRefs { order_ref: args.order_ref, strategy_ref: args.strategy_ref };
+    let request = Request::place(account, market, reference, vec![(order.clone(), refs)], args.market_version);
     let (response, details) = session.call_detailed(request).await?;
     match response {
         Response::Placed { market, reference, reports } => {
             let mut text: Vec<String> = reports.iter().map(report).collect();
-            for cancelled in details.self_cancelled.values() {
-                let ids: Vec<String> = cancelled.iter().map(OrderId::to_string).collect();
-                text.push(format!("Own orders cancelled to prevent a self-trade: {}.", ids.join(", ")));
-            }
+            text.extend(self_cancels(&details));
             let refusal = reports.iter().find_map(|report| report.outcome.as_ref().err().copied());
             if let Some(refusal) = refusal {
                 text.extend(violated_limit(session, account, market, &order, refusal).await);
@@ -165,6 +203,27 @@ async fn place(session: &Session<'_>, args: PlaceArgs) -> Result<Output, ClientE
         }
         other => Err(unexpected(&other)),
     }
+}
+
+async fn replace(session: &Session<'_>, args: ReplaceArgs) -> Result<Output, ClientError> {
+    let ReplaceArgs { market, order, price, .. } = args;
+    let (account, reference) = (session.account(args.account, "--account ACCOUNT")?, session.reference(args.reference));
+    let request = match args.market_version {
+        None => Request::Replace { account, market, order, price, reference },
+        Some(market_version) => Request::ReplaceWith { account, market, order, price, reference, market_version },
+    };
+    let (response, details) = session.call_detailed(request).await?;
+    let Response::Order(view) = &response else { return Err(unexpected(&response)) };
+    let mut text = vec![report(&PlaceReport { index: 0, outcome: Ok(view.clone()) })];
+    text.extend(self_cancels(&details));
+    Ok(Output::detailed(format!("{} Reference {}.", text.join(" "), view.reference), response, details))
+}
+
+fn self_cancels(details: &Details) -> impl Iterator<Item = String> {
+    details.self_cancelled.values().map(|cancelled| {
+        let ids: Vec<String> = cancelled.iter().map(OrderId::to_string).collect();
+        format!("Own orders cancelled to prevent a self-trade: {}.", ids.join(", "))
+    })
 }
 
 /// Describes the limit that a refused order violated, if there is one and it can be read.
@@ -263,25 +322,11 @@ fn cancelled(report: &CancelReport, asked: Option<OrderId>) -> String {
     }
 }
 
-fn orders_table(account: AccountId, orders: &[OrderView], open: bool) -> String {
+fn orders_table(account: AccountId, orders: &[OrderView], details: &Details, open: bool) -> String {
     if orders.is_empty() {
         return format!("Account {account} has no{} orders.", if open { " open" } else { "" });
     }
-    let header = ["Order", "Market", "Runner", "Side", "Price", "Size", "Matched", "Average", "Unmatched", "Placed"];
-    let mut table = show::table(&header, &["Price", "Size", "Matched", "Average", "Unmatched"]);
-    for order in orders.iter().cloned().map(Order::from) {
-        table.add_row([
-            order.order.to_string(),
-            order.market.to_string(),
-            order.runner.to_string(),
-            if order.side == Side::Back { "back".into() } else { "lay".into() },
-            show::price(order.price.into()),
-            order.size.to_string(),
-            order.matched.to_string(),
-            show::maybe(order.average_price.map(show::price)),
-            order.remaining.to_string(),
-            show::time(order.placed),
-        ]);
-    }
-    table.to_string()
+    let facts = |view: &OrderView| details.orders.get(&view.order).cloned().unwrap_or_default();
+    let orders: Vec<Order> = orders.iter().map(|view| Order::new(facts(view), view.clone())).collect();
+    order_details::table(&orders).to_string()
 }

@@ -1,9 +1,15 @@
 //! Argument parsers for amounts, prices, percentages and times. Decimals are parsed exactly, without floating point.
 
-use stakehold_actors::domain::types::{AccountId, MarketId, Minor, OrderId, Reference, RunnerId, WinFraction};
+use stakehold_actors::domain::{
+    events::Category,
+    types::{AccountId, MarketId, MarketStatus, Minor, OrderId, Reference, RunnerId, WinFraction},
+};
 
 use super::show;
-use crate::protocol::json::time::{self, PLAUSIBLE_MS};
+use crate::protocol::json::{
+    lenient,
+    time::{self, PLAUSIBLE_MS},
+};
 
 /// Parses a decimal with at most `places` fractional digits, scaled by 10^`places`.
 fn decimal(text: &str, places: u32) -> Result<u64, String> {
@@ -106,6 +112,46 @@ pub fn fraction(text: &str) -> Result<(RunnerId, WinFraction), String> {
     let (numerator, denominator) = share.split_once('/').unwrap_or((share, "1"));
     let part = |text: &str| text.parse().map_err(|_| wrong());
     Ok((runner(id)?, WinFraction { numerator: part(numerator)?, denominator: part(denominator)? }))
+}
+
+/// One end of a time range.
+pub fn bound(text: &str) -> Result<u64, String> {
+    time::bound(text).ok_or_else(|| format!("expected {}", time::BOUND_FORMS))
+}
+
+pub fn id(text: &str) -> Result<u64, String> {
+    text.trim().parse().map_err(|_| format!("{text:?} is not a whole number"))
+}
+
+pub fn status(text: &str) -> Result<MarketStatus, String> {
+    lenient::word(text).map_err(|error| error.to_string())
+}
+
+/// The trimmed parts around the first `separator`.
+fn pair<'a>(text: &'a str, separator: char, example: &str) -> Result<(&'a str, &'a str), String> {
+    let (left, right) = text.split_once(separator).ok_or_else(|| format!("{text:?} is not like {example}"))?;
+    Ok((left.trim(), right.trim()))
+}
+
+pub fn category(text: &str) -> Result<Category, String> {
+    let (number, name) = pair(text, '=', "1=Soccer")?;
+    Ok(Category { id: id(number)?, name: name.into() })
+}
+
+pub fn runner_name(text: &str) -> Result<(RunnerId, String), String> {
+    let (number, name) = pair(text, '=', "3=Omaha")?;
+    Ok((runner(number)?, name.into()))
+}
+
+pub fn runner_factor(text: &str) -> Result<(RunnerId, u32), String> {
+    let (number, factor) = pair(text, '=', "3=16.2")?;
+    Ok((runner(number)?, thousandths(factor)?))
+}
+
+pub fn runner_metadata(text: &str) -> Result<(RunnerId, String, String), String> {
+    let (number, entry) = pair(text, ':', "3:draw=5")?;
+    let (key, value) = pair(entry, '=', "draw=5")?;
+    Ok((runner(number)?, key.into(), value.into()))
 }
 
 #[cfg(test)]

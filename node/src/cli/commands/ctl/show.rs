@@ -29,6 +29,31 @@ pub fn facts(facts: &[(&str, String)]) -> String {
     facts.iter().map(|(name, value)| format!("{name:<width$}  {value}\n")).collect()
 }
 
+/// The facts that have a value, escaped.
+pub fn known<const N: usize>(facts: [(&str, Option<String>); N]) -> Vec<(&str, String)> {
+    facts.into_iter().filter_map(|(label, value)| Some((label, name(&value?)))).collect()
+}
+
+/// A table, or a sentence if it has none of `what`.
+pub fn rows(table: &Table, what: &str) -> String {
+    if table.is_empty() { format!("There are no {what}.") } else { table.to_string() }
+}
+
+/// As [`rows`], with the flag that selects the next page.
+pub fn page(table: &Table, what: &str, flag: &str, next: Option<impl std::fmt::Display>) -> String {
+    next.map_or_else(|| rows(table, what), |next| format!("{table}\nFor the next page, use {flag} {next}."))
+}
+
+/// `DEAD_HEAT` as `dead heat`.
+pub fn word(value: impl serde::Serialize) -> String {
+    crate::protocol::json::word(value).to_lowercase().replace('_', " ")
+}
+
+/// `16.200 %`.
+pub fn factor(thousandths: u32) -> String {
+    format!("{}.{:03} %", thousandths / 1000, thousandths % 1000)
+}
+
 /// Maximum length of a name in a table, in characters.
 const NAME_CHARS: usize = 40;
 

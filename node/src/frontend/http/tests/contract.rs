@@ -77,8 +77,8 @@ fn check(document: &Value, schema: &Value, value: &Value, at: &str) -> Result<()
             }
         }
         for (name, field) in fields {
-            let property = &schema["properties"][name];
-            if property.is_null() {
+            let property = schema["properties"].get(name).unwrap_or(&schema["additionalProperties"]);
+            if !property.is_object() {
                 return Err(format!("{at}: the document knows no {name}"));
             }
             check(document, property, field, &format!("{at}.{name}"))?;
@@ -102,6 +102,8 @@ pub(super) fn body(name: &str) -> Value {
         "create_market" => {
             json!({"event": 1, "name": "Winner", "runners": [{"id": 1, "name": "A"}, {"id": 2, "name": "B"}]})
         }
+        "put_catalogue_event" => json!({"name": "Ascot", "sport": {"id": 7, "name": "Horse Racing"}}),
+        "update_market" => json!({"runner_names": [{"runner": 1, "name": "C"}], "clear_start": true}),
         "in_play" => json!({"bet_delay_s": 3}),
         "settle" => json!({"winners": [1]}),
         "resettle" => {
@@ -128,10 +130,16 @@ async fn every_route_answers_as_the_document_says() {
         let operation = &document["paths"][route.path][route.method.as_str().to_lowercase()];
         assert_eq!(operation["operationId"], route.name, "{} {}", route.method, route.path);
         let Answer::Json(status, _) = route.answer else { continue };
-        let mut path = route.path.replace("{market}", "100000001").replace("{order}", "9").replace("{account}", "7");
+        let mut path = super::sample_path(route);
         if route.query.iter().any(|(name, _)| *name == "account") {
             path.push_str("?account=7");
         }
+        // These parameters add fields to the response.
+        path += match route.name {
+            "book" => "?traded=1",
+            "markets" => "?limit=1",
+            _ => "",
+        };
         let body = body(route.name);
         let text = if route.body.is_some() { body.to_string() } else { String::new() };
         if let Some(schema) = operation["requestBody"]["content"]["application/json"].get("schema") {
@@ -147,7 +155,7 @@ async fn every_route_answers_as_the_document_says() {
         check(&document, schema, &answer.json(), route.name).unwrap();
         driven += 1;
     }
-    assert!(driven >= 28, "only {driven} routes");
+    assert!(driven >= 42, "only {driven} routes");
 }
 
 /// An event as the document describes it: its lines as fields, its `data` read as JSON.

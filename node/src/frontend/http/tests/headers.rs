@@ -53,7 +53,7 @@ async fn the_idempotency_key_is_the_reference_wherever_the_document_says_so() {
     let served = served().await;
     let document = serde_json::to_value(crate::frontend::http::openapi::document()).unwrap();
     for route in ROUTES.iter().filter(|route| route.body.is_some()) {
-        let path = route.path.replace("{market}", "100000001").replace("{order}", "9").replace("{account}", "7");
+        let path = super::sample_path(route);
         let mut body = contract::body(route.name);
         body.as_object_mut().unwrap().remove("reference");
         ask_with(&served, "Idempotency-Key: k-1", route.method.as_str(), &path, &body.to_string()).await;

@@ -1,6 +1,7 @@
 //! Tests of the HTTP front end over loopback, against the fake backend. [`raw`] is their client.
 
 mod bad_input;
+mod catalogue;
 mod contract;
 mod cors;
 mod error_codes;
@@ -17,7 +18,7 @@ use std::{sync::Arc, time::Duration};
 
 use tokio_util::sync::CancellationToken;
 
-use super::server;
+use super::{routes::Route, server};
 use crate::frontend::{
     fake::{Counting, Fake, ManualClock},
     service::{Api, limits::Limits},
@@ -36,6 +37,16 @@ impl Drop for Served {
     fn drop(&mut self) {
         self.stop.cancel();
     }
+}
+
+/// The route's path with ids that the fake knows.
+pub(super) fn sample_path(route: &Route) -> String {
+    route
+        .path
+        .replace("{market}", "100000001")
+        .replace("{order}", "9")
+        .replace("{account}", "7")
+        .replace("{event}", "1")
 }
 
 pub(crate) async fn served() -> Served {

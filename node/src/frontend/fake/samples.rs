@@ -1,0 +1,140 @@
+//! Catalogue entries and trading data in which every optional field has a value of its own.
+
+use stakehold_actors::{
+    api::{Details, Response},
+    domain::{
+        catalogue::{Catalogue, MarketFlags, MarketRow, MarketState, RunnerCatalogue},
+        cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
+        events::{Category, Event},
+        market_data::{
+            Candle, DepthView, PositionView, PublicTrade, RunnerHistory, RunnerPosition, TradeKey, TradesPage,
+        },
+        options::NonRunners,
+        order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill, OrderRefs},
+        paging::Paged,
+        types::{EventId, Minor, Reference, RunnerId},
+    },
+};
+
+use super::{ADA, MARKET, empty_book, market_view, order_view};
+
+pub const AT: u64 = 1_700_000_000_000;
+const RUNNER: RunnerId = RunnerId(1);
+
+pub fn page<T, K>(item: T, next: K) -> Paged<T, K> {
+    Paged { items: vec![item], next: Some(next) }
+}
+
+pub fn event() -> Event {
+    Event {
+        sport: Some(Category { id: 7, name: "Horse Racing".into() }),
+        competition: Some(Category { id: 8, name: "Classics".into() }),
+        region: Some("Suffolk".into()),
+        country: Some("GB".into()),
+        timezone: Some("Europe/London".into()),
+        venue: Some("Rowley Mile".into()),
+        open_date: Some(AT),
+        ..Event::named(EventId(1), "Newmarket")
+    }
+}
+
+pub fn state() -> MarketState {
+    let runner = RunnerCatalogue { factor: Some(16_200), metadata: [("draw".into(), "5".into())].into() };
+    let catalogue = Catalogue {
+        market_time: Some(AT + 1),
+        race_type: Some("Flat".into()),
+        regulator: Some("GC".into()),
+        rules: Some("One\nTwo".into()),
+        flags: MarketFlags { discount: false, ..MarketFlags::default() },
+        related: vec!["race".into()],
+        runners: [(RUNNER, runner)].into(),
+        ..Catalogue::default()
+    };
+    MarketState {
+        view: market_view(),
+        catalogue,
+        non_runners: NonRunners::default(),
+        version: 4,
+        sequence: 10,
+        removed_at: [(RUNNER, AT + 2)].into(),
+        settled_at: Some(AT + 3),
+        last_match_at: Some(AT + 4),
+    }
+}
+
+pub fn row() -> MarketRow {
+    let MarketState { view, catalogue, version, settled_at, .. } = state();
+    let Catalogue { market_time, betting_type, ladder_type, race_type, flags, .. } = catalogue;
+    MarketRow {
+        summary: view.summary,
+        event: event(),
+        market_time,
+        start: Some(AT),
+        betting_type,
+        ladder_type,
+        race_type,
+        flags,
+        version,
+        settled_at,
+        finalised: true,
+    }
+}
+
+pub fn order() -> OrderDetail {
+    let facts = OrderFacts {
+        refs: OrderRefs { order_ref: Reference::new("o-1").ok(), strategy_ref: Reference::new("s-1").ok() },
+        matched_at: Some(AT + 1),
+        cancelled_at: Some(AT + 2),
+        lapsed_at: Some(AT + 3),
+        lapse_reason: Some(LapseReason::MarketClosed),
+        price_reduced: true,
+        cleared: Some(ClearedBet { outcome: BetOutcome::DeadHeat, profit: Minor(232), settled_at: AT + 4 }),
+    };
+    let fill = OrderFill { position: 2, at: AT + 1, price: 355, original_price: 400, size: Minor(300), taker: true };
+    OrderDetail { account: ADA, order: order_view(), facts, fills: vec![fill], more_fills: true }
+}
+
+pub fn cleared() -> ClearedMarket {
+    ClearedMarket {
+        key: ClearedKey { settled_at: AT, number: 3, market: MARKET },
+        event: EventId(1),
+        event_name: "Newmarket".into(),
+        name: "14:30".into(),
+        settlement: 2,
+        amounts: ClearedAmounts { net: Minor(232), commission: Minor(11) },
+    }
+}
+
+pub fn position() -> PositionView {
+    let runner =
+        RunnerPosition { runner: RUNNER, if_win: Minor(765), if_lose: Minor(-300), market_if_win: Some(Minor(665)) };
+    PositionView { account: ADA, market: MARKET, exposure: Minor(1000), runners: vec![runner] }
+}
+
+pub fn depth(traded: bool) -> DepthView {
+    let traded = if traded { vec![vec![(355, Minor(300))], vec![]] } else { vec![] };
+    DepthView { book: empty_book(), version: 4, last_match_at: Some(AT), traded }
+}
+
+pub fn history() -> RunnerHistory {
+    let candle = Candle { at: AT, open: 350, high: 400, low: 300, close: 355, volume: Minor(900) };
+    RunnerHistory { runner: RUNNER, candles: vec![candle], truncated: true }
+}
+
+pub fn trades() -> TradesPage {
+    let trade = PublicTrade { runner: RUNNER, price: 355, size: Minor(300), at: AT, position: 2, sequence: 9 };
+    TradesPage { trades: vec![trade], next: Some(TradeKey { sequence: 9, position: 2 }), complete: true }
+}
+
+pub fn details(response: &Response) -> Details {
+    let mut details = Details::default();
+    match response {
+        Response::Market(view) => details.market = Some(Box::new(MarketState { view: (**view).clone(), ..state() })),
+        Response::Orders(orders) => details.orders = orders.iter().map(|view| (view.order, order().facts)).collect(),
+        Response::Statement { lines } => {
+            details.settlements = lines.iter().map(|line| (line.number, cleared().amounts)).collect()
+        }
+        _ => {}
+    }
+    details
+}
