@@ -81,7 +81,7 @@ const ROWS: &[Row] = &[
     ("order", &[&[UnknownOrder]], &[]),
     ("market_order", &[&[UnknownOrder]], &[]),
     ("market_orders", &[MARKET, &[MarketFinal]], &[]),
-    ("cleared_markets", &[ACCOUNT], &[]),
+    ("cleared_markets", &[], &[]),
     ("cleared_market", &[MARKET], &[]),
     ("cleared_orders", &[MARKET], &[]),
     ("account", &[ACCOUNT], &[]),

@@ -177,7 +177,7 @@ mirror! {
         reference: Option<Reference>,
     }
     optional {
-        /// On a `settle` line: the account's whole result in the market, before commission.
+        /// On a `settle` line: the account's result in the market, before commission and any correction.
         #[schema(value_type = Option<i64>)]
         net: Option<Minor>,
         #[schema(value_type = Option<i64>)]

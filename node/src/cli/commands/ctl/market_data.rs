@@ -45,7 +45,8 @@ pub enum DataCommand {
         #[arg(long, value_parser = parse::runner)]
         runner: Option<RunnerId>,
         /// The length of a candle.
-        #[arg(long, default_value_t = 60, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=86_400))]
+        #[arg(long, default_value_t = 60, value_name = "SECONDS")]
+        #[arg(value_parser = clap::value_parser!(u64).range(1..=86_400))]
         bucket: u64,
         #[command(flatten)]
         period: Period,
