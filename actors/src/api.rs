@@ -5,6 +5,7 @@
 
 pub mod journal;
 mod spec;
+pub mod stats;
 mod validate;
 
 use std::{

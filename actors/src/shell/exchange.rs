@@ -7,7 +7,7 @@ use stakehold_raft::{CellId, Cells, host::Host, journal::Page, machine::Stamp, m
 
 use super::{
     audit::Auditor,
-    auth::{Auth, rights::permitted},
+    auth::{Auth, rights::permitted, ticket_key},
     failure::Failure,
     feed::{BookReader, Feeds, subscription::MarketFeed},
     journal::Journals,
@@ -23,6 +23,7 @@ use super::{
     status::{
         Status,
         gauges::{self, CellGauge, LatencyView, Load},
+        stats::Stats,
         troubles::troubles,
     },
 };
@@ -30,8 +31,12 @@ use crate::{
     api::{
         ApiError, BookView, Call, Details, Principal, Request, Response,
         journal::{JournalError, JournalRead},
+        stats::ClusterStats,
     },
-    domain::types::{MarketId, Refusal},
+    domain::{
+        catalogue::MarketState,
+        types::{MarketId, Refusal},
+    },
 };
 
 /// The entry to the exchange on one node. Any node serves any call, by itself or through the cell's leader.
@@ -45,6 +50,7 @@ pub struct Exchange {
     feeds: Feeds,
     journals: Journals,
     status: Status,
+    stats: Stats,
 }
 
 /// Start-up and dispatch. Rare branches are boxed, because they would enlarge the future of every bet.
@@ -61,6 +67,7 @@ impl Exchange {
             auditor: Arc::new(Auditor::new(router.clone(), replicas.clone())),
             feeds: Feeds::new(router.clone(), &replicas),
             journals: Journals::new(router.clone(), replicas.clone()),
+            stats: Stats::new(router.clone()),
             status: Status::new(router.clone(), replicas.clone()),
             router,
             replicas,
@@ -133,6 +140,17 @@ impl Exchange {
         Ok((response, Details::default()))
     }
 
+    /// As [`Exchange::call_detailed`], and counts the call in the [statistics](Self::stats).
+    ///
+    /// # Errors
+    /// As for [`Exchange::call`].
+    pub async fn call_counted(self: &Arc<Self>, call: Call) -> Result<(Response, Details), ApiError> {
+        let begun = self.stats.begin(&call.request);
+        let outcome = self.call_detailed(call).await;
+        self.stats.finish(begun, outcome.as_ref().map(|(response, _)| response));
+        outcome
+    }
+
     /// Subscribes to a market. The feed's first read shows whether the market exists.
     ///
     /// # Errors
@@ -175,10 +193,9 @@ impl Exchange {
                 Box::pin(self.auditor.coordinate(within_ms)).await.map(PeerResponse::Response)
             }
             R::Journal { cell, read } => Box::pin(self.journals.serve(cell, read)).await.map(PeerResponse::Journal),
+            R::Stats { from, to } => Ok(PeerResponse::Stats(self.stats.local(from..to))),
             R::Status => Ok(PeerResponse::Status(self.status.report())),
-            R::Follow { cell, after } => {
-                Box::pin(self.feeds.serve_relay(cell, after)).await.map(PeerResponse::FeedBatch)
-            }
+            R::Follow { cell, after } => Box::pin(self.feeds.serve_relay(cell, after)).await,
         }
     }
 }
@@ -207,14 +224,26 @@ impl LocalHandler for Exchange {
 }
 
 impl BookReader for Exchange {
-    fn book(&self, market: MarketId, good_until: u64) -> BoxFuture<'_, Result<BookView, ApiError>> {
-        let call =
-            Call { principal: Principal::Operator, request_id: 0, good_until, request: Request::Book { market } };
+    fn book(
+        &self,
+        market: MarketId,
+        good_until: u64,
+    ) -> BoxFuture<'_, Result<(BookView, Option<MarketState>), ApiError>> {
+        let calls = [Request::Book { market }, Request::GetMarket { market }].map(|request| Call {
+            principal: Principal::Operator,
+            request_id: 0,
+            good_until,
+            request,
+        });
         Box::pin(async move {
-            match route(&self.router, self, self.router.market_cell(market)?, &call).await? {
-                (Response::Book(book), _) => Ok(book),
+            let cell = self.router.market_cell(market)?;
+            let book = match route(&self.router, self, cell, &calls[0]).await? {
+                (Response::Book(book), _) => book,
                 (other, _) => unreachable!("a book request was answered with {other:?}"),
-            }
+            };
+            // Read second, so that it is no older than the book.
+            let (_, details) = route(&self.router, self, cell, &calls[1]).await?;
+            Ok((book, details.market.map(|state| *state)))
         })
     }
 }
@@ -254,6 +283,19 @@ impl Exchange {
     /// `Forbidden` if `but` has been revoked. Otherwise as for [`Self::change_meta`], and some tokens may be revoked.
     pub async fn revoke_tokens(self: &Arc<Self>, principal: Principal, but: Option<[u8; 32]>) -> Result<(), ApiError> {
         self.auth.revoke_tokens(principal, but).await
+    }
+
+    /// The key that signs stream tickets, if this node's replica has one.
+    pub fn ticket_key(&self) -> Option<[u8; 32]> {
+        ticket_key::read(&self.router)
+    }
+
+    /// As [`Self::ticket_key`], but creates the key on first use.
+    ///
+    /// # Errors
+    /// `Unavailable` if the key is not replicated by the default deadline.
+    pub async fn ensure_ticket_key(&self) -> Result<[u8; 32], ApiError> {
+        ticket_key::ensure(&self.auth).await
     }
 
     /// Changes the meta cell through its leader.
@@ -305,6 +347,21 @@ impl Exchange {
     /// Whether a cell of a new cluster still has to be raised to its founding format.
     pub fn awaits_founding_format(&self) -> bool {
         self.replicas.iter().any(|replica| replica.awaits_founding_format())
+    }
+
+    /// The merged statistics of all nodes for the last `seconds` whole seconds.
+    pub async fn stats(&self, seconds: u64) -> ClusterStats {
+        self.stats.cluster(seconds).await
+    }
+
+    /// The cluster's id and its cells, once this node has the founding record.
+    pub fn cluster(&self) -> Option<(String, Cells)> {
+        Some((self.status.cluster_name(), self.router.cells)).filter(|(id, _)| !id.is_empty())
+    }
+
+    /// The numbers of records and of retained closed volumes in each local cell's journal.
+    pub fn journal_sizes(&self) -> Vec<(CellId, u64, u64)> {
+        self.journals.sizes()
     }
 
     /// Time from proposal to verdict, over all cells that this node has led.

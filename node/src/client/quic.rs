@@ -2,6 +2,8 @@
 //! frames, and a reader task dispatches responses by id. A lost connection fails the in-flight requests, and the next
 //! request reconnects.
 
+mod resumable;
+
 use std::{
     collections::BTreeMap,
     sync::{
@@ -23,6 +25,7 @@ use tokio::{
     time::Instant,
 };
 
+pub use self::resumable::{EventBatch, MarketItem, SubscriptionError};
 use super::{CONNECT_TIMEOUT, ClientError, Feed, FeedEvent, Target, connect_any, target::trim, tls};
 use crate::protocol::frames::{ALPN, FrameReader, FrameWriter, FromClient, FromServer};
 
@@ -154,26 +157,12 @@ impl QuicClient {
     /// # Errors
     /// When the market does not exist or the node cannot be reached.
     pub async fn feed(&self, market: MarketId) -> Result<Feed, ClientError> {
-        let session = self.session().await?;
-        let id = self.0.next_id.fetch_add(1, Ordering::Relaxed);
-        let (sender, mut events) = mpsc::channel(FEED_QUEUE);
-        {
-            let mut waiting = lock(&session.waiting);
-            if let Some(error) = &waiting.ended {
-                return Err(error.clone());
-            }
-            waiting.feeds.insert(id, Subscriber { events: sender, lagging: false });
-        }
-        let follow = session.outgoing.send(FromClient::Follow { id, market });
-        let guard = Subscription { session, id, market };
-        let first = match (follow, events.recv().await) {
-            (Ok(()), Some(first)) => event(first)?,
-            _ => return Err(guard.ended()),
-        };
-        let rest = stream::unfold(Some((events, guard)), |state| async move {
+        let (guard, mut events) = self.subscribe(FEED_QUEUE, |id| FromClient::Follow { id, market }).await?;
+        let first = event(events.recv().await.ok_or_else(|| guard.ended())?)?;
+        let rest = stream::unfold(Some((events, guard)), move |state| async move {
             let (mut events, guard) = state?;
-            if events.is_empty() {
-                guard.resubscribe_if_lagging();
+            if events.is_empty() && guard.is_lagging() {
+                let _ = guard.session.outgoing.send(FromClient::Follow { id: guard.id, market });
             }
             match events.recv().await.map(event) {
                 Some(Ok(next)) => Some((Ok(next), Some((events, guard)))),
@@ -182,6 +171,26 @@ impl QuicClient {
             }
         });
         Ok(stream::once(std::future::ready(Ok(first))).chain(rest).boxed())
+    }
+
+    async fn subscribe(
+        &self,
+        queue: usize,
+        message: impl FnOnce(u64) -> FromClient,
+    ) -> Result<(Subscription, mpsc::Receiver<FromServer>), ClientError> {
+        let session = self.session().await?;
+        let id = self.0.next_id.fetch_add(1, Ordering::Relaxed);
+        let (sender, events) = mpsc::channel(queue);
+        {
+            let mut waiting = lock(&session.waiting);
+            if let Some(error) = &waiting.ended {
+                return Err(error.clone());
+            }
+            waiting.feeds.insert(id, Subscriber { events: sender, lagging: false });
+        }
+        let guard = Subscription { session, id };
+        guard.session.outgoing.send(message(id)).map_err(|_| guard.ended())?;
+        Ok((guard, events))
     }
 
     async fn round_trip(&self, message: impl FnOnce(u64) -> FromClient) -> Result<FromServer, ClientError> {
@@ -311,7 +320,6 @@ impl Drop for PendingGuard<'_> {
 struct Subscription {
     session: Arc<Session>,
     id: u64,
-    market: MarketId,
 }
 
 impl Subscription {
@@ -319,11 +327,8 @@ impl Subscription {
         self.session.ended()
     }
 
-    fn resubscribe_if_lagging(&self) {
-        let waiting = lock(&self.session.waiting);
-        if waiting.feeds.get(&self.id).is_some_and(|subscriber| subscriber.lagging) {
-            let _ = self.session.outgoing.send(FromClient::Follow { id: self.id, market: self.market });
-        }
+    fn is_lagging(&self) -> bool {
+        lock(&self.session.waiting).feeds.get(&self.id).is_some_and(|subscriber| subscriber.lagging)
     }
 }
 
@@ -335,7 +340,7 @@ impl Drop for Subscription {
 }
 
 impl Waiting {
-    fn deliver(&mut self, message: FromServer) {
+    fn deliver(&mut self, message: FromServer, outgoing: &mpsc::UnboundedSender<FromClient>) {
         match &message {
             FromServer::Answer { id, .. } | FromServer::Detailed { id, .. } | FromServer::Token { id, .. } => {
                 if let Some(call) = self.calls.remove(id) {
@@ -347,12 +352,20 @@ impl Waiting {
                     subscriber.lagging = subscriber.events.try_send(message).is_err();
                 }
             }
-            FromServer::Delta { id, .. } => {
+            FromServer::Delta { id, .. }
+            | FromServer::DetailedImage { id, .. }
+            | FromServer::Redefined { id, .. }
+            | FromServer::Events { id, .. } => {
                 if let Some(subscriber) = self.feeds.get_mut(id).filter(|subscriber| !subscriber.lagging) {
+                    let id = *id;
                     subscriber.lagging = subscriber.events.try_send(message).is_err();
+                    if subscriber.lagging {
+                        // The reader subscribes again once it has emptied its queue.
+                        let _ = outgoing.send(FromClient::Unfollow { id });
+                    }
                 }
             }
-            FromServer::Ended { id, .. } => {
+            FromServer::Ended { id, .. } | FromServer::EventsRejected { id, .. } => {
                 // Even if the queue is full, dropping the sender ends the reader's stream.
                 if let Some(subscriber) = self.feeds.remove(id) {
                     let _ = subscriber.events.try_send(message);
@@ -413,7 +426,7 @@ async fn receive(session: std::sync::Weak<Session>, mut recv: RecvStream, mut re
         };
         let Some(session) = session.upgrade() else { return };
         let mut waiting = lock(&session.waiting);
-        messages.into_iter().for_each(|message| waiting.deliver(message));
+        messages.into_iter().for_each(|message| waiting.deliver(message, &session.outgoing));
     };
     if let Some(session) = session.upgrade() {
         let mut waiting = lock(&session.waiting);

@@ -163,7 +163,7 @@ pub const KEYS: &[Key] = &[
         "journal_keep_days",
         Kind::Integer { min: 0, max: 36_500 },
         "0",
-        "Days to keep the journal. Records older than this are dropped in whole 4 MiB volumes. 0 keeps them for good",
+        "Days to keep the journal. Records older than this are dropped in whole 2 MiB volumes. 0 keeps them for good",
     ),
     key(
         "drain_ms",

@@ -16,7 +16,7 @@ use stakehold_actors::{
     api::{
         AccountSummary, AccountView, ApiError, AuditView, BookView, Call, CancelReport, CellView, ClusterStatus,
         Details, LedgerView, MarketDelta, MarketSummary, MarketView, NewOrder, NodeView, PlaceReport, Principal,
-        ReplicaView, Request, Response, RunnerBook, RunnerView, StatementLine, WalletReceipt,
+        ReplicaView, Request, Response, RunnerBook, RunnerView, StatementLine, WalletReceipt, stats::ClusterStats,
     },
     domain::types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, OrderView, Persistence,
@@ -249,6 +249,15 @@ impl Backend for Fake {
 
     fn principal(&self, token_hash: &[u8; 32]) -> Option<Principal> {
         self.tokens.lock().unwrap().get(token_hash).copied()
+    }
+
+    fn stats(&self, seconds: u64) -> BoxFuture<'_, Result<ClusterStats, ApiError>> {
+        let seconds = (0..seconds).map(|second| (second, Default::default())).collect();
+        Box::pin(async { Ok(ClusterStats { seconds, missing: vec![2] }) })
+    }
+
+    fn ticket_key(&self) -> Option<[u8; 32]> {
+        Some([7; 32])
     }
 
     fn has_token_lease(&self) -> bool {

@@ -16,7 +16,15 @@ use bytes::{Buf as _, Bytes, BytesMut};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use stakehold_actors::{
     api::{ApiError, BookView, Details, MarketDelta, Principal, Request, Response},
-    domain::types::{AccountId, MarketId},
+    domain::{
+        catalogue::MarketState,
+        types::{AccountId, MarketId},
+    },
+};
+
+use super::{
+    events::{Event, EventsError, Selection},
+    feed::Image,
 };
 
 pub const ALPN: &[u8] = b"stakehold-client/1";
@@ -59,6 +67,18 @@ pub enum FromClient {
         id: u64,
         request: Request,
     },
+    /// As [`FromClient::Follow`], optionally resumed after a sequence number. Images arrive as
+    /// [`FromServer::DetailedImage`], and deltas that raise the version as [`FromServer::Redefined`].
+    FollowDetailed {
+        id: u64,
+        market: MarketId,
+        after: Option<u64>,
+    },
+    /// Subscribes to the event stream until [`FromClient::Unfollow`].
+    FollowEvents {
+        id: u64,
+        selection: Selection,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -95,6 +115,26 @@ pub enum FromServer {
         id: u64,
         response: Response,
         details: Details,
+    },
+    DetailedImage {
+        id: u64,
+        image: Box<Image>,
+    },
+    Redefined {
+        id: u64,
+        delta: MarketDelta,
+        definition: Box<MarketState>,
+    },
+    /// `cursor` resumes after these events. The first batch is empty, and so are heartbeats.
+    Events {
+        id: u64,
+        cursor: String,
+        events: Vec<Event>,
+    },
+    /// The server rejected the selection. Other failures arrive as [`FromServer::Ended`].
+    EventsRejected {
+        id: u64,
+        error: EventsError,
     },
 }
 

@@ -4,6 +4,8 @@
 //! - [`problem`]: errors as HTTP status, code and message.
 //! - [`frames`]: messages and framing of the native QUIC protocol.
 //! - [`bounds`]: size limits on a single request.
+//! - [`events`], [`cursor`]: the event stream.
+//! - [`feed`]: a feed's image with definition and missed trades.
 //! - [`book`]: rebuilds a market's book from a feed.
 //! - [`order_pages`]: pages through an account's orders.
 //! - [`diagnosis`]: specific messages for refused market operations.
@@ -11,7 +13,10 @@
 
 pub mod book;
 pub mod bounds;
+pub(crate) mod cursor;
 pub(crate) mod diagnosis;
+pub mod events;
+pub mod feed;
 pub mod frames;
 pub mod json;
 pub mod order_pages;

@@ -11,7 +11,10 @@ use stakehold_actors::{
     },
 };
 
-use super::json::{ErrorBody, ErrorDetail};
+use super::{
+    events::EventsError,
+    json::{ErrorBody, ErrorDetail},
+};
 
 /// An error response.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -189,6 +192,19 @@ impl From<ApiError> for Problem {
                 Self::new(StatusCode::INSUFFICIENT_STORAGE, "DISK_FULL", message).after(retry_after_ms)
             }
         }
+    }
+}
+
+impl From<EventsError> for Problem {
+    fn from(error: EventsError) -> Self {
+        let (status, code) = match error {
+            EventsError::Api(error) => return error.into(),
+            EventsError::InvalidCursor => (StatusCode::BAD_REQUEST, "INVALID_CURSOR"),
+            EventsError::Trimmed { .. } => (StatusCode::GONE, "CURSOR_TRIMMED"),
+            EventsError::ForeignCluster | EventsError::Mismatch(_) => (StatusCode::CONFLICT, "CURSOR_MISMATCH"),
+            EventsError::NotUpgraded(_) => (StatusCode::SERVICE_UNAVAILABLE, "NOT_UPGRADED"),
+        };
+        Self::new(status, code, error.to_string())
     }
 }
 

@@ -2,14 +2,21 @@
 
 use std::sync::Arc;
 
-use futures::{FutureExt, StreamExt, TryFutureExt, future::BoxFuture, stream};
+use futures::{FutureExt, StreamExt, TryFutureExt, TryStreamExt, future::BoxFuture, stream};
 use stakehold_actors::{
-    api::{ApiError, Call, Details, Principal, Response},
+    api::{
+        ApiError, Call, Details, Principal, Response,
+        journal::{JournalError, JournalRead},
+        stats::ClusterStats,
+    },
     domain::types::MarketId,
     shell::{Exchange, FeedEvent},
 };
+use stakehold_raft::{CellId, journal::Page};
 
-use crate::frontend::service::backend::{Backend, CellGauges, Distribution, Gauges, Lagged, MarketFeed};
+use crate::frontend::service::backend::{
+    Backend, CellGauges, ClusterInfo, DetailedFeed, Distribution, Gauges, JournalSource, Lagged, MarketFeed,
+};
 
 /// Implements [`Backend`] for an [`Exchange`].
 #[derive(Debug)]
@@ -22,23 +29,51 @@ impl Backend for Gateway {
 
     fn call_detailed(&self, call: Call) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
         let exchange = self.0.clone();
-        async move { exchange.call_detailed(call).await }.boxed()
+        async move { exchange.call_counted(call).await }.boxed()
     }
 
     fn feed(&self, market: MarketId) -> BoxFuture<'static, Result<MarketFeed, ApiError>> {
+        let plain = |feed: DetailedFeed| MarketFeed {
+            image: feed.image.0,
+            deltas: feed.deltas.map_ok(|(delta, _)| delta).boxed(),
+        };
+        self.feed_detailed(market).map_ok(plain).boxed()
+    }
+
+    fn feed_detailed(&self, market: MarketId) -> BoxFuture<'static, Result<DetailedFeed, ApiError>> {
         let exchange = self.0.clone();
         async move {
             let mut feed = exchange.feed(market)?;
-            let image = feed.image().await?;
+            let image = (feed.image().await?, feed.definition());
             let deltas = stream::unfold(feed, |mut feed| async move {
                 match feed.next().await? {
-                    FeedEvent::Delta(delta) => Some((Ok((*delta).clone()), feed)),
+                    FeedEvent::Delta(delta) => Some((Ok(((*delta).clone(), feed.definition())), feed)),
                     FeedEvent::Image(_) => Some((Err(Lagged), feed)),
                 }
             });
-            Ok(MarketFeed { image, deltas: deltas.boxed() })
+            Ok(DetailedFeed { image, deltas: deltas.boxed() })
         }
         .boxed()
+    }
+
+    fn journal(&self) -> Option<Arc<dyn JournalSource>> {
+        Some(self.0.clone())
+    }
+
+    fn journal_sizes(&self) -> Vec<(CellId, u64, u64)> {
+        self.0.journal_sizes()
+    }
+
+    fn stats(&self, seconds: u64) -> BoxFuture<'_, Result<ClusterStats, ApiError>> {
+        self.0.stats(seconds).map(Ok).boxed()
+    }
+
+    fn ticket_key(&self) -> Option<[u8; 32]> {
+        self.0.ticket_key()
+    }
+
+    fn ensure_ticket_key(&self) -> BoxFuture<'_, Result<[u8; 32], ApiError>> {
+        self.0.ensure_ticket_key().boxed()
     }
 
     fn principal(&self, token_hash: &[u8; 32]) -> Option<Principal> {
@@ -122,5 +157,15 @@ impl Backend for Gateway {
             log_bytes: load.log_bytes,
             disk_damage: load.disk_damage,
         }
+    }
+}
+
+impl JournalSource for Exchange {
+    fn cluster(&self) -> Option<ClusterInfo> {
+        Exchange::cluster(self).map(|(id, cells)| ClusterInfo { id, cells })
+    }
+
+    fn read(&self, cell: CellId, read: JournalRead) -> BoxFuture<'_, Result<Page, JournalError>> {
+        self.read_journal(cell, read).boxed()
     }
 }

@@ -130,6 +130,7 @@ impl Node {
         let found = data.standing() == Standing::Founding;
         let limits = ExchangeLimits {
             final_after_ms: config.final_after_ms,
+            journal_keep_ms: config.journal_keep_days.map(|days| days.saturating_mul(24 * 3_600_000)),
             default_non_runners: config.default_non_runners,
             ..ExchangeLimits::default()
         };

@@ -33,7 +33,7 @@ def test_a_market_feed_survives_idleness_and_resumes_on_another_node(cluster):
     assert (image.event, delta.event) == ("image", "delta")
     cluster.bet(cluster.new_account()[0], market, "BACK", 300)
     with cluster.follow(path, token, node=1, last_id=delta.id) as events:
-        # The missed trade comes in a delta, or in a `trades` event. An empty event is not JSON.
+        # The missed trade comes in a delta, or with an image. An empty event is not JSON.
         trades = next(trades for event in events if (trades := event.json().get("trades")))
     assert [trade["size"] for trade in trades] == [300]
 

@@ -4,6 +4,7 @@
 
 mod lease;
 pub mod rights;
+pub mod ticket_key;
 
 use std::{
     collections::VecDeque,

@@ -21,11 +21,11 @@ use self::{
 use super::{
     failure::Failure,
     replica::{CellReplica, EffectObserver, LocalCells},
-    router::{Router, rpc::FeedBatch},
+    router::{Router, rpc::PeerResponse},
 };
 use crate::{
     api::{ApiError, BookView, MarketDelta},
-    domain::{command::Effect, types::MarketId},
+    domain::{catalogue::MarketState, command::Effect, types::MarketId},
 };
 
 /// Time without contact to a cell after which its books count as stale. Longer than a normal election.
@@ -38,9 +38,13 @@ pub struct Feeds {
     relays: BTreeMap<CellId, Arc<Relay>>,
 }
 
-/// Reads a market's book at its cell's leader.
+/// Reads a market's book and definition at its cell's leader.
 pub trait BookReader: Send + Sync {
-    fn book(&self, market: MarketId, good_until: u64) -> BoxFuture<'_, Result<BookView, ApiError>>;
+    fn book(
+        &self,
+        market: MarketId,
+        good_until: u64,
+    ) -> BoxFuture<'_, Result<(BookView, Option<MarketState>), ApiError>>;
 }
 
 impl Feeds {
@@ -64,18 +68,22 @@ impl Feeds {
 
     /// Serves another node's relay. Fails if this replica is behind, or has no deltas and cannot be sure that there
     /// are none.
-    pub async fn serve_relay(&self, cell: CellId, after: Option<u64>) -> Result<FeedBatch, Failure> {
+    pub async fn serve_relay(&self, cell: CellId, after: Option<u64>) -> Result<PeerResponse, Failure> {
         let feed = self.local.live(cell)?;
         let group = &feed.replica.group;
         if group.is_behind() {
             return Err(Failure::NotLeader(None));
         }
         let was_up_to_date = group.is_up_to_date();
-        let batch = feed.recent.since(after).await;
+        let (batch, definitions) = feed.recent.since(after).await;
         if after == Some(batch.through) && !was_up_to_date && !group.is_up_to_date() {
             return Err(Failure::NotLeader(None));
         }
-        Ok(batch)
+        Ok(if definitions.is_empty() {
+            PeerResponse::FeedBatch(batch)
+        } else {
+            PeerResponse::FeedBatchWith(batch, definitions)
+        })
     }
 }
 
@@ -93,14 +101,9 @@ impl AsRef<CellReplica> for CellFeed {
 }
 
 impl EffectObserver for CellFeed {
-    fn effect(&self, effect: &Effect) {
-        if let Some(delta) = market_delta(effect) {
-            self.hub.publish(delta);
-        }
-    }
-
     fn entry_applied(&self, index: u64, effects: &[Effect]) {
-        self.recent.record(index, effects.iter().filter_map(market_delta));
+        updates(effects).for_each(|(delta, definition)| self.hub.publish(delta, definition));
+        self.recent.record(index, updates(effects));
     }
 
     fn skipped_to(&self, applied: u64) {
@@ -109,9 +112,11 @@ impl EffectObserver for CellFeed {
     }
 }
 
-fn market_delta(effect: &Effect) -> Option<&MarketDelta> {
-    match effect {
-        Effect::Market(delta) => Some(delta),
+/// An entry's deltas, each with the definition that it introduces.
+fn updates(effects: &[Effect]) -> impl Iterator<Item = (&MarketDelta, Option<&MarketState>)> {
+    effects.iter().enumerate().filter_map(|(at, effect)| match (effects[..at].last(), effect) {
+        (Some(Effect::Redefined(state)), Effect::Market(delta)) => Some((delta, Some(&**state))),
+        (_, Effect::Market(delta)) => Some((delta, None)),
         _ => None,
-    }
+    })
 }

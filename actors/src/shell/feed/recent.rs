@@ -9,11 +9,13 @@ use std::{
 use stakehold_raft::{limit, reached, seldom, timer};
 use tokio::{sync::Notify, time::Instant};
 
-use crate::{api::MarketDelta, shell::router::rpc::FeedBatch};
+use crate::{api::MarketDelta, domain::catalogue::MarketState, shell::router::rpc::FeedBatch};
 
 const BUFFERED_MAX: usize = 4_096;
 /// Deltas after which a batch ends. The deltas of one entry stay together.
 const BATCH_MAX: usize = 512;
+/// Definitions after which a batch ends. Each can take 1 MiB.
+const DEFINITIONS_MAX: usize = 8;
 /// A poll returns an empty batch after this time.
 pub const LONG_POLL: Duration = Duration::from_secs(2);
 /// The buffer is dropped this long after the last poll.
@@ -37,7 +39,7 @@ struct Buffer {
     /// The buffer holds every delta after this log index.
     after: u64,
     polled_at: Instant,
-    entries: VecDeque<(u64, Vec<MarketDelta>)>,
+    entries: VecDeque<(u64, Vec<MarketDelta>, Vec<MarketState>)>,
     deltas: usize,
 }
 
@@ -47,21 +49,25 @@ impl RecentDeltas {
     }
 
     /// Records the deltas of an applied entry.
-    pub fn record<'a>(&self, index: u64, deltas: impl Iterator<Item = &'a MarketDelta>) {
+    pub fn record<'a>(&self, index: u64, updates: impl Iterator<Item = (&'a MarketDelta, Option<&'a MarketState>)>) {
         let mut state = self.state();
         state.at = state.at.max(index);
         if state.buffer.as_ref().is_some_and(|buffer| buffer.polled_at.elapsed() > BUFFER_IDLE) {
             state.buffer = None;
         }
         let Some(buffer) = &mut state.buffer else { return };
-        let deltas: Vec<MarketDelta> = deltas.cloned().collect();
+        let (mut deltas, mut definitions) = (Vec::new(), Vec::new());
+        for (delta, definition) in updates {
+            deltas.push(delta.clone());
+            definitions.extend(definition.cloned());
+        }
         if deltas.is_empty() {
             return;
         }
         buffer.deltas += deltas.len();
-        buffer.entries.push_back((index, deltas));
+        buffer.entries.push_back((index, deltas, definitions));
         while buffer.deltas > limit!(BUFFERED_MAX, miniature = 8)
-            && let Some((oldest, deltas)) = buffer.entries.pop_front()
+            && let Some((oldest, deltas, _)) = buffer.entries.pop_front()
         {
             reached!("feed.recent_overflowed");
             buffer.after = oldest;
@@ -81,7 +87,7 @@ impl RecentDeltas {
 
     /// Long-polls for the deltas after entry `after`. With `None`, returns the index from which deltas will be
     /// available.
-    pub async fn since(&self, after: Option<u64>) -> FeedBatch {
+    pub async fn since(&self, after: Option<u64>) -> (FeedBatch, Vec<MarketState>) {
         let until = Instant::now() + LONG_POLL;
         loop {
             let more = self.more.notified();
@@ -92,12 +98,12 @@ impl RecentDeltas {
                 return batch;
             }
             if timer::timeout_at(until, more).await.is_err() {
-                return FeedBatch { through: after.unwrap_or_default(), gap: false, deltas: Vec::new() };
+                return empty(after.unwrap_or_default(), false);
             }
         }
     }
 
-    fn next_batch(&self, after: Option<u64>) -> Option<FeedBatch> {
+    fn next_batch(&self, after: Option<u64>) -> Option<(FeedBatch, Vec<MarketState>)> {
         let mut state = self.state();
         if seldom!("feed.recent_forgotten") {
             state.buffer = None;
@@ -108,20 +114,25 @@ impl RecentDeltas {
         let begin = || Buffer { after: *at, polled_at: Instant::now(), entries: VecDeque::new(), deltas: 0 };
         let buffer = buffer.get_or_insert_with(begin);
         buffer.polled_at = Instant::now();
-        let Some(after) = after else { return Some(FeedBatch { through: *at, gap: false, deltas: Vec::new() }) };
+        let Some(after) = after else { return Some(empty(*at, false)) };
         if after < buffer.after {
-            return Some(FeedBatch { through: *at, gap: true, deltas: Vec::new() });
+            return Some(empty(*at, true));
         }
-        let mut batch = FeedBatch { through: after, gap: false, deltas: Vec::new() };
-        for (index, deltas) in buffer.entries.iter().filter(|(index, _)| *index > after) {
-            if batch.deltas.len() >= limit!(BATCH_MAX, miniature = 2) {
+        let (mut batch, mut definitions) = empty(after, false);
+        for (index, deltas, defined) in buffer.entries.iter().filter(|(index, ..)| *index > after) {
+            if batch.deltas.len() >= limit!(BATCH_MAX, miniature = 2) || definitions.len() >= DEFINITIONS_MAX {
                 break;
             }
             batch.deltas.extend_from_slice(deltas);
+            definitions.extend_from_slice(defined);
             batch.through = *index;
         }
-        (!batch.deltas.is_empty()).then_some(batch)
+        (!batch.deltas.is_empty()).then_some((batch, definitions))
     }
+}
+
+fn empty(through: u64, gap: bool) -> (FeedBatch, Vec<MarketState>) {
+    (FeedBatch { through, gap, deltas: Vec::new() }, Vec::new())
 }
 
 #[cfg(test)]
@@ -141,21 +152,25 @@ mod tests {
         }
     }
 
+    fn plain(deltas: &[MarketDelta]) -> impl Iterator<Item = (&MarketDelta, Option<&MarketState>)> {
+        deltas.iter().map(|delta| (delta, None))
+    }
+
     async fn poll(recent: &RecentDeltas, after: Option<u64>) -> (u64, bool, Vec<u64>) {
-        let batch = recent.since(after).await;
+        let (batch, _) = recent.since(after).await;
         (batch.through, batch.gap, batch.deltas.iter().map(|delta| delta.sequence).collect())
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_poll_returns_the_later_deltas_or_reports_a_gap() {
         let recent = RecentDeltas::default();
-        recent.record(3, [delta(1)].iter());
+        recent.record(3, plain(&[delta(1)]));
         assert_eq!(poll(&recent, Some(2)).await, (3, true, vec![]), "no relay had polled before that entry");
         assert_eq!(poll(&recent, None).await, (3, false, vec![]));
         assert_eq!(poll(&recent, Some(3)).await, (3, false, vec![]), "nothing has happened");
-        recent.record(5, [delta(2), delta(3)].iter());
-        recent.record(6, [].iter());
-        recent.record(8, [delta(4)].iter());
+        recent.record(5, plain(&[delta(2), delta(3)]));
+        recent.record(6, plain(&[]));
+        recent.record(8, plain(&[delta(4)]));
         assert_eq!(poll(&recent, Some(3)).await, (8, false, vec![2, 3, 4]));
         assert_eq!(poll(&recent, Some(6)).await, (8, false, vec![4]));
         assert_eq!(poll(&recent, Some(9)).await, (9, false, vec![]), "this replica is behind another");
@@ -166,12 +181,12 @@ mod tests {
 
         // A delta arrives during the poll.
         let waits = poll(&recent, Some(20));
-        let comes = async { recent.record(21, [delta(5)].iter()) };
+        let comes = async { recent.record(21, plain(&[delta(5)])) };
         assert_eq!(tokio::join!(waits, comes).0, (21, false, vec![5]));
 
         // Without polls, the buffer is dropped.
         tokio::time::advance(BUFFER_IDLE * 2).await;
-        recent.record(22, [delta(6)].iter());
+        recent.record(22, plain(&[delta(6)]));
         assert_eq!(poll(&recent, Some(21)).await, (22, true, vec![]));
     }
 
@@ -181,7 +196,7 @@ mod tests {
         recent.since(None).await;
         let entries = 2 * BUFFERED_MAX as u64 / 3;
         for n in 0..entries {
-            recent.record(n + 1, [delta(3 * n), delta(3 * n + 1), delta(3 * n + 2)].iter());
+            recent.record(n + 1, plain(&[delta(3 * n), delta(3 * n + 1), delta(3 * n + 2)]));
         }
         let (through, gap, _) = poll(&recent, Some(0)).await;
         assert!(gap && through == entries, "the oldest are not there any more");

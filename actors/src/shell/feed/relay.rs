@@ -15,10 +15,13 @@ use tokio::{
     time::Instant,
 };
 
-use super::{hub::FeedHub, recent::LONG_POLL};
+use super::{
+    hub::{FeedHub, Update},
+    recent::LONG_POLL,
+};
 use crate::{
-    api::{ApiError, MarketDelta},
-    domain::types::MarketId,
+    api::ApiError,
+    domain::{catalogue::MarketState, types::MarketId},
     shell::router::{
         RETRY_PAUSE, Router,
         rpc::{FeedBatch, PeerRequest, PeerResponse},
@@ -43,7 +46,7 @@ impl Relay {
     }
 
     /// The market's deltas from now on. Take an image next.
-    pub fn subscribe(self: &Arc<Self>, market: MarketId) -> broadcast::Receiver<Arc<MarketDelta>> {
+    pub fn subscribe(self: &Arc<Self>, market: MarketId) -> broadcast::Receiver<Update> {
         let mut polling = self.polling();
         let deltas = self.hub.subscribe(market);
         if !std::mem::replace(&mut *polling, true) {
@@ -75,7 +78,7 @@ impl Relay {
         let (mut through, mut source) = (None, None);
         let mut failures = 0;
         while !self.stop_if_unused() {
-            let Some((node, batch)) = self.poll(through, source, failures).await else {
+            let Some((node, batch, definitions)) = self.poll(through, source, failures).await else {
                 (source, failures) = (None, failures + 1);
                 timer::sleep(RETRY_PAUSE).await;
                 continue;
@@ -86,7 +89,10 @@ impl Relay {
             }
             for delta in &batch.deltas {
                 reached!("feed.relayed");
-                self.hub.publish(delta);
+                let belongs = |state: &&MarketState| {
+                    (state.view.summary.market, state.sequence) == (delta.market, delta.sequence)
+                };
+                self.hub.publish(delta, definitions.iter().find(belongs));
             }
             (through, source) = (Some(batch.through), Some(node));
             self.last_batch.send_replace(Some(Instant::now()));
@@ -102,11 +108,17 @@ impl Relay {
         !*polling
     }
 
-    async fn poll(&self, after: Option<u64>, source: Option<NodeId>, failures: usize) -> Option<(NodeId, FeedBatch)> {
+    async fn poll(
+        &self,
+        after: Option<u64>,
+        source: Option<NodeId>,
+        failures: usize,
+    ) -> Option<(NodeId, FeedBatch, Vec<MarketState>)> {
         let node = self.choose_replica(source, failures)?;
         let deadline = self.router.now_ms() + POLL_TIMEOUT_MS;
         match self.router.request(node, &PeerRequest::Follow { cell: self.cell, after }, deadline).await {
-            Ok(PeerResponse::FeedBatch(batch)) => Some((node, batch)),
+            Ok(PeerResponse::FeedBatch(batch)) => Some((node, batch, Vec::new())),
+            Ok(PeerResponse::FeedBatchWith(batch, definitions)) => Some((node, batch, definitions)),
             _ => None,
         }
     }

@@ -5,10 +5,10 @@ use std::{fmt, sync::Arc, time::Duration};
 use stakehold_raft::{reached, seldom, timer};
 use tokio::{sync::broadcast, time::Instant};
 
-use super::{BookReader, CellFeed, STALE_AFTER, relay::Relay};
+use super::{BookReader, CellFeed, STALE_AFTER, hub::Update, relay::Relay};
 use crate::{
     api::{ApiError, BookView, MarketDelta},
-    domain::types::MarketId,
+    domain::{catalogue::MarketState, format, types::MarketId},
     shell::{
         replica::CellReplica,
         router::{RETRY_PAUSE, Router},
@@ -24,9 +24,10 @@ pub struct MarketFeed {
     leader: Arc<dyn BookReader>,
     source: Source,
     market: MarketId,
-    deltas: broadcast::Receiver<Arc<MarketDelta>>,
+    deltas: broadcast::Receiver<Update>,
     /// The last sequence number delivered. `None` when an image is due.
     seen: Option<u64>,
+    definition: Option<Arc<MarketState>>,
     next_check: Instant,
     /// Consecutive checks that found the source stale.
     failed_checks: u32,
@@ -47,7 +48,7 @@ pub enum Source {
 }
 
 impl Source {
-    fn subscribe(&self, market: MarketId) -> broadcast::Receiver<Arc<MarketDelta>> {
+    fn subscribe(&self, market: MarketId) -> broadcast::Receiver<Update> {
         match self {
             Self::Local(feed) => feed.hub.subscribe(market),
             Self::Relayed(relay) => relay.subscribe(market),
@@ -74,6 +75,7 @@ impl MarketFeed {
             market,
             deltas,
             seen: None,
+            definition: None,
             next_check: Instant::now() + CHECK_INTERVAL,
             failed_checks: 0,
         }
@@ -94,9 +96,10 @@ impl MarketFeed {
             };
             let Ok(received) = timer::timeout_at(self.next_check, self.deltas.recv()).await else { continue };
             match received {
-                Ok(delta) if delta.sequence <= seen => {}
-                Ok(delta) if delta.sequence == seen + 1 => {
+                Ok((delta, _)) if delta.sequence <= seen => {}
+                Ok((delta, definition)) if delta.sequence == seen + 1 => {
                     self.seen = Some(delta.sequence);
+                    self.definition = definition;
                     return Some(FeedEvent::Delta(delta));
                 }
                 // A gap: the replica installed a snapshot, or the subscriber was too slow.
@@ -106,6 +109,12 @@ impl MarketFeed {
                 }
             }
         }
+    }
+
+    /// The definition that came with the last item. From format 11 on, every image has one, which may be newer than its
+    /// book, and so has each delta that raised the market's version.
+    pub fn definition(&self) -> Option<Arc<MarketState>> {
+        self.definition.clone()
     }
 
     /// Time left before the feed counts as stale. It counts failed checks instead of elapsed time, because the state
@@ -140,13 +149,21 @@ impl MarketFeed {
     /// If the market does not exist, or its leader is needed and unreachable.
     pub async fn image(&mut self) -> Result<BookView, ApiError> {
         let good_until = self.router.default_deadline();
-        let book = match &self.source {
-            Source::Local(feed) => self.local_book(&feed.replica, good_until).await?,
+        let (book, definition) = match &self.source {
+            Source::Local(feed) => {
+                let book = self.local_book(&feed.replica, good_until).await?;
+                (
+                    book,
+                    feed.replica
+                        .read(|cell| cell.market_state(self.market).filter(|_| cell.format() >= format::CATALOGUE)),
+                )
+            }
             Source::Relayed(relay) => {
                 relay.started().await?;
                 self.leader.book(self.market, good_until).await?
             }
         };
+        self.definition = definition.map(Arc::new);
         self.seen = Some(book.sequence);
         Ok(book)
     }

@@ -25,7 +25,10 @@ use super::{
         rpc::{PeerRequest, PeerResponse},
     },
 };
-use crate::api::journal::{JournalError, JournalRead, PAGE_BYTES};
+use crate::{
+    api::journal::{JournalError, JournalRead, PAGE_BYTES},
+    domain::cell::Cell,
+};
 
 const LONG_POLL: Duration = Duration::from_secs(1);
 /// Timeout of a read at the leader, including the long poll and an election.
@@ -62,6 +65,13 @@ impl Journals {
             }
             (Err(_), ..) => Err(JournalError::Unavailable),
         }
+    }
+
+    pub fn sizes(&self) -> Vec<(CellId, u64, u64)> {
+        let size = |cell: &Cell| {
+            cell.journal().map(|journal| (cell.id(), journal.end().sequence, journal.volumes_before(u64::MAX) as u64))
+        };
+        self.replicas.iter().filter_map(|replica| replica.read(size)).collect()
     }
 
     /// Serves a read on the leader.

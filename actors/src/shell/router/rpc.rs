@@ -7,8 +7,12 @@ use crate::{
     api::{
         Call, Details, MarketDelta, NodeView, Principal, ReplicaView, Response,
         journal::{JournalError, JournalRead},
+        stats::Counts,
     },
-    domain::command::{AuditPart, Fund},
+    domain::{
+        catalogue::MarketState,
+        command::{AuditPart, Fund},
+    },
     shell::failure::Failure,
 };
 
@@ -36,6 +40,8 @@ pub enum PeerRequest {
     CallAgain { cell: CellId, call: Call, first_sent: Stamp },
     /// A read of the journal, for the leader of `cell`.
     Journal { cell: CellId, read: JournalRead },
+    /// The node's statistics from one Unix second up to, but excluding, another.
+    Stats { from: u64, to: u64 },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -51,6 +57,9 @@ pub enum PeerResponse {
     /// From format 11 on.
     Detailed(Response, Details),
     Journal(Result<Page, JournalError>),
+    /// From format 11 on: a batch, and the definitions that its deltas introduce.
+    FeedBatchWith(FeedBatch, Vec<MarketState>),
+    Stats(Vec<(u64, Counts)>),
 }
 
 impl From<(Response, Details)> for PeerResponse {

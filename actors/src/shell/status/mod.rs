@@ -2,6 +2,7 @@
 
 mod digest;
 pub mod gauges;
+pub mod stats;
 pub mod troubles;
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -158,7 +159,7 @@ impl Status {
         }
     }
 
-    fn cluster_name(&self) -> String {
+    pub fn cluster_name(&self) -> String {
         let meta = self.router.host.cell(CellId::META);
         meta.and_then(|group| {
             group.read(|replica| replica.machine().meta().founding().map(|founding| founding.cluster.clone()))

@@ -22,7 +22,7 @@ use super::{
     idempotency,
     input::{Input, Query},
     request_id::{Identity, REQUEST_ID},
-    routes::{self, Access, Act, Found, ROUTES},
+    routes::{self, Access, Act, Answer, Found, ROUTES, Route},
     upload::{RequestBody, Upload, discard},
 };
 use crate::{
@@ -130,9 +130,10 @@ impl Api {
         let route = &ROUTES[at];
         let mut context = match route.access {
             Access::Public => None,
-            Access::Token | Access::Operator => {
-                Some(RequestContext::authenticate(self, bearer(headers)?, identity.id).await?)
-            }
+            Access::Token | Access::Operator => Some(match ticket(route, headers, query)? {
+                Some(ticket) => RequestContext::redeem(self, &ticket, identity.id)?,
+                None => RequestContext::authenticate(self, bearer(headers)?, identity.id).await?,
+            }),
         };
         let (who, body) = match &mut context {
             Some(context) => {
@@ -161,11 +162,20 @@ impl Api {
                 if route.method != Method::GET {
                     authenticated(context.as_mut())?.confirm_token().await?;
                 }
-                self.special(special, route.answer, context.as_mut(), input, headers).await?
+                Box::pin(self.special(special, route.answer, context.as_mut(), input, headers, identity.as_str()))
+                    .await?
             }
         };
         Ok((who, reply))
     }
+}
+
+/// The ticket of a request for a stream that has no `Authorization` header.
+fn ticket(route: &Route, headers: &HeaderMap, query: Option<&str>) -> Result<Option<String>, Problem> {
+    if !matches!(route.answer, Answer::Events(_)) || headers.contains_key(header::AUTHORIZATION) {
+        return Ok(None);
+    }
+    Ok(Query::new(query, route.query)?.text("ticket"))
 }
 
 /// The token in the `Authorization` header.
@@ -194,6 +204,9 @@ pub fn reference_of(request: &api::Request) -> Option<&Reference> {
 fn finish(reply: Reply, identity: &Identity) -> Response<Body> {
     let mut response = Response::new(reply.body);
     *response.status_mut() = reply.status;
+    if let Some(headers) = response.body_mut().headers.take() {
+        *response.headers_mut() = *headers;
+    }
     let headers = response.headers_mut();
     if reply.status != StatusCode::NO_CONTENT {
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(reply.media));

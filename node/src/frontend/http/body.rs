@@ -9,12 +9,17 @@ use std::{
 
 use bytes::Bytes;
 use futures::{Stream as _, stream::BoxStream};
-use hyper::body::{Body as HttpBody, Frame, SizeHint};
+use hyper::{
+    HeaderMap,
+    body::{Body as HttpBody, Frame, SizeHint},
+};
 
 pub struct Body {
     inner: Inner,
     /// The buffer is shared with other responses, so it is not charged to the memory budget.
     shared: bool,
+    /// Response headers that describe this body.
+    pub(super) headers: Option<Box<HeaderMap>>,
 }
 
 enum Inner {
@@ -35,7 +40,7 @@ impl std::fmt::Debug for Body {
 
 impl Body {
     pub fn full(bytes: Bytes) -> Self {
-        Self { inner: Inner::Full(Some(bytes).filter(|bytes| !bytes.is_empty())), shared: false }
+        Self { inner: Inner::Full(Some(bytes).filter(|bytes| !bytes.is_empty())), shared: false, headers: None }
     }
 
     pub fn shared(bytes: Bytes) -> Self {
@@ -44,11 +49,11 @@ impl Body {
 
     /// No chunk may be empty.
     pub(super) fn pieces(pieces: VecDeque<Bytes>) -> Self {
-        Self { inner: Inner::Pieces(pieces), shared: false }
+        Self { inner: Inner::Pieces(pieces), shared: false, headers: None }
     }
 
     pub fn stream(stream: BoxStream<'static, Bytes>) -> Self {
-        Self { inner: Inner::Stream(stream), shared: false }
+        Self { inner: Inner::Stream(stream), shared: false, headers: None }
     }
 
     /// If the body is one buffer: that buffer, and whether it is unshared.

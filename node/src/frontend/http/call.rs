@@ -46,7 +46,7 @@ pub(super) async fn reply(
 impl From<CallError> for Problem {
     fn from(error: CallError) -> Self {
         match error {
-            CallError::InvalidToken | CallError::RevokedToken => {
+            CallError::InvalidToken | CallError::InvalidTicket | CallError::RevokedToken => {
                 Self::new(StatusCode::UNAUTHORIZED, "UNAUTHORIZED", error.to_string())
             }
             CallError::RateLimited { retry_after_ms } => Self::too_often(retry_after_ms),

@@ -11,7 +11,8 @@ use crate::{config::origins::Origins, frontend::service::Api, protocol::problem:
 
 const METHODS: &str = "GET, HEAD, POST, PUT, PATCH, DELETE";
 const REQUEST_HEADERS: &str = "Authorization, Content-Type, Idempotency-Key, Last-Event-ID, X-Request-Id";
-const RESPONSE_HEADERS: &str = "Allow, Retry-After, Stakehold-Cursor, WWW-Authenticate, X-Request-Id";
+const RESPONSE_HEADERS: &str =
+    "Allow, Retry-After, Stakehold-Cells, Stakehold-Cluster, Stakehold-Cursor, WWW-Authenticate, X-Request-Id";
 /// How long a browser may reuse a preflight.
 const MAX_AGE_S: u32 = 7_200;
 

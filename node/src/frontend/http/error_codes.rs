@@ -14,6 +14,8 @@ use crate::protocol::problem::Problem;
 type Code = (u16, &'static str);
 
 const DISK_FULL: Code = (507, "DISK_FULL");
+const CURSOR: &[Code] =
+    &[(400, "INVALID_CURSOR"), (409, "CURSOR_MISMATCH"), (410, "CURSOR_TRIMMED"), (503, "NOT_UPGRADED")];
 
 /// What can refuse both a new order and a replacement.
 const EXECUTION: &[Refusal] = &[
@@ -97,7 +99,11 @@ const ROWS: &[Row] = &[
     ("set_cap", &[WALLET_CHANGE], &[]),
     ("set_discount", &[WALLET_CHANGE], &[]),
     ("statement", &[ACCOUNT], &[]),
+    ("events", &[], CURSOR),
+    ("stream", &[MARKET], CURSOR),
+    ("issue_stream_ticket", &[], &[]),
     ("cluster", &[], &[]),
+    ("cluster_stats", &[], &[]),
     ("audit", &[], &[]),
     ("livez", &[], &[]),
     ("readyz", &[], &[]),

@@ -17,7 +17,7 @@
 //! - [`request_id`]: the `X-Request-Id` header, and the id in the log.
 //! - [`upload`]: reads request bodies within their limits.
 //! - [`accept`]: content negotiation.
-//! - [`sse`]: feeds as server-sent events.
+//! - [`streams`]: the handlers of feeds and event streams, which [`sse`] writes.
 //! - [`body`]: response bodies.
 //! - [`unread`]: tracks a large response until the client has read it.
 
@@ -39,6 +39,7 @@ pub mod routes;
 pub mod server;
 mod special;
 pub mod sse;
+mod streams;
 mod unread;
 mod upload;
 

@@ -23,7 +23,7 @@ use super::{
     routes::{Access, Act, Answer, ROUTES, Route, Special},
 };
 use crate::protocol::{
-    json::{ErrorBody, named, time::BOUND_FORMS},
+    json::{ErrorBody, TrimmedBody, named, time::BOUND_FORMS},
     rule_texts::{DISCOUNT, MINIMUM_STAKE, REFERENCE_SCOPE, REMOVAL, SELF_TRADE},
 };
 
@@ -148,6 +148,9 @@ fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuil
         let response = if status == 503 && matches!(route.act, Act::Special(Special::Live | Special::Ready)) {
             failure(&format!("A failed probe gives its cause as text. {about}"))
                 .content("text/plain", ContentBuilder::new().build())
+        } else if status == 410 {
+            let trimmed = ContentBuilder::new().schema(Some(schemas.add::<TrimmedBody>())).build();
+            failure(&about).content("application/json", trimmed)
         } else {
             failure(&about)
         };

@@ -7,7 +7,7 @@ use hyper::{
     header::{ACCEPT, HeaderMap},
 };
 use stakehold_actors::{
-    api::{self, ApiError, Principal},
+    api::{self, ApiError, Principal, stats::SECONDS_MAX},
     domain::types::{AccountId, MarketId, MarketResult, Refusal, RunnerId},
 };
 
@@ -18,13 +18,13 @@ use super::{
     input::Input,
     openapi, reads,
     routes::{Answer, Special},
-    sse,
+    streams::StreamRequest,
 };
 use crate::{
     frontend::service::{Api, CallError, RequestContext},
     protocol::{
         bounds,
-        json::{Empty, accounts, markets},
+        json::{Empty, accounts, markets, stats::Stats, streams::StreamTicket},
         problem::Problem,
     },
 };
@@ -42,7 +42,9 @@ impl Api {
         context: Option<&mut RequestContext<'_>>,
         input: Input<'_>,
         headers: &HeaderMap,
+        request_id: &str,
     ) -> Result<Reply, Problem> {
+        let stream = |context| StreamRequest { api: self, context, query: input.query, headers, request_id };
         match special {
             Special::ListOrders => Box::pin(reads::list_orders(authenticated(context)?, &input)).await,
             Special::ListMarkets => Box::pin(reads::list_markets(authenticated(context)?, &input)).await,
@@ -97,7 +99,18 @@ impl Api {
                 let request = api::Request::TurnInPlay { market, bet_delay_s };
                 call::reply(context, answer, request, false).await
             }
-            Special::Feed => self.follow(authenticated(context)?, input.market()?, headers).await,
+            Special::Feed => stream(authenticated(context)?).feed(input.market()?).await,
+            Special::Events => stream(authenticated(context)?).events().await,
+            Special::Stream => stream(authenticated(context)?).stream().await,
+            Special::IssueTicket => {
+                input.json::<Empty>()?;
+                let (ticket, expires) = authenticated(context)?.issue_ticket().await?;
+                Ok(Reply::json(201, &StreamTicket { ticket, expires }))
+            }
+            Special::Stats => match input.query.get("seconds").unwrap_or(SECONDS_MAX) {
+                seconds @ 1..=SECONDS_MAX => Ok(Reply::json(200, &Stats::from(self.backend.stats(seconds).await?))),
+                _ => Err(Problem::invalid(format!("`seconds` is from 1 to {SECONDS_MAX}."))),
+            },
             Special::Live => Ok(health(if self.backend.live() {
                 Ok(())
             } else {
@@ -148,18 +161,6 @@ impl Api {
             }
         }
         Err(ApiError::Refused(Refusal::AccountExists).into())
-    }
-
-    async fn follow(
-        &self,
-        context: &mut RequestContext<'_>,
-        market: MarketId,
-        headers: &HeaderMap,
-    ) -> Result<Reply, Problem> {
-        let slot = context.admit_feed()?;
-        let last = headers.get("last-event-id").and_then(|id| id.to_str().ok()?.parse().ok());
-        let subscription = self.feeds.subscribe(market, last).await?;
-        Ok(sse::reply(self, subscription, slot))
     }
 }
 

@@ -1,75 +1,108 @@
-//! Encodes a market's feed as server-sent events.
+//! Server-sent events: their encoding, and the loop that writes any stream.
+//!
+//! A blank line dispatches an event, and some clients dispatch one even without data. So only real events end with a
+//! blank line; the greeting and comment heartbeats do not.
+
+use std::{fmt::Display, io::Write as _, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use futures::{StreamExt as _, future::Either, stream};
+use futures::{FutureExt as _, StreamExt as _, stream};
 use hyper::StatusCode;
+use tokio::time::{Instant, Interval, MissedTickBehavior};
 
 use super::{answer::Reply, body::Body};
 use crate::{
-    frontend::service::{
-        Api,
-        feed::{Change, Event, Subscription},
-        limits::Share,
-    },
-    protocol::json::books,
+    frontend::service::{Api, Caller, feed::Change, limits::Share},
+    protocol::json::{self, streams::FeedDelta},
 };
 
-/// Maximum number of events per write.
-const EVENTS_PER_WRITE: usize = 64;
+/// Size after which a write takes no more events.
+const CHUNK_BYTES: usize = 32 << 10;
+/// Proxies and browsers report a stream as open only after its first bytes.
+const GREETING: &[u8] = b"retry: 1000\n";
+const COMMENT_HEARTBEAT: &[u8] = b": heartbeat\n";
 
-/// Streams a subscription until it ends or the node drains. The stream holds the account's feed slot.
-pub(super) fn reply(api: &Api, subscription: Subscription, slot: Option<Share>) -> Reply {
-    let heartbeat = api.limits.feed_heartbeat;
-    let stop = api.stop.clone();
-    let events = stream::unfold((subscription, stop, slot), move |(mut subscription, stop, slot)| async move {
-        let chunk = tokio::select! {
-            biased;
-            () = stop.cancelled() => return None,
-            event = subscription.next() => batch(event?, &mut subscription),
-            () = tokio::time::sleep(heartbeat) => Bytes::from_static(b": heartbeat\n\n"),
-        };
-        Some((chunk, (subscription, stop, slot)))
-    });
-    // Proxies and browsers report the stream as open only after its first bytes.
-    let greeting = stream::once(std::future::ready(Bytes::from_static(b"retry: 1000\n\n")));
-    let body = Body::stream(greeting.chain(events).boxed());
-    Reply { status: StatusCode::OK, media: "text/event-stream", body }
+/// What a stream carries.
+pub(super) trait Source: Send + 'static {
+    /// The next encoded event. Must be cancel-safe, and keep returning `None` after the end.
+    fn next(&mut self) -> impl Future<Output = Option<Bytes>> + Send;
+
+    /// A heartbeat event, if the stream has those instead of comments.
+    fn heartbeat(&self, _now: u64) -> Option<Bytes> {
+        None
+    }
 }
 
-/// Encodes `first` and the events that are already waiting as one chunk.
-fn batch(first: Event, subscription: &mut Subscription) -> Bytes {
-    let encode = |event: &Event| match event {
-        Event::Image(book) => sse("image", book.sequence, &books::Book::from(book.clone())),
-        Event::Delta(change) => change.sse(),
-    };
-    let mut chunk = Either::Left(encode(&first));
-    for _ in 1..EVENTS_PER_WRITE {
-        let Some(event) = subscription.try_next() else { break };
-        let mut bytes = match chunk {
-            Either::Left(first) => first.to_vec(),
-            Either::Right(bytes) => bytes,
+/// Streams a source until it ends, its token is revoked or the node drains.
+pub(super) fn reply(api: &Api, caller: Caller, slots: Vec<Share>, heartbeat: Duration, source: impl Source) -> Reply {
+    let greeting = [GREETING, &source.heartbeat(api.clock.now_ms()).unwrap_or_default()].concat();
+    let mut ticks = tokio::time::interval_at(Instant::now() + heartbeat, heartbeat.max(Duration::from_millis(1)));
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let writer = Writer { api: api.shared(), caller, ticks, source, _slots: slots };
+    let chunks = stream::unfold(writer, |mut writer| async move { Some((writer.chunk().await?, writer)) });
+    let body = stream::iter([greeting.into()]).chain(chunks).take_until(api.stop.child_token().cancelled_owned());
+    Reply { status: StatusCode::OK, media: "text/event-stream", body: Body::stream(body.boxed()) }
+}
+
+struct Writer<S> {
+    api: Arc<Api>,
+    caller: Caller,
+    ticks: Interval,
+    source: S,
+    _slots: Vec<Share>,
+}
+
+impl<S: Source> Writer<S> {
+    async fn chunk(&mut self) -> Option<Bytes> {
+        let chunk = tokio::select! {
+            biased;
+            _ = self.ticks.tick() => {
+                self.source.heartbeat(self.api.clock.now_ms()).unwrap_or(Bytes::from_static(COMMENT_HEARTBEAT))
+            }
+            event = self.source.next() => self.batch(event?),
         };
-        bytes.extend_from_slice(&encode(&event));
-        chunk = Either::Right(bytes);
+        if chunk.len() >= CHUNK_BYTES {
+            // A fast reader with a backlog shares this thread with bets.
+            tokio::task::yield_now().await;
+        }
+        self.caller.is_valid(&self.api).then_some(chunk)
     }
-    match chunk {
-        Either::Left(bytes) => bytes,
-        Either::Right(bytes) => bytes.into(),
+
+    /// Appends the events that are already waiting. A lone event is not copied.
+    fn batch(&mut self, first: Bytes) -> Bytes {
+        let mut rest = Vec::new();
+        while first.len() + rest.len() < CHUNK_BYTES
+            && let Some(Some(event)) = self.source.next().now_or_never()
+        {
+            rest.extend_from_slice(&event);
+        }
+        if rest.is_empty() { first } else { [&first[..], &rest].concat().into() }
     }
 }
 
 impl Change {
     /// The change as a server-sent event, encoded once for all subscribers.
     pub fn sse(&self) -> Bytes {
-        self.encoded(|delta| sse("delta", delta.sequence, &books::Delta::from(delta.clone())))
+        self.encoded(|delta| sse("delta", delta.sequence, &FeedDelta::new(delta, self.definition.as_deref())))
+    }
+
+    /// The data of that event.
+    pub(super) fn json(&self) -> Bytes {
+        let event = self.sse();
+        event.slice(memchr::memchr(b'{', &event).expect("the data is an object")..event.len() - 2)
     }
 }
 
 /// One server-sent event.
 pub fn sse<T: serde::Serialize>(event: &str, id: u64, data: &T) -> Bytes {
-    let mut text = format!("event: {event}\nid: {id}\ndata: ").into_bytes();
-    // Plain structs with string keys: serialising them to memory cannot fail.
-    serde_json::to_writer(&mut text, data).expect("plain data");
+    encode(event, id, &json::bytes(data))
+}
+
+/// `json` is compact, so it has no line break.
+pub(super) fn encode(event: &str, id: impl Display, json: &[u8]) -> Bytes {
+    let mut text = Vec::with_capacity(json.len() + 64);
+    write!(text, "event: {event}\nid: {id}\ndata: ").expect("a write to memory");
+    text.extend_from_slice(json);
     text.extend_from_slice(b"\n\n");
     text.into()
 }

@@ -5,6 +5,8 @@
 //! stops reading, the task stops reading too. Calls in flight still complete and release their slots, and the
 //! connection is closed after a timeout.
 
+mod topic;
+
 use std::{
     collections::{BTreeMap, VecDeque},
     sync::Arc,
@@ -12,25 +14,22 @@ use std::{
 };
 
 use futures::{
-    FutureExt as _, Stream, StreamExt as _,
+    FutureExt as _, StreamExt as _,
     future::BoxFuture,
-    stream::{self, BoxStream, FuturesUnordered, SelectAll},
+    stream::{BoxStream, FuturesUnordered, SelectAll},
 };
 use quinn::{Connection, RecvStream, SendStream, VarInt};
-use stakehold_actors::{
-    api::{ApiError, Principal, Request, Response},
-    domain::types::MarketId,
-};
+use stakehold_actors::api::{ApiError, Principal, Request, Response};
 use tokio::sync::mpsc;
 use tokio_util::{
     sync::{CancellationToken, DropGuard},
     task::TaskTracker,
 };
 
+use self::topic::Topic;
 use crate::{
     frontend::service::{
         Api, CallError, Caller, RequestContext,
-        feed::{Event, Subscription},
         limits::Share,
         unread::{PIECE, Room, UNREAD_TIME},
     },
@@ -263,7 +262,7 @@ impl<'a> Session<'a> {
     }
 
     fn event(&mut self, event: &FromServer, writer: &mut FrameWriter) {
-        if let FromServer::Ended { id, .. } = event {
+        if let FromServer::Ended { id, .. } | FromServer::EventsRejected { id, .. } = event {
             self.followed.remove(id);
         }
         writer.push(event);
@@ -282,11 +281,11 @@ impl<'a> Session<'a> {
                 Ok(context) => self.calls.push(issue_token(context, id, Principal::Account(account)).boxed()),
                 Err(error) => writer.push(&FromServer::Token { id, outcome: Err(error) }),
             },
-            FromClient::Follow { id, market } => {
-                if let Err(error) = self.follow(id, market) {
-                    writer.push(&FromServer::Ended { id, error });
-                }
+            FromClient::Follow { id, market } => self.subscribe(id, Topic::Book(market), writer),
+            FromClient::FollowDetailed { id, market, after } => {
+                self.subscribe(id, Topic::Market(market, after), writer)
             }
+            FromClient::FollowEvents { id, selection } => self.subscribe(id, Topic::Events(selection), writer),
             FromClient::Unfollow { id } => {
                 self.followed.remove(&id);
             }
@@ -313,35 +312,24 @@ impl<'a> Session<'a> {
         Ok(context)
     }
 
-    fn follow(&mut self, id: u64, market: MarketId) -> Result<(), ApiError> {
+    fn subscribe(&mut self, id: u64, topic: Topic, writer: &mut FrameWriter) {
+        if let Err(error) = self.follow(id, topic) {
+            writer.push(&FromServer::Ended { id, error });
+        }
+    }
+
+    /// Starts a subscription, which replaces any with the same id.
+    fn follow(&mut self, id: u64, topic: Topic) -> Result<(), ApiError> {
         let mut context = self.begin(1)?;
         self.followed.remove(&id);
         if self.followed.len() >= FOLLOWED_MAX {
             return Err(ApiError::Invalid(format!("Follow at most {FOLLOWED_MAX} markets on one connection.")));
         }
-        let slot = context.admit_feed().map_err(wire_error)?;
-        let (api, end) = (Arc::clone(self.api), CancellationToken::new());
-        // Spawned because feeds are not polled during a blocked write, and a pending subscription holds memory.
-        let subscribe = async move { api.feeds.subscribe(market, None).await };
-        let subscribed = tokio::spawn(end.clone().run_until_cancelled_owned(subscribe));
-        let feed = subscribed.map(move |found| feed(id, found.ok().flatten().unwrap_or(Err(ApiError::Unavailable))));
-        self.feeds.push(feed.flatten_stream().take_until(end.clone().cancelled_owned()).boxed());
+        let (slot, end) = (topic.admit(&mut context).map_err(wire_error)?, CancellationToken::new());
+        self.feeds.push(topic.subscribe(Arc::clone(self.api), self.caller, id, &end));
         self.followed.insert(id, (end.drop_guard(), slot));
         Ok(())
     }
-}
-
-/// A subscription's events, followed by `Ended` with the reason.
-fn feed(id: u64, subscription: Result<Subscription, ApiError>) -> impl Stream<Item = FromServer> {
-    let error = subscription.as_ref().err().cloned().unwrap_or(ApiError::Unavailable);
-    let events = stream::unfold(subscription.ok(), move |mut subscription| async move {
-        let message = match subscription.as_mut()?.next().await? {
-            Event::Image(book) => FromServer::Image { id, book },
-            Event::Delta(change) => FromServer::Delta { id, delta: change.delta.clone() },
-        };
-        Some((message, subscription))
-    });
-    events.chain(stream::iter([FromServer::Ended { id, error }]))
 }
 
 async fn call(api: &Api, mut context: RequestContext<'_>, id: u64, request: Request, detailed: bool) -> Done {
@@ -366,6 +354,14 @@ fn bytes_of_list(response: &Response) -> usize {
         Response::Markets(markets) => size_of_val(&markets[..]),
         Response::Statement { lines } => size_of_val(&lines[..]),
         Response::Accounts(accounts) => size_of_val(&accounts[..]),
+        Response::Events(_)
+        | Response::MarketState(_)
+        | Response::MarketRows(_)
+        | Response::OrderDetails(_)
+        | Response::ClearedMarkets(_)
+        | Response::Depth(_)
+        | Response::PriceHistory(_)
+        | Response::Trades(_) => postcard::experimental::serialized_size(response).unwrap_or(0),
         _ => 0,
     }
 }
@@ -377,7 +373,9 @@ async fn issue_token(mut context: RequestContext<'_>, id: u64, owner: Principal)
 /// Maps the service's error to the wire's, which has no variants for tokens or per-account limits.
 pub(super) fn wire_error(error: CallError) -> ApiError {
     match error {
-        CallError::InvalidToken | CallError::RevokedToken => ApiError::Invalid(error.to_string()),
+        CallError::InvalidToken | CallError::InvalidTicket | CallError::RevokedToken => {
+            ApiError::Invalid(error.to_string())
+        }
         CallError::RateLimited { retry_after_ms } | CallError::TooManyFeeds { retry_after_ms, .. } => {
             ApiError::Busy { retry_after_ms }
         }

@@ -5,7 +5,7 @@ use std::{net::SocketAddr, sync::atomic::Ordering};
 use quinn::crypto::rustls::QuicServerConfig;
 use stakehold_actors::{
     api::{MarketDelta, Response},
-    domain::types::{AccountId, MarketStatus, Minor, Reference, Refusal},
+    domain::types::{AccountId, MarketId, MarketStatus, Minor, Reference, Refusal},
 };
 use stakehold_raft::NodeId;
 

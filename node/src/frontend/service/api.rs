@@ -1,6 +1,7 @@
 //! [`Api`]: the state that front ends share, and the steps that [`RequestContext`](super::RequestContext) runs.
 
 use std::{
+    sync::Weak,
     sync::{
         Arc, OnceLock,
         atomic::{AtomicBool, Ordering},
@@ -22,6 +23,7 @@ use super::{
     auth::{self, TokenHash},
     backend::Backend,
     effort::Efforts,
+    events::Events,
     feed::Feeds,
     limits::{Buckets, InFlight, Limits, Permit, Share, Shares},
     metrics::Metrics,
@@ -34,6 +36,8 @@ use crate::{config::origins::Origins, protocol::bounds};
 /// How long authentication waits for a restarted node to catch up on issued tokens.
 const TOKEN_WAIT: Duration = Duration::from_secs(2);
 const TOKEN_POLL: Duration = Duration::from_millis(10);
+/// Open event streams per account and node. Each can hold a page of every cell.
+pub(super) const ACCOUNT_STREAMS_MAX: usize = 32;
 
 /// Everything the front ends of one node share. See [`Api::new`].
 pub struct Api {
@@ -42,6 +46,7 @@ pub struct Api {
     pub entropy: Arc<dyn Entropy>,
     pub limits: Limits,
     pub feeds: Feeds,
+    pub(crate) events: Events,
     pub metrics: Metrics,
     pub in_flight: InFlight,
     /// Requests in flight per account.
@@ -50,6 +55,8 @@ pub struct Api {
     pub connections: Arc<Shares>,
     /// Open feeds per account.
     open_feeds: Arc<Shares>,
+    /// Open event streams per account.
+    pub(super) open_streams: Arc<Shares>,
     pub(in crate::frontend) uploads: Uploads,
     pub unread: Unread,
     buckets: Buckets,
@@ -57,6 +64,7 @@ pub struct Api {
     /// Ends feeds when the node drains.
     pub stop: CancellationToken,
     ids: Ids,
+    this: Weak<Self>,
     /// Remembers a true [`Api::has_catalogue`].
     catalogue_seen: AtomicBool,
     /// Set by [`Api::allow_origins`].
@@ -81,7 +89,10 @@ impl Api {
         stop: CancellationToken,
         metrics: Metrics,
     ) -> Arc<Self> {
-        Arc::new(Self {
+        Arc::new_cyclic(|this| Self {
+            this: this.clone(),
+            events: Events::new(backend.journal(), metrics.streams()),
+            open_streams: Shares::new(ACCOUNT_STREAMS_MAX),
             feeds: Feeds::new(Arc::clone(&backend)),
             metrics,
             in_flight: InFlight::new(limits.in_flight_max),
@@ -112,6 +123,11 @@ impl Api {
             self.catalogue_seen.store(true, Ordering::Relaxed);
         }
         self.catalogue_seen.load(Ordering::Relaxed)
+    }
+
+    /// A handle for a stream that outlives its request.
+    pub(crate) fn shared(&self) -> Arc<Self> {
+        self.this.upgrade().expect("an `Api` exists only in its `Arc`")
     }
 
     /// Generates a request id.

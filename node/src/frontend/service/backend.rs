@@ -1,11 +1,18 @@
 //! The front ends' interface to the node: calls, feeds, tokens, health and metrics. The gateway implements it, and
 //! tests use a fake.
 
-use futures::{TryFutureExt as _, future::BoxFuture, stream::BoxStream};
+use std::sync::Arc;
+
+use futures::{StreamExt as _, TryFutureExt as _, TryStreamExt as _, future::BoxFuture, stream::BoxStream};
 use stakehold_actors::{
-    api::{ApiError, BookView, Call, Details, MarketDelta, Principal, Response},
-    domain::types::MarketId,
+    api::{
+        ApiError, BookView, Call, Details, MarketDelta, Principal, Response,
+        journal::{JournalError, JournalRead},
+        stats::ClusterStats,
+    },
+    domain::{catalogue::MarketState, types::MarketId},
 };
+use stakehold_raft::{CellId, Cells, journal::Page};
 
 /// A node as its front ends see it. Many tasks call it concurrently, so methods must be cheap and must not block.
 pub trait Backend: Send + Sync + 'static {
@@ -38,6 +45,39 @@ pub trait Backend: Send + Sync + 'static {
     /// # Errors
     /// `UNKNOWN_MARKET`, or `Unavailable` if no replica of the market is reachable.
     fn feed(&self, market: MarketId) -> BoxFuture<'static, Result<MarketFeed, ApiError>>;
+
+    /// As [`feed`](Self::feed), with the market's definitions.
+    fn feed_detailed(&self, market: MarketId) -> BoxFuture<'static, Result<DetailedFeed, ApiError>> {
+        Box::pin(self.feed(market).map_ok(|MarketFeed { image, deltas }| DetailedFeed {
+            image: (image, None),
+            deltas: deltas.map_ok(|delta| (delta, None)).boxed(),
+        }))
+    }
+
+    /// The cells' journals, if this backend keeps any.
+    fn journal(&self) -> Option<Arc<dyn JournalSource>> {
+        None
+    }
+
+    /// The numbers of records and of retained closed volumes in each local cell's journal.
+    fn journal_sizes(&self) -> Vec<(CellId, u64, u64)> {
+        Vec::new()
+    }
+
+    /// The cluster's activity in the last `seconds`.
+    fn stats(&self, _seconds: u64) -> BoxFuture<'_, Result<ClusterStats, ApiError>> {
+        Box::pin(async { Err(ApiError::Unavailable) })
+    }
+
+    /// The cluster's key for stream tickets, once one has been issued.
+    fn ticket_key(&self) -> Option<[u8; 32]> {
+        None
+    }
+
+    /// As [`ticket_key`](Self::ticket_key), but creates the key on first use.
+    fn ensure_ticket_key(&self) -> BoxFuture<'_, Result<[u8; 32], ApiError>> {
+        Box::pin(async { self.ticket_key().ok_or(ApiError::Unavailable) })
+    }
 
     /// Looks up a token hash in this node's copy of the replicated token records.
     fn principal(&self, token_hash: &[u8; 32]) -> Option<Principal>;
@@ -77,6 +117,35 @@ pub trait Backend: Send + Sync + 'static {
     /// Number of actors restarted after a panic since the node started, by kind: `market` or `wallet`.
     fn actor_restarts(&self) -> Vec<(&'static str, u64)> {
         Vec::new()
+    }
+}
+
+/// Unfiltered access to the journals of all cells.
+pub trait JournalSource: Send + Sync + 'static {
+    /// `None` until this node has the cluster's founding record.
+    fn cluster(&self) -> Option<ClusterInfo>;
+
+    fn read(&self, cell: CellId, read: JournalRead) -> BoxFuture<'_, Result<Page, JournalError>>;
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClusterInfo {
+    pub id: String,
+    pub cells: Cells,
+}
+
+/// An image or delta, and the definition that comes with it.
+pub type Defined<T> = (T, Option<Arc<MarketState>>);
+
+/// The successor of [`MarketFeed`].
+pub struct DetailedFeed {
+    pub image: Defined<BookView>,
+    pub deltas: BoxStream<'static, Result<Defined<MarketDelta>, Lagged>>,
+}
+
+impl std::fmt::Debug for DetailedFeed {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("DetailedFeed").field("image", &self.image).finish_non_exhaustive()
     }
 }
 

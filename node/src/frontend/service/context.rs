@@ -8,12 +8,17 @@ use stakehold_actors::{
 
 use super::{
     Api,
+    api::ACCOUNT_STREAMS_MAX,
     limits::{Permit, Share},
+    ticket,
 };
 use crate::protocol::order_pages::Orders;
 
 /// Pages that [`RequestContext::catalogue_rows`] reads.
 const CATALOGUE_PAGES_MAX: usize = 5;
+
+/// Requests that opening an event stream counts as.
+const EVENTS_COST: u32 = 16;
 
 /// One authenticated client request.
 ///
@@ -42,6 +47,11 @@ pub(crate) struct Caller {
 }
 
 impl Caller {
+    /// Whether the token has not been revoked. Streams check this before they send anything.
+    pub fn is_valid(&self, api: &Api) -> bool {
+        api.backend.principal(&self.token_hash) == Some(self.principal)
+    }
+
     pub fn principal(&self) -> Principal {
         self.principal
     }
@@ -53,6 +63,8 @@ pub(crate) enum CallError {
     /// The token is malformed or unknown.
     #[error("This token is not valid here; check it, or ask the operator for one.")]
     InvalidToken,
+    #[error("This ticket is expired or not valid; get a new one from POST /v1/stream/tickets.")]
+    InvalidTicket,
     /// The token was revoked after the connection authenticated.
     #[error("This token has ended; ask the operator for another one.")]
     RevokedToken,
@@ -77,9 +89,21 @@ impl<'a> RequestContext<'a> {
         Ok(Self::new(api, Caller { principal, token_hash }, request_id))
     }
 
+    /// Starts a request that carries a [ticket]. The front end must allow this for streams only.
+    pub fn redeem(api: &'a Api, text: &str, request_id: u64) -> Result<Self, CallError> {
+        let token_hash = api.backend.ticket_key().and_then(|key| ticket::verify(&key, text, api.clock.now_ms()));
+        match token_hash
+            .and_then(|token_hash| Some(Caller { principal: api.backend.principal(&token_hash)?, token_hash }))
+        {
+            Some(caller) => Ok(Self::new(api, caller, request_id)),
+            None if api.backend.knows_tokens() => Err(CallError::InvalidTicket),
+            None => Err(ApiError::Unavailable.into()),
+        }
+    }
+
     /// Starts another request of an authenticated caller, unless its token has been revoked since.
     pub fn resume(api: &'a Api, caller: Caller, request_id: u64) -> Result<Self, CallError> {
-        if api.backend.principal(&caller.token_hash) != Some(caller.principal) {
+        if !caller.is_valid(api) {
             return Err(CallError::RevokedToken);
         }
         Ok(Self::new(api, caller, request_id))
@@ -156,6 +180,24 @@ impl<'a> RequestContext<'a> {
         self.api
             .enter_feed(self.principal())
             .map_err(|retry_after_ms| CallError::TooManyFeeds { limit, retry_after_ms })
+    }
+
+    /// As [`admit_feed`](Self::admit_feed), for an event stream. Opening one reads every cell.
+    pub fn admit_events(&mut self) -> Result<Option<Share>, CallError> {
+        self.charge(EVENTS_COST)?;
+        let full = CallError::TooManyFeeds { limit: ACCOUNT_STREAMS_MAX, retry_after_ms: 1_000 };
+        match self.principal() {
+            Principal::Account(account) => self.api.open_streams.enter(account, 1).map(Some).ok_or(full),
+            Principal::Operator => Ok(None),
+        }
+    }
+
+    /// Issues a [ticket] for this request's token, and returns it with its expiry.
+    pub async fn issue_ticket(&mut self) -> Result<(String, u64), CallError> {
+        self.charge(1)?;
+        let key = self.api.backend.ensure_ticket_key().await?;
+        let expires = self.api.clock.now_ms() + ticket::LIFETIME_MS;
+        Ok((ticket::sign(&key, &self.caller.token_hash, expires), expires))
     }
 
     /// Issues an additional token for the operator or an existing account.

@@ -2,26 +2,29 @@
 //!
 //! Subscribers share one hub per market, which holds the book and a ring buffer of recent changes. A subscription is a
 //! cursor into that ring. A subscriber that falls behind the ring gets a new image, so it builds up no backlog.
+//! A hub outlives its last subscriber for a while, so that a lone one can resume too.
 
 use std::{
     collections::{BTreeMap, VecDeque},
     sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak},
+    time::Duration,
 };
 
 use bytes::Bytes;
 use futures::StreamExt as _;
 use stakehold_actors::{
     api::{ApiError, BookView, MarketDelta},
-    domain::types::MarketId,
+    domain::{catalogue::MarketState, types::MarketId},
 };
 use tokio::sync::watch;
-use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::backend::{Backend, Lagged, MarketFeed};
+use super::backend::{Backend, Defined, DetailedFeed, Lagged};
 use crate::protocol::book;
 
 /// How many changes a subscriber may lag behind, or resume across.
 pub const RING: usize = 512;
+/// A hub is dropped after one to two such periods without subscribers.
+pub(crate) const LINGER: Duration = Duration::from_secs(30);
 
 /// The markets that have subscribers on this node.
 pub struct Feeds {
@@ -39,6 +42,8 @@ impl std::fmt::Debug for Feeds {
 #[derive(Debug)]
 pub struct Change {
     pub delta: MarketDelta,
+    /// Present if this change raised the market's version.
+    pub definition: Option<Arc<MarketState>>,
     encoded: OnceLock<Bytes>,
 }
 
@@ -52,14 +57,16 @@ impl Change {
 struct Hub {
     state: Mutex<State>,
     changed: watch::Sender<()>,
-    _stop_forwarding: DropGuard,
 }
 
 struct State {
     book: BookView,
+    definition: Option<Arc<MarketState>>,
     /// Consecutive changes, ending at `book.sequence`. May be empty.
     ring: VecDeque<Arc<Change>>,
     ended: bool,
+    /// A subscriber has left in the current [`LINGER`] period.
+    was_left: bool,
 }
 
 /// An item of a feed.
@@ -97,7 +104,7 @@ impl Feeds {
         let hub = match self.live_hub(market) {
             Some(hub) => hub,
             None => {
-                let feed = self.backend.feed(market).await?;
+                let feed = self.backend.feed_detailed(market).await?;
                 // A concurrent subscriber may have created the hub during the await.
                 self.live_hub(market).unwrap_or_else(|| self.create_hub(market, feed))
             }
@@ -110,7 +117,7 @@ impl Feeds {
         lock(&self.hubs).get(&market).and_then(Weak::upgrade).filter(|hub| !lock(&hub.state).ended)
     }
 
-    fn create_hub(&self, market: MarketId, feed: MarketFeed) -> Arc<Hub> {
+    fn create_hub(&self, market: MarketId, feed: DetailedFeed) -> Arc<Hub> {
         let mut hubs = lock(&self.hubs);
         hubs.retain(|_, hub| hub.strong_count() > 0);
         let hub = start(&self.backend, market, feed);
@@ -120,7 +127,7 @@ impl Feeds {
 
     /// Number of markets with subscribers.
     pub fn followed(&self) -> usize {
-        lock(&self.hubs).values().filter(|hub| hub.strong_count() > 0).count()
+        lock(&self.hubs).values().filter_map(Weak::upgrade).filter(|hub| !hub.changed.is_closed()).count()
     }
 }
 
@@ -128,52 +135,40 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn start(backend: &Arc<dyn Backend>, market: MarketId, feed: MarketFeed) -> Arc<Hub> {
-    let stop = CancellationToken::new();
-    let state = State { book: feed.image.clone(), ring: VecDeque::new(), ended: false };
-    let hub = Arc::new(Hub {
-        state: Mutex::new(state),
-        changed: watch::Sender::new(()),
-        _stop_forwarding: stop.clone().drop_guard(),
-    });
-    let forward = forward(Arc::clone(backend), market, feed, Arc::downgrade(&hub));
+fn start(backend: &Arc<dyn Backend>, market: MarketId, feed: DetailedFeed) -> Arc<Hub> {
+    let (book, definition) = feed.image.clone();
+    let state = State { book, definition, ring: VecDeque::new(), ended: false, was_left: false };
+    let hub = Arc::new(Hub { state: Mutex::new(state), changed: watch::Sender::new(()) });
+    let (backend, owned) = (Arc::clone(backend), Arc::clone(&hub));
     tokio::spawn(async move {
-        tokio::select! { biased; () = stop.cancelled() => {} () = forward => {} }
+        tokio::select! { biased; () = owned.abandoned() => {} () = forward(&*backend, market, feed, &owned) => {} }
+        owned.end();
     });
     hub
 }
 
-/// Forwards the backend's deltas to the hub until the last subscriber leaves or the backend ends the feed.
-async fn forward(backend: Arc<dyn Backend>, market: MarketId, mut feed: MarketFeed, hub: Weak<Hub>) {
-    loop {
-        let next = feed.deltas.next().await;
-        let Some(live) = hub.upgrade() else { return };
+/// Forwards the backend's deltas to the hub until the backend ends the feed.
+async fn forward(backend: &dyn Backend, market: MarketId, mut feed: DetailedFeed, hub: &Hub) {
+    while let Some(next) = feed.deltas.next().await {
         let applied = match next {
-            Some(Ok(delta)) => live.apply(delta),
-            Some(Err(Lagged)) => false,
-            None => return live.end(),
+            Ok(delta) => hub.apply(delta),
+            Err(Lagged) => false,
         };
         if !applied {
-            drop(live);
-            let new = backend.feed(market).await;
-            let Some(live) = hub.upgrade() else { return };
-            match new {
-                Ok(new) => {
-                    let mut state = lock(&live.state);
-                    state.book = new.image.clone();
-                    state.ring.clear();
-                    feed = new;
-                }
-                Err(_) => return live.end(),
-            }
-            live.changed.send_replace(());
+            let Ok(new) = backend.feed_detailed(market).await else { return };
+            feed = new;
+            let mut state = lock(&hub.state);
+            (state.book, state.definition) = feed.image.clone();
+            state.ring.clear();
+            drop(state);
+            hub.changed.send_replace(());
         }
     }
 }
 
 impl Hub {
     /// Returns false if the delta is out of sequence.
-    fn apply(&self, delta: MarketDelta) -> bool {
+    fn apply(&self, (delta, definition): Defined<MarketDelta>) -> bool {
         let mut state = lock(&self.state);
         if book::apply(&mut state.book, &delta).is_err() {
             return false;
@@ -181,10 +176,22 @@ impl Hub {
         if state.ring.len() == RING {
             state.ring.pop_front();
         }
-        state.ring.push_back(Arc::new(Change { delta, encoded: OnceLock::new() }));
+        if definition.is_some() {
+            state.definition.clone_from(&definition);
+        }
+        state.ring.push_back(Arc::new(Change { delta, definition, encoded: OnceLock::new() }));
         drop(state);
         self.changed.send_replace(());
         true
+    }
+
+    async fn abandoned(&self) {
+        loop {
+            tokio::time::sleep(LINGER).await;
+            if !std::mem::take(&mut lock(&self.state).was_left) && self.changed.is_closed() {
+                return;
+            }
+        }
     }
 
     fn end(&self) {
@@ -193,7 +200,23 @@ impl Hub {
     }
 }
 
+impl Drop for Subscription {
+    fn drop(&mut self) {
+        lock(&self.hub.state).was_left = true;
+    }
+}
+
 impl Subscription {
+    /// The market's latest definition.
+    pub(super) fn definition(&self) -> Option<Arc<MarketState>> {
+        lock(&self.hub.state).definition.clone()
+    }
+
+    /// Waits until the hub has reached a sequence number.
+    pub(super) async fn reached(&mut self, sequence: u64) {
+        while lock(&self.hub.state).book.sequence < sequence && self.changed.changed().await.is_ok() {}
+    }
+
     /// The next event, if one is ready.
     pub fn try_next(&mut self) -> Option<Event> {
         let state = lock(&self.hub.state);

@@ -63,7 +63,7 @@ impl Default for Limits {
             account_feeds: 4_096,
             deadline: Duration::from_secs(10),
             answer_time_max: Duration::from_secs(90),
-            feed_heartbeat: Duration::from_secs(15),
+            feed_heartbeat: Duration::from_secs(2),
             drain_time: Duration::from_secs(10),
         }
     }

@@ -1,6 +1,7 @@
 //! Collects and encodes the metrics of the front ends and the backend.
 
 mod format;
+pub(super) mod streams;
 
 use std::{
     collections::BTreeMap,
@@ -21,6 +22,7 @@ use prometheus_client::{
 };
 
 pub(crate) use self::format::Format;
+use self::streams::StreamMetrics;
 use super::backend::{Backend, CellGauges, Distribution, Gauges};
 
 /// Upper bounds of the latency buckets, in seconds. They are densest around normal latencies.
@@ -57,6 +59,7 @@ struct Counts {
     native: [AtomicU64; 2],
     in_flight: AtomicU64,
     feeds: AtomicU64,
+    streams: Arc<StreamMetrics>,
     /// Certificate expiry in seconds since the Unix epoch; 0 until set.
     certificates_end: AtomicU64,
 }
@@ -89,6 +92,7 @@ impl Metrics {
             native: Default::default(),
             in_flight: AtomicU64::new(0),
             feeds: AtomicU64::new(0),
+            streams: Arc::default(),
             certificates_end: AtomicU64::new(0),
         });
         let mut registry = Registry::with_prefix("stakehold");
@@ -111,6 +115,10 @@ impl Metrics {
     pub fn connection(&self) -> Connection<'_> {
         self.counts.connections.fetch_add(1, Ordering::Relaxed);
         Connection(&self.counts.connections)
+    }
+
+    pub(super) fn streams(&self) -> Arc<StreamMetrics> {
+        self.counts.streams.clone()
     }
 
     pub fn turned_away(&self) {
@@ -208,6 +216,8 @@ impl Collector for Counts {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut to = Encoder(encoder);
         self.front(&mut to)?;
+        self.streams.encode(&mut to)?;
+        streams::journals(&mut to, &self.backend.journal_sizes())?;
         node(&mut to, &self.backend.gauges())?;
         to.family("actor_restarts", "Actors restarted after a panic", MetricType::Counter, None, &|encoder| {
             for (actor, count) in self.backend.actor_restarts() {

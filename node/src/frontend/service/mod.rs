@@ -10,6 +10,9 @@
 //! - [`upload`]: the memory budget for request bodies.
 //! - [`unread`]: the memory budget for responses that clients have not read.
 //! - [`feed`]: fans a market's feed out to its subscribers.
+//! - [`follow`]: one subscriber's feed, with definitions and missed trades.
+//! - [`events`]: the event stream.
+//! - [`ticket`]: stream tickets for browsers.
 //! - [`metrics`]: the counters and gauges behind `/metrics`.
 
 mod api;
@@ -17,10 +20,13 @@ pub mod auth;
 pub mod backend;
 mod context;
 mod effort;
+pub(crate) mod events;
 pub mod feed;
+pub(crate) mod follow;
 pub mod limits;
 pub mod metrics;
 pub mod request_id;
+mod ticket;
 pub mod unread;
 pub(super) mod upload;
 

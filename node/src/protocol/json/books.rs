@@ -114,12 +114,14 @@ pub enum FeedEvent {
     Image {
         /// The book's sequence number. Pass it as `Last-Event-ID` to resume.
         id: u64,
+        #[schema(value_type = super::streams::FeedImage)]
         data: Book,
     },
     /// The next change.
     Delta {
         /// The change's sequence number. Pass it as `Last-Event-ID` to resume.
         id: u64,
+        #[schema(value_type = super::streams::FeedDelta)]
         data: Delta,
     },
 }

@@ -11,6 +11,8 @@
 //! - [`orders`], [`changes`]: placing, cancelling and changing orders.
 //! - [`order_state`]: an order's state and fills.
 //! - [`cluster`]: status and audit.
+//! - [`stats`]: recent activity.
+//! - [`events`], [`streams`]: journal records, and the other items of streams.
 //! - [`named`]: schemas of bounded scalars and enumerations.
 //! - [`lenient`], [`time`]: other spellings that requests may use.
 
@@ -24,6 +26,7 @@ pub mod catalogue;
 pub mod changes;
 pub mod cleared;
 pub mod cluster;
+pub mod events;
 pub(crate) mod lenient;
 pub mod market_data;
 mod market_list;
@@ -32,6 +35,8 @@ pub mod named;
 mod new_market;
 mod order_state;
 pub mod orders;
+pub mod stats;
+pub mod streams;
 pub(crate) mod time;
 
 /// Defines a JSON object with the fields of an API type, and conversions both ways. A `derived` field is computed from
@@ -92,6 +97,20 @@ pub struct ErrorDetail {
     /// Milliseconds to wait before retrying.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retry_after_ms: Option<u64>,
+}
+
+/// The body of a `CURSOR_TRIMMED` response.
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(crate) struct TrimmedBody {
+    pub error: TrimmedDetail,
+}
+
+#[derive(Clone, Debug, Serialize, ToSchema)]
+pub(crate) struct TrimmedDetail {
+    #[serde(flatten)]
+    pub detail: ErrorDetail,
+    /// The oldest cursor from which the stream can resume.
+    pub cursor: String,
 }
 
 /// A value as JSON text.

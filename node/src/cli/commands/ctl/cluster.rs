@@ -25,6 +25,12 @@ pub enum ClusterCommand {
         #[arg(long)]
         only: bool,
     },
+    /// Show the cluster's recent bets, refusals, errors and latency.
+    Stats {
+        /// The period in seconds, at most 900.
+        #[arg(long, default_value_t = 60)]
+        seconds: u64,
+    },
 }
 
 #[derive(Debug, Subcommand)]
@@ -37,6 +43,7 @@ pub async fn run(session: &Session<'_>, command: ClusterCommand) -> Result<Outpu
     match command {
         ClusterCommand::Status => status(session).await,
         ClusterCommand::Token { only } => token(session, only).await,
+        ClusterCommand::Stats { seconds } => super::stats::run(session, seconds).await,
     }
 }
 

@@ -23,6 +23,7 @@ mod orders;
 mod parse;
 mod selection;
 mod show;
+mod stats;
 
 use std::{
     cell::{RefCell, RefMut},

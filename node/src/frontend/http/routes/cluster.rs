@@ -1,10 +1,10 @@
-//! Routes for the cluster's status and audit.
+//! Routes for the cluster's status, statistics and audit.
 
 use hyper::Method;
 use stakehold_actors::api::Request;
 
-use super::{Route, call};
-use crate::protocol::json::cluster;
+use super::{Act, Route, Special, call, route};
+use crate::protocol::json::{cluster, stats};
 
 pub(super) const CLUSTER: Route =
     call(Method::GET, "/v1/cluster", "cluster", "Nodes, cells, leaders, lag, outboxes", |_| Ok(Request::Status))
@@ -15,3 +15,14 @@ pub(super) const AUDIT: Route =
     call(Method::GET, "/v1/audit", "audit", "Sum the ledgers at a consistent cut", |_| Ok(Request::Audit))
         .operator()
         .answer::<cluster::Audit>();
+
+pub(super) const STATS: Route = route(
+    Method::GET,
+    "/v1/cluster/stats",
+    "cluster_stats",
+    "Bets and latency by the second, over all nodes",
+    Act::Special(Special::Stats),
+)
+.operator()
+.query(&[("seconds", "The period, from 1 to 900 seconds. The default is 900.")])
+.answer::<stats::Stats>();

@@ -26,6 +26,7 @@ pub(super) const FEED: Route = route(
     Act::Special(Special::Feed),
 )
 .headers(&[("Last-Event-ID", "The id of the last event received. The feed resumes after it.")])
+.query(&[("after", "As `Last-Event-ID`, which overrides it."), super::streams::TICKET])
 .events::<books::FeedEvent>();
 
 pub(super) const MARKET: Route =

@@ -11,6 +11,7 @@ mod market_data;
 mod markets;
 mod node;
 mod orders;
+mod streams;
 mod tokens;
 
 use hyper::Method;
@@ -83,6 +84,10 @@ pub enum Special {
     Ready,
     Metrics,
     OpenApi,
+    Events,
+    Stream,
+    IssueTicket,
+    Stats,
     ListMarkets,
     Traded,
     MarketOrder,
@@ -213,7 +218,11 @@ pub static ROUTES: &[Route] = &[
     cleared::MARKETS,
     cleared::MARKET,
     cleared::ORDERS,
+    streams::EVENTS,
+    streams::STREAM,
+    streams::ISSUE_TICKET,
     cluster::CLUSTER,
+    cluster::STATS,
     cluster::AUDIT,
     node::LIVEZ,
     node::READYZ,

@@ -14,7 +14,7 @@ use super::{Served, raw::ask, served};
 use crate::{
     frontend::{
         fake::{ADA_TOKEN, MARKET},
-        service::feed::{Event, RING},
+        service::feed::{Event, LINGER, RING},
     },
     protocol::{
         book,
@@ -211,7 +211,7 @@ async fn a_lagging_backend_costs_an_image_and_nothing_else() {
 }
 
 #[tokio::test]
-async fn a_hub_is_dropped_with_its_last_subscriber() {
+async fn a_hub_outlives_its_last_subscriber_for_a_while() {
     let served = served().await;
     let follower = served.api.feeds.subscribe(MARKET, None).await.unwrap();
     assert_eq!(served.api.feeds.followed(), 1);
@@ -219,6 +219,12 @@ async fn a_hub_is_dropped_with_its_last_subscriber() {
     assert_eq!(served.api.feeds.followed(), 0);
     let answer = ask(served.address, "GET", "/v1/markets/5/feed", ADA_TOKEN, "").await;
     assert_eq!((answer.status, answer.code().as_str()), (404, "UNKNOWN_MARKET"));
+    served.fake.push(deltas(1).remove(0));
+    let resumed = async || served.api.feeds.subscribe(MARKET, Some(10)).await.unwrap().next().await;
+    assert!(matches!(resumed().await, Some(Event::Delta(_))));
+    tokio::time::pause();
+    tokio::time::sleep(3 * LINGER).await;
+    assert!(matches!(resumed().await, Some(Event::Image(_))));
 }
 
 #[tokio::test]
