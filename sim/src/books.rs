@@ -9,6 +9,7 @@ use stakehold_actors::domain::{
 };
 use stakehold_raft::{
     CellId, Cells,
+    journal::{Journal, Page, Position, Read, Volume},
     machine::Stamp,
     replica::{Ack, Applied, Batch, Item, Outcome, Replica},
 };
@@ -82,4 +83,15 @@ impl Books {
         let bodies = (delivery.first..=numbers.end).zip(&delivery.messages);
         bodies.map(|(_, body)| postcard::from_bytes(body).expect("messages are plain data")).collect()
     }
+}
+
+/// The records after a position, to the end of their volume, if there are any. The books keep all volumes in memory.
+pub fn journal_page(journal: &Journal, after: Position) -> Option<Page> {
+    let page = match journal.read(after, usize::MAX).ok()? {
+        Read::Page(page) => page,
+        Read::Closed { volume, start } => {
+            Volume::new(start, journal.history().volume(volume)?.clone()).read(after, usize::MAX).ok()?
+        }
+    };
+    (page.bytes() > 0).then_some(page)
 }

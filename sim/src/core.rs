@@ -5,6 +5,7 @@
 //!
 //! Raft, disks, real actors and timers exist only at the cluster level.
 
+mod catalogue;
 mod clients;
 mod operator;
 mod records;
@@ -39,6 +40,8 @@ const REMEMBERED: usize = 200;
 const ODD_EPISODES: u64 = 4;
 /// Of a hundred of its steps, those before which somebody sends one.
 const ODD: u64 = 6;
+/// One episode in this many has the workload of [`catalogue`].
+const CATALOGUE_EPISODES: u64 = 7;
 /// Names the dice that say whether an episode's clients are exacting.
 const EXACTING: u64 = 0x0DDC_11E7;
 /// Names the dice that say when a cell gets the newest format.
@@ -127,6 +130,8 @@ struct Run {
     /// have cancelled, change whether an order stays in play; and whether the operator numbers runners as it
     /// likes, opens late, and knows only some of the winners. In a part of the episodes: it moves all that follows.
     exacting: bool,
+    /// Whether the episode has the workload of [`catalogue`].
+    has_catalogue: bool,
     world: World,
     watch: Watch,
     oracles: Oracles,
@@ -202,6 +207,7 @@ impl Run {
         let mut episode = Self {
             events: events.collect(),
             exacting: rng::of(seed, &[EXACTING]).is_multiple_of(3),
+            has_catalogue: seed.is_multiple_of(CATALOGUE_EPISODES),
             rng,
             watch,
             oracles: match watch {
@@ -266,6 +272,7 @@ impl Run {
             966..971 => self.audit(),
             971..973 => self.crash(),
             973..974 => self.now += self.rng.below(15_000),
+            974..990 if self.has_catalogue => self.curate(),
             _ => self.tick(),
         }
     }

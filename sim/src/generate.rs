@@ -20,7 +20,7 @@ use stakehold_actors::{api::Request, domain::market::BET_DELAY_MAX_S};
 
 use self::{
     faults::{absences, crash_loops, decay, fixed, slow_reads},
-    workloads::{base, bookmakers, delay_changes, duplicates, herds, ladders, pollers, rushes, stale_reads},
+    workloads::{base, bookmakers, catalogue, delay_changes, duplicates, herds, ladders, pollers, rushes, stale_reads},
 };
 use crate::{
     plan::{Net, Plan, PlannedCall, Setup, Step, What},
@@ -143,6 +143,9 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     steps.extend(ladders::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x1ADD]))));
     steps.extend(bookmakers::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0xB00C]))));
     steps.extend(delay_changes::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x3A7E]))));
+    if profile.tuning.journal.is_some() {
+        catalogue::add_to(&mut steps, &profile, &mut Rng::new(rng::of(seed, &[0xCA7A])));
+    }
     if decays {
         profile.tuning.scrub_ms = Some(*rot.pick(&decay::SCRUB_MS));
         steps.extend(decay::steps(&profile, &steps, &mut rot));

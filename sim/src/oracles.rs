@@ -14,6 +14,7 @@ mod i4_references;
 mod i5_book;
 mod i6_suspension;
 mod i9_ledger;
+mod journal;
 mod reference;
 
 use std::{any::Any, collections::BTreeMap};
@@ -32,9 +33,9 @@ use crate::{
 
 /// Everybody who sees violations: the invariants, rest, and those that are named for what they watch.
 #[rustfmt::skip]
-pub const ORACLES: [&str; 18] = [
+pub const ORACLES: [&str; 19] = [
     "I1", "I2", "I3", "I4", "I5", "I6", "I7", "I8", "I9", "L1",
-    "Disk", "Raft", "Reference", "Gateway", "Linearizability", "Feed", "Format", "Crash",
+    "Disk", "Raft", "Reference", "Gateway", "Linearizability", "Feed", "Journal", "Format", "Crash",
 ];
 
 /// Something that must never be, and was.
@@ -87,7 +88,7 @@ const DEEP_EVERY: u64 = 512;
 /// And as many more as the cell has orders, through this: what that costs an entry is bounded.
 const ORDERS_AN_ENTRY: u64 = 4;
 
-/// The oracles over committed entries: I1 to I6, I9, and the reference exchange.
+/// The oracles over committed entries: I1 to I6, I9, the journals and the reference exchange.
 #[derive(Debug)]
 pub struct Oracles {
     streams: Streams,
@@ -97,6 +98,7 @@ pub struct Oracles {
     purses: Purses,
     times: Times,
     ledgers: Ledgers,
+    journals: BTreeMap<CellId, journal::Reader>,
     exchange: Option<Exchange>,
     /// Entries of each cell until all of it is looked at.
     until_deep: BTreeMap<CellId, u64>,
@@ -113,6 +115,7 @@ impl Oracles {
             purses: Purses::default(),
             times: Times::default(),
             ledgers: Ledgers::new(cells),
+            journals: BTreeMap::new(),
             exchange: Some(Exchange::new(cells)),
             until_deep: BTreeMap::new(),
             counts: Tally::default(),
@@ -142,6 +145,7 @@ impl Oracles {
         if let Some(exchange) = &mut self.exchange {
             exchange.entry(books, &facts)?;
         }
+        self.journals.entry(entry.cell).or_default().entry(books.cell(entry.cell), entry)?;
         self.note(books, &facts);
         let until = self.until_deep.entry(entry.cell).or_insert(DEEP_EVERY);
         *until -= 1;
@@ -162,7 +166,8 @@ impl Oracles {
         self.ledgers.cell(books, cell)?;
         self.pitches.cell(books, cell)?;
         i2_cover::cell(books, cell, &self.pitches)?;
-        self.exchange.as_ref().map_or(Ok(()), |exchange| exchange.cell(books, cell))
+        self.exchange.as_ref().map_or(Ok(()), |exchange| exchange.cell(books, cell))?;
+        self.journals.entry(cell).or_default().cell(books.cell(cell))
     }
 
     /// An audit has told a client this.

@@ -15,7 +15,7 @@ use stakehold_actors::{api::Request, domain::format};
 
 pub use self::{
     fault::Fault,
-    tuning::{Pipes, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
+    tuning::{JournalTuning, Pipes, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
 };
 use crate::museum::catalogue;
 

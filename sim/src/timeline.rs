@@ -177,7 +177,7 @@ fn bets(events: &[Event]) -> Vec<(u64, i64)> {
     for event in events {
         let Some((_, said)) = event.text.split_once(": ") else { continue };
         let changed = match event.kind {
-            "ask" if said.starts_with("Place ") || said.starts_with("Replace ") => open.insert(event.numbers[0]),
+            "ask" if said.starts_with("Place") || said.starts_with("Replace") => open.insert(event.numbers[0]),
             "answer" if !asked_again(said) => open.remove(&event.numbers[0]),
             // Somebody who never asks again.
             "hang-up" if event.numbers[1] == 1 => open.remove(&event.numbers[0]),

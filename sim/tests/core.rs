@@ -13,7 +13,7 @@ const STEPS: u64 = 200_000;
 const EPISODE: u64 = 5_000;
 
 /// All of these must happen in a run of some length.
-const EXPECTED: [&str; 26] = [
+const EXPECTED: [&str; 27] = [
     "message",
     "restart",
     "forged",
@@ -40,6 +40,7 @@ const EXPECTED: [&str; 26] = [
     "InsufficientFunds",
     "Cancelled",
     "Expired",
+    "PersistenceNotAllowed",
 ];
 
 fn number(name: &str, otherwise: u64) -> u64 {

@@ -2,7 +2,7 @@
 //! reference until it has a response.
 //!
 //! A plan identifies a market or an order by the number of the request that creates it (`names`). A request waits until
-//! its market exists. `hang_ups` disconnects clients mid-request.
+//! its market exists and the cells know its format. `hang_ups` disconnects clients mid-request.
 
 mod hang_ups;
 mod names;
@@ -11,13 +11,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::{
     api::{ApiError, Principal, Request, Response},
-    domain::types::{AccountId, MarketId, OrderId, Reference},
+    domain::{
+        format,
+        types::{AccountId, MarketId, OrderId, Reference},
+    },
 };
 use stakehold_raft::NodeId;
 use tokio::task::AbortHandle;
 use xxhash_rust::xxh3::xxh3_64;
 
-use self::names::resolve;
+use self::names::{WAIT_US, resolve};
 use super::{
     checks::{
         answers,
@@ -31,6 +34,7 @@ use super::{
     watch::Watch,
 };
 use crate::{
+    books::Books,
     oracles::Violation,
     plan::{Fault, Net, Plan, PlannedCall, Tuning},
     rng,
@@ -305,6 +309,9 @@ impl Clients {
             return;
         }
         if call.request.is_none() {
+            if watch.books(|books| awaits_format(&call.planned.request, books)) {
+                return self.later(now + WAIT_US, Todo::Try(id));
+            }
             match resolve(&call.planned.request, &self.markets, &self.orders) {
                 Ok(request) => call.request = Some(request),
                 Err(maker) => return self.wait_for_name(now, id, maker),
@@ -317,7 +324,8 @@ impl Clients {
             self.counts.calls += 1;
             watch.answers(|answers, _| answers.begin(id, request));
             call.said = watch.verdicts(|verdicts| verdicts.said(request));
-            if let Request::Place { account, market, reference, .. } = request
+            if let Request::Place { account, market, reference, .. }
+            | Request::PlaceWith { account, market, reference, .. } = request
                 && self.bet.insert((*account, reference.clone()))
                 && !watch.verdicts(|verdicts| verdicts.knows(*account, *market, reference))
             {
@@ -506,7 +514,7 @@ impl Clients {
             Response::Placed { reports, .. } => reports.iter().any(|report| report.outcome.is_ok()),
             _ => false,
         };
-        if let (Some(since), Request::Place { market, .. }, true) =
+        if let (Some(since), Request::Place { market, .. } | Request::PlaceWith { market, .. }, true) =
             (call.delayed_since, request, answer.as_ref().is_ok_and(accepted))
         {
             let earliest = watch.asked(|asked| asked.delays.earliest(*market, since));
@@ -565,6 +573,13 @@ impl Clients {
             _ => {}
         }
     }
+}
+
+/// Whether some cell's format is still too old for the request.
+fn awaits_format(request: &Request, books: &Books) -> bool {
+    use Request::{PlaceWith, PutEvent, ReplaceWith, UpdateMarket};
+    matches!(request, PlaceWith { .. } | ReplaceWith { .. } | PutEvent { .. } | UpdateMarket { .. })
+        && books.cells.all().any(|cell| books.cell(cell).format() < format::CATALOGUE)
 }
 
 /// An audit's answer that is not zero.

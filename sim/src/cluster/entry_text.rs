@@ -37,8 +37,8 @@ pub fn did(cell: CellId, index: u64, did: &Applied<Cell>) -> String {
         Outcome::Verdict(verdict) => Some(format!("{verdict:?}")),
         Outcome::Receipt(_) | Outcome::Ticked => None,
     });
-    // The book's deltas repeat what the orders say.
-    let effects = did.effects.iter().filter(|effect| !matches!(effect, Effect::Market(_)));
+    // The book's deltas repeat what the orders say, and a new definition what the command says.
+    let effects = did.effects.iter().filter(|effect| !matches!(effect, Effect::Market(_) | Effect::Redefined(_)));
     for part in outcomes.chain(effects.map(|effect| format!("{effect:?}"))) {
         write!(text, " {part};").expect("text takes everything");
     }

@@ -8,7 +8,7 @@
 //!   `only_replica`, `throttled`, `versions`.
 //! - Checks on live nodes: `allowed_exits`, `elections`, `followers`, `i7_replicas`, `isolation`, `learners`,
 //!   `service`, `stragglers`, `subscribers`, `token_theft`, `tokens`.
-//! - After the last fault: `l1_rest`, `statuses`, `l1_work`.
+//! - After the last fault: `l1_rest`, `journals`, `statuses`, `l1_work`.
 //! - Display: `dashboard`, `state`, [`entity`].
 
 mod allowed_exits;
@@ -24,6 +24,7 @@ mod faults;
 mod followers;
 pub(super) mod i7_replicas;
 mod isolation;
+mod journals;
 mod l1_rest;
 mod l1_work;
 mod learners;
@@ -154,6 +155,7 @@ pub struct Run {
     /// By then all must be at rest, in virtual microseconds.
     rest_until: u64,
     work: Work,
+    journal_check: Option<journals::JournalCheck>,
     undecided: usize,
     ruin: Ruin,
     placement: Placement,
@@ -204,6 +206,7 @@ impl Run {
         let watch = Watch::attach(cells, &setup, trace);
         let drift = u64::from(setup.drift);
         watch.asked(|asked| (asked.delays.drift, asked.delays.applied_late) = (drift, setup.seldom > 0));
+        watch.asked(|asked| asked.journal_keep_ms = setup.tuning.journal.and_then(|journal| journal.keep_ms));
         let ids: Vec<NodeId> = (1..=setup.nodes).map(NodeId).collect();
         let config = HostConfig {
             extra: vec![CellId::META],
@@ -240,6 +243,7 @@ impl Run {
             resting: false,
             rest_until: 0,
             work: Work::default(),
+            journal_check: None,
             placement: config.placement(),
             standing: Standing::default(),
             elections: Elections::default(),
@@ -400,6 +404,7 @@ impl Run {
         let limits = Limits {
             calls_per_cell: self.setup.tuning.calls_per_cell,
             final_after_ms: Some(FINAL_AFTER_MS),
+            journal_keep_ms: self.setup.tuning.journal.and_then(|journal| journal.keep_ms),
             ..Limits::default()
         };
         let usual = usual(&self.setup);
@@ -411,7 +416,7 @@ impl Run {
         let tuning = self.retuned.get(&id).unwrap_or(&self.setup.tuning);
         let config = tuning.applied_to(HostConfig { format: self.programs.start(id, up), ..self.config.clone() });
         let node = self.nodes.get_mut(&id).expect("a node of the plan");
-        node.start(self.now, self.setup.choices, config, limits, record);
+        node.start(self.now, &self.setup, config, limits, record);
     }
 
     /// What the cluster is founded with.

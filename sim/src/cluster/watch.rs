@@ -225,7 +225,7 @@ impl Watch {
             applying: RefCell::default(),
             committed: RefCell::new(Committed {
                 logs: BTreeMap::new(),
-                books: Books::new(cells, |id| empty_cell(id, cells)),
+                books: Books::new(cells, |id| empty_cell(id, cells, setup.tuning.journal)),
                 oracles: Oracles::new(cells),
                 verdicts: Verdicts::default(),
                 reads: Reads::default(),

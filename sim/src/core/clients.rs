@@ -6,7 +6,7 @@ use stakehold_actors::{
     api::WhichOrder,
     domain::{
         cell::views::Needed,
-        command::{Admission, Command, Fund, Instruction, OrderKey, Replacement, Verdict},
+        command::{Action, Admission, Command, Fund, Instruction, OrderKey, Replacement, Verdict},
         types::{
             AccountId, MarketId, MarketStatus, Minor, OrderId, OrderRequest, Persistence, Reference, RunnerId, Side,
         },
@@ -106,7 +106,7 @@ impl Run {
     /// The actor has the answer, and does what it asks for.
     pub(super) fn executed(&mut self, instruction: &Instruction, good_until: u64, verdict: &Verdict) {
         match verdict {
-            Verdict::Accepted(_) if matches!(instruction, Instruction::Replace(_)) => self.count("replaced"),
+            Verdict::Accepted(_) if matches!(instruction.action(), Action::Replace(_)) => self.count("replaced"),
             Verdict::NeedsFunds(amount) => self.fund(instruction.clone(), good_until, *amount, 1),
             Verdict::Pending { short, attempt } => self.fund(instruction.clone(), good_until, *short, attempt + 1),
             _ => {}
@@ -170,6 +170,7 @@ impl Run {
     }
 
     pub(super) fn remember(&mut self, instruction: Instruction) {
+        let instruction = self.qualified(instruction);
         let life = match self.rng.percent(10) {
             true => 400,
             // Longer than money is kept for an order that waits for more.
@@ -418,5 +419,7 @@ fn in_other_words(instruction: &mut Instruction) {
     match instruction {
         Instruction::Place(order) => order.size += Minor(1),
         Instruction::Replace(replacement) => replacement.price = 300,
+        Instruction::PlaceWith(placement) => placement.refs.order_ref = Some(Reference::new("other").unwrap()),
+        Instruction::ReplaceWith { market_version, .. } => *market_version += 1,
     }
 }

@@ -90,7 +90,8 @@ impl Run {
         let (definition, default_non_runners) = (Box::new(definition), NonRunners::Covered);
         let command = if self.world.books.cell(cell).format() >= format::MARKET_OPTIONS {
             // Each policy by name, or the default.
-            let options = MarketOptions { non_runners: NonRunners::ALL.get(self.count as usize % 4).copied() };
+            let non_runners = NonRunners::ALL.get(self.count as usize % 4).copied();
+            let options = MarketOptions { non_runners, catalogue: self.catalogue() };
             Command::CreateMarketWith { definition, options, default_non_runners, reference }
         } else {
             Command::CreateMarket { definition, reference }

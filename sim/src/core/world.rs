@@ -43,7 +43,7 @@ struct Log {
 }
 
 fn empty(id: CellId, cells: Cells) -> Cell {
-    Cell::with_settlement_step(id, cells, ACCOUNTS_PER_STEP).filing(FILING)
+    Cell::with_settlement_step(id, cells, ACCOUNTS_PER_STEP).filing(FILING).journal_volume_bytes(FILING.volume_bytes)
 }
 
 impl World {

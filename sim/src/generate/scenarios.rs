@@ -9,7 +9,7 @@ use super::{
     profile::Profile,
 };
 use crate::{
-    plan::{Disk, Net, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
+    plan::{Disk, JournalTuning, Net, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
     rng::{self, Rng},
 };
 
@@ -21,7 +21,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 41] = [
+pub const SCENARIOS: [Scenario; 42] = [
     Scenario { name: "swarm", what: "a random subset of all workloads and faults, chosen by the seed", make: swarm },
     Scenario { name: "quiet-day", what: "a few bets and no faults", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets per second and no faults", make: busy_day },
@@ -167,6 +167,11 @@ pub const SCENARIOS: [Scenario; 41] = [
         make: long_histories,
     },
     Scenario {
+        name: "journal",
+        what: "a swarm with small journal volumes, retention, lost disks, and the requests of format 11",
+        make: journal,
+    },
+    Scenario {
         name: "catching-up",
         what: "a node returns far behind or empty to peers with slow disks; service must continue",
         make: catching_up,
@@ -203,6 +208,7 @@ fn tuning(rng: &mut Rng) -> Tuning {
         replicas: None,
         format_held: false,
         miniature: false,
+        journal: None,
         heartbeat_ms: 100,
         election_ms: (USUAL_ELECTION_MS / 2, USUAL_ELECTION_MS),
         calls_per_cell: *rng.pick(&[256, 1_024, 4_096]),
@@ -543,6 +549,15 @@ fn long_histories(rng: &mut Rng) -> Profile {
     let mut profile = Profile { accounts: 4, rate: 160, upgrade: Some(Upgrade::Over), ..swarm(rng) };
     (profile.tuning.snapshot_every, profile.tuning.keep_log) = (20, 20);
     Profile { cells: profile.cells.min(4), decaying: 75, reads_take_time: 100, ..profile }
+}
+
+fn journal(rng: &mut Rng) -> Profile {
+    let mut profile = Profile { short_handed: 0, decaying: 50, surge: 1, ..swarm(rng) };
+    let keep_ms = *rng.pick(&[None, Some(3_000), Some(20_000)]);
+    profile.tuning.journal = Some(JournalTuning { volume_bytes: 4_000, keep_ms });
+    profile.faults.extend([Kind::PowerLoss, Kind::Drain, Kind::Wipe, Kind::RotSnapshot]);
+    profile.upgrade = Some(if rng.percent(25) { Upgrade::Somewhen } else { Upgrade::Over });
+    Profile { cells: profile.cells.min(4), rate: profile.rate.min(100), ..profile }
 }
 
 fn catching_up(rng: &mut Rng) -> Profile {

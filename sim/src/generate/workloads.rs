@@ -2,6 +2,7 @@
 
 pub mod base;
 pub mod bookmakers;
+pub mod catalogue;
 pub mod delay_changes;
 pub mod duplicates;
 pub mod edge_cases;

@@ -133,10 +133,13 @@ impl<'a> Facts<'a> {
             | Command::RemoveRunner { market, .. }
             | Command::Settle { market, .. }
             | Command::Resettle { market, .. }
+            | Command::UpdateMarket { market, .. }
             | Command::Finalise { market } => self.markets.push(*market),
             Command::CreateMarket { .. }
             | Command::CreateMarketWith { .. }
             | Command::Marker { .. }
+            | Command::PutEvent { .. }
+            | Command::TrimJournal { .. }
             | Command::Raise { .. } => {}
         }
     }
@@ -176,7 +179,7 @@ impl<'a> Facts<'a> {
                     }
                 }
             }
-            Effect::Audited(_) => {}
+            Effect::Audited(_) | Effect::Redefined(_) => {}
         }
     }
 }

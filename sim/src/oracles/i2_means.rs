@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
-    command::{Admission, Command, Effect, Instruction, OrderKey, Verdict},
+    command::{Action, Admission, Command, Effect, OrderKey, Verdict},
     format::WALLET_TELLS_ITS_MEANS,
     funding::{CROWD, LAST_UNPAID, MAX_PENDING_MS},
     options::NonRunners,
@@ -158,8 +158,8 @@ fn came<'a>(
     content: u64,
 ) -> impl Iterator<Item = (&'a OrderRequest, &'a Admission)> {
     let all = (0..facts.entry.items.len()).flat_map(|item| facts.instructions(item));
-    all.filter_map(move |(instruction, admission)| match instruction {
-        Instruction::Place(order) if instruction.key() == *key && instruction.content() == content => {
+    all.filter_map(move |(instruction, admission)| match instruction.action() {
+        Action::Place(order) if instruction.key() == *key && instruction.content() == content => {
             Some((order, admission))
         }
         _ => None,

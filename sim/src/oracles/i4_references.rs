@@ -52,6 +52,8 @@ fn reference(command: &Command) -> Option<(Option<AccountId>, &Reference)> {
         Command::CreateMarket { reference, .. }
         | Command::CreateMarketWith { reference, .. }
         | Command::RemoveRunner { reference, .. }
+        | Command::PutEvent { reference, .. }
+        | Command::UpdateMarket { reference, .. }
         | Command::Settle { reference, .. }
         | Command::Resettle { reference, .. } => Some((None, reference)),
         _ => None,
@@ -204,6 +206,12 @@ impl Answers {
             self.executed(&key, instruction.content(), verdict, new)?;
             return Ok(false);
         }
+        // A format without these commands cannot store their references.
+        if let (Command::PutEvent { .. } | Command::UpdateMarket { .. }, Verdict::Refused(Refusal::WrongState)) =
+            (command, verdict)
+        {
+            return Ok(false);
+        }
         let Some((account, reference)) = reference(command) else { return Ok(false) };
         if account.is_some_and(|account| self.cells.cell_of(kind::ACCOUNT, account.0) != cell) {
             let refused = *verdict == Verdict::Refused(Refusal::UnknownAccount);
@@ -296,5 +304,5 @@ fn name(refusal: Refusal) -> &'static str {
         InvalidRunner RunnerRemoved InvalidOdds InvalidSize InvalidMinFill InvalidProfitRatio WouldMatch NotFilled
         Conflict AccountCap MarketCap EventCap InsufficientFunds Cancelled Expired Busy InvalidResult
         InvalidReduction InvalidAmount InvalidDefinition AccountExists ReferenceReused WrongState OrderDone
-        InvalidFactor MarketFinal RemovalNotAllowed)
+        InvalidFactor MarketFinal RemovalNotAllowed UnknownEvent InPlayNotAllowed PersistenceNotAllowed)
 }

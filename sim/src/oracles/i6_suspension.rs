@@ -220,6 +220,11 @@ impl Times {
                     life.epoch += 1;
                 }
             }
+            (Command::UpdateMarket { market, update, .. }, Verdict::Done) if facts.first[number] => {
+                if let (Some(life), Some(start)) = (self.lives.get_mut(market), update.start) {
+                    life.start = start.filter(|start| *start > facts.entry.stamp);
+                }
+            }
             (Command::Settle { market, .. }, Verdict::Done) if facts.first[number] => {
                 self.enter(*market, MarketStatus::Closed);
             }

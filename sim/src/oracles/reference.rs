@@ -6,6 +6,7 @@
 //! or money. The comparison covers what each entry touched, and everything periodically and at the end. Its violations
 //! are named `Reference`.
 
+mod catalogue;
 mod cell;
 mod lifecycle;
 mod market;
@@ -133,10 +134,17 @@ impl Exchange {
                 stake.positions.iter().map(move |(runner, position)| ((stake.account, *runner), *position))
             });
             views::market(naive, real, id)?;
+            let state = other.state();
+            let (is, must) = ((state.version, &state.catalogue), (market.market_version, &market.catalogue));
+            ensure!(is == must, "Reference", "{id} has (version, catalogue) {is:?} and must have {must:?}");
             let sums: BTreeMap<_, _> = sums.filter(|(_, position)| *position != (0, 0)).collect();
             let mut fills = market.positions();
             fills.retain(|_, position| *position != (0, 0));
             ensure!(sums == fills, "Reference", "the reference's own sums in {id} are {sums:?}, its fills {fills:?}");
+        }
+        for (id, must) in &naive.event_records {
+            let is = real.event(*id);
+            ensure!(is.as_ref() == Some(must), "Reference", "an event is {is:?} and must be {must:?}");
         }
         views::orders(naive, real)?;
         house(naive, real)
@@ -194,6 +202,7 @@ fn about(told: &Told) -> (u8, Option<&OrderKey>, u64) {
         Told::Trade(market, _) => (1, None, market.0),
         Told::Settled(market, _) => (2, None, market.0),
         Told::HeartbeatExpired(account) => (3, None, account.0),
+        Told::Redefined(market, _) => (4, None, market.0),
     }
 }
 
@@ -204,6 +213,7 @@ fn told(must: &mut Vec<Told>, effects: &[Effect]) -> Result<(), Violation> {
             Effect::OrderDecided { key, outcome, .. } => told.push(Told::Decided(key.clone(), outcome.clone())),
             Effect::OrderPending { key, short, attempt, .. } => told.push(Told::Pending(key.clone(), *short, *attempt)),
             Effect::Market(delta) => told.extend(delta.trades.iter().map(|trade| Told::Trade(delta.market, *trade))),
+            Effect::Redefined(state) => told.push(Told::Redefined(state.view.summary.market, state.version)),
             Effect::Settled { market, version } => told.push(Told::Settled(*market, *version)),
             Effect::HeartbeatExpired { account } => told.push(Told::HeartbeatExpired(*account)),
             _ => {}

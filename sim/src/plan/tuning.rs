@@ -35,6 +35,17 @@ pub struct Tuning {
     /// pieces.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub miniature: bool,
+    /// None: as a real node's, whose volumes few plans fill.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub journal: Option<JournalTuning>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct JournalTuning {
+    pub volume_bytes: usize,
+    /// None: records are kept for good.
+    pub keep_ms: Option<u64>,
 }
 
 /// How much may be under way at once: see [`HostConfig`]. A real node's are full only under more load than a plan has.

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_actors::{
     api::{ApiError, CancelReport, Request, Response},
     domain::{
-        command::{Command, Instruction, Verdict},
+        command::{Action, Command, Instruction, Verdict},
         types::{AccountId, MarketId, Minor, OrderView, Refusal},
     },
     shell::Limits,
@@ -19,7 +19,10 @@ use stakehold_raft::{
     replica::{Item, Outcome},
 };
 
-use super::requests::{commands_of, instructions_of, there, words};
+use super::{
+    capacity::is_order,
+    requests::{commands_of, instructions_of, there, words},
+};
 use crate::{
     books::{Books, Entry},
     oracles::Violation,
@@ -138,7 +141,7 @@ impl Wanted {
         Some(wallet.is_some_and(|wallet| !wallet.markets.is_empty()))
     }
 
-    /// The market or the account that the answer shows.
+    /// The market, event or account that the answer shows.
     fn shows(&self, books: &Books) -> Option<Response> {
         match &self.request {
             Request::CreateAccount { account, .. }
@@ -146,6 +149,10 @@ impl Wanted {
             | Request::SetAccountDiscount { account, .. } => {
                 let cell = books.cells.cell_of(kind::ACCOUNT, account.0);
                 books.cell(cell).account_view(*account).map(Response::Account)
+            }
+            Request::PutEvent { event, .. } => {
+                let cell = books.cells.cell_of(kind::EVENT, event.event.0);
+                books.cell(cell).event(event.event).map(|event| Response::Event(Box::new(event)))
             }
             _ => {
                 let market = self.market()?;
@@ -164,6 +171,7 @@ impl Wanted {
             Request::OpenMarket { market }
             | Request::SuspendMarket { market }
             | Request::TurnInPlay { market, .. }
+            | Request::UpdateMarket { market, .. }
             | Request::Settle { market, .. }
             | Request::Resettle { market, .. }
             | Request::Finalise { market }
@@ -202,10 +210,12 @@ impl Wanted {
         };
         match (&self.request, response) {
             (Request::CreateAccount { .. }, Response::Account(_))
+            | (Request::PutEvent { .. }, Response::Event(_))
             | (
                 Request::OpenMarket { .. }
                 | Request::SuspendMarket { .. }
                 | Request::TurnInPlay { .. }
+                | Request::UpdateMarket { .. }
                 | Request::Settle { .. }
                 | Request::Resettle { .. }
                 | Request::Finalise { .. }
@@ -329,8 +339,8 @@ fn money_is_back<'a>(
 
 /// Whether an order's view is of what was asked.
 fn is_of(view: &OrderView, instruction: &Instruction) -> bool {
-    match instruction {
-        Instruction::Place(order) => {
+    match instruction.action() {
+        Action::Place(order) => {
             (view.market, view.runner, view.side, view.price, view.size, view.persistence, &view.reference, view.index)
                 == (
                     order.market,
@@ -343,7 +353,7 @@ fn is_of(view: &OrderView, instruction: &Instruction) -> bool {
                     order.index,
                 )
         }
-        Instruction::Replace(replacement) => {
+        Action::Replace(replacement) => {
             (view.market, view.price, &view.reference)
                 == (replacement.market, replacement.price, &replacement.reference)
         }
@@ -357,7 +367,10 @@ fn is_of(view: &OrderView, instruction: &Instruction) -> bool {
 pub fn of_orders(request: &Request, answer: &Result<Response, ApiError>) -> Result<(), Violation> {
     let asked = instructions_of(request);
     let right = match (request, answer) {
-        (Request::Place { market, reference, .. }, Ok(Response::Placed { market: of, reference: under, reports })) => {
+        (
+            Request::Place { market, reference, .. } | Request::PlaceWith { market, reference, .. },
+            Ok(Response::Placed { market: of, reference: under, reports }),
+        ) => {
             let each = |(at, (report, asked)): (usize, (&stakehold_actors::api::PlaceReport, &Instruction))| {
                 usize::from(report.index) == at && report.outcome.as_ref().is_ok_and(|view| is_of(view, asked))
                     || usize::from(report.index) == at && report.outcome.is_err()
@@ -365,8 +378,8 @@ pub fn of_orders(request: &Request, answer: &Result<Response, ApiError>) -> Resu
             (market, reference, asked.len()) == (of, under, reports.len())
                 && reports.iter().zip(&asked).enumerate().all(each)
         }
-        (Request::Replace { .. }, Ok(Response::Order(view))) => is_of(view, &asked[0]),
-        (Request::Place { .. } | Request::Replace { .. }, Ok(_)) => false,
+        (Request::Replace { .. } | Request::ReplaceWith { .. }, Ok(Response::Order(view))) => is_of(view, &asked[0]),
+        (_, Ok(_)) => !is_order(request),
         _ => true,
     };
     if right {

@@ -261,7 +261,8 @@ impl Service {
         let took = (now - asked.at).saturating_sub((delay_ms + self.overrun_ms(delay_ms)) * 1_000);
         let turns = match asked.request {
             Request::Place { orders, .. } => 3 * TURNS * orders.len().max(1) as u64,
-            Request::Replace { .. } => 3 * TURNS,
+            Request::PlaceWith { orders, .. } => 3 * TURNS * orders.len().max(1) as u64,
+            Request::Replace { .. } | Request::ReplaceWith { .. } => 3 * TURNS,
             Request::Audit if self.may_be_behind_another_audit(asked.at) => 2 * TURNS,
             Request::Audit => AUDIT_TURNS,
             _ => TURNS,
@@ -342,11 +343,13 @@ pub fn decided_in(cells: Cells, request: &Request) -> Option<CellId> {
         | R::SetAccountDiscount { account, .. }
         | R::Statement { account, .. }
         | R::Heartbeat { account, .. } => wallet(account),
+        R::PutEvent { event, .. } => Some(cells.cell_of(kind::EVENT, event.event.0)),
         R::GetMarket { market: id }
         | R::Book { market: id }
         | R::OpenMarket { market: id }
         | R::SuspendMarket { market: id }
         | R::TurnInPlay { market: id, .. }
+        | R::UpdateMarket { market: id, .. }
         | R::Settle { market: id, .. }
         | R::Resettle { market: id, .. } => market(id),
         _ => None,

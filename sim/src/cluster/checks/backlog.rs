@@ -33,7 +33,8 @@ pub struct Backlog {
 fn orders_of(request: &Request) -> Option<(u16, u64)> {
     match request {
         Request::Place { market, orders, .. } => Some((market.cell()?, orders.len() as u64)),
-        Request::Replace { market, .. } => Some((market.cell()?, 1)),
+        Request::PlaceWith { market, orders, .. } => Some((market.cell()?, orders.len() as u64)),
+        Request::Replace { market, .. } | Request::ReplaceWith { market, .. } => Some((market.cell()?, 1)),
         _ => None,
     }
 }
@@ -70,10 +71,8 @@ impl Backlog {
 
     /// The cell that a call's money comes from, unless that is its market's.
     fn stream_of(&self, request: &Request) -> Option<CellId> {
-        let (Request::Place { account, market, .. } | Request::Replace { account, market, .. }) = request else {
-            return None;
-        };
-        Some(self.cells.cell_of(kind::ACCOUNT, account.0)).filter(|cell| Some(cell.0) != market.cell())
+        let key = request.first_order()?;
+        Some(self.cells.cell_of(kind::ACCOUNT, key.account.0)).filter(|cell| Some(cell.0) != key.market.cell())
     }
 }
 

@@ -26,7 +26,10 @@ pub fn looks_back(request: &Request) -> bool {
 
 /// What is shed first when there is no room.
 pub fn is_order(request: &Request) -> bool {
-    matches!(request, Request::Place { .. } | Request::Replace { .. })
+    matches!(
+        request,
+        Request::Place { .. } | Request::PlaceWith { .. } | Request::Replace { .. } | Request::ReplaceWith { .. }
+    )
 }
 
 /// What an attempt takes of a cell's room.
@@ -46,6 +49,7 @@ impl Share {
     fn of(request: &Request, others_done: usize) -> Self {
         let calls = match request {
             Request::Place { orders, .. } => orders.len(),
+            Request::PlaceWith { orders, .. } => orders.len(),
             Request::Cancel { orders, .. } => orders.len(),
             _ => 1,
         };

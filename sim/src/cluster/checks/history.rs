@@ -6,12 +6,10 @@ use std::{collections::BTreeSet, ops::Range};
 
 use stakehold_actors::{
     api::{ApiError, MarketView, Request, Response, StatementLine},
-    domain::{
-        command::OrderKey,
-        types::{MarketId, MarketResult, Minor, Refusal},
-    },
+    domain::types::{MarketId, MarketResult, Minor, Refusal},
 };
 
+use super::requests::instructions_of;
 use crate::{
     linear::{self, Answer, Call, Line, Object, Op},
     oracles::Violation,
@@ -97,9 +95,12 @@ fn ops(request: &Request) -> Vec<Op> {
             let void = *result == MarketResult::Void;
             vec![Op::Close { market: *market, reference: name.clone(), void }]
         }
-        Request::Place { account, market, reference: name, orders } => {
-            let key = |(_, index)| OrderKey { account: *account, market: *market, reference: name.clone(), index };
-            orders.iter().zip(0..=u16::MAX).map(key).map(Op::Place).collect()
+        Request::Place { .. } | Request::PlaceWith { .. } => {
+            instructions_of(request).iter().map(|order| Op::Place(order.key())).collect()
+        }
+        // A moved start can suspend the market once more.
+        Request::UpdateMarket { market, update, .. } if update.start.flatten().is_some() => {
+            vec![Op::Start { market: *market }]
         }
         _ => Vec::new(),
     }
@@ -108,6 +109,7 @@ fn ops(request: &Request) -> Vec<Op> {
 /// What was answered to the `nth` thing that was asked; None when it says nothing of it.
 fn answer_of(op: &Op, nth: u16, answer: &Result<Response, ApiError>) -> Option<Answer> {
     match (op, answer) {
+        (Op::Start { .. }, _) => None,
         (Op::Place(_), Err(ApiError::Refused(refusal))) => order_refused(*refusal),
         (_, Err(ApiError::Refused(refusal))) => refused(*refusal),
         (_, Err(_)) => None,

@@ -136,7 +136,11 @@ impl Verdicts {
             return Err(Violation::new("I8", format!("{request:?} was acknowledged and is not committed")));
         }
         match (request, answer) {
-            (Request::Place { account, market, reference, .. }, Ok(Response::Placed { reports, .. })) => {
+            (
+                Request::Place { account, market, reference, .. }
+                | Request::PlaceWith { account, market, reference, .. },
+                Ok(Response::Placed { reports, .. }),
+            ) => {
                 for report in reports {
                     let key = OrderKey {
                         account: *account,
@@ -148,11 +152,19 @@ impl Verdicts {
                 }
                 Ok(())
             }
-            (Request::Replace { account, market, reference, .. }, Ok(Response::Order(view))) => {
+            (
+                Request::Replace { account, market, reference, .. }
+                | Request::ReplaceWith { account, market, reference, .. },
+                Ok(Response::Order(view)),
+            ) => {
                 let key = OrderKey { account: *account, market: *market, reference: reference.clone(), index: 0 };
                 self.order(&key, &Ok(view.clone()))
             }
-            (Request::Replace { account, market, reference, .. }, Err(ApiError::Refused(refusal))) => {
+            (
+                Request::Replace { account, market, reference, .. }
+                | Request::ReplaceWith { account, market, reference, .. },
+                Err(ApiError::Refused(refusal)),
+            ) => {
                 let key = OrderKey { account: *account, market: *market, reference: reference.clone(), index: 0 };
                 self.order(&key, &Err(*refusal))
             }
@@ -175,8 +187,10 @@ impl Verdicts {
     /// # Errors
     /// I5 when one has overtaken another.
     pub fn in_order(&self, request: &Request, answer: &Result<Response, ApiError>) -> Result<(), Violation> {
-        let (Request::Place { account, market, reference, .. }, Ok(Response::Placed { reports, .. })) =
-            (request, answer)
+        let (
+            Request::Place { account, market, reference, .. } | Request::PlaceWith { account, market, reference, .. },
+            Ok(Response::Placed { reports, .. }),
+        ) = (request, answer)
         else {
             return Ok(());
         };

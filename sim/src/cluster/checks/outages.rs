@@ -68,9 +68,10 @@ impl Outages {
                 vec![self.cells.cell_of(kind::EVENT, definition.event.0)]
             }
             R::CancelAll { account, market: None } => vec![self.wallet(account)],
-            R::Place { account, market, .. } | R::Replace { account, market, .. } => {
-                of(market).chain([self.wallet(account)]).collect()
-            }
+            R::Place { account, market, .. }
+            | R::PlaceWith { account, market, .. }
+            | R::Replace { account, market, .. }
+            | R::ReplaceWith { account, market, .. } => of(market).chain([self.wallet(account)]).collect(),
             R::Cancel { market, .. }
             | R::CancelAll { market: Some(market), .. }
             | R::SetPersistence { market, .. }

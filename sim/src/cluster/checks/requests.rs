@@ -10,10 +10,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use smallvec::SmallVec;
 use stakehold_actors::{
-    api::{ApiError, CancelOrder, Principal, Request, Response},
+    api::{ApiError, CancelOrder, NewOrder, Principal, Request, Response},
     domain::{
         command::{Command, Effect, Fund, Instruction, OrderKey, Replacement, Verdict},
         format,
+        order_details::OrderRefs,
         types::{AccountId, MarketId, Minor, OrderRequest, Refusal},
     },
     shell::Limits,
@@ -66,8 +67,9 @@ pub struct Asked {
     ripe: BTreeMap<MarketId, Stamp>,
     /// Since when cells know when their markets were settled, by their own time.
     noting: BTreeMap<CellId, Stamp>,
-    /// When a market last became final, in virtual microseconds.
-    pub last_final_us: u64,
+    /// When a market last became final or a journal was trimmed, in virtual microseconds.
+    pub last_upkeep_us: u64,
+    pub journal_keep_ms: Option<u64>,
     pub delays: Delays,
     pub calls: Calls,
     cancels: cancels::ByLogs,
@@ -140,11 +142,13 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         | Command::CancelAll { market, .. }
         | Command::SetPersistence { market, .. }
         | Command::RemoveRunner { market, .. }
+        | Command::UpdateMarket { market, .. }
         | Command::Settle { market, .. }
         | Command::Resettle { market, .. }
         | Command::Finalise { market } => there(cells, *market),
         Command::Execute { instruction, .. } => there(cells, instruction.market()),
-        Command::Marker { .. } | Command::Raise { .. } => None,
+        Command::PutEvent { event, .. } => Some(cells.cell_of(kind::EVENT, event.event.0)),
+        Command::Marker { .. } | Command::Raise { .. } | Command::TrimJournal { .. } => None,
     }
 }
 
@@ -172,6 +176,8 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         Request::CreateMarketWith { definition, options, reference } => {
             Command::CreateMarketWith { definition, options, default_non_runners: Default::default(), reference }
         }
+        Request::PutEvent { event, reference } => Command::PutEvent { event, reference },
+        Request::UpdateMarket { market, update, reference } => Command::UpdateMarket { market, update, reference },
         Request::OpenMarket { market } => Command::Open { market },
         Request::SuspendMarket { market } => Command::Suspend { market },
         Request::TurnInPlay { market, bet_delay_s } => Command::TurnInPlay { market, bet_delay_s },
@@ -197,7 +203,9 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
             Command::SetPersistence { account, market, order, persistence }
         }
         Request::Place { .. }
+        | Request::PlaceWith { .. }
         | Request::Replace { .. }
+        | Request::ReplaceWith { .. }
         | Request::GetAccount { .. }
         | Request::Statement { .. }
         | Request::ListMarkets
@@ -205,6 +213,18 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         | Request::Book { .. }
         | Request::ListOrders { .. }
         | Request::PageOrders { .. }
+        | Request::GetEvent { .. }
+        | Request::ListEvents { .. }
+        | Request::GetMarketState { .. }
+        | Request::FindMarkets { .. }
+        | Request::GetOrder { .. }
+        | Request::MarketOrders { .. }
+        | Request::ClearedMarkets { .. }
+        | Request::GetCleared { .. }
+        | Request::Position { .. }
+        | Request::Depth { .. }
+        | Request::PriceHistory { .. }
+        | Request::Trades { .. }
         | Request::Status
         | Request::Audit
         | Request::ListAccounts { .. } => return Vec::new(),
@@ -214,16 +234,19 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
 
 /// Whether nothing is asked for but to be told something.
 pub fn only_looks(request: &Request) -> bool {
-    !matches!(request, Request::Place { .. } | Request::Replace { .. } | Request::Cancel { .. })
-        && commands_of(request).is_empty()
+    !is_order(request) && !matches!(request, Request::Cancel { .. }) && commands_of(request).is_empty()
 }
 
 /// The orders of a call, and the new prices.
 pub fn instructions_of(request: &Request) -> Vec<Instruction> {
     match request.clone() {
         Request::Place { account, market, reference, orders } => {
-            let place = |(index, order): (usize, stakehold_actors::api::NewOrder)| {
-                Instruction::Place(OrderRequest {
+            let orders = orders.into_iter().map(|order| (order, OrderRefs::default())).collect();
+            instructions_of(&Request::PlaceWith { account, market, reference, orders, market_version: None })
+        }
+        Request::PlaceWith { account, market, reference, orders, market_version } => {
+            let place = |(index, (order, refs)): (usize, (NewOrder, OrderRefs))| {
+                let order = OrderRequest {
                     account,
                     market,
                     runner: order.runner,
@@ -236,12 +259,17 @@ pub fn instructions_of(request: &Request) -> Vec<Instruction> {
                     post_only: order.post_only,
                     reference: reference.clone(),
                     index: index as u16,
-                })
+                };
+                Instruction::place(order, refs, market_version)
             };
             orders.into_iter().enumerate().map(place).collect()
         }
         Request::Replace { account, market, order, price, reference } => {
             vec![Instruction::Replace(Replacement { account, market, order, price, reference })]
+        }
+        Request::ReplaceWith { account, market, order, price, reference, market_version } => {
+            let replacement = Replacement { account, market, order, price, reference };
+            vec![Instruction::ReplaceWith { replacement, market_version }]
         }
         _ => Vec::new(),
     }
@@ -290,9 +318,11 @@ pub fn owner(request: &Request) -> Option<AccountId> {
         | Request::Statement { account, .. }
         | Request::Heartbeat { account, .. }
         | Request::Place { account, .. }
+        | Request::PlaceWith { account, .. }
         | Request::Cancel { account, .. }
         | Request::CancelAll { account, .. }
         | Request::Replace { account, .. }
+        | Request::ReplaceWith { account, .. }
         | Request::SetPersistence { account, .. }
         | Request::ListOrders { account, .. }
         | Request::PageOrders { account, .. } => Some(*account),
@@ -392,12 +422,16 @@ impl Asked {
     pub fn committed(&mut self, entry: &Entry<'_>, books: &Books, now_us: u64, full: Full) -> Result<(), Violation> {
         for (item, outcome) in entry.items.iter().zip(entry.outcomes) {
             let (Item::Command(command), Outcome::Verdict(verdict)) = (item, outcome) else { continue };
-            if let (Command::Finalise { .. }, Verdict::Done) = (command, verdict) {
-                self.last_final_us = now_us;
+            if let (Command::Finalise { .. } | Command::TrimJournal { .. }, Verdict::Done) = (command, verdict) {
+                self.last_upkeep_us = now_us;
             }
             // What nodes say themselves.
             let themselves = match command {
                 Command::Marker { .. } | Command::Raise { .. } => true,
+                Command::TrimJournal { before } => {
+                    let now = entry.stamp.max(EPOCH_MS + now_us / 1_000);
+                    self.journal_keep_ms.is_some_and(|keep_ms| before + keep_ms <= now)
+                }
                 Command::Finalise { market } => {
                     let mut settled = self.settled.get(market).into_iter().flatten();
                     let seen = settled.rfind(|settled| **settled + SAID_BEFORE_MS <= entry.stamp);

@@ -11,7 +11,7 @@ use super::{Clients, SYMBOLS, Todo};
 use crate::table::Table;
 
 /// Until a call whose market is not there yet looks again.
-const WAIT_US: u64 = 100_000;
+pub(super) const WAIT_US: u64 = 100_000;
 
 impl Clients {
     /// A call names what the call `maker` has not made. If that is over, as when an order was refused, it never will
@@ -41,7 +41,9 @@ pub(super) fn resolve(
         *market = *markets.get(&market.0).ok_or(market.0)?;
     }
     match &mut request {
-        Request::Replace { order, .. } | Request::SetPersistence { order, .. } => *order = known(*order, orders)?,
+        Request::Replace { order, .. } | Request::ReplaceWith { order, .. } | Request::SetPersistence { order, .. } => {
+            *order = known(*order, orders)?
+        }
         Request::PageOrders { page: OrdersPage { after: Some(order), .. }, .. } => *order = known(*order, orders)?,
         Request::Cancel { orders: which, .. } => {
             for CancelOrder { which, .. } in which {
@@ -66,13 +68,16 @@ fn market_of(request: &mut Request) -> Option<&mut MarketId> {
         | Request::OpenMarket { market }
         | Request::SuspendMarket { market }
         | Request::TurnInPlay { market, .. }
+        | Request::UpdateMarket { market, .. }
         | Request::Settle { market, .. }
         | Request::Resettle { market, .. }
         | Request::Finalise { market }
         | Request::RemoveRunner { market, .. }
         | Request::Place { market, .. }
+        | Request::PlaceWith { market, .. }
         | Request::Cancel { market, .. }
         | Request::Replace { market, .. }
+        | Request::ReplaceWith { market, .. }
         | Request::SetPersistence { market, .. }
         | Request::CancelAll { market: Some(market), .. }
         | Request::ListOrders { market: Some(market), .. }

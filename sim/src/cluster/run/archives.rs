@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_raft::{
     CellId, Machine, NodeId,
     history::{History, VolumeHash, hash},
+    journal::{FIRST_VOLUME, Journal},
 };
 
 use super::Run;
@@ -26,7 +27,14 @@ struct Volume {
 
 impl Volume {
     fn file(&self) -> String {
-        format!("archive/{}-{}.volume", self.cell.0, self.number)
+        file(self.cell, self.number)
+    }
+}
+
+pub(super) fn file(CellId(cell): CellId, number: u32) -> String {
+    match number.checked_sub(FIRST_VOLUME) {
+        Some(number) => format!("archive/{cell}-{number}.journal"),
+        None => format!("archive/{cell}-{number}.volume"),
     }
 }
 
@@ -38,7 +46,8 @@ impl Run {
             let volume =
                 |history: &History, number| Some(Volume { cell: group.id(), number, hash: history.hash(number)? });
             group.read(|replica| {
-                if let Some(history) = replica.machine().history() {
+                let machine = replica.machine();
+                for history in machine.history().into_iter().chain(machine.journal().map(Journal::history)) {
                     volumes.extend(history.saved().filter_map(|number| volume(history, number)));
                 }
             });

@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_actors::{
     api::{Trade, WalletReceipt},
     domain::{
+        catalogue::Catalogue,
         command::{CollectKind, Command, CreditKind, Funded, Instruction, OrderKey, Verdict},
+        events::Event,
         options::NonRunners,
         types::{AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderView, Reference, Refusal},
     },
@@ -50,6 +52,8 @@ pub(super) const FUNDING_OF_NOTHING: u16 = 8;
 pub(super) const WALLET_TELLS_ITS_MEANS: u16 = 9;
 /// From this format on a market has a policy for non-runners, and a place market reduces only the winnings.
 pub(super) const NON_RUNNER_RULES: u16 = 11;
+/// From this format on there are event records, and markets have a catalogue entry and a version.
+pub(super) const CATALOGUE: u16 = 11;
 /// The longest bet delay, in seconds.
 pub(super) const BET_DELAY_MAX_S: u16 = 30;
 const RUNNER_ID_MAX: u64 = (1 << 31) - 1;
@@ -66,6 +70,7 @@ pub enum Told {
     Trade(MarketId, Trade),
     Settled(MarketId, u32),
     HeartbeatExpired(AccountId),
+    Redefined(MarketId, u64),
 }
 
 /// What must be sent to another cell. Lines of one kind may share messages in any way.
@@ -102,6 +107,7 @@ pub struct Cell {
     created: u64,
     pub(super) placed: u64,
     pub(super) events: BTreeMap<EventId, Vec<MarketId>>,
+    pub(super) event_records: BTreeMap<EventId, Event>,
     /// First calls and their answers.
     calls: Table<(Option<AccountId>, Reference), (Command, Verdict)>,
     /// First instructions and their verdicts; without the instruction where it has not come yet.
@@ -133,6 +139,7 @@ impl Cell {
             created: 0,
             placed: 0,
             events: BTreeMap::new(),
+            event_records: BTreeMap::new(),
             calls: Table::default(),
             verdicts: Table::default(),
             forgettable: BTreeSet::new(),
@@ -224,7 +231,12 @@ impl Cell {
                 }
                 self.once(command, Some(*account), reference)
             }
+            Command::PutEvent { .. } | Command::UpdateMarket { .. } if self.format < CATALOGUE => {
+                Err(Refusal::WrongState)
+            }
             Command::CreateMarket { reference, .. }
+            | Command::PutEvent { reference, .. }
+            | Command::UpdateMarket { reference, .. }
             | Command::CreateMarketWith { reference, .. }
             | Command::RemoveRunner { reference, .. }
             | Command::Settle { reference, .. }
@@ -252,6 +264,7 @@ impl Cell {
                     return Err(Refusal::MarketClosed);
                 }
                 let at = market.own_open(*account, *order)?;
+                market.allows(*persistence)?;
                 market.orders[at].persistence = *persistence;
                 Ok(Verdict::Order(market.view(&market.orders[at])))
             }
@@ -267,7 +280,7 @@ impl Cell {
                 }
                 Ok(Verdict::Done)
             }
-            Command::Marker { .. } => Ok(Verdict::Done),
+            Command::Marker { .. } | Command::TrimJournal { .. } => Ok(Verdict::Done),
             Command::Raise { format } => {
                 self.format = self.format.max(*format);
                 let whole = self.format >= STATEMENTS_STAY;
@@ -341,10 +354,16 @@ impl Cell {
                 wallet.discount = *discount_bp;
                 Ok(receipt(*account, reference, Minor::ZERO, wallet.available))
             }
-            Command::CreateMarket { definition, .. } => self.create_market(definition, NonRunners::Uncovered),
-            Command::CreateMarketWith { definition, options, default_non_runners, .. } => {
-                self.create_market(definition, options.non_runners.unwrap_or(*default_non_runners))
+            Command::CreateMarket { definition, .. } => {
+                self.create_market(definition, NonRunners::Uncovered, Catalogue::default())
             }
+            Command::CreateMarketWith { definition, options, default_non_runners, .. } => self.create_market(
+                definition,
+                options.non_runners.unwrap_or(*default_non_runners),
+                (*options.catalogue).clone(),
+            ),
+            Command::PutEvent { event, .. } => self.put_event(event),
+            Command::UpdateMarket { market, update, .. } => self.update_market(*market, update),
             Command::RemoveRunner { market, runner, factor, .. } => {
                 let format = self.format;
                 self.live(*market, |market| market.remove(*runner, *factor, format))
@@ -384,6 +403,7 @@ impl Cell {
         &mut self,
         definition: &MarketDefinition,
         non_runners: NonRunners,
+        catalogue: Catalogue,
     ) -> Result<Verdict, Refusal> {
         let d = definition;
         let ids: BTreeSet<u64> = d.runners.iter().map(|runner| runner.id.0).collect();
@@ -392,6 +412,8 @@ impl Cell {
             && ids.last().is_some_and(|last| *last <= RUNNER_ID_MAX)
             && ids.len() <= RUNNERS_MAX
             && d.winners >= 1
+            && catalogue.validate(d).is_ok()
+            && (catalogue == Catalogue::default() || self.format >= CATALOGUE)
             && (non_runners == NonRunners::Uncovered || self.format >= NON_RUNNER_RULES)
             && d.bet_delay_s <= BET_DELAY_MAX_S
             && d.min_stake.is_positive()
@@ -404,7 +426,8 @@ impl Cell {
         }
         self.created += 1;
         let id = MarketId::new(self.id.0, self.created);
-        self.markets.insert(id, Market { non_runners, ..Market::new(id, d.clone()) });
+        let market_version = u64::from(self.format >= CATALOGUE);
+        self.markets.insert(id, Market { non_runners, catalogue, market_version, ..Market::new(id, d.clone()) });
         self.events.entry(d.event).or_default().push(id);
         if let Some(start) = d.start.filter(|start| *start > self.stamp) {
             self.due.insert((start, Due::Start(id)));
@@ -435,7 +458,12 @@ impl Cell {
         id: MarketId,
         act: impl FnOnce(&mut Market) -> Result<Moves, Refusal>,
     ) -> Result<Verdict, Refusal> {
+        let state = |m: &Market| (m.epoch, m.definition.bet_delay_s, m.version, m.finalised);
+        let before = state(self.market(id)?);
         let moves = act(self.market(id)?)?;
+        if state(self.market(id)?) != before {
+            self.redefine(id);
+        }
         self.moved(id, &moves, CreditKind::Release, CollectKind::NonRunner);
         let market = self.market(id)?;
         let refusal = match market.status {
@@ -459,6 +487,7 @@ impl Cell {
         let kind = if version <= 1 { CreditKind::Settlement } else { CreditKind::Correction };
         self.moved(id, &moves, kind, CollectKind::Correction);
         if finished {
+            self.redefine(id);
             self.told.push(Told::Settled(id, version));
         } else {
             self.due.insert((self.stamp + u64::from(self.format >= ONE_STEP_AN_ENTRY), Due::Settlement(id)));

@@ -80,6 +80,9 @@ impl Market {
             MarketStatus::Closed => return Err(Refusal::MarketClosed),
             MarketStatus::Open | MarketStatus::Suspended => {}
         }
+        if !self.catalogue.flags.in_play {
+            return Err(Refusal::InPlayNotAllowed);
+        }
         if bet_delay_s > BET_DELAY_MAX_S {
             return Err(Refusal::InvalidDefinition);
         }
@@ -211,7 +214,7 @@ impl Market {
         for at in first..end {
             let net = self.net(at);
             let (rate, stake) = (self.definition.commission_bp, &mut self.stakes[at]);
-            let commission = commission(net, rate, stake.discount);
+            let commission = commission(net, rate, if self.catalogue.flags.discount { stake.discount } else { 0 });
             let (net_before, commission_before) = std::mem::replace(&mut stake.settled, (net, commission));
             let margin = std::mem::take(&mut stake.margin);
             let payout = margin + (net - commission) - (net_before - commission_before);

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_actors::{
     api::{MarketSummary, MarketView, RunnerView},
     domain::{
+        catalogue::Catalogue,
         command::{Admission, Instruction, OrderKey},
         options::NonRunners,
         types::{
@@ -95,6 +96,9 @@ pub struct Market {
     pub id: MarketId,
     pub definition: MarketDefinition,
     pub non_runners: NonRunners,
+    pub catalogue: Catalogue,
+    /// Unlike `version`, which counts settlements, this counts every change of definition or state.
+    pub market_version: u64,
     pub status: MarketStatus,
     pub in_play: bool,
     pub epoch: u64,
@@ -136,6 +140,8 @@ impl Market {
         Self {
             id,
             non_runners: NonRunners::Uncovered,
+            catalogue: Catalogue::default(),
+            market_version: 0,
             status: MarketStatus::Inactive,
             in_play: false,
             epoch: 0,

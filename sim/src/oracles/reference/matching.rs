@@ -68,6 +68,13 @@ impl Market {
         }
     }
 
+    pub fn allows(&self, persistence: Persistence) -> Result<(), Refusal> {
+        match persistence {
+            Persistence::Persist if !self.catalogue.flags.persistence => Err(Refusal::PersistenceNotAllowed),
+            _ => Ok(()),
+        }
+    }
+
     pub fn may_be_new(&self, size: i64, price: u32) -> bool {
         let d = &self.definition;
         size > 0 && size <= d.max_stake.0 && (size >= d.min_stake.0 || size * i64::from(price) >= 100_000)
@@ -108,6 +115,7 @@ impl Market {
         if liability(order.size.0, order.price) == 0 {
             return Err(Refusal::InvalidProfitRatio);
         }
+        self.allows(order.persistence)?;
         if order.post_only && order.fill_or_kill {
             return Err(Refusal::Conflict);
         }

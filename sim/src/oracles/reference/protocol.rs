@@ -7,7 +7,7 @@ use stakehold_actors::{
     api::WhichOrder,
     domain::{
         cell::views::Needed,
-        command::{Admission, CollectKind, CreditKind, Fund, Funded, Instruction, Message, OrderKey, Verdict},
+        command::{Action, Admission, CollectKind, CreditKind, Fund, Funded, Instruction, Message, OrderKey, Verdict},
         types::{AccountId, MarketId, MarketStatus, Minor, OrderId, OrderView, Refusal},
     },
 };
@@ -138,11 +138,12 @@ impl Cell {
                 false => Needed::Verdict(Err(Refusal::ReferenceReused)),
             };
         }
-        let after = match instruction {
-            Instruction::Place(order) => market.after_placing(order, self.format),
-            Instruction::Replace(replacement) => {
-                market.after_replacing(replacement, self.format).map(|(_, after)| after)
-            }
+        if self.unmet_terms(market, instruction).is_some() {
+            return Needed::Funds(Minor::ZERO);
+        }
+        let after = match instruction.action() {
+            Action::Place(order) => market.after_placing(order, self.format),
+            Action::Replace(replacement) => market.after_replacing(replacement, self.format).map(|(_, after)| after),
         };
         let least = market.entrance(key.account);
         Needed::Funds(Minor(after.map_or(0, |after| (after.max(least) - market.margin(key.account)).max(0))))
@@ -267,7 +268,7 @@ impl Cell {
         } else if admission.epoch != market.epoch {
             Some(Refusal::MarketChanged)
         } else {
-            None
+            self.unmet_terms(market, instruction)
         };
         if let Some(refusal) = refusal {
             return Err(No::Refused(refusal));
@@ -289,9 +290,9 @@ impl Cell {
         let mut trades = vec![];
         let market = self.market(id).map_err(No::Refused)?;
         let fills = market.fills.len();
-        let view = match instruction {
-            Instruction::Place(order) => market.place(order, with, &mut trades),
-            Instruction::Replace(replacement) => market.replace(replacement, with, &mut trades),
+        let view = match instruction.action() {
+            Action::Place(order) => market.place(order, with, &mut trades),
+            Action::Replace(replacement) => market.replace(replacement, with, &mut trades),
         }?;
         let makers = market.fills[fills..].iter().flat_map(|fill| [fill.back, fill.lay]);
         let mut touched: Vec<AccountId> = makers.map(|at| market.orders[at].account).chain([account]).collect();
@@ -367,9 +368,9 @@ impl Cell {
             return Err(Refusal::InvalidReduction);
         }
         if let Some(held) = self.end_held(key, Refusal::Cancelled) {
-            let cancelled = match &held.instruction {
-                Instruction::Place(order) => order.size,
-                Instruction::Replace(_) => Minor::ZERO,
+            let cancelled = match held.instruction.action() {
+                Action::Place(order) => order.size,
+                Action::Replace(_) => Minor::ZERO,
             };
             return Ok(Verdict::Cancelled { order: None, cancelled, released: Minor(held.held) });
         }

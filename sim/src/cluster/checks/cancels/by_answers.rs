@@ -76,7 +76,11 @@ impl ByAnswers {
                 }
                 Ok(())
             }
-            (Request::Place { account, market, reference, .. }, Ok(Response::Placed { reports, .. })) => {
+            (
+                Request::Place { account, market, reference, .. }
+                | Request::PlaceWith { account, market, reference, .. },
+                Ok(Response::Placed { reports, .. }),
+            ) => {
                 for report in reports.iter().filter(|report| report.outcome.is_ok()) {
                     let (reference, index) = (reference.clone(), report.index);
                     let key = OrderKey { account: *account, market: *market, reference, index };
