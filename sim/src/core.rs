@@ -41,7 +41,9 @@ const ODD_EPISODES: u64 = 4;
 /// Of a hundred of its steps, those before which somebody sends one.
 const ODD: u64 = 6;
 /// One episode in this many has the workload of [`catalogue`].
-const CATALOGUE_EPISODES: u64 = 7;
+const CATALOGUE_EPISODES: u64 = 5;
+/// None of the first episodes has it: the museum finds most mutants in those.
+const PLAIN_EPISODES: u64 = 15;
 /// Names the dice that say whether an episode's clients are exacting.
 const EXACTING: u64 = 0x0DDC_11E7;
 /// Names the dice that say when a cell gets the newest format.
@@ -207,7 +209,7 @@ impl Run {
         let mut episode = Self {
             events: events.collect(),
             exacting: rng::of(seed, &[EXACTING]).is_multiple_of(3),
-            has_catalogue: seed.is_multiple_of(CATALOGUE_EPISODES),
+            has_catalogue: seed > PLAIN_EPISODES && seed.is_multiple_of(CATALOGUE_EPISODES),
             rng,
             watch,
             oracles: match watch {
