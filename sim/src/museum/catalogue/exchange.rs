@@ -43,6 +43,14 @@ pub const EXHIBITS: &[Exhibit] = &[
     Exhibit { name: "operator.content_not_compared", layer: "references", level: Cluster, oracle: "I4", also: &["Reference"], needs: &[],
         what: "An operator who says something else under a used reference gets the first one's answer." },
 
+    // -- journal and catalogue --
+    Exhibit { name: "journal.opens_without_balances", layer: "journal", level: Core, oracle: "Journal", also: &[], needs: &[],
+        what: "The journal of an upgraded cell lacks the balances that its postings start from." },
+    Exhibit { name: "journal.only_the_first_fill", layer: "journal", level: Core, oracle: "Journal", also: &[], needs: &[],
+        what: "An order that matches several others has only its first fill recorded." },
+    Exhibit { name: "update.old_start_stays", layer: "catalogue", level: Core, oracle: "I6", also: &[], needs: &[],
+        what: "A market whose start was moved still suspends itself at the old time." },
+
     // -- wallets --
     Exhibit { name: "statement.collection_not_noted", layer: "wallets", level: Core, oracle: "Reference", also: &[], needs: &[Resettlements],
         what: "What is collected from a wallet is in no line of its statement." },
