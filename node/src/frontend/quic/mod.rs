@@ -5,6 +5,7 @@
 //! stops reading, the task stops reading too. Calls in flight still complete and release their slots, and the
 //! connection is closed after a timeout.
 
+mod legacy;
 mod topic;
 
 use std::{
@@ -333,7 +334,10 @@ impl<'a> Session<'a> {
 }
 
 async fn call(api: &Api, mut context: RequestContext<'_>, id: u64, request: Request, detailed: bool) -> Done {
-    let outcome = context.call(request).await.map_err(wire_error);
+    let mut outcome = context.call(request).await.map_err(wire_error);
+    if !detailed {
+        legacy::downgrade(outcome.as_mut().map(|(response, _)| response));
+    }
     let who = context.principal();
     let outcome = outcome.and_then(|answer| Ok((api.unread.room(who, bytes_of_list(&answer.0))?, answer)));
     api.metrics.called(outcome.is_ok());

@@ -34,6 +34,7 @@ pub(super) struct Efforts {
     lists: Effort,
     cancels: Effort,
     market_data: Effort,
+    statements: Effort,
     long_lists: Arc<Shares>,
 }
 
@@ -50,7 +51,13 @@ impl Efforts {
             buckets: Arc::new(Buckets::new(limits.account_rate, limits.account_burst)),
             fan_outs: Shares::new(FAN_OUTS_MAX),
         };
-        Self { lists: effort(), cancels: effort(), market_data: effort(), long_lists: Shares::new(LONG_LISTS_MAX) }
+        Self {
+            lists: effort(),
+            cancels: effort(),
+            market_data: effort(),
+            statements: effort(),
+            long_lists: Shares::new(LONG_LISTS_MAX),
+        }
     }
 
     /// The account to charge and the kind of effort, if the call runs on credit.
@@ -67,6 +74,7 @@ impl Efforts {
             Request::PriceHistory { .. } | Request::Trades { .. } | Request::Depth { traded: true, .. } => {
                 Some((account, &self.market_data))
             }
+            Request::Statement { .. } => Some((account, &self.statements)),
             Request::CancelAll { market: None, .. } => Some((account, &self.cancels)),
             Request::CancelAll { market: Some(_), .. }
             | Request::CreateAccount { .. }
@@ -76,7 +84,6 @@ impl Efforts {
             | Request::Withdraw { .. }
             | Request::SetAccountCap { .. }
             | Request::SetAccountDiscount { .. }
-            | Request::Statement { .. }
             | Request::Heartbeat { .. }
             | Request::CreateMarket { .. }
             | Request::CreateMarketWith { .. }
@@ -130,7 +137,8 @@ impl Api {
         let (buckets, now_ms) = (Arc::clone(&effort.buckets), self.monotonic_ms());
         let owe = move |requests: usize| buckets.owe(account, u32::try_from(requests).unwrap_or(u32::MAX), now_ms);
         // A list or cancel that names no market is routed to the wallet, and from there to all of its markets.
-        let fans_out = matches!(request.spec().key, RoutingKey::Account(_));
+        let fans_out =
+            matches!(request.spec().key, RoutingKey::Account(_)) && !matches!(request, Request::Statement { .. });
         let (response, details) = if fans_out {
             let slot = effort.fan_outs.enter(account, 1).ok_or(BUSY)?;
             // Only the wallet knows the number of markets. Reading it in a task does not hold up the call, and
@@ -194,6 +202,8 @@ fn lines(response: &Response) -> usize {
         Response::ClearedMarkets(page) => page.items.len(),
         Response::OrderDetails(page) => page.items.iter().map(|order| 1 + order.fills.len()).sum(),
         Response::PriceHistory(runners) => runners.iter().map(|runner| 1 + runner.candles.len()).sum(),
+        // The result behind each such line is a read in its market's cell.
+        Response::Statement { lines } => LINES_PER_REQUEST * lines.iter().filter(|line| line.kind == "settle").count(),
         Response::Trades(page) => page.trades.len(),
         Response::Depth(view) => view.traded.iter().map(Vec::len).sum(),
         _ => 0,

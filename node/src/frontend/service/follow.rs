@@ -44,7 +44,15 @@ pub(crate) async fn follow(
     last: Option<u64>,
 ) -> Result<BoxStream<'static, FeedItem>, ApiError> {
     let mut subscription = api.feeds.subscribe(market, last).await?;
-    let _ = tokio::time::timeout(CATCH_UP, subscription.reached(last.unwrap_or(0))).await;
+    if let Some(last) = last
+        && tokio::time::timeout(CATCH_UP, subscription.reached(last)).await.is_err()
+    {
+        match api.call(who, api.new_id(), Request::Book { market }).await? {
+            // The market never had this number, as after a restore. The subscriber starts over with an image.
+            Response::Book(book) if book.sequence < last => {}
+            _ => return Err(ApiError::Unavailable),
+        }
+    }
     let items = stream::unfold((api, subscription, last), move |(api, mut subscription, last)| async move {
         let item = match subscription.next().await? {
             Event::Delta(change) => FeedItem::Delta(change),
