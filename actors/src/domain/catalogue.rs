@@ -119,7 +119,7 @@ pub struct MarketUpdate {
     pub runner_names: BTreeMap<RunnerId, String>,
     /// `Some(None)` removes it.
     pub market_time: Option<Option<u64>>,
-    /// When the market suspends itself. `Some(None)` removes it. As at creation, a past time suspends nothing.
+    /// When the market suspends itself. `Some(None)` removes it. Moving a future start to the past suspends at once.
     pub start: Option<Option<u64>>,
 }
 

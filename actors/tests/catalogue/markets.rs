@@ -82,6 +82,17 @@ fn each_change_of_definition_gives_one_version_record_and_delta() {
 }
 
 #[test]
+fn a_start_that_is_moved_into_the_past_suspends_at_once() {
+    for (start, status) in [(Some(1), MarketStatus::Suspended), (None, MarketStatus::Open)] {
+        let mut rig = Rig::new(CATALOGUE);
+        let market = rig.market_with(MarketDefinition { start: Some(2_000), ..definition() }, Catalogue::default());
+        let update = MarketUpdate { start: Some(start), ..Default::default() }.into();
+        rig.run(Command::UpdateMarket { market, update, reference: rig.reference() });
+        assert_eq!(rig.state(market).view.summary.status, status);
+    }
+}
+
+#[test]
 fn an_update_moves_the_start_and_a_refused_one_changes_nothing() {
     let mut rig = Rig::new(CATALOGUE);
     let market = rig.market_with(MarketDefinition { start: Some(2_000), ..definition() }, Catalogue::default());

@@ -114,7 +114,9 @@ impl User {
     /// Opens a market with runners 1 to 3.
     pub async fn market(&self, event: u64) -> u64 {
         let runners = [1, 2, 3].map(|id| json!({"id": id, "name": format!("Runner {id}")}));
-        let created = self.post("/v1/markets", json!({"event": event, "name": "Win", "runners": runners})).await;
+        let created = self
+            .post("/v1/markets", json!({"event": event, "name": "Win", "commission_bp": 500, "runners": runners}))
+            .await;
         self.call("POST", &format!("/v1/markets/{}/open", created["market"]), json!({})).await;
         created["market"].as_u64().unwrap()
     }

@@ -44,10 +44,7 @@ use super::{
     timers::{self, Alarms},
     watch,
 };
-use crate::{
-    plan::{JournalTuning, Setup},
-    rng,
-};
+use crate::{plan::JournalTuning, rng};
 
 /// From when a node that leaves has drained until it stops: longer than others take to look who should lead.
 const FAREWELL: Duration = Duration::from_millis(1_500);
@@ -153,8 +150,12 @@ impl fmt::Debug for Life {
 pub const FILING: Filing = Filing { lines: 8, volume_bytes: 2_000 };
 
 /// Settlements take few accounts a step, so that much gets in between.
-pub fn empty_cell(id: CellId, cells: Cells, journal: Option<JournalTuning>) -> Cell {
-    let cell = Cell::with_settlement_step(id, cells, 3).filing(FILING);
+pub fn empty_cell(id: CellId, cells: Cells) -> Cell {
+    Cell::with_settlement_step(id, cells, 3).filing(FILING)
+}
+
+pub(super) fn tuned_cell(id: CellId, cells: Cells, journal: Option<JournalTuning>) -> Cell {
+    let cell = empty_cell(id, cells);
     match journal {
         Some(journal) => cell.journal_volume_bytes(journal.volume_bytes),
         None => cell,
@@ -236,11 +237,23 @@ impl SimNode {
     }
 
     /// Begins a life on what is on the disk.
-    pub fn start(&mut self, now_us: u64, setup: &Setup, mut config: HostConfig, limits: Limits, record: Record) {
+    pub fn start(&mut self, now_us: u64, choices: u64, config: HostConfig, limits: Limits, record: Record) {
+        self.start_tuned(now_us, choices, None, config, limits, record);
+    }
+
+    pub(super) fn start_tuned(
+        &mut self,
+        now_us: u64,
+        choices: u64,
+        journal: Option<JournalTuning>,
+        mut config: HostConfig,
+        limits: Limits,
+        record: Record,
+    ) {
         self.lives += 1;
         self.least_capacity = self.capacity;
         config.found = !self.member;
-        let seed = rng::of(setup.choices, &[0x11FE, u64::from(self.id.0), self.lives]);
+        let seed = rng::of(choices, &[0x11FE, u64::from(self.id.0), self.lives]);
         let runtime = Builder::new_current_thread()
             .enable_time()
             .start_paused(true)
@@ -264,8 +277,8 @@ impl SimNode {
             net: plug.clone(),
             fate: fate.clone(),
         };
-        let (starting, journal) = (left.clone(), setup.tuning.journal);
-        let cell = move |id, cells| empty_cell(id, cells, journal);
+        let starting = left.clone();
+        let cell = move |id, cells| tuned_cell(id, cells, journal);
         runtime.spawn(async move {
             let started = Kernel::start(world, config, limits, cell).await.map_err(|error| error.to_string());
             let kernel = started.as_ref().ok().map(|(kernel, _)| kernel.clone());

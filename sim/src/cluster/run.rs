@@ -416,7 +416,7 @@ impl Run {
         let tuning = self.retuned.get(&id).unwrap_or(&self.setup.tuning);
         let config = tuning.applied_to(HostConfig { format: self.programs.start(id, up), ..self.config.clone() });
         let node = self.nodes.get_mut(&id).expect("a node of the plan");
-        node.start(self.now, &self.setup, config, limits, record);
+        node.start_tuned(self.now, self.setup.choices, self.setup.tuning.journal, config, limits, record);
     }
 
     /// What the cluster is founded with.

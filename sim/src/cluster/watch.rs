@@ -40,7 +40,7 @@ use super::{
     },
     coverage::Coverage,
     entry_text,
-    node::empty_cell,
+    node::tuned_cell,
     run::i7_replicas::same,
 };
 use crate::{
@@ -225,7 +225,7 @@ impl Watch {
             applying: RefCell::default(),
             committed: RefCell::new(Committed {
                 logs: BTreeMap::new(),
-                books: Books::new(cells, |id| empty_cell(id, cells, setup.tuning.journal)),
+                books: Books::new(cells, |id| tuned_cell(id, cells, setup.tuning.journal)),
                 oracles: Oracles::new(cells),
                 verdicts: Verdicts::default(),
                 reads: Reads::default(),

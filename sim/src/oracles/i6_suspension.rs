@@ -222,7 +222,8 @@ impl Times {
             }
             (Command::UpdateMarket { market, update, .. }, Verdict::Done) if facts.first[number] => {
                 if let (Some(life), Some(start)) = (self.lives.get_mut(market), update.start) {
-                    life.start = start.filter(|start| *start > facts.entry.stamp);
+                    life.start = start.filter(|start| *start > facts.entry.stamp || life.start.is_some());
+                    self.start(facts.entry.stamp, facts);
                 }
             }
             (Command::Settle { market, .. }, Verdict::Done) if facts.first[number] => {

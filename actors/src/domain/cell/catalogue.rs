@@ -130,6 +130,9 @@ impl Cell {
             }
             if let Some(start) = new_start.filter(|start| *start > ctx.stamp) {
                 cell.head.deadlines.set(start, Deadline::Start(id));
+            } else if new_start.is_some() && old_start.is_some_and(|start| start > ctx.stamp) {
+                // The event has begun early. Dropping the deadline would leave the market open throughout.
+                cell.start(ctx, id);
             }
             Ok(Stored::Done)
         })

@@ -14,7 +14,8 @@ use crate::{
 
 /// A statement needs only the wallet's cell, so it waits no longer than this for the others.
 const WAIT_MS_MAX: u64 = 1_000;
-const READS_AT_ONCE: usize = 64;
+/// Half of a node's concurrent archive reads.
+const READS_AT_ONCE: usize = 4;
 
 impl<H: LocalHandler> FanOut<'_, H> {
     /// See [`Details::settlements`](crate::api::Details::settlements).

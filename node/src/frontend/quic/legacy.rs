@@ -5,10 +5,10 @@ use stakehold_actors::{
     domain::types::Refusal,
 };
 
-/// Replaces the newer refusals that an older request can meet.
+/// Replaces the refusals by a market's flags.
 pub(super) fn downgrade(outcome: Result<&mut Response, &mut ApiError>) {
     let replace = |refusal: &mut Refusal| {
-        if matches!(refusal, Refusal::RemovalNotAllowed | Refusal::InPlayNotAllowed | Refusal::PersistenceNotAllowed) {
+        if matches!(refusal, Refusal::InPlayNotAllowed | Refusal::PersistenceNotAllowed) {
             *refusal = Refusal::WrongState;
         }
     };

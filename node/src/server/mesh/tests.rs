@@ -362,7 +362,7 @@ async fn non_members_are_refused() {
     }
     let client = dial_rejected(&two, tls(&own, None), ALPN_CLIENT).await;
     assert_eq!(code(&client), Some(CloseCode::Busy as u64), "no client receiver: {client}");
-    let odd = dial_rejected(&two, tls(&own, None), b"h3").await;
+    let odd = dial_rejected(&two, tls(&own, None), b"doq").await;
     assert!(matches!(odd, quinn::ConnectionError::ConnectionClosed(_)), "no common protocol: {odd}");
     assert!(events.try_recv().is_err(), "rejected connections produce no events");
 }

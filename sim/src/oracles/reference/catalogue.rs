@@ -42,6 +42,10 @@ impl Cell {
             self.redefine(id);
         }
         if let Some(start) = update.start {
+            if start.is_some_and(|start| start <= self.stamp) && self.due.iter().any(|(_, due)| *due == Due::Start(id))
+            {
+                self.start(id);
+            }
             self.due.retain(|(_, due)| *due != Due::Start(id));
             self.due.extend(start.filter(|start| *start > self.stamp).map(|start| (start, Due::Start(id))));
         }

@@ -191,12 +191,7 @@ impl Cell {
         }
         for (_, what) in due {
             match what {
-                Due::Start(market) => {
-                    let open = self.markets.get(&market).is_some_and(|m| m.status == MarketStatus::Open && !m.in_play);
-                    if open {
-                        let _ = self.live(market, |market| market.suspend().map(|()| Moves::default()));
-                    }
-                }
+                Due::Start(market) => self.start(market),
                 Due::Heartbeat(account) => {
                     if let Some(wallet) = self.wallets.get_mut(&account) {
                         wallet.heartbeat = None;
@@ -433,6 +428,12 @@ impl Cell {
             self.due.insert((start, Due::Start(id)));
         }
         Ok(Verdict::MarketCreated(id))
+    }
+
+    pub(super) fn start(&mut self, market: MarketId) {
+        if self.markets.get(&market).is_some_and(|m| m.status == MarketStatus::Open && !m.in_play) {
+            let _ = self.live(market, |market| market.suspend().map(|()| Moves::default()));
+        }
     }
 
     pub(super) fn heartbeat(&mut self, account: AccountId, timeout_ms: u64) -> Result<Verdict, Refusal> {

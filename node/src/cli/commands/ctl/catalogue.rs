@@ -73,6 +73,7 @@ pub async fn run(session: &Session<'_>, command: CatalogueCommand) -> Result<Out
         CatalogueCommand::Put(args) => {
             let PutArgs { event, name, sport, competition, region, country, timezone, venue, open_date, reference } =
                 *args;
+            let country = country.map(|code| code.trim().to_ascii_uppercase());
             let event =
                 Event { event: EventId(event), name, sport, competition, region, country, timezone, venue, open_date };
             Request::PutEvent { event: Box::new(event), reference: session.reference(reference) }

@@ -35,6 +35,16 @@ fn check(document: &Value, schema: &Value, value: &Value, at: &str) -> Result<()
         }
         return check(document, target, value, at);
     }
+    if let Some(parts) = schema["allOf"].as_array() {
+        // Merged, because each part alone would reject the others' fields.
+        let (mut properties, mut required) = (serde_json::Map::new(), Vec::new());
+        for part in parts {
+            let part = part["$ref"].as_str().and_then(|path| document.pointer(&path[1..])).unwrap_or(part);
+            properties.extend(part["properties"].as_object().cloned().unwrap_or_default());
+            required.extend(part["required"].as_array().into_iter().flatten());
+        }
+        return check(document, &json!({"type": "object", "properties": properties, "required": required}), value, at);
+    }
     for key in ["oneOf", "anyOf"] {
         if let Some(options) = schema[key].as_array() {
             if options.iter().any(|option| check(document, option, value, at).is_ok()) {
