@@ -1,6 +1,7 @@
 //! A fake backend for front-end tests. It records calls, returns plausible views and lets a test publish market deltas.
 //! It implements no exchange rules.
 
+pub mod journal;
 pub mod samples;
 
 use std::{
@@ -29,7 +30,7 @@ use tokio::sync::broadcast;
 use crate::{
     frontend::service::{
         auth::{self, TokenHash},
-        backend::{Backend, CellGauges, Distribution, Gauges, Lagged, MarketFeed},
+        backend::{Backend, CellGauges, Distribution, Gauges, JournalSource, Lagged, MarketFeed},
     },
     protocol::book,
 };
@@ -254,6 +255,10 @@ impl Backend for Fake {
     fn stats(&self, seconds: u64) -> BoxFuture<'_, Result<ClusterStats, ApiError>> {
         let seconds = (0..seconds).map(|second| (second, Default::default())).collect();
         Box::pin(async { Ok(ClusterStats { seconds, missing: vec![2] }) })
+    }
+
+    fn journal(&self) -> Option<Arc<dyn JournalSource>> {
+        Some(Arc::new(journal::Trimmed))
     }
 
     fn ticket_key(&self) -> Option<[u8; 32]> {

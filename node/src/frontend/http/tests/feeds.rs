@@ -5,6 +5,7 @@ use stakehold_actors::{
     api::{BookView, LevelChange, MarketDelta, Trade},
     domain::types::{MarketStatus, Minor, RunnerId, Side},
 };
+use stakehold_raft::{CellId, journal::Position};
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
@@ -13,11 +14,12 @@ use tokio::{
 use super::{Served, raw::ask, served};
 use crate::{
     frontend::{
-        fake::{ADA_TOKEN, MARKET},
+        fake::{ADA_TOKEN, MARKET, journal},
         service::feed::{Event, LINGER, RING},
     },
     protocol::{
         book,
+        cursor::Cursor,
         json::books::{Book, Delta},
     },
 };
@@ -241,4 +243,14 @@ async fn an_idle_feed_has_heartbeats_and_ends_with_the_server() {
     served.stop.cancel();
     let mut rest = Vec::new();
     follower.stream.read_to_end(&mut rest).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_trimmed_cursor_gets_410_with_the_oldest_one() {
+    let served = served().await;
+    let cursor = |position| Cursor::new(journal::CLUSTER, [(CellId(0), position)].into()).to_string();
+    let answer =
+        ask(served.address, "GET", &format!("/v1/events?cursor={}", cursor(Position::default())), ADA_TOKEN, "").await;
+    assert_eq!((answer.status, answer.code().as_str()), (410, "CURSOR_TRIMMED"));
+    assert_eq!(answer.json()["error"]["cursor"], cursor(journal::OLDEST));
 }
