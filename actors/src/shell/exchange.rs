@@ -35,6 +35,7 @@ use crate::{
     },
     domain::{
         catalogue::MarketState,
+        cell::Cell,
         types::{MarketId, Refusal},
     },
 };
@@ -241,6 +242,10 @@ impl BookReader for Exchange {
                 (Response::Book(book), _) => book,
                 (other, _) => unreachable!("a book request was answered with {other:?}"),
             };
+            // Older formats have no definition. The cells change their format at about the same time.
+            if self.replicas.iter().map(|replica| replica.read(Cell::has_catalogue)).max() == Some(false) {
+                return Ok((book, None));
+            }
             // Read second, so that it is no older than the book.
             let (_, details) = route(&self.router, self, cell, &calls[1]).await?;
             Ok((book, details.market.map(|state| *state)))

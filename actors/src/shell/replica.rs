@@ -52,7 +52,7 @@ pub struct Proposal {
 
 /// Receives a cell's effects in log order.
 pub trait EffectObserver: Send + Sync {
-    fn effect(&self, _effect: &Effect) {}
+    fn effect(&self, effect: &Effect);
     /// Called after each effect of the entry was passed to [`Self::effect`].
     fn entry_applied(&self, _index: u64, _effects: &[Effect]) {}
     /// Effects up to entry `applied` may have been missed: at start-up, after a snapshot, or by falling behind.

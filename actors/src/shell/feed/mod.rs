@@ -7,7 +7,11 @@ mod recent;
 mod relay;
 pub mod subscription;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 
 use futures::future::BoxFuture;
 use stakehold_raft::CellId;
@@ -50,7 +54,12 @@ pub trait BookReader: Send + Sync {
 impl Feeds {
     pub fn new(router: Arc<Router>, replicas: &LocalCells) -> Self {
         let local = replicas.map(|replica| {
-            Arc::new(CellFeed { replica: replica.clone(), hub: FeedHub::default(), recent: RecentDeltas::default() })
+            Arc::new(CellFeed {
+                replica: replica.clone(),
+                hub: FeedHub::default(),
+                recent: RecentDeltas::default(),
+                definition: Mutex::default(),
+            })
         });
         let relays = router.cells.all().map(|cell| (cell, Arc::new(Relay::new(router.clone(), cell)))).collect();
         Self { router, local, relays }
@@ -92,6 +101,8 @@ pub struct CellFeed {
     replica: Arc<CellReplica>,
     hub: FeedHub,
     recent: RecentDeltas,
+    /// Waits here for its delta, which is the next effect.
+    definition: Mutex<Option<Box<MarketState>>>,
 }
 
 impl AsRef<CellReplica> for CellFeed {
@@ -101,8 +112,16 @@ impl AsRef<CellReplica> for CellFeed {
 }
 
 impl EffectObserver for CellFeed {
+    fn effect(&self, effect: &Effect) {
+        let definition = || self.definition.lock().expect("the definition lock is not poisoned");
+        match effect {
+            Effect::Redefined(state) => *definition() = Some(state.clone()),
+            Effect::Market(delta) => self.hub.publish(delta, definition().take().as_deref()),
+            _ => {}
+        }
+    }
+
     fn entry_applied(&self, index: u64, effects: &[Effect]) {
-        updates(effects).for_each(|(delta, definition)| self.hub.publish(delta, definition));
         self.recent.record(index, updates(effects));
     }
 

@@ -1,7 +1,7 @@
 //! Server-sent events: their encoding, and the loop that writes any stream.
 //!
-//! A blank line dispatches an event, and some clients dispatch one even without data. So only real events end with a
-//! blank line; the greeting and comment heartbeats do not.
+//! Once they have seen an `id` or a `retry` field, some clients dispatch an empty event at every blank line. So no
+//! stream sends `retry`, and a comment heartbeat has no blank line after it.
 
 use std::{fmt::Display, io::Write as _, sync::Arc, time::Duration};
 
@@ -19,7 +19,7 @@ use crate::{
 /// Size after which a write takes no more events.
 const CHUNK_BYTES: usize = 32 << 10;
 /// Proxies and browsers report a stream as open only after its first bytes.
-const GREETING: &[u8] = b"retry: 1000\n";
+const GREETING: &[u8] = b": open\n\n";
 const COMMENT_HEARTBEAT: &[u8] = b": heartbeat\n";
 
 /// What a stream carries.
@@ -35,12 +35,14 @@ pub(super) trait Source: Send + 'static {
 
 /// Streams a source until it ends, its token is revoked or the node drains.
 pub(super) fn reply(api: &Api, caller: Caller, slots: Vec<Share>, heartbeat: Duration, source: impl Source) -> Reply {
-    let greeting = [GREETING, &source.heartbeat(api.clock.now_ms()).unwrap_or_default()].concat();
+    let first_heartbeat = source.heartbeat(api.clock.now_ms());
+    let beats_when_busy = first_heartbeat.is_some();
+    let greeting = first_heartbeat.unwrap_or(Bytes::from_static(GREETING));
     let mut ticks = tokio::time::interval_at(Instant::now() + heartbeat, heartbeat.max(Duration::from_millis(1)));
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let writer = Writer { api: api.shared(), caller, ticks, source, _slots: slots };
+    let writer = Writer { api: api.shared(), caller, ticks, beats_when_busy, source, _slots: slots };
     let chunks = stream::unfold(writer, |mut writer| async move { Some((writer.chunk().await?, writer)) });
-    let body = stream::iter([greeting.into()]).chain(chunks).take_until(api.stop.child_token().cancelled_owned());
+    let body = stream::iter([greeting]).chain(chunks).take_until(api.stop.child_token().cancelled_owned());
     Reply { status: StatusCode::OK, media: "text/event-stream", body: Body::stream(body.boxed()) }
 }
 
@@ -48,6 +50,8 @@ struct Writer<S> {
     api: Arc<Api>,
     caller: Caller,
     ticks: Interval,
+    /// Heartbeat events carry state, while comments only fill a silence.
+    beats_when_busy: bool,
     source: S,
     _slots: Vec<Share>,
 }
@@ -61,6 +65,9 @@ impl<S: Source> Writer<S> {
             }
             event = self.source.next() => self.batch(event?),
         };
+        if !self.beats_when_busy {
+            self.ticks.reset();
+        }
         if chunk.len() >= CHUNK_BYTES {
             // A fast reader with a backlog shares this thread with bets.
             tokio::task::yield_now().await;
