@@ -165,6 +165,7 @@ impl Sse {
     pub async fn try_next(&mut self) -> Option<Message> {
         let end = loop {
             match memchr::memmem::find(&self.buffer, b"\n\n") {
+                Some(end) if self.buffer[..end] == *b": open" => drop(self.buffer.drain(..end + 2)),
                 Some(end) => break end + 2,
                 None => self.buffer.extend_from_slice(self.body.frame().await?.ok()?.data_ref()?),
             }
