@@ -18,19 +18,13 @@ use stakehold_actors::{
 };
 use tokio::sync::watch;
 
-use super::backend::{Backend, Defined, DetailedFeed};
+use super::backend::{Backend, Defined, DetailedFeed, Lagged};
 use crate::protocol::book;
 
 /// How many changes a subscriber may lag behind, or resume across.
 pub const RING: usize = 512;
 /// A hub is dropped after one to two such periods without subscribers.
 pub(crate) const LINGER: Duration = Duration::from_secs(30);
-/// With this many subscribers a hub pauses after each fan-out, so that the next changes share one write per socket.
-const CROWD: usize = 100;
-const PAUSE_PER_SUBSCRIBER: Duration = Duration::from_micros(50);
-const PAUSE_MAX: Duration = Duration::from_millis(25);
-/// Deltas forwarded at a time.
-const BATCH_MAX: usize = 64;
 
 /// The markets that have subscribers on this node.
 pub struct Feeds {
@@ -154,18 +148,20 @@ fn start(backend: &Arc<dyn Backend>, market: MarketId, feed: DetailedFeed) -> Ar
 }
 
 /// Forwards the backend's deltas to the hub until the backend ends the feed.
-async fn forward(backend: &dyn Backend, market: MarketId, feed: DetailedFeed, hub: &Hub) {
-    let mut batches = feed.deltas.ready_chunks(BATCH_MAX);
-    while let Some(batch) = batches.next().await {
-        let has_backlog = batch.len() == BATCH_MAX;
-        if !batch.into_iter().all(|next| next.is_ok_and(|delta| hub.apply(delta))) {
-            let Ok(feed) = backend.feed_detailed(market).await else { return };
-            batches = feed.deltas.ready_chunks(BATCH_MAX);
-            hub.reset(feed.image);
-        }
-        let subscribers = hub.changed.receiver_count();
-        if subscribers >= CROWD && !has_backlog {
-            tokio::time::sleep(PAUSE_MAX.min(PAUSE_PER_SUBSCRIBER * subscribers as u32)).await;
+async fn forward(backend: &dyn Backend, market: MarketId, mut feed: DetailedFeed, hub: &Hub) {
+    while let Some(next) = feed.deltas.next().await {
+        let applied = match next {
+            Ok(delta) => hub.apply(delta),
+            Err(Lagged) => false,
+        };
+        if !applied {
+            let Ok(new) = backend.feed_detailed(market).await else { return };
+            feed = new;
+            let mut state = lock(&hub.state);
+            (state.book, state.definition) = feed.image.clone();
+            state.ring.clear();
+            drop(state);
+            hub.changed.send_replace(());
         }
     }
 }
@@ -187,14 +183,6 @@ impl Hub {
         drop(state);
         self.changed.send_replace(());
         true
-    }
-
-    fn reset(&self, image: Defined<BookView>) {
-        let mut state = lock(&self.state);
-        (state.book, state.definition) = image;
-        state.ring.clear();
-        drop(state);
-        self.changed.send_replace(());
     }
 
     async fn abandoned(&self) {
