@@ -1,0 +1,80 @@
+// Formats the API's integers for display.
+
+const grouped = new Intl.NumberFormat("en-GB");
+const abbreviated = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
+
+/** @param {number | bigint} value */
+export const count = (value) => grouped.format(value);
+
+/**
+ * Such as "1 order" and "2 orders".
+ * @param {number} value @param {string} noun
+ */
+export const plural = (value, noun) => `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
+
+/**
+ * An exact amount, such as 1,234.50.
+ * @param {number | bigint} minor
+ */
+export function money(minor) {
+  const size = BigInt(minor < 0 ? -minor : minor);
+  return `${minor < 0 ? "−" : ""}${count(size / 100n)}.${String(size % 100n).padStart(2, "0")}`;
+}
+
+/**
+ * An amount for a narrow cell: whole units from 1.00, and abbreviated from 100,000.
+ * @param {number} minor
+ */
+export function shortMoney(minor) {
+  if (minor > 0 && minor < 100) return money(minor);
+  return (minor < 1e7 ? grouped : abbreviated).format(Math.floor(minor / 100));
+}
+
+/**
+ * Decimal odds, such as 2.50, 10.5 and 220.
+ * @param {number} price In hundredths.
+ */
+export function odds(price) {
+  return price < 1000 ? (price / 100).toFixed(2) : String(price / 100);
+}
+
+/** @param {number} basisPoints */
+export const percent = (basisPoints) => `${basisPoints / 100}%`;
+
+/**
+ * The local time with seconds.
+ * @param {number} ms
+ */
+export const clock = (ms) => new Date(ms).toTimeString().slice(0, 8);
+
+/**
+ * The local day and time, such as "Today 15:30".
+ * @param {number} ms
+ */
+export function dateTime(ms) {
+  const [date, now] = [new Date(ms), new Date()];
+  const [, month, day, year] = date.toDateString().split(" ");
+  const name = `${Number(day)} ${month}${date.getFullYear() === now.getFullYear() ? "" : ` ${year}`}`;
+  return `${date.toDateString() === now.toDateString() ? "Today" : name} ${clock(ms).slice(0, 5)}`;
+}
+
+/**
+ * A countdown in the last ten minutes, and otherwise the time.
+ * @param {MarketSummary} market
+ */
+export function startTime(market) {
+  const at = market.market_time ?? market.start;
+  if (!at) return "";
+  const seconds = Math.ceil((at - Date.now()) / 1000);
+  if (seconds <= 0 || seconds >= 600 || market.in_play || market.status === "CLOSED") return dateTime(at);
+  return `Starts in ${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}`;
+}
+
+/**
+ * "BACK" as "Back".
+ * @param {string} keyword
+ */
+export const word = (keyword) => keyword[0].toUpperCase() + keyword.slice(1).toLowerCase().replaceAll("_", " ");
+
+/** @param {unknown} error */
+export const messageOf = (error) => (error instanceof Error ? error.message : String(error));

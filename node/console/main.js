@@ -1,0 +1,104 @@
+// Starts the console: signs in, draws the top bar, and shows the screen that the address names.
+
+import { forgetToken, get } from "./core/api.js";
+import { byId, h, patch } from "./core/dom.js";
+import { money } from "./core/format.js";
+import { changed, store, watch } from "./core/store.js";
+import { follow, isStreaming } from "./core/stream.js";
+import { keepLoaded } from "./core/tasks.js";
+import { ROUTES } from "./routes.js";
+import { signIn, takeTokenFromLink } from "./sign-in.js";
+import { resumeBets } from "./trading/bets.js";
+import { badge, button, heading, link } from "./ui/parts.js";
+
+const [bar, main] = [byId("bar"), byId("screen")];
+let visit = new AbortController();
+
+const currentPath = () => location.hash.slice(1).replace(/\/$/, "");
+const brand = () =>
+  h("a", { class: "brand", href: "#/" }, h("img", { src: "icon.svg", alt: "", width: 22 }), "Stakehold");
+/** @param {typeof ROUTES[0]} route */
+const isAllowed = ({ role }) => !role || role === (store.account ? "bettor" : "operator");
+const tabs = () => ROUTES.filter((route) => route.tab && isAllowed(route));
+/** @param {typeof ROUTES[0]} tab */
+const isCurrent = ({ path }) => currentPath().startsWith(path);
+
+function drawBar() {
+  const { account, live, problem } = store;
+  patch(bar,
+    brand(),
+    h("nav", { class: "tabs", "aria-label": "Main" },
+      tabs().map((route) => link(route.tab, `#${route.path}`, isCurrent(route))),
+      h("a", { href: "/docs", class: "wide" }, "API")),
+    h("div", "row",
+      h("span", { role: "status" },
+        isStreaming() && (live ? badge("Live", "good") : problem && badge("Offline", "warn"))),
+      h("span", "muted name wide", account ? account.name : "Operator"),
+      account && h("b", { id: "balance", title: "Available to bet" }, money(account.available)),
+      button("Sign out", signOut)));
+}
+
+function signOut() {
+  forgetToken();
+  history.replaceState(null, "", "#");
+  location.reload();
+}
+
+function showScreen() {
+  if (!currentPath()) history.replaceState(null, "", `#${tabs()[0].path}`);
+  visit.abort();
+  visit = new AbortController();
+  for (const dialog of document.querySelectorAll("dialog")) dialog.close();
+  const root = h("div", "stack");
+  main.replaceChildren(root);
+  main.focus({ preventScroll: true });
+  scrollTo(0, 0);
+  document.title = `${tabs().find(isCurrent)?.tab ?? "Console"} · Stakehold`;
+  follow([]);
+  changed();
+  for (const route of ROUTES) {
+    const match = new RegExp(`^${route.path}$`).exec(currentPath());
+    if (!match) continue;
+    const owner = store.account ? "the operator" : "an account";
+    if (isAllowed(route)) route.screen(root, visit.signal, match.slice(1));
+    else root.append(heading("Not allowed", `This screen needs ${owner}'s token.`));
+    return;
+  }
+  root.append(heading("Not found", "There is no screen at this address."));
+}
+
+/**
+ * The second click of a double click would place a second bet, or hit what has moved under the pointer.
+ * @param {MouseEvent} event
+ */
+function dropRepeatedClick(event) {
+  const { detail, target } = event;
+  if (detail > 1 && target instanceof Element && target.closest("button:not(.step), .ladder table")) {
+    event.preventDefault();
+    event.stopPropagation();
+  }
+}
+
+async function start() {
+  takeTokenFromLink();
+  addEventListener("click", dropRepeatedClick, { capture: true });
+  addEventListener("hashchange", (event) => {
+    if (!takeTokenFromLink()) return;
+    event.stopImmediatePropagation();
+    location.reload();
+  });
+  patch(bar, brand());
+  store.account = await signIn(main);
+  // Signing in again explains the rejection, and leaves none of this token's data on the page.
+  addEventListener("unauthorized", () => location.reload(), { once: true });
+  addEventListener("hashchange", showScreen);
+  const { signal } = new AbortController();
+  if (store.account) {
+    keepLoaded(signal, ["connected", "post", "account"], async () => (store.account = await get("/accounts/me")));
+    resumeBets();
+  }
+  showScreen();
+  watch(signal, drawBar);
+}
+
+start();

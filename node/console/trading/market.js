@@ -1,0 +1,99 @@
+// A market's screen: its event, its status, the grid, ladder or chart, and the slip.
+
+import { get } from "../core/api.js";
+import { h, patch } from "../core/dom.js";
+import { money, percent, plural, startTime } from "../core/format.js";
+import { store, watch } from "../core/store.js";
+import { follow } from "../core/stream.js";
+import { keepLoaded } from "../core/tasks.js";
+import { heading, link, loading, notice, profit } from "../ui/parts.js";
+import { gridView } from "./grid.js";
+import { chartView } from "./history.js";
+import { ladderView } from "./ladders.js";
+import { MarketState } from "./market-state.js";
+import { ordersCard } from "./orders.js";
+import { Slip } from "./slip.js";
+
+/** @typedef {(root: HTMLElement, signal: AbortSignal, state: MarketState, slip: Slip | null) => void} MarketView */
+
+/** @type {Record<string, [title: string, view: MarketView]>} */
+const VIEWS = { "": ["Grid", gridView], ladder: ["Ladder", ladderView], chart: ["Chart", chartView] };
+
+/** @param {number} market @param {string} view */
+const address = (market, view) => `#/markets/${market}${view && `/${view}`}`;
+
+/** @type {ConsoleScreen} */
+export function marketScreen(root, signal, [id, view = ""]) {
+  follow([Number(id)]);
+  let isShown = false;
+  watch(signal, () => {
+    if (isShown) return;
+    const book = store.books.get(Number(id));
+    isShown = book !== undefined;
+    if (book) show(root, signal, new MarketState(signal, book), view);
+    else patch(root, store.problem ? [heading(`Market ${id}`, ""), notice(store.problem, "bad")] : loading());
+  });
+}
+
+/** @param {HTMLElement} root @param {AbortSignal} signal @param {MarketState} state @param {string} view */
+function show(root, signal, state, view) {
+  const { event, event_name, name } = state.book.market;
+  const slip = store.account && new Slip(signal, state);
+  const [head, content, orders] = [h("div", "card market-head"), h("div", "stack"), h("div")];
+  /** @type {MarketSummary[]} */
+  let siblings = [];
+  keepLoaded(signal, [], async () => (siblings = (await get("/markets", { events: event, limit: 200 })).markets));
+  document.title = `${event_name} · ${name} · Stakehold`;
+  root.replaceChildren(h("div", slip ? "trading" : "",
+    h("div", "stack", head, content),
+    slip && h("div", "stack side", slip.element, orders)));
+  watch(signal, () => {
+    root.classList.toggle("stale", !store.live);
+    content.classList.toggle("paused", state.book.market.status !== "OPEN");
+    patch(head, header(state, siblings, view), banner(state));
+    if (slip) patch(orders, ordersCard(state));
+  });
+  VIEWS[view][1](content, signal, state, slip);
+}
+
+/** @param {MarketState} state @param {MarketSummary[]} siblings The event's markets. @param {string} view */
+function header({ book }, siblings, view) {
+  const { market } = book;
+  const event = siblings[0]?.event_details;
+  const others = siblings.filter((other) => other.market !== market.market && other.status !== "CLOSED");
+  const context = [event?.sport?.name, event?.competition?.name ?? event?.venue, startTime(market)].filter(Boolean);
+  return [
+    h("div", "title",
+      h("h1", { title: market.event_name }, market.event_name),
+      h("b", { id: "matched" }, money(book.matched)),
+      h("small", "muted", context.join(" · ")),
+      h("small", "muted", "matched")),
+    h("div", "views",
+      h("nav", { class: "tabs grow", "aria-label": "Markets of the event" },
+        [market, ...others].sort((a, b) => a.market - b.market)
+          .map((other) => link(other.name, address(other.market, view), other === market))),
+      h("nav", { class: "tabs", "aria-label": "Views" },
+        Object.entries(VIEWS).map(([key, [title]]) => link(title, address(market.market, key), key === view)),
+        !store.account && link("Manage", `#/operator/markets/${market.market}`))),
+  ];
+}
+
+/**
+ * Always one line, so that a change of status moves nothing below it.
+ * @param {MarketState} state
+ */
+function banner({ book: { market }, cleared }) {
+  /** @param {string} tone @param {string} title @param {Child[]} text */
+  const line = (tone, title, ...text) => h("p", { class: `banner ${tone}`, role: "status" }, h("b", "", title), text);
+  const commission = market.commission_bp ? `${percent(market.commission_bp)} commission` : "no commission";
+  const terms = `${market.winners > 1 ? `${plural(market.winners, "winner")} · ` : ""}${commission}`;
+  if (!store.live) return line("bad", "Prices are out of date", store.problem);
+  if (market.status === "INACTIVE") return line("", "Not open yet");
+  if (market.status === "SUSPENDED") return line("warn", "Suspended", "You can cancel, but not bet.");
+  if (market.status === "CLOSED") {
+    const own = cleared && ["Your result after commission: ", profit(cleared.net - cleared.commission)];
+    return market.result?.void ? line("", "Void", "All stakes are returned.") : line("", "Settled", own);
+  }
+  if (market.in_play) return line("good", "In play", `Bet delay ${market.bet_delay_s} s · ${terms}`);
+  return line("", "Open", `Minimum stake ${money(market.min_stake)} · ${terms}`);
+}

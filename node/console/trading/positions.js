@@ -1,0 +1,90 @@
+// The account's bets in all its markets: profit by runner, unmatched orders and fills.
+
+import { get } from "../core/api.js";
+import { h, patch } from "../core/dom.js";
+import { dateTime, money, odds } from "../core/format.js";
+import { on, watch } from "../core/store.js";
+import { button, empty, heading, link, statusBadge } from "../ui/parts.js";
+import { pagedResource } from "../ui/resource.js";
+import { table } from "../ui/table.js";
+import { pendingBets } from "./bets.js";
+import { runnerProfit } from "./market-state.js";
+import { cancel, cancelAll, sideBadge } from "./orders.js";
+
+const PAGE_MARKETS = 10;
+const ROWS_MAX = 100;
+
+/** @typedef {{ market: Market, position: MarketPosition, orders: Order[], unmatched: Order[] }} Holding */
+
+/** @type {ConsoleScreen} */
+export function positionsScreen(root, signal) {
+  const pending = h("div", "stack");
+  const list = pagedResource(signal, load, (rows) => rows.length ? rows.map(holdingCard) :
+    h("div", "card", empty("No open bets. ", link("Find a market", "#/markets"), ".")));
+  on(signal, ["connected", "order", "post", "cancelled"], list.refresh);
+  watch(signal, () => patch(pending, pendingBets()));
+  root.append(
+    heading("Positions", "Your bets in unsettled markets.", button("Cancel all unmatched", () => cancelAll())),
+    pending, list.element);
+}
+
+/**
+ * One market at a time, which leaves the browser a connection for a cancel.
+ * @param {unknown} before A market's id.
+ */
+async function load(before) {
+  /** @type {Account} */
+  const { markets } = await get("/accounts/me");
+  const ids = markets.filter((id) => !before || id < Number(before)).sort((a, b) => b - a);
+  /** @type {Holding[]} */
+  const rows = [];
+  for (const id of ids) {
+    if (rows.length === PAGE_MARKETS) return { rows, next: id + 1 };
+    const path = `/markets/${id}`;
+    /** @type {[Market, MarketPosition, { orders: Order[], next?: number }]} */
+    const [market, position, { orders, next }] =
+      await Promise.all([get(path), get(`${path}/position`), get(`${path}/orders`, { limit: 1000 })]);
+    const unmatched = next ? (await get(`${path}/orders`, { open: true })).orders : orders.filter((o) => o.remaining);
+    if (!market.result && (next || orders.some((order) => order.remaining || order.matched))) {
+      rows.push({ market, position, orders, unmatched });
+    }
+  }
+  return { rows, next: null };
+}
+
+/** @param {Holding} holding */
+function holdingCard({ market, position, orders, unmatched }) {
+  const names = new Map(market.runners.map(({ runner, name }) => [runner, name]));
+  const fills = orders.flatMap((order) => (order.matched && order.fills || []).map((fill, index) =>
+    ({ ...fill, order, key: `${order.order}-${index}`, open: false })));
+  const rows = [
+    ...unmatched.map((order) =>
+      ({ at: order.placed, price: order.price, size: order.remaining, order, key: `${order.order}`, open: true })),
+    ...fills.sort((a, b) => b.at - a.at),
+  ];
+  return h("section", { class: "card", "data-key": market.market },
+    h("header", "",
+      h("div", "row",
+        h("h2", "", link(market.event_name, `#/markets/${market.market}`)), market.name, statusBadge(market)),
+      h("p", "", h("span", "muted", "Exposure "), h("b", "", money(position.exposure)))),
+    h("div", "holding",
+      table({
+        label: "Bets", rows: rows.slice(0, ROWS_MAX), key: (row) => row.key, none: "No bets.",
+        columns: [
+          ["Bet", ({ order }) => [sideBadge(order.side), " ", names.get(order.runner)]],
+          ["Time", ({ at }) => at > 0 && dateTime(at), "wide"],
+          ["Price", ({ price }) => odds(price), "num"],
+          ["Stake", ({ size }) => money(size), "num"],
+          ["Status", ({ open, order }) =>
+            open ? [h("span", "muted wide", "Unmatched "), button("Cancel", () => cancel([order]))] : "Matched", "num"],
+        ],
+      }),
+      table({
+        label: "Profit", rows: position.runners, key: (row) => row.runner, none: "No runners.",
+        columns: [
+          ["Winner", ({ runner }) => names.get(runner)],
+          ["Profit", ({ runner }) => runnerProfit(position, runner) ?? money(0), "num"],
+        ],
+      })),
+    rows.length > ROWS_MAX && empty(`Only ${ROWS_MAX} bets are listed. Profit and exposure include all.`));
+}
