@@ -1,0 +1,105 @@
+// The operator's search for accounts, and one account's page.
+
+import { get } from "../core/api.js";
+import { h } from "../core/dom.js";
+import { count, money } from "../core/format.js";
+import { button, card, heading, link, notice } from "../ui/parts.js";
+import { pagedResource, resource } from "../ui/resource.js";
+import { table } from "../ui/table.js";
+import { balances, openTransfer, statement } from "../ui/wallet.js";
+import { openCap, openDiscount, openNewAccount } from "./account-forms.js";
+import { searchCard, tidy } from "./controls.js";
+
+const PAGE_ROWS = 50;
+const SCAN_ROWS = 1000;
+const SCAN_MAX = 10000;
+const POLL_MS = 2000;
+
+/**
+ * Without case and accents.
+ * @param {string} text
+ */
+const fold = (text) => tidy(text).normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
+
+/**
+ * One page of matches. The API lists accounts only by number, so this reads up to `SCAN_MAX` of them.
+ * @param {AbortSignal} signal @param {unknown} after @param {(account: AccountSummary) => boolean} matches
+ */
+async function scan(signal, after, matches) {
+  /** @type {AccountSummary[]} */
+  const rows = [];
+  for (let read = 0; read < SCAN_MAX && !signal.aborted; read += SCAN_ROWS) {
+    const { accounts } = await get("/accounts", { after, limit: SCAN_ROWS });
+    rows.push(...accounts.filter(matches));
+    if (rows.length > PAGE_ROWS) return { rows: rows.slice(0, PAGE_ROWS), next: rows[PAGE_ROWS - 1].account };
+    if (accounts.length < SCAN_ROWS) return { rows, next: null };
+    after = accounts.at(-1).account;
+  }
+  return { rows, next: after, partial: true };
+}
+
+/**
+ * The account whose number is `text`, if any.
+ * @param {string} text @returns {Promise<Account | null>}
+ */
+async function byNumber(text) {
+  const number = Number(/^#?(\d+)$/.exec(text)?.[1]);
+  if (!number || !Number.isSafeInteger(number)) return null;
+  return get(`/accounts/${number}`).catch((error) => (error.status === 404 ? null : Promise.reject(error)));
+}
+
+/** @param {AccountSummary[]} rows */
+function accountTable(rows) {
+  return table({
+    label: "Accounts", rows, key: ({ account }) => account, none: "No account matches.",
+    columns: [
+      ["Name", ({ account, name }) => link(h("b", "anywhere", name || account), `#/operator/accounts/${account}`)],
+      ["Number", ({ account }) => account, "wide muted"],
+      ["Available", ({ available }) => money(available), "num"],
+      ["In markets", ({ in_markets }) => money(in_markets), "num wide"],
+      ["Owed", ({ owed }) => (owed ? h("b", "loss", money(owed)) : "–"), "num"],
+    ],
+  });
+}
+
+/** @param {AbortSignal} signal @param {string} text @param {string} filter */
+function list(signal, text, filter) {
+  const [wanted, passes] = [fold(text), (/** @type {AccountSummary} */ { owed }) => filter === "All" || owed > 0];
+  let partial = false;
+  return pagedResource(signal, async (after) => {
+    const exact = await byNumber(text);
+    const page = await scan(signal, after, (row) =>
+      row.account !== exact?.account && passes(row) && fold(row.name).includes(wanted));
+    if (exact && after == null && passes(exact)) page.rows.unshift(exact);
+    partial = Boolean(page.partial);
+    return page;
+  }, (rows) => [
+    accountTable(rows),
+    partial && notice(`Searched ${count(SCAN_MAX)} accounts. Choose Next to search further.`, "warn"),
+  ]).element;
+}
+
+/** @type {ConsoleScreen} */
+export function accountsScreen(root, signal) {
+  const create = button("New account", openNewAccount, { class: "button primary" });
+  root.append(heading("Accounts", "Choose an account for its statement, transfers and limits.", create),
+    searchCard(signal, "Search by name or number", ["All", "In debt"], list));
+}
+
+/** @type {ConsoleScreen} */
+export function accountDetailScreen(root, signal, [id]) {
+  const lines = statement(signal, Number(id));
+  function done() {
+    view.refresh();
+    lines.refresh();
+  }
+  const view = resource(signal, () => get(`/accounts/${id}`), (account) => [
+    heading(account.name || id, `Account ${id}`,
+      button("Deposit", () => openTransfer("deposit", account, done), { class: "button primary" }),
+      button("Withdraw", () => openTransfer("withdraw", account, done)),
+      button("Set cap", () => openCap(account, done)),
+      button("Set discount", () => openDiscount(account, done))),
+    balances(account),
+  ], POLL_MS);
+  root.append(view.element, card("Statement", lines.element, button("Refresh", done)));
+}

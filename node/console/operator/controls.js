@@ -1,0 +1,59 @@
+// Inputs that the operator's forms and lists share.
+
+import { h, patch } from "../core/dom.js";
+import { parseDecimal } from "../core/parse.js";
+import { chip } from "../ui/parts.js";
+
+const TYPING_PAUSE_MS = 250;
+
+/** @param {[value: string | number, label: string][]} options */
+export const select = (options) => h("select", "", options.map(([value, label]) => h("option", { value }, label)));
+
+/** @param {string} [value] */
+export const nameInput = (value) => h("input", { value, autocomplete: "off" });
+
+/** @param {string} text */
+export const tidy = (text) => text.replace(/\s+/g, " ").trim();
+
+/** @param {HTMLInputElement} input @param {string} name */
+export function requiredText(input, name) {
+  const text = tidy(input.value);
+  if (!text) throw new Error(`Enter the ${name}.`);
+  return text;
+}
+
+/**
+ * A percentage times 10 to the power of `places`.
+ * @param {string} text @param {number} places @param {string} name
+ */
+export function parsePercent(text, places, name) {
+  const value = parseDecimal(text.replace(/%\s*$/, ""), places, name);
+  if (value > 100 * 10 ** places) throw new Error(`The ${name} can be at most 100%.`);
+  return value;
+}
+
+/**
+ * A list below a search box and a choice of filters. Each change ends the list and builds another.
+ * @param {AbortSignal} signal @param {string} label @param {string[]} filters
+ * @param {(signal: AbortSignal, text: string, filter: string) => HTMLElement} list
+ */
+export function searchCard(signal, label, filters, list) {
+  let [filter, current, timer] = [filters[0], new AbortController(), 0];
+  const [chips, results] = [h("div", "row"), h("div")];
+  const input = h("input", { type: "search", "aria-label": label, placeholder: label, maxlength: 100 });
+  function search(chosen = filter) {
+    if (signal.aborted) return;
+    clearTimeout(timer);
+    current.abort();
+    [filter, current] = [chosen, new AbortController()];
+    patch(chips, filters.map((name) => chip(name, name === filter, () => search(name))));
+    results.replaceChildren(list(current.signal, tidy(input.value), filter));
+  }
+  input.oninput = () => {
+    clearTimeout(timer);
+    timer = setTimeout(() => search(), TYPING_PAUSE_MS);
+  };
+  signal.addEventListener("abort", () => current.abort());
+  search();
+  return h("section", "card", h("div", "row spread pad finder", input, chips), results);
+}

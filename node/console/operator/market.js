@@ -1,0 +1,144 @@
+// One market, with the operator's actions that its state allows.
+
+import { get, send, write } from "../core/api.js";
+import { h } from "../core/dom.js";
+import { dateTime, money, odds, percent, word } from "../core/format.js";
+import { parseDecimal } from "../core/parse.js";
+import { decimalInput, field, openForm } from "../ui/dialog.js";
+import { badge, button, card, heading, notice, toastError } from "../ui/parts.js";
+import { resource } from "../ui/resource.js";
+import { table } from "../ui/table.js";
+import { parsePercent } from "./controls.js";
+import { stateBadge } from "./markets.js";
+import { openNewMarket } from "./new-market.js";
+import { confirmResult, inWords, openResult } from "./result.js";
+
+const POLL_MS = 1000;
+const STATES = {
+  INACTIVE: "Accepts no orders until you open it.",
+  OPEN: "Accepts orders and cancels.",
+  SUSPENDED: "Accepts only cancels.",
+  CLOSED: "The result can be corrected until it is final.",
+};
+
+/** @param {Market} market @param {() => void} done */
+function openInPlay({ market, bet_delay_s }, done) {
+  const delay = decimalInput(String(bet_delay_s));
+  openForm({
+    title: "Turn the market in play",
+    action: "Turn in play",
+    body: [
+      h("p", "", "Unmatched orders lapse unless they persist. This cannot be undone."),
+      field("Bet delay (s)", delay, "From 0 to 30."),
+    ],
+    submit: () =>
+      send("POST", `/markets/${market}/in-play`, { bet_delay_s: parseDecimal(delay.value, 0, "bet delay") }).then(done),
+  });
+}
+
+/** @param {Market} market @param {Runner} runner @param {() => void} done */
+function openRemoval({ market, non_runners }, { runner, name, factor }, done) {
+  const input = decimalInput(factor == null ? "" : String(factor / 1000));
+  openForm({
+    title: `Remove ${name}`,
+    action: "Remove runner",
+    danger: true,
+    body: [
+      h("p", "", "Its bets become void, unmatched lays on other runners are cancelled, and an open market is ",
+        "suspended. This cannot be undone.", non_runners === "UNCOVERED" && " It can leave accounts in debt."),
+      field("Reduction factor (%)", input, "Lowers the matched prices of the other runners."),
+    ],
+    submit: (reference) => write("POST", `/markets/${market}/remove-runner`,
+      { runner, factor: parsePercent(input.value, 3, "reduction factor"), reference }).then(done),
+  });
+}
+
+/** @param {Market} market @param {MarketResult} result @param {() => void} done */
+function openFinalise(market, result, done) {
+  openForm({
+    title: "Make the result final",
+    action: "Finalise",
+    danger: true,
+    body: [notice(inWords(market, result)), h("p", "", "A final result can never be corrected.")],
+    submit: () => send("POST", `/markets/${market.market}/finalise`).then(done),
+  });
+}
+
+/** @param {Market} market @param {() => void} done */
+function actions(market, done) {
+  const { status, result } = market;
+  const trading = status === "OPEN" || status === "SUSPENDED";
+  const change = status === "OPEN" ? "suspend" : "open";
+  /** @param {string} label @param {() => void} act */
+  const action = (label, act) => button(label, act, { "data-key": label });
+  // Sent once: a late retry could undo a later change.
+  const toggle = button(word(change), () => send("POST", `/markets/${market.market}/${change}`).then(done, toastError),
+    { class: "button primary", "data-key": change });
+  return [
+    status === "OPEN" && toggle,
+    trading && !market.in_play && market.flags?.in_play !== false
+      && action("Turn in play", () => openInPlay(market, done)),
+    (trading || result) && action(result ? "Correct" : "Settle", () => openResult(market, done)),
+    !result?.void && action("Void", () => confirmResult(market, { void: true, fractions: [] }, done)),
+    result && action("Finalise", () => openFinalise(market, result, done)),
+    // Away from Suspend, so that a click just after the market suspends itself does not reopen it.
+    !result && status !== "OPEN" && toggle,
+  ];
+}
+
+/** @param {Market} market @param {() => void} done */
+function runnerTable(market, done) {
+  const removable = market.status !== "CLOSED" && market.non_runners !== "NONE";
+  return table({
+    label: "Runners", rows: market.runners, key: ({ runner }) => runner, none: "The market has no runners.",
+    columns: [
+      ["Runner", ({ name }) => h("b", "anywhere", name)],
+      ["Status", ({ status, removed }) =>
+        badge([word(status), removed != null && ` at ${removed / 1000}%`], status === "WINNER" ? "good" : "")],
+      ["Last price", ({ last_price }) => (last_price ? odds(last_price) : "–"), "num wide"],
+      ["Matched", ({ matched }) => money(matched), "num wide"],
+      ["", (runner) => removable && runner.removed == null
+        && button("Remove", () => openRemoval(market, runner, done), { "aria-label": `Remove ${runner.name}` }), "num"],
+    ],
+  });
+}
+
+/** @param {Market} market */
+function facts(market) {
+  return h("dl", "pad", Object.entries({
+    Matched: money(market.matched),
+    Start: market.market_time && dateTime(market.market_time),
+    "Suspends itself": market.start && dateTime(market.start),
+    Winners: market.winners,
+    Commission: percent(market.commission_bp),
+    "Bet delay in play": `${market.bet_delay_s} s`,
+    "Minimum stake": money(market.min_stake),
+    "Non-runners": word(market.non_runners),
+    "Paid out": market.settled_at && dateTime(market.settled_at),
+    Corrections: Math.max(market.settlement - 1, 0),
+  }).map(([name, value]) => (value ? h("div", "fact", h("dt", "muted", name), h("dd", "", value)) : null)));
+}
+
+/** @param {Market} market @param {() => void} done */
+function page(market, done) {
+  const { event, event_name, finalised, result } = market;
+  return [
+    heading(event_name || market.name, `${market.name} · Market ${market.market}`,
+      Number.isSafeInteger(event) && button("Add market", () => openNewMarket({ event, name: event_name })),
+      h("a", { class: "button", href: `#/markets/${market.market}` }, "View prices")),
+    h("div", "card pad row spread lifecycle",
+      h("p", "row", stateBadge(market), finalised ? "The result cannot change." : STATES[market.status]),
+      h("div", "row", !finalised && actions(market, done))),
+    result && notice(inWords(market, result), "good"),
+    h("div", "main-and-side", card("Runners", runnerTable(market, done)), card("Details", facts(market))),
+  ];
+}
+
+/** @type {ConsoleScreen} */
+export function manageMarketScreen(root, signal, [id]) {
+  function done() {
+    view.refresh();
+  }
+  const view = resource(signal, () => get(`/markets/${id}`), (market) => page(market, done), POLL_MS);
+  root.append(view.element);
+}

@@ -1,0 +1,78 @@
+// The audit: where all the money is, and whether it adds up.
+
+import { get } from "../core/api.js";
+import { h } from "../core/dom.js";
+import { clock, count, money, plural } from "../core/format.js";
+import { button, card, heading, link, notice, tiles } from "../ui/parts.js";
+import { resource } from "../ui/resource.js";
+import { table } from "../ui/table.js";
+
+/** @param {Audit} audit */
+export const isBalanced = ({ conserved, sum, problems }) => conserved && sum === 0 && !problems.length;
+
+/**
+ * JSON numbers are rounded above 2^53.
+ * @param {number} minor
+ */
+const total = (minor) => `${Number.isSafeInteger(minor) ? "" : "≈ "}${money(minor)}`;
+
+/** @param {Audit} audit */
+function classes(audit) {
+  /** @type {[name: string, meaning: string, amount: number][]} */
+  const rows = [
+    ["Wallets", "Available to bet or withdraw", audit.available],
+    ["Margin", "Covers the largest possible losses in markets", audit.margin],
+    ["Held", "For orders that await further funding", audit.held],
+    ["In transit", "Sent by one cell and not yet received by another", audit.in_flight],
+    ["Clearing", "Results that are being paid out", audit.clearing],
+    ["Owed", "Debts from non-runners and corrected results", audit.owed],
+    ["House: commission", "Charged on net winnings", audit.commission],
+    ["House: rounding", "Remainders of settlements", audit.rounding],
+    ["External", "Withdrawals minus deposits", -audit.external],
+    ["Sum", "Zero unless money was created or lost", audit.sum],
+  ];
+  return table({
+    label: "Ledger classes", rows, key: ([name]) => name, none: "",
+    columns: [
+      ["Class", ([name, meaning]) => [h("b", "", name), h("small", "muted", meaning)]],
+      ["Amount", ([, , amount]) => total(amount), "num"],
+    ],
+  });
+}
+
+/** @param {Audit} audit */
+function report(audit) {
+  const balanced = isBalanced(audit);
+  const verdict = balanced ? "the ledgers balance." : "the ledgers do not add up. Stop payouts.";
+  return [
+    notice(h("b", "", `Audit at ${clock(Date.now())}: ${verdict}`), balanced ? "good" : "bad"),
+    audit.problems.map((problem) => notice(problem, "bad")),
+    audit.warnings.map((warning) => notice(warning, "warn")),
+    tiles([
+      ["Audit sum", total(audit.sum), `Over ${plural(audit.cells, "cell")}`],
+      ["Net deposits", total(audit.external), "Deposits minus withdrawals"],
+      ["House income", total(audit.commission + audit.rounding), "Commission and rounding"],
+      ["Debts", total(-audit.owed), audit.owed ? link("Find the accounts", "#/operator/accounts") : "No account owes"],
+    ]),
+    h("div", "main-and-side",
+      card("Where the money is", classes(audit)),
+      card("Ledgers", table({
+        label: "Ledgers", rows: audit.ledgers, key: ({ cell }) => cell, none: "No cell has a ledger yet.",
+        columns: [
+          ["Cell", ({ cell }) => h("b", "", cell)],
+          ["Postings", ({ postings }) => count(postings), "num"],
+          ["Hash of all postings", ({ hash }) => h("code", "anywhere", hash)],
+        ],
+      }))),
+  ];
+}
+
+/** @type {ConsoleScreen} */
+export function moneyScreen(root, signal) {
+  const run = button("Run audit", () => audit.refresh(), { class: "button primary" });
+  const audit = resource(signal, () => {
+    run.textContent = "Auditing…";
+    return get("/audit").finally(() => (run.textContent = "Run audit"));
+  }, report);
+  root.append(heading("Money", "An audit adds up every ledger at one cut, without pausing bets.", run), audit.element);
+}

@@ -1,0 +1,86 @@
+// Enters a market's result, and says in words what it means before it is sent.
+
+import { write } from "../core/api.js";
+import { h } from "../core/dom.js";
+import { money, plural } from "../core/format.js";
+import { openForm } from "../ui/dialog.js";
+import { notice } from "../ui/parts.js";
+import { select } from "./controls.js";
+
+/** @param {string[]} names */
+const listed = (names) => [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(" and ");
+
+/** @param {Market} market @param {MarketResult} result */
+export function inWords({ runners }, result) {
+  if (result.void) return "The market is void: all stakes are returned, without commission.";
+  const names = new Map(runners.map(({ runner, name }) => [runner, name]));
+  const paid = result.fractions.filter(({ numerator }) => numerator > 0);
+  if (!paid.length) return "Every listed runner loses.";
+  const won = paid.filter((share) => share.numerator === share.denominator).map(({ runner }) => `${names.get(runner)}`);
+  const tied = paid.filter((share) => share.numerator < share.denominator)
+    .map(({ runner, numerator, denominator }) => `${names.get(runner)} on ${numerator}/${denominator}`);
+  return [
+    won.length && `${listed(won)} ${won.length > 1 ? "win" : "wins"}.`,
+    tied.length && `A dead heat pays ${listed(tied)} of the stake.`,
+    paid.length < result.fractions.length && "Every other runner loses.",
+  ].filter(Boolean).join(" ");
+}
+
+/**
+ * The runners in a dead heat share the places that the outright winners leave.
+ * @param {Market} market @param {{ runner: number, outcome: string }[]} outcomes
+ */
+function winFractions({ winners, complete }, outcomes) {
+  const places = Math.min(winners, outcomes.length);
+  const [won, tied] = ["won", "tied"].map((kind) => outcomes.filter(({ outcome }) => outcome === kind).length);
+  const left = places - won;
+  if (left < 0 || (left > 0 && !tied && complete)) {
+    throw new Error(`The market has ${plural(places, "winner")}, and you marked ${won}. For a tie, use Dead heat.`);
+  }
+  if (tied && !left) throw new Error("The winners leave no place for a dead heat.");
+  if (tied && tied <= left) throw new Error(`This dead heat needs at least ${left + 1} runners.`);
+  return outcomes.map(({ runner, outcome }) => (outcome === "tied"
+    ? { runner, numerator: left, denominator: tied }
+    : { runner, numerator: Number(outcome === "won"), denominator: 1 }));
+}
+
+/**
+ * Settles the market, or corrects it if it has a result.
+ * @param {Market} market @param {MarketResult} result @param {() => void} done
+ */
+export function confirmResult(market, result, done) {
+  const previous = market.result;
+  openForm({
+    title: previous ? "Confirm the correction" : "Confirm the result",
+    action: "Confirm",
+    danger: true,
+    body: [
+      h("p", "muted", [market.event_name, market.name, `${money(market.matched)} matched`].filter(Boolean).join(" · ")),
+      notice(h("b", "", inWords(market, result))),
+      previous && h("p", "", `This replaces: ${inWords(market, previous)}`),
+      h("p", "", previous
+        ? "The earlier payout is reversed. What an account cannot repay becomes debt."
+        : "The market closes, unmatched orders lapse and accounts are paid at once."),
+    ],
+    async submit(reference) {
+      const body = result.void ? { void: true, reference } : { fractions: result.fractions, reference };
+      await write("POST", `/markets/${market.market}/${previous ? "resettle" : "settle"}`, body);
+      done();
+    },
+  });
+}
+
+/** @param {Market} market @param {() => void} done */
+export function openResult(market, done) {
+  const rows = market.runners.filter(({ removed }) => removed == null)
+    .map((runner) => ({ ...runner, choice: select([["lost", "Lost"], ["won", "Won"], ["tied", "Dead heat"]]) }));
+  openForm({
+    title: market.result ? "Correct the result" : "Settle the market",
+    action: "Review",
+    body: h("div", "", rows.map(({ name, choice }) => h("label", "fact", h("span", "anywhere", name), choice))),
+    submit() {
+      const fractions = winFractions(market, rows.map(({ runner, choice }) => ({ runner, outcome: choice.value })));
+      confirmResult(market, { void: false, fractions }, done);
+    },
+  });
+}

@@ -1,0 +1,61 @@
+// The bodies that only the operator's screens read.
+
+interface ClusterNode {
+  node: number;
+  reachable: boolean;
+  leads: number;
+  log_bytes: number;
+  version: string;
+  note: string | null;
+}
+
+interface ClusterCell {
+  cell: string;
+  leader: number | null;
+  term: number;
+  replicas: { node: number; applied: number; committed: number; halted: string | null }[];
+  outbox: { to: string; waiting: number; age_ms?: number }[];
+}
+
+interface Cluster {
+  cluster: string;
+  nodes: ClusterNode[];
+  cells: ClusterCell[];
+}
+
+interface Activity {
+  at: number;
+  errors: number;
+  bets: number;
+  refusals: number;
+  matched: number;
+  p50_us: number | null;
+  p99_us: number | null;
+}
+
+interface ClusterStats {
+  total: Activity;
+  seconds: Activity[];
+  missing_nodes: number[];
+}
+
+interface DevNodes {
+  serving: number;
+  nodes: { node: number; running: boolean; http: string }[];
+}
+
+type LedgerClass = "available" | "margin" | "held" | "in_flight" | "clearing" | "owed" | "commission" | "rounding";
+
+interface Audit extends Record<LedgerClass, number> {
+  sum: number;
+  external: number;
+  conserved: boolean;
+  cells: number;
+  ledgers: { cell: string; postings: number; hash: string }[];
+  problems: string[];
+  warnings: string[];
+}
+
+type AccountSummary = Pick<Account, "account" | "name" | "available" | "in_markets" | "owed">;
+type SportingEvent = { event: number; name: string; sport?: Category | null };
+type MarketResult = NonNullable<Market["result"]>;
