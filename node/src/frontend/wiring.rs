@@ -6,7 +6,7 @@ use stakehold_raft::seam::{Clock, Entropy};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    http::routes::ROUTES,
+    http::{console, routes::ROUTES},
     service::{Api, backend::Backend, limits::Limits, metrics::Metrics},
 };
 
@@ -26,8 +26,8 @@ impl Api {
 }
 
 impl Metrics {
-    /// Metrics with one series per HTTP route.
+    /// Metrics with one series per HTTP route, and one for the console.
     pub fn new(backend: Arc<dyn Backend>) -> Self {
-        Self::with_routes(backend, ROUTES.iter().map(|route| route.name).collect())
+        Self::with_routes(backend, ROUTES.iter().map(|route| route.name).chain([console::ROUTE_NAME]).collect())
     }
 }

@@ -26,7 +26,7 @@ use crate::{
     config::Config,
     frontend::{
         http, quic,
-        service::{Api, limits},
+        service::{Api, dev::NodeControl, limits},
     },
     identity::{
         DataDir, IdentityError, Standing,
@@ -91,6 +91,11 @@ impl Node {
     /// # Errors
     /// See [`StartError`]. The cluster's replicated state is unchanged.
     pub async fn start(config: Config) -> Result<Self, StartError> {
+        Self::start_with(config, None).await
+    }
+
+    /// As [`Node::start`]. With `control`, the node serves `/v1/dev`.
+    pub(crate) async fn start_with(config: Config, control: Option<NodeControl>) -> Result<Self, StartError> {
         let founding = Founding::load(&config.founding, config.node)?;
         let credentials = credentials(&config)?;
         let clock = Arc::new(SystemClock::default());
@@ -145,6 +150,9 @@ impl Node {
         api.metrics.certificates_end(ends_ms);
         api.allow_origins(config.cors_origins.clone());
         api.announce_http3(quic.port());
+        if let Some(control) = control {
+            api.node_control.get_or_init(|| control);
+        }
         tokio::spawn(stop.clone().run_until_cancelled_owned(warn_of_expiry(config.node, ends_ms, api.clock.clone())));
         let serving = api.clone();
         let front = vec![

@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     body::Body,
-    call,
+    call, console,
     cors::Cors,
     idempotency,
     input::{Input, Query},
@@ -73,29 +73,27 @@ impl Api {
         let identity = Identity::new(request.headers(), self.new_id());
         let (head, mut body) = request.into_parts();
         let found = routes::find(&head.method, head.uri.path());
-        let at = if let Found::Route(at, _) = &found { Some(*at) } else { None };
+        let mut at = if let Found::Route(at, _) = &found { Some(*at) } else { None };
         let cors = Cors::of(self, &head);
         let result = match found {
             _ if cors.is_preflight() => cors.preflight().map(|reply| (ANONYMOUS, reply)),
             Found::Route(at, path) => {
                 self.routed(at, path, &head.headers, head.uri.query(), &mut body, &identity).await
             }
-            Found::OtherMethods(methods) => {
-                let allow: Vec<&str> =
-                    methods.iter().map(|m| if **m == Method::GET { "GET, HEAD" } else { m.as_str() }).collect();
-                let allow = allow.join(", ");
-                let message = format!("This path takes {allow}, not {}.", head.method);
-                let mut problem = Problem::new(StatusCode::METHOD_NOT_ALLOWED, "METHOD_NOT_ALLOWED", message);
-                problem.allow = Some(allow);
-                Err(problem)
-            }
+            Found::OtherMethods(methods) => Err(wrong_method(&head.method, &methods)),
             Found::NotANumber(name, text) => {
                 Err(Problem::invalid(format!("The {name} in the path is a whole number, not `{text}`.")))
             }
-            Found::Nothing => {
-                let message = "There is nothing at this path; see /openapi.json for what there is.";
-                Err(Problem::new(StatusCode::NOT_FOUND, "NOT_FOUND", message))
-            }
+            Found::Nothing => match console::serve(&head) {
+                Some(served) => {
+                    at = Some(ROUTES.len());
+                    served.map(|reply| (ANONYMOUS, reply))
+                }
+                None => {
+                    let message = "There is nothing at this path; see /openapi.json for what there is.";
+                    Err(Problem::new(StatusCode::NOT_FOUND, "NOT_FOUND", message))
+                }
+            },
         };
         let reads = matches!(head.method, Method::GET | Method::HEAD);
         let mut response = match result.and_then(|(who, reply)| self.unread.watch(reply, who, reads, &end)) {
@@ -170,6 +168,13 @@ impl Api {
     }
 }
 
+pub(super) fn wrong_method(given: &Method, allowed: &[&Method]) -> Problem {
+    let allow: Vec<&str> = allowed.iter().map(|m| if **m == Method::GET { "GET, HEAD" } else { m.as_str() }).collect();
+    let allow = allow.join(", ");
+    let message = format!("This path takes {allow}, not {given}.");
+    Problem { allow: Some(allow), ..Problem::new(StatusCode::METHOD_NOT_ALLOWED, "METHOD_NOT_ALLOWED", message) }
+}
+
 /// The ticket of a request for a stream that has no `Authorization` header.
 fn ticket(route: &Route, headers: &HeaderMap, query: Option<&str>) -> Result<Option<String>, Problem> {
     if !matches!(route.answer, Answer::Events(_)) || headers.contains_key(header::AUTHORIZATION) {
@@ -222,7 +227,8 @@ fn finish(reply: Reply, identity: &Identity) -> Response<Body> {
 
 /// The answer to `HEAD`. Dropping a feed's body ends its subscription.
 fn without_body(mut response: Response<Body>) -> Response<Body> {
-    if let Some(length) = response.body().size_hint().exact() {
+    if let Some(length) = response.body().size_hint().exact().filter(|_| response.status() != StatusCode::NOT_MODIFIED)
+    {
         response.headers_mut().insert(header::CONTENT_LENGTH, length.into());
     }
     response.map(|_| Body::full(Bytes::new()))

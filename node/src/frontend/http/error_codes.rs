@@ -14,6 +14,7 @@ use crate::protocol::problem::Problem;
 type Code = (u16, &'static str);
 
 const DISK_FULL: Code = (507, "DISK_FULL");
+const NOT_FOUND: Code = (404, "NOT_FOUND");
 const CURSOR: &[Code] =
     &[(400, "INVALID_CURSOR"), (409, "CURSOR_MISMATCH"), (410, "CURSOR_TRIMMED"), (503, "NOT_UPGRADED")];
 
@@ -105,6 +106,9 @@ const ROWS: &[Row] = &[
     ("cluster", &[], &[]),
     ("cluster_stats", &[], &[]),
     ("audit", &[], &[]),
+    ("dev_nodes", &[], &[NOT_FOUND]),
+    ("dev_stop_node", &[], &[NOT_FOUND, (409, "QUORUM_NEEDED")]),
+    ("dev_start_node", &[], &[NOT_FOUND, (409, "START_FAILED")]),
     ("livez", &[], &[]),
     ("readyz", &[], &[]),
     ("metrics", &[], &[]),

@@ -28,7 +28,7 @@ pub struct Input<'a> {
 }
 
 impl Input<'_> {
-    fn number(&self, name: &str) -> Result<u64, Problem> {
+    pub(super) fn number(&self, name: &str) -> Result<u64, Problem> {
         let found = self.path.iter().find(|(key, _)| *key == name);
         found.map(|(_, value)| *value).ok_or_else(|| Problem::invalid(format!("The path names no {name}.")))
     }

@@ -10,6 +10,8 @@
 //! - [`call`]: calls the service, and maps its responses and errors.
 //! - [`special`]: the few routes that are not a single call.
 //! - [`reads`]: those among them that combine or filter reads.
+//! - [`cluster`]: those for the status and for stopping nodes.
+//! - [`console`]: the web console's files.
 //! - [`openapi`]: the document generated from the route table.
 //! - [`error_codes`]: the errors that each operation can return.
 //! - [`input`], [`query`]: parse the path, query and body.
@@ -25,6 +27,8 @@ mod accept;
 pub mod answer;
 pub mod body;
 mod call;
+mod cluster;
+pub(super) mod console;
 mod cors;
 mod error_codes;
 pub mod http3;

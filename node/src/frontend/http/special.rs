@@ -14,14 +14,14 @@ use stakehold_actors::{
 use super::{
     accept,
     answer::{Reply, authenticated},
-    call, idempotency,
+    call, cluster, idempotency,
     input::Input,
     openapi, reads,
     routes::{Answer, Special},
     streams::StreamRequest,
 };
 use crate::{
-    frontend::service::{Api, CallError, RequestContext},
+    frontend::service::{Api, CallError, RequestContext, dev::NodeCommand},
     protocol::{
         bounds,
         json::{Empty, accounts, markets, stats::Stats, streams::StreamTicket},
@@ -111,6 +111,10 @@ impl Api {
                 seconds @ 1..=SECONDS_MAX => Ok(Reply::json(200, &Stats::from(self.backend.stats(seconds).await?))),
                 _ => Err(Problem::invalid(format!("`seconds` is from 1 to {SECONDS_MAX}."))),
             },
+            Special::Status => cluster::status(self, authenticated(context)?).await,
+            Special::DevNodes => cluster::control(self, &input, NodeCommand::List).await,
+            Special::StopNode => cluster::control(self, &input, NodeCommand::Stop(input.number("node")?)).await,
+            Special::StartNode => cluster::control(self, &input, NodeCommand::Start(input.number("node")?)).await,
             Special::Live => Ok(health(if self.backend.live() {
                 Ok(())
             } else {

@@ -55,7 +55,9 @@ impl Unread {
             Bytes::from_owner(Piece { bytes, _reservation: Arc::clone(&reservation), sent: sent.clone() })
         };
         let pieces = (0..bytes.len()).step_by(PIECE).map(piece).collect();
+        let headers = reply.body.headers.take();
         reply.body = Body::pieces(pieces);
+        reply.body.headers = headers;
         let end = end.clone();
         tokio::spawn(async move {
             loop {

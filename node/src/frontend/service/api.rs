@@ -22,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     auth::{self, TokenHash},
     backend::Backend,
+    dev::NodeControl,
     effort::Efforts,
     events::Events,
     feed::Feeds,
@@ -71,6 +72,8 @@ pub struct Api {
     pub(in crate::frontend) cors_origins: OnceLock<Origins>,
     /// Set by [`Api::announce_http3`].
     pub(in crate::frontend) alt_svc: OnceLock<HeaderValue>,
+    /// Set only under `stakehold dev`.
+    pub(crate) node_control: OnceLock<NodeControl>,
 }
 
 impl std::fmt::Debug for Api {
@@ -107,6 +110,7 @@ impl Api {
             catalogue_seen: AtomicBool::new(false),
             cors_origins: OnceLock::new(),
             alt_svc: OnceLock::new(),
+            node_control: OnceLock::new(),
             stop,
             limits,
             backend,

@@ -13,12 +13,14 @@
 //! - [`follow`]: one subscriber's feed, with definitions and missed trades.
 //! - [`events`]: the event stream.
 //! - [`ticket`]: stream tickets for browsers.
+//! - [`dev`]: stops and starts nodes under `stakehold dev`.
 //! - [`metrics`]: the counters and gauges behind `/metrics`.
 
 mod api;
 pub mod auth;
 pub mod backend;
 mod context;
+pub(crate) mod dev;
 mod effort;
 pub(crate) mod events;
 pub mod feed;

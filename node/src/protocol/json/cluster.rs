@@ -39,6 +39,10 @@ pub struct Outbox {
     /// The destination cell.
     pub to: String,
     pub waiting: u64,
+    /// How long the cell's messages have waited without any being acknowledged; the same for all its destinations.
+    /// Absent if none waits, or if the answering node has no running replica of the cell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub age_ms: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -55,6 +59,9 @@ pub struct Status {
     pub cluster: String,
     pub nodes: Vec<Node>,
     pub cells: Vec<Cell>,
+    /// True under `stakehold dev`, whose nodes can be stopped and started. Otherwise absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dev: Option<bool>,
 }
 
 impl From<ClusterStatus> for Status {
@@ -64,12 +71,13 @@ impl From<ClusterStatus> for Status {
             leader: cell.leader,
             term: cell.term,
             replicas: cell.replicas.into_iter().map(Into::into).collect(),
-            outbox: cell.outbox.into_iter().map(|(to, waiting)| Outbox { to, waiting }).collect(),
+            outbox: cell.outbox.into_iter().map(|(to, waiting)| Outbox { to, waiting, age_ms: None }).collect(),
         };
         Self {
             cluster: status.cluster,
             nodes: status.nodes.into_iter().map(Into::into).collect(),
             cells: status.cells.into_iter().map(cell).collect(),
+            dev: None,
         }
     }
 }

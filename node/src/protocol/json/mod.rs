@@ -11,6 +11,7 @@
 //! - [`orders`], [`changes`]: placing, cancelling and changing orders.
 //! - [`order_state`]: an order's state and fills.
 //! - [`cluster`]: status and audit.
+//! - [`dev`]: the nodes of `stakehold dev`.
 //! - [`stats`]: recent activity.
 //! - [`events`], [`streams`]: journal records, and the other items of streams.
 //! - [`named`]: schemas of bounded scalars and enumerations.
@@ -26,6 +27,7 @@ pub mod catalogue;
 pub mod changes;
 pub mod cleared;
 pub mod cluster;
+pub mod dev;
 pub mod events;
 pub(crate) mod lenient;
 pub mod market_data;

@@ -4,7 +4,7 @@ use clap::Subcommand;
 use comfy_table::{Cell, Color};
 use stakehold_actors::api::{ApiError, AuditView, CellView, ClusterStatus, LedgerView, Request, Response};
 
-use super::{Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, local_status, show, unexpected};
+use super::{Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, dev_nodes, local_status, show, unexpected};
 use crate::{
     client::{
         ClientError,
@@ -31,6 +31,18 @@ pub enum ClusterCommand {
         #[arg(long, default_value_t = 60)]
         seconds: u64,
     },
+    /// Stop a node of `stakehold dev` abruptly, as in a crash.
+    StopNode {
+        /// The node, from 1 to 3.
+        #[arg(value_parser = dev_nodes::number)]
+        node: u16,
+    },
+    /// Start a stopped node of `stakehold dev`.
+    StartNode {
+        /// The node, from 1 to 3.
+        #[arg(value_parser = dev_nodes::number)]
+        node: u16,
+    },
 }
 
 #[derive(Debug, Subcommand)]
@@ -44,6 +56,8 @@ pub async fn run(session: &Session<'_>, command: ClusterCommand) -> Result<Outpu
         ClusterCommand::Status => status(session).await,
         ClusterCommand::Token { only } => token(session, only).await,
         ClusterCommand::Stats { seconds } => super::stats::run(session, seconds).await,
+        ClusterCommand::StopNode { node } => dev_nodes::run(session, node, "stop").await,
+        ClusterCommand::StartNode { node } => dev_nodes::run(session, node, "start").await,
     }
 }
 

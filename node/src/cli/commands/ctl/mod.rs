@@ -1,7 +1,8 @@
 //! `stakehold ctl`: the command-line client of a running cluster.
 //!
 //! - [`accounts`], [`markets`], [`orders`], [`cluster`], [`events`]: the commands.
-//! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`]: further commands.
+//! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`]: further
+//!   commands.
 //! - [`parse`]: argument parsers. [`selection`]: shared filters. [`show`]: tables and JSON.
 //! - [`mod@failure`], [`invocation`]: errors, and the command that retries. [`local_status`]: status without a quorum.
 //!
@@ -11,6 +12,7 @@ mod accounts;
 mod catalogue;
 mod cleared;
 mod cluster;
+mod dev_nodes;
 mod events;
 mod failure;
 mod invocation;

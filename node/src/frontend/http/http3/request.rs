@@ -70,7 +70,8 @@ async fn answer(
     // Connection-specific headers make a response malformed (RFC 9114, section 4.2).
     head.headers.remove(header::CONNECTION);
     head.headers.extend(date(api.clock.now_ms()).map(|date| (header::DATE, date)));
-    if let Some(length) = body.size_hint().exact().filter(|_| !is_head && head.status != StatusCode::NO_CONTENT) {
+    let has_body = !is_head && !matches!(head.status, StatusCode::NO_CONTENT | StatusCode::NOT_MODIFIED);
+    if let Some(length) = body.size_hint().exact().filter(|_| has_body) {
         head.headers.insert(header::CONTENT_LENGTH, length.into());
     }
     sender.send_response(Response::from_parts(head, ())).await?;

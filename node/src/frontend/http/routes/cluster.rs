@@ -7,7 +7,7 @@ use super::{Act, Route, Special, call, route};
 use crate::protocol::json::{cluster, stats};
 
 pub(super) const CLUSTER: Route =
-    call(Method::GET, "/v1/cluster", "cluster", "Nodes, cells, leaders, lag, outboxes", |_| Ok(Request::Status))
+    route(Method::GET, "/v1/cluster", "cluster", "Nodes, cells, leaders, lag, outboxes", Act::Special(Special::Status))
         .operator()
         .answer::<cluster::Status>();
 

@@ -7,6 +7,7 @@ mod accounts;
 mod catalogue;
 mod cleared;
 mod cluster;
+mod dev;
 mod market_data;
 mod markets;
 mod node;
@@ -92,6 +93,10 @@ pub enum Special {
     Traded,
     MarketOrder,
     ClearedOrders,
+    Status,
+    DevNodes,
+    StopNode,
+    StartNode,
 }
 
 /// Name and description of a query parameter.
@@ -228,6 +233,9 @@ pub static ROUTES: &[Route] = &[
     node::READYZ,
     node::METRICS,
     node::OPENAPI,
+    dev::NODES,
+    dev::STOP,
+    dev::START,
 ];
 
 /// The result of a route lookup.

@@ -159,7 +159,11 @@ async fn every_route_answers_as_the_document_says() {
             assert_eq!(nothing.body.contains("missing field"), needed, "{}: {}", route.name, nothing.body);
         }
         let answer = ask(served.address, route.method.as_str(), &path, OPERATOR_TOKEN, &text).await;
-        let expected = if route.name == "withdraw" { 422 } else { status };
+        let expected = match route.name {
+            "withdraw" => 422,
+            name if name.starts_with("dev_") => 404,
+            _ => status,
+        };
         assert_eq!(answer.status, expected, "{} {path}: {}", route.method, answer.body);
         let schema = &operation["responses"][expected.to_string()]["content"]["application/json"]["schema"];
         check(&document, schema, &answer.json(), route.name).unwrap();

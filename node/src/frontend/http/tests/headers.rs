@@ -26,7 +26,7 @@ pub(super) async fn ask_with(served: &Served, header: &str, method: &str, path: 
 async fn head_gets_the_status_and_headers_of_get_and_no_body() {
     let served = served().await;
     served.fake.ready.store(false, std::sync::atomic::Ordering::Relaxed);
-    for path in ["/livez", "/readyz", "/openapi.json", "/v1/markets", "/v1/markets/100000001/feed"] {
+    for path in ["/livez", "/console/", "/readyz", "/openapi.json", "/v1/markets", "/v1/markets/100000001/feed"] {
         let mut stream = TcpStream::connect(served.address).await.unwrap();
         stream.write_all(&request("HEAD", path, Some(OPERATOR_TOKEN), "")).await.unwrap();
         let mut text = String::new();

@@ -2,6 +2,8 @@
 
 mod bad_input;
 mod catalogue;
+mod cluster;
+mod console;
 mod contract;
 mod cors;
 mod error_codes;
@@ -47,6 +49,7 @@ pub(super) fn sample_path(route: &Route) -> String {
         .replace("{order}", "9")
         .replace("{account}", "7")
         .replace("{event}", "1")
+        .replace("{node}", "1")
 }
 
 pub(crate) async fn served() -> Served {

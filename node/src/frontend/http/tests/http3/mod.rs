@@ -36,9 +36,12 @@ async fn answers_equal_those_over_tcp_which_announce_http3() {
     server.served.api.announce_http3(9081);
     let mut client = server.client().await;
     let framed = [&BET[..9], "", &BET[9..]];
-    for (method, path, parts) in
-        [("POST", PLACE, &framed[..]), ("GET", "/v1/markets", &[]), ("GET", "/openapi.json", &[])]
-    {
+    for (method, path, parts) in [
+        ("POST", PLACE, &framed[..]),
+        ("GET", "/v1/markets", &[]),
+        ("GET", "/openapi.json", &[]),
+        ("GET", "/console/", &[]),
+    ] {
         let tcp = ask(server.served.address, method, path, ADA_TOKEN, &parts.concat()).await;
         let response = client.ask(request(method, path), parts).await;
         assert_eq!((response.status().as_u16(), response.body()), (200, &tcp.body), "{path}");

@@ -1,0 +1,33 @@
+//! `ctl cluster stop-node` and `start-node`.
+
+use bytes::Bytes;
+use hyper::Method;
+
+use super::{Output, Session, show};
+use crate::{
+    client::{ClientError, HttpClient, rest},
+    protocol::json::dev::DevNodes,
+};
+
+/// Parses `2` or `n2`.
+pub(super) fn number(text: &str) -> Result<u16, String> {
+    text.trim().trim_start_matches(['n', 'N']).parse().map_err(|_| "expected a node such as 2 or n2".into())
+}
+
+/// Tries each known node, because the usual one may be stopped. Both actions are idempotent.
+pub(super) async fn run(session: &Session<'_>, node: u16, action: &str) -> Result<Output, ClientError> {
+    let path = format!("/v1/dev/nodes/{node}/{action}");
+    let mut answer = session.client.exchange(Method::POST, &path, Bytes::new()).await;
+    for client in HttpClient::for_each_node(std::slice::from_ref(session.target))?.iter().skip(1) {
+        if matches!(answer, Err(ClientError::Unreachable { .. } | ClientError::Lost { .. })) {
+            answer = client.exchange(Method::POST, &path, Bytes::new()).await;
+        }
+    }
+    let body: DevNodes = rest::read(&answer?)?;
+    let mut table = show::table(&["Node", "State", "URL"], &[]);
+    for node in &body.nodes {
+        let state = if node.running { "running" } else { "stopped" };
+        table.add_row([node.node.to_string(), state.to_owned(), node.http.clone()]);
+    }
+    Ok(Output::with_body(table.to_string(), &body))
+}

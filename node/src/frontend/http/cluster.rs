@@ -1,0 +1,37 @@
+//! Handlers for the cluster's status and for the node control of `stakehold dev`.
+
+use hyper::StatusCode;
+use stakehold_actors::api::{Request, Response};
+
+use super::{answer::Reply, call, input::Input};
+use crate::{
+    frontend::service::{Api, RequestContext, dev::NodeCommand},
+    protocol::{
+        json::{Empty, cluster::Status},
+        problem::Problem,
+    },
+};
+
+/// The status, with the fields that the answering node adds.
+pub(super) async fn status(api: &Api, context: &mut RequestContext<'_>) -> Result<Reply, Problem> {
+    let mut status = match context.call(Request::Status).await?.0 {
+        Response::Status(status) => Status::from(*status),
+        other => return Err(call::unexpected(&other)),
+    };
+    status.dev = api.node_control.get().map(|_| true);
+    let local = api.backend.gauges().cells;
+    for cell in &mut status.cells {
+        let age_ms = local.iter().find(|here| here.cell == cell.cell && !here.halted).map(|here| here.outbox_age_ms);
+        cell.outbox.iter_mut().filter(|outbox| outbox.waiting > 0).for_each(|outbox| outbox.age_ms = age_ms);
+    }
+    Ok(Reply::json(200, &status))
+}
+
+pub(super) async fn control(api: &Api, input: &Input<'_>, command: NodeCommand) -> Result<Reply, Problem> {
+    let Some(control) = api.node_control.get() else {
+        let message = "Only `stakehold dev` can stop and start nodes, and it did not start this one.";
+        return Err(Problem::new(StatusCode::NOT_FOUND, "NOT_FOUND", message));
+    };
+    input.json::<Empty>()?;
+    Ok(Reply::json(200, &control.send(command).await?))
+}
