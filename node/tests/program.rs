@@ -3,6 +3,8 @@
 
 #[path = "program/catalogue.rs"]
 mod catalogue;
+#[path = "program/dev.rs"]
+mod dev;
 #[path = "program/markets.rs"]
 mod markets;
 #[path = "program/operation.rs"]

@@ -1,30 +1,34 @@
-//! The demo's traders, which give a new user live markets to look at. They quote around randomly drifting odds and bet
-//! against each other through the public API.
+//! The demo's traders, which give a new user live markets to look at. A maker keeps [`quotes`] around each runner's
+//! chance, and a taker bets against the book, both through the public API.
 
-use std::{collections::VecDeque, sync::Arc, time::Duration};
+pub(super) mod noise;
+mod quotes;
+
+use std::{sync::Arc, time::Duration};
 
 use stakehold_actors::{
-    api::{CancelOrder, NewOrder, Request, Response, WhichOrder},
+    api::{BookView, CancelOrder, NewOrder, OrdersPage, Request, Response, RunnerBook, WhichOrder},
     domain::{
-        ladder::Tick,
-        types::{AccountId, MarketId, Minor, OrderId, Persistence, Reference, RunnerId, Side},
+        paging::PAGE_MAX,
+        types::{AccountId, MarketId, MarketStatus, Minor, OrderId, Persistence, Reference, RunnerId, Side},
     },
 };
 use stakehold_raft::seam::Entropy;
 use tokio_util::sync::CancellationToken;
 
-use crate::client::{ClientError, cluster::Exchange};
+use self::{
+    noise::Seed,
+    quotes::{Level, Plan, Quote},
+};
+use crate::{
+    client::{ClientError, cluster::Exchange, unexpected},
+    protocol::bounds::ORDERS_MAX,
+};
 
-/// Pause between two moves in a market.
-const PAUSE_MS: std::ops::Range<u64> = 300..900;
-/// After an error: the cluster may be electing a leader.
-const PAUSE_AFTER_ERROR: Duration = Duration::from_secs(1);
-/// Resting quotes per side of a runner. The oldest are cancelled first.
-const QUOTES_MAX: usize = 6;
-/// Initial quotes per side, enough to fill a user's first bet completely.
-const FIRST_QUOTES: usize = 3;
-/// Maximum drift from the initial odds.
-const DRIFT_TICKS_MAX: usize = 12;
+/// Mean pause between two moves in a market.
+const PAUSE_MS: u64 = 1_400;
+/// New quotes per move in play.
+const IN_PLAY_QUOTES_MAX: usize = 36;
 
 /// A market and the two accounts that trade in it.
 #[derive(Clone, Debug)]
@@ -44,17 +48,9 @@ pub struct Bot {
     stage: Stage,
     entropy: Arc<dyn Entropy>,
     run: u64,
-    calls: u64,
-    quoted: Vec<Quoted>,
-}
-
-/// The maker's quotes on one runner.
-struct Quoted {
-    home: usize,
-    /// Lays rest below this tick, backs at or above it.
-    middle: usize,
-    lays: VecDeque<OrderId>,
-    backs: VecDeque<OrderId>,
+    moves: u64,
+    /// `None` at first and after an error, when they must be read from the exchange.
+    quotes: Option<Vec<Quote>>,
 }
 
 impl std::fmt::Debug for Bot {
@@ -66,15 +62,7 @@ impl std::fmt::Debug for Bot {
 impl Bot {
     /// `run` namespaces the bot's references. It must differ each time a bot is started on the same cluster.
     pub fn new(exchange: Arc<dyn Exchange>, stage: Stage, entropy: Arc<dyn Entropy>, run: u64) -> Self {
-        let quoted = stage
-            .runners
-            .iter()
-            .map(|&(_, price)| {
-                let home = Tick::all().rev().find(|tick| tick.price() <= price).unwrap_or(Tick::LOWEST).index().max(2);
-                Quoted { home, middle: home, lays: VecDeque::new(), backs: VecDeque::new() }
-            })
-            .collect();
-        Self { exchange, stage, entropy, run, calls: 0, quoted }
+        Self { exchange, stage, entropy, run, moves: 0, quotes: None }
     }
 
     /// Quotes both sides of every runner, so that a user's first bet finds a counterparty.
@@ -82,138 +70,133 @@ impl Bot {
     /// # Errors
     /// If a request fails.
     pub async fn open(&mut self) -> Result<(), ClientError> {
-        for n in 0..self.quoted.len() {
-            for _ in 0..FIRST_QUOTES {
-                self.quote(n).await?;
-            }
-        }
-        Ok(())
+        self.trade(&self.drifted()).await
     }
 
-    /// Trades until `stop` is cancelled. Pauses after an error.
+    /// Trades around the initial odds until `stop` is cancelled.
     pub async fn play(mut self, stop: CancellationToken) {
-        loop {
-            let pause = match self.act().await {
-                Ok(()) => Duration::from_millis(PAUSE_MS.start + self.below(PAUSE_MS.end - PAUSE_MS.start)),
-                Err(error) => {
-                    tracing::debug!(market = self.stage.market.0, %error, "a bot waits");
-                    PAUSE_AFTER_ERROR
-                }
-            };
-            tokio::select! {
-                () = stop.cancelled() => return,
-                () = tokio::time::sleep(pause) => {}
+        while stop.run_until_cancelled(tokio::time::sleep(self.pause())).await.is_some() {
+            if let Err(error) = self.trade(&self.drifted()).await {
+                tracing::debug!(market = self.stage.market.0, %error, "a bot waits");
             }
         }
     }
 
-    fn below(&self, bound: u64) -> u64 {
-        self.entropy.next_u64() % bound
+    /// A random pause between two moves.
+    pub(super) fn pause(&self) -> Duration {
+        Duration::from_millis(PAUSE_MS / 2 + self.entropy.next_u64() % PAUSE_MS)
     }
 
-    /// Makes one move on a random runner: cancels old quotes, may move the odds, quotes both sides, and may bet.
-    async fn act(&mut self) -> Result<(), ClientError> {
-        let n = self.below(self.quoted.len() as u64) as usize;
-        self.drop_old(n).await?;
-        if self.below(3) == 0 {
-            self.drift(n).await?;
-        }
-        self.quote(n).await?;
-        if self.below(2) == 0 {
-            self.bet(n).await?;
-        }
-        Ok(())
+    /// Makes one move: centres the quotes on `chances`, and bets.
+    pub(super) async fn trade(&mut self, chances: &[(RunnerId, f64)]) -> Result<(), ClientError> {
+        self.moves += 1;
+        let book = match self.exchange.call(Request::Book { market: self.stage.market }).await? {
+            Response::Book(book) if book.status == MarketStatus::Open => book,
+            Response::Book(_) => return Ok(()),
+            other => return Err(unexpected(&other)),
+        };
+        let mut quotes = self.take_quotes(&book).await?;
+        let mut plan = Plan::new(&quotes, chances, book.in_play);
+        plan.place.truncate(if book.in_play { IN_PLAY_QUOTES_MAX } else { ORDERS_MAX });
+        plan.cancel.truncate(ORDERS_MAX);
+        let offers = plan.place.iter().map(|&(_, level)| self.offer(level)).collect();
+        let (placed, taken) =
+            tokio::join!(self.place(self.stage.maker, offers), self.place(self.stage.taker, self.bets(&book, chances)));
+        quotes.extend(placed?);
+        // Cancelling last keeps the book full during a bet delay. Self-trade prevention removes crossed quotes.
+        self.cancel(&plan.cancel).await?;
+        quotes.retain(|quote| !plan.cancel.contains(&quote.order));
+        self.quotes = Some(quotes);
+        taken.map(drop)
     }
 
-    async fn drop_old(&mut self, n: usize) -> Result<(), ClientError> {
-        let quoted = &mut self.quoted[n];
-        let mut old = Vec::new();
-        for side in [&mut quoted.lays, &mut quoted.backs] {
-            while side.len() > QUOTES_MAX {
-                old.extend(side.pop_front());
-            }
-        }
-        self.cancel(old).await
+    fn drifted(&self) -> Vec<(RunnerId, f64)> {
+        let drift = |runner: RunnerId| Seed(self.run).with(runner.0).drift(self.moves * PAUSE_MS);
+        self.stage.runners.iter().map(|&(runner, price)| (runner, drift(runner) * 100.0 / f64::from(price))).collect()
     }
 
-    /// Moves the odds by one tick and cancels the side that new quotes could cross.
-    async fn drift(&mut self, n: usize) -> Result<(), ClientError> {
-        let up = self.below(2) == 0;
-        let quoted = &mut self.quoted[n];
-        let wanted = if up { quoted.middle + 1 } else { quoted.middle - 1 };
-        let bounds = quoted.home.saturating_sub(DRIFT_TICKS_MAX).max(2)
-            ..=(quoted.home + DRIFT_TICKS_MAX).min(Tick::HIGHEST.index() - 2);
-        if !bounds.contains(&wanted) {
-            return Ok(());
+    /// The quotes that may still rest in `book`.
+    async fn take_quotes(&mut self, book: &BookView) -> Result<Vec<Quote>, ClientError> {
+        if let Some(mut quotes) = self.quotes.take() {
+            quotes.retain(|Quote { level, .. }| {
+                let runner = book.runners.iter().find(|runner| runner.runner == level.runner);
+                let levels =
+                    runner.map(|runner| if level.side == Side::Lay { &runner.to_back } else { &runner.to_lay });
+                levels.is_some_and(|levels| levels.iter().any(|(price, _)| *price == level.price))
+            });
+            return Ok(quotes);
         }
-        quoted.middle = wanted;
-        let side = if up { &mut quoted.backs } else { &mut quoted.lays };
-        let gone = side.drain(..).collect();
-        self.cancel(gone).await
+        let (account, page) = (self.stage.maker, OrdersPage { open: true, after: None, limit: PAGE_MAX });
+        match self.exchange.call(Request::PageOrders { account, market: Some(book.market), page }).await? {
+            Response::Orders(orders) => Ok(orders.into_iter().map(Quote::from).collect()),
+            other => Err(unexpected(&other)),
+        }
     }
 
-    async fn cancel(&mut self, orders: Vec<OrderId>) -> Result<(), ClientError> {
+    fn offer(&self, Level { runner, side, price }: Level) -> NewOrder {
+        NewOrder {
+            persistence: Persistence::Persist,
+            ..NewOrder::plain(runner, side, price, self.stake(price, 2_500.0))
+        }
+    }
+
+    /// One bet, most often on a favourite. A market without trades gets some at several prices of every runner.
+    fn bets(&self, book: &BookView, chances: &[(RunnerId, f64)]) -> Vec<NewOrder> {
+        if book.runners.iter().all(|runner| runner.last_price.is_none()) {
+            let sweep = |runner| [Side::Lay, Side::Back].map(|side| self.bet(runner, side, 2));
+            return book.runners.iter().flat_map(sweep).flatten().take(ORDERS_MAX).collect();
+        }
+        let weights: Vec<f64> = chances.iter().map(|(_, chance)| *chance).collect();
+        let runner = self.seed().pick(&weights).and_then(|at| book.runners.iter().find(|r| r.runner == chances[at].0));
+        let side = if self.seed().unit() < 0.5 { Side::Back } else { Side::Lay };
+        let depth = usize::from(self.seed().unit() < 0.1);
+        runner.and_then(|runner| self.bet(runner, side, depth)).into_iter().collect()
+    }
+
+    /// Takes the best `depth` levels and part of the next one.
+    fn bet(&self, runner: &RunnerBook, side: Side, depth: usize) -> Option<NewOrder> {
+        let levels = if side == Side::Back { &runner.to_back } else { &runner.to_lay };
+        let (price, _) = *levels.get(depth)?;
+        let size = levels[..depth].iter().map(|(_, size)| *size).sum::<Minor>() + self.stake(price, 400.0);
+        Some(NewOrder {
+            fill_or_kill: true,
+            min_fill: Some(Minor(1)),
+            ..NewOrder::plain(runner.runner, side, price, size)
+        })
+    }
+
+    /// 5.00, plus a stake that returns up to `return_max` major units. Small ones are the most common.
+    fn stake(&self, price: u32, return_max: f64) -> Minor {
+        let share = 0.04_f64.powf(self.seed().unit());
+        Minor(500 + (share * return_max * 10_000.0 / f64::from(price)) as i64)
+    }
+
+    fn seed(&self) -> Seed {
+        Seed(self.entropy.next_u64())
+    }
+
+    async fn cancel(&self, orders: &[OrderId]) -> Result<(), ClientError> {
         if orders.is_empty() {
             return Ok(());
         }
-        let cancel = |order| CancelOrder { which: WhichOrder::Id(order), reduction: None };
-        let orders = orders.into_iter().map(cancel).collect();
+        let orders =
+            orders.iter().map(|&order| CancelOrder { which: WhichOrder::Id(order), reduction: None }).collect();
         // Some orders may have been matched already, so refusals are ignored.
         self.exchange.call(Request::Cancel { account: self.stage.maker, market: self.stage.market, orders }).await?;
         Ok(())
     }
 
-    async fn quote(&mut self, n: usize) -> Result<(), ClientError> {
-        let middle = self.quoted[n].middle;
-        let (below, above) = (1 + self.below(4) as usize, self.below(4) as usize);
-        let lay = self.order(n, Side::Lay, middle.saturating_sub(below), true);
-        let back = self.order(n, Side::Back, middle + above, true);
-        let orders = vec![lay, back];
-        let placed = self.place(self.stage.maker, orders).await?;
-        for (side, order) in [Side::Lay, Side::Back].into_iter().zip(placed) {
-            if let Some(order) = order {
-                let quoted = &mut self.quoted[n];
-                if side == Side::Lay { &mut quoted.lays } else { &mut quoted.backs }.push_back(order);
-            }
+    /// Returns the accepted orders.
+    async fn place(&self, account: AccountId, orders: Vec<NewOrder>) -> Result<Vec<Quote>, ClientError> {
+        if orders.is_empty() {
+            return Ok(Vec::new());
         }
-        Ok(())
-    }
-
-    /// Takes part of the best offer, if there is one.
-    async fn bet(&mut self, n: usize) -> Result<(), ClientError> {
-        let middle = self.quoted[n].middle;
-        let bet = if self.below(2) == 0 {
-            self.order(n, Side::Back, middle.saturating_sub(2), false)
-        } else {
-            self.order(n, Side::Lay, middle + 1, false)
-        };
-        let bet = NewOrder { fill_or_kill: true, min_fill: Some(Minor(1)), ..bet };
-        self.place(self.stage.taker, vec![bet]).await.map(|_| ())
-    }
-
-    fn order(&self, n: usize, side: Side, tick: usize, post_only: bool) -> NewOrder {
-        NewOrder {
-            persistence: Persistence::Persist,
-            post_only,
-            ..NewOrder::plain(
-                self.stage.runners[n].0,
-                side,
-                Tick::new(tick).unwrap_or(Tick::HIGHEST).price(),
-                Minor(200 + 50 * self.below(80) as i64),
-            )
-        }
-    }
-
-    /// Returns each order's id, or `None` if it was refused.
-    async fn place(&mut self, account: AccountId, orders: Vec<NewOrder>) -> Result<Vec<Option<OrderId>>, ClientError> {
-        self.calls += 1;
-        let reference = Reference::new(&format!("bot-{:x}-{:x}", self.run, self.calls)).expect("short visible ASCII");
-        let call = Request::Place { account, market: self.stage.market, reference, orders };
-        match self.exchange.call(call).await? {
+        let reference = Reference::new(&format!("bot-{:x}-{:x}", self.run, self.moves)).expect("short visible ASCII");
+        match self.exchange.call(Request::Place { account, market: self.stage.market, reference, orders }).await? {
             Response::Placed { reports, .. } => {
-                Ok(reports.into_iter().map(|report| report.outcome.ok().map(|view| view.order)).collect())
+                Ok(reports.into_iter().filter_map(|report| report.outcome.ok()).map(Quote::from).collect())
             }
-            _ => Err(ClientError::Protocol("A call that places orders was answered with something else.".into())),
+            other => Err(unexpected(&other)),
         }
     }
 }
@@ -262,9 +245,11 @@ mod tests {
         assert!(book.runners.iter().all(|runner| !runner.to_back.is_empty() || !runner.to_lay.is_empty()));
         let mut middles = std::collections::BTreeSet::new();
         for _ in 0..600 {
-            bot.act().await.unwrap();
-            middles.insert(bot.quoted[1].middle);
-            assert!(bot.quoted.iter().all(|quoted| quoted.lays.len() <= QUOTES_MAX + 1));
+            bot.trade(&bot.drifted()).await.unwrap();
+            let Response::Book(book) = model.call(Request::Book { market }).await.unwrap() else { panic!("a book") };
+            let RunnerBook { to_back, to_lay, .. } = &book.runners[1];
+            middles.insert(to_back[0].0);
+            assert!([to_back, to_lay].iter().all(|side| (4..=quotes::LEVELS_MAX).contains(&side.len())), "{book:?}");
         }
         let Response::Book(book) = model.call(Request::Book { market }).await.unwrap() else { panic!("a book") };
         assert!(book.runners.iter().all(|runner| !runner.to_back.is_empty() || !runner.to_lay.is_empty()));

@@ -5,10 +5,12 @@
 //! - [`replay`]: plays recordings against a cluster and checks the books.
 //! - [`kafka`]: copies the event stream to a Kafka topic.
 //! - [`bots`]: the demo's traders.
+//! - [`demo`]: the events and markets of `dev`.
 //! - [`harness`]: a local cluster of real processes, for tools and integration tests.
 
 pub mod bench;
 pub mod bots;
+pub(crate) mod demo;
 pub mod harness;
 pub mod kafka;
 pub mod recording;

@@ -3,6 +3,7 @@
 
 mod demo;
 mod nodes;
+mod supervisor;
 
 use std::{
     io::IsTerminal as _,
@@ -11,9 +12,6 @@ use std::{
 };
 
 use clap::Args;
-use stakehold_actors::domain::types::MarketStatus;
-use stakehold_raft::seam::Entropy;
-use tokio_util::sync::CancellationToken;
 
 use crate::{
     cli::print,
@@ -23,8 +21,11 @@ use crate::{
         target::{DATA_DIR, DATA_VARIABLE, INFO_FILE, Info, KnownAccount},
     },
     server::logging,
-    sys::{files, signals, world::SystemEntropy},
-    tools::bots::{Bot, Stage},
+    sys::{
+        files, signals,
+        world::{SystemClock, SystemEntropy},
+    },
+    tools::demo::{Demo, FirstBet},
 };
 
 /// Start three nodes in one process, with demo markets to bet on.
@@ -96,7 +97,6 @@ async fn run_demo(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Run
     let target = cluster.target(secrets, args)?;
     let client = Client::http(&target).map_err(|e| e.to_string())?;
     cluster.ready(&client, args).await?;
-    let exchange = Nodes::new(&target, true).map_err(|e| e.to_string())?;
     let accounts = demo::accounts(&client, &args.data).await?;
     let info = cluster.info(secrets, args, accounts.clone());
     let text = serde_json::to_vec_pretty(&info).map_err(|e| e.to_string())?;
@@ -113,52 +113,47 @@ async fn run_demo(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Run
         print(banner(args, &info, None))?;
         return demo::replay(recording, &target).await;
     }
-    let entropy: Arc<dyn Entropy> = Arc::new(SystemEntropy);
-    let markets = demo::markets(&client).await?;
-    let open = markets.iter().find(|market| market.status == MarketStatus::Open).map(|market| market.stage.clone());
-    let run = entropy.next_u64();
-    let new = |market: demo::DemoMarket| Bot::new(exchange.clone(), market.stage, entropy.clone(), run);
-    let mut bots: Vec<Bot> = markets.into_iter().map(new).collect();
-    for bot in &mut bots {
-        // Fill the books before suggesting a first bet. A bot that fails here retries in `play`.
-        if let Err(error) = bot.open().await {
-            tracing::debug!(%error, "a bot has not offered anything yet");
-        }
-    }
+    demo::bot_accounts(&client).await?;
+    // Over HTTP a call to a stopped node fails at once, whereas QUIC would wait for a timeout.
+    let exchange = Nodes::new(&target, false).map_err(|e| e.to_string())?;
+    let demo = Demo { exchange, clock: Arc::new(SystemClock::default()), entropy: Arc::new(SystemEntropy) };
+    let (first_bet, running) = demo.open().await.map_err(|e| e.to_string())?;
     write_info()?;
-    print(banner(args, &info, open.as_ref().zip(accounts.first())))?;
-    let stop = CancellationToken::new();
-    futures::future::join_all(bots.into_iter().map(|bot| bot.play(stop.clone()))).await;
+    print(banner(args, &info, first_bet.zip(accounts.first())))?;
+    running.await;
     Ok(())
 }
 
-/// The start-up banner: addresses, tokens and the command for a first bet.
-fn banner(args: &DevArgs, info: &Info, first: Option<(&Stage, &KnownAccount)>) -> String {
+/// The start-up banner: links that sign in, addresses, tokens and the command for a first bet.
+fn banner(args: &DevArgs, info: &Info, first: Option<(FirstBet, &KnownAccount)>) -> String {
     let bold = |text: &str| {
         if std::io::stdout().is_terminal() { format!("\x1b[1m{text}\x1b[0m") } else { text.to_owned() }
     };
-    let mut lines = vec![
-        bold("Stakehold is running: three nodes, one exchange."),
+    let link = |label: &str, token: &str| format!("  {label:<8}  {}/console/#token={token}", info.http);
+    let mut lines = vec![bold("Stakehold is running: three nodes, one exchange."), String::new()];
+    lines.extend(info.accounts.first().map(|account| link("Bet", &account.token)));
+    lines.extend([
+        link("Operate", &info.operator_token),
+        format!("  Docs      {}/docs", info.http),
         String::new(),
         format!("  API       {}  (described at /openapi.json)", info.http),
-    ];
+    ]);
     lines.extend(info.nodes.iter().map(|node| format!("  node n{}   {}   quic {}", node.id, node.http, node.quic)));
     let own = args.data.join(INFO_FILE);
     lines.push(format!("  data      {}  (tokens in {})", args.data.display(), own.display()));
     lines.push(format!("  operator  {}", info.operator_token));
     lines.extend(info.accounts.iter().map(|account| format!("  account {}  {}", account.id, account.token)));
-    if let Some((stage, account)) = first {
-        let (runner, price) = stage.runners[0];
+    if let Some((bet, account)) = first {
         let cacert =
             if args.tls { format!(" --cacert {}", args.data.join("cluster/ca.pem").display()) } else { String::new() };
         lines.extend([String::new(), bold("Place a bet, 5.00 that the first runner wins:"), String::new()]);
         lines.push(format!(
             "  curl{cacert} {}/v1/markets/{}/orders -H 'authorization: Bearer {}' \\\n    -H 'content-type: application/json' \
-             -d '{{\"runner\":{runner},\"side\":\"BACK\",\"price\":{},\"size\":500}}'",
+             -d '{{\"runner\":1,\"side\":\"BACK\",\"price\":{},\"size\":500}}'",
             info.http,
-            stage.market,
+            bet.market,
             account.token,
-            demo::takeable(price),
+            bet.price,
         ));
         let data = match &args.data {
             data if data == Path::new(DATA_DIR) => String::new(),

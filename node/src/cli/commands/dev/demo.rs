@@ -1,12 +1,11 @@
-//! The demo accounts and markets of `dev`. Requests use fixed references, so a restart reuses what the first start
-//! created.
+//! The demo accounts of `dev`, and its replay. Deposits use a fixed reference, so a restart does not repeat them.
 
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::{
-    api::{ApiError, MarketSummary, Request, Response},
-    domain::types::{AccountId, EventId, MarketDefinition, MarketStatus, Minor, Reference, Refusal, RunnerId},
+    api::{ApiError, Request},
+    domain::types::{AccountId, Minor, Reference, Refusal},
 };
 
 use crate::{
@@ -19,30 +18,15 @@ use crate::{
         target::{ACCOUNTS_FILE, KnownAccount, Target, renew_token},
     },
     sys::files,
-    tools::{bots::Stage, replay::run::Speed},
+    tools::{
+        demo::{BANKROLL, MAKER, TAKER},
+        replay::run::Speed,
+    },
 };
 
 /// The accounts whose tokens are printed, and their opening balance in minor units.
 const BETTORS: [(u64, &str); 3] = [(1001, "Alice"), (1002, "Bob"), (1003, "Carol")];
 const OPENING_BALANCE: Minor = Minor(100_000);
-/// The bots' accounts and their opening balance.
-const MAKER: (u64, &str) = (9001, "Demo maker");
-const TAKER: (u64, &str) = (9002, "Demo taker");
-const BANKROLL: Minor = Minor(100_000_000);
-
-/// (event id, event name, market name, market type, runners with their initial prices)
-type Demo = (u64, &'static str, &'static str, &'static str, &'static [(&'static str, u32)]);
-const MARKETS: [Demo; 3] = [
-    (1, "Rovers v United", "Match odds", "MATCH_ODDS", &[("Rovers", 240), ("United", 320), ("The draw", 345)]),
-    (
-        2,
-        "15:30 at Ashford",
-        "To win",
-        "WIN",
-        &[("Copper Kettle", 380), ("Night Ferry", 460), ("Old Ledger", 660), ("Sixpence", 900), ("Tall Order", 1100)],
-    ),
-    (3, "Hart v Okafor", "Match odds", "MATCH_ODDS", &[("Hart", 166), ("Okafor", 250)]),
-];
 
 #[derive(Serialize, Deserialize)]
 struct StoredAccounts {
@@ -51,16 +35,6 @@ struct StoredAccounts {
 
 fn reference(text: &str) -> Reference {
     Reference::new(text).expect("visible ASCII, short")
-}
-
-/// The market's price, a few ticks worse, so that a first bet is sure to match.
-pub fn takeable(price: u32) -> u32 {
-    use stakehold_actors::domain::ladder::Tick;
-    let mut tick = Tick::of_price(price);
-    for _ in 0..8 {
-        tick = tick.and_then(|tick| tick.down().or(Some(tick)));
-    }
-    tick.map_or(price, Tick::price)
 }
 
 async fn open(client: &Client, (number, name): (u64, &str), money: Minor) -> Result<AccountId, String> {
@@ -105,56 +79,10 @@ pub async fn accounts(client: &Client, data: &Path) -> Result<Vec<KnownAccount>,
     Ok(stored.accounts)
 }
 
-/// A demo market and its current status.
-pub struct DemoMarket {
-    pub stage: Stage,
-    pub status: MarketStatus,
-}
-
-/// Creates or finds the demo markets. A suspended market stays suspended; a settled one is replaced by a new one.
-pub async fn markets(client: &Client) -> Result<Vec<DemoMarket>, String> {
-    let (maker, taker) = (open(client, MAKER, BANKROLL).await?, open(client, TAKER, BANKROLL).await?);
-    let mut markets = Vec::new();
-    for (event, event_name, name, market_type, runners) in MARKETS {
-        let runners: Vec<_> =
-            runners.iter().zip(1..).map(|((name, price), id)| (RunnerId(id), *name, *price)).collect();
-        let definition = MarketDefinition {
-            name: name.into(),
-            market_type: market_type.into(),
-            bet_delay_s: 5,
-            max_stake: Minor(1_000_000),
-            ..MarketDefinition::win(
-                EventId(event),
-                event_name,
-                runners.iter().map(|(id, name, _)| (id.0, (*name).to_owned())),
-            )
-        };
-        let market = market(client, &definition, &format!("dev-market-{event}")).await?;
-        let runners = runners.into_iter().map(|(id, _, price)| (id, price)).collect();
-        markets
-            .push(DemoMarket { stage: Stage { market: market.market, runners, maker, taker }, status: market.status });
-    }
-    Ok(markets)
-}
-
-/// Finds or creates the first unsettled market in the reference series `name`, and opens it if it is inactive.
-async fn market(client: &Client, definition: &MarketDefinition, name: &str) -> Result<MarketSummary, String> {
-    let ask = async |request| match client.call(request).await {
-        Ok(Response::Market(view)) => Ok(view.summary),
-        Ok(other) => Err(format!("a market was expected, not {other:?}")),
-        Err(error) => Err(error.to_string()),
-    };
-    let mut number = 1_u32;
-    loop {
-        let reference = reference(&if number == 1 { name.to_owned() } else { format!("{name}-{number}") });
-        let market = ask(Request::CreateMarket { definition: Box::new(definition.clone()), reference }).await?.market;
-        let summary = ask(Request::GetMarket { market }).await?;
-        match summary.status {
-            MarketStatus::Closed => number += 1,
-            MarketStatus::Inactive => return ask(Request::OpenMarket { market }).await,
-            MarketStatus::Open | MarketStatus::Suspended => return Ok(summary),
-        }
-    }
+/// Creates the bots' accounts if they do not exist.
+pub async fn bot_accounts(client: &Client) -> Result<(), String> {
+    open(client, (MAKER.0, "Demo maker"), BANKROLL).await?;
+    open(client, (TAKER.0, "Demo taker"), BANKROLL).await.map(drop)
 }
 
 /// Replays a recording in real time.

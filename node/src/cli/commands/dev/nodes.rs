@@ -1,18 +1,19 @@
-//! Founds and runs the three nodes of `dev`. Each has its own thread and runtime, so a fatal error stops only one node.
+//! Founds and configures the three nodes of `dev`, and tells clients how to reach them.
 
 use std::{
     collections::BTreeMap,
     net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket},
-    thread,
     time::Duration,
 };
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{NodeId, disk::RealDisk, seam::Clock};
-use tokio::{sync::oneshot, time::Instant};
-use tracing::subscriber::NoSubscriber;
+use tokio::{task::JoinHandle, time::Instant};
 
-use super::DevArgs;
+use super::{
+    DevArgs,
+    supervisor::{Supervisor, url},
+};
 use crate::{
     cli::commands::{
         init::{self, InitArgs},
@@ -24,7 +25,7 @@ use crate::{
     },
     config::{Config, Override},
     identity::{IDENTITY, founding::Founding},
-    server::{logging, node::Node},
+    server::logging,
     sys::{
         files,
         signals::Leave,
@@ -156,47 +157,23 @@ fn prefer_lock_error(args: &DevArgs, sentence: String) -> String {
     }
 }
 
-struct Thread {
-    id: u16,
-    http: SocketAddr,
-    quic: SocketAddr,
-    ended: oneshot::Receiver<Result<(), String>>,
-}
-
 /// Handles to the running nodes.
 pub struct Running {
-    threads: Vec<Thread>,
+    nodes: Vec<NodeAddress>,
+    supervisor: JoinHandle<Result<(), String>>,
 }
 
 impl Running {
     /// Starts all nodes. They drain when `leave` resolves.
     pub async fn start(args: &DevArgs, ports: &Ports, leave: &Leave) -> Result<Self, String> {
-        let mut starting = Vec::new();
-        for n in 1..=NODES {
-            let config = config(args, n, ports)?;
-            let leave = leave.clone();
-            let (started, start) = oneshot::channel();
-            let (end, ended) = oneshot::channel();
-            thread::Builder::new()
-                .name(format!("node-{n}"))
-                .spawn(move || {
-                    // The receiver is dropped if `dev` has already failed.
-                    let _ = end.send(crate::sys::world::on_runtime(run_node(config, leave, started)));
-                })
-                .map_err(|e| format!("A thread for node {n} cannot be started: {e}."))?;
-            starting.push((n, start, ended));
-        }
-        let mut threads = Vec::new();
-        for (id, start, ended) in starting {
-            let (http, quic) = match start.await {
-                Ok(addresses) => addresses,
-                Err(_) => {
-                    return Err(ended.await.ok().and_then(Result::err).unwrap_or_else(|| format!("Node {id} ended.")));
-                }
-            };
-            threads.push(Thread { id, http, quic, ended });
-        }
-        Ok(Self { threads })
+        let configs = (1..=NODES).map(|n| config(args, n, ports)).collect::<Result<Vec<_>, _>>()?;
+        let address = |config: &Config| NodeAddress {
+            id: config.node.0,
+            http: url(config),
+            quic: config.listen_quic.to_string(),
+        };
+        let nodes = configs.iter().map(address).collect();
+        Ok(Self { nodes, supervisor: tokio::spawn(Supervisor::start(configs, leave).await?.run()) })
     }
 
     /// A target with the operator's credentials.
@@ -220,16 +197,7 @@ impl Running {
 
     /// The contents of `info.json`, for scripts and other commands.
     pub fn info(&self, secrets: &Secrets, args: &DevArgs, accounts: Vec<KnownAccount>) -> Info {
-        let scheme = if args.tls { "https" } else { "http" };
-        let nodes: Vec<NodeAddress> = self
-            .threads
-            .iter()
-            .map(|node| NodeAddress {
-                id: node.id,
-                http: format!("{scheme}://{}", node.http),
-                quic: node.quic.to_string(),
-            })
-            .collect();
+        let nodes = self.nodes.clone();
         let ca = args.data.join("cluster/ca.pem");
         Info {
             http: nodes.first().map(|node| node.http.clone()).unwrap_or_default(),
@@ -263,35 +231,8 @@ impl Running {
 
     /// Waits until every node has stopped.
     pub async fn end(self) -> Result<(), String> {
-        let mut result = Ok(());
-        for thread in self.threads {
-            let ended = thread.ended.await.unwrap_or_else(|_| Err(format!("Node {} ended without a word.", thread.id)));
-            result = result.and(ended);
-        }
-        result
+        self.supervisor.await.map_err(|e| e.to_string())?
     }
-}
-
-async fn run_node(
-    config: Config,
-    leave: Leave,
-    started: oneshot::Sender<(SocketAddr, SocketAddr)>,
-) -> Result<(), String> {
-    let id = config.node;
-    let node = Node::start(config).await.map_err(|e| e.to_string())?;
-    let quic = node.quic().map_err(|e| e.to_string())?;
-    // The receiver is dropped if another node failed to start.
-    let _ = started.send((node.http(), quic));
-    // All nodes stop together, so suppress their log lines about losing each other.
-    let mut quiet = None;
-    let asked = async {
-        leave.asked().await;
-        quiet = Some(tracing::subscriber::set_default(NoSubscriber::default()));
-    };
-    node.run(asked).await.map_err(|reason| {
-        logging::print_error(&format!("Node {id} may not go on: {reason}. The others do."));
-        reason
-    })
 }
 
 fn config(args: &DevArgs, n: u16, ports: &Ports) -> Result<Config, String> {

@@ -1,0 +1,97 @@
+//! Takes one demo market through the steps of its [`schedule`](super::schedule).
+
+use stakehold_actors::{
+    api::{MarketView, Request},
+    domain::{
+        catalogue::MarketUpdate,
+        types::{MarketId, MarketResult, MarketStatus},
+    },
+};
+use tokio::time::{Instant, sleep_until};
+
+use super::{
+    Demo, MAKER, TAKER,
+    fixtures::{BET_DELAY_S, Series},
+    odds::Odds,
+    schedule::{Step, Times},
+    tolerate,
+};
+use crate::{
+    client::ClientError,
+    protocol::json::markets::outright,
+    tools::bots::{Bot, Stage},
+};
+
+/// The first move quotes, the second trades at several prices, and the third quotes those again.
+const OPENING_MOVES: usize = 3;
+
+pub struct LiveMarket<'a> {
+    demo: &'a Demo,
+    series: Series,
+    market: MarketId,
+    odds: Odds,
+    bot: Bot,
+}
+
+impl<'a> LiveMarket<'a> {
+    pub fn new(demo: &'a Demo, series: Series, market: MarketId, odds: Odds) -> Self {
+        // The chances come with each move, so the bot needs no initial odds.
+        let stage = Stage { market, runners: Vec::new(), maker: MAKER, taker: TAKER };
+        let bot = Bot::new(demo.exchange.clone(), stage, demo.entropy.clone(), demo.entropy.next_u64());
+        Self { demo, series, market, odds, bot }
+    }
+
+    /// Opens a new market, and gives it a full book and some traded volume.
+    pub async fn open(&mut self, view: &MarketView) -> Result<(), ClientError> {
+        if view.summary.status == MarketStatus::Inactive {
+            self.demo.exchange.call(Request::OpenMarket { market: self.market }).await?;
+        }
+        if !view.summary.in_play {
+            let chances = self.odds.chances(view, 0.0, self.demo.clock.now_ms());
+            for _ in 0..OPENING_MOVES {
+                tolerate(self.bot.trade(&chances).await);
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs until the market is closed.
+    pub async fn run(mut self) {
+        loop {
+            // A bet delay counts towards the pause.
+            let (begun, pause) = (Instant::now(), self.bot.pause());
+            match tolerate(self.step().await) {
+                Some(Step::Done) => return,
+                Some(Step::Trade) | None => sleep_until(begun + pause).await,
+                Some(Step::Wait) => sleep_until(begun + pause / 2).await,
+                Some(Step::Open | Step::Mark(_) | Step::Suspend | Step::TurnInPlay | Step::Settle) => {}
+            }
+        }
+    }
+
+    async fn step(&mut self) -> Result<Step, ClientError> {
+        let (demo, market) = (self.demo, self.market);
+        let (state, now_ms) = (demo.state(market).await?, demo.clock.now_ms());
+        let times = match (self.series, state.catalogue.market_time) {
+            (Series::Scheduled(series), Some(off)) => Times { off, finish: off + series.length_s * 1_000 },
+            _ => Times::NEVER,
+        };
+        let step = times.step(&state.view, now_ms);
+        let request = match step {
+            Step::Wait | Step::Done => return Ok(step),
+            Step::Trade => {
+                let chances = self.odds.chances(&state.view, times.progress(now_ms), now_ms);
+                return self.bot.trade(&chances).await.map(|()| step);
+            }
+            Step::Open => Request::OpenMarket { market },
+            Step::Mark(start) => demo.update(market, MarketUpdate { start: Some(start), ..MarketUpdate::default() }),
+            Step::Suspend => Request::SuspendMarket { market },
+            Step::TurnInPlay => Request::TurnInPlay { market, bet_delay_s: BET_DELAY_S },
+            Step::Settle => {
+                let result = self.odds.winner(&state.view).and_then(|winner| outright(&state.view, &[winner]).ok());
+                Request::Settle { market, result: result.unwrap_or(MarketResult::Void), reference: demo.reference() }
+            }
+        };
+        demo.exchange.call(request).await.map(|_| step)
+    }
+}

@@ -1,0 +1,77 @@
+//! The runners' chances as an event unfolds. The result is the runner whose chance is highest at the end.
+
+use stakehold_actors::{
+    api::{MarketView, RunnerView},
+    domain::types::RunnerId,
+};
+
+use crate::tools::bots::noise::Seed;
+
+const MINUTES: u64 = 90;
+/// More goals by one team are too unlikely to change a price.
+const GOALS_MAX: u32 = 9;
+
+#[derive(Clone, Debug)]
+pub enum Odds {
+    /// A race or match, given each runner's strength.
+    Contest(Vec<f64>),
+    /// Maps a football score to the index of the winning runner. The markets of a match share its goals.
+    Goals(fn(u32, u32) -> usize),
+}
+
+impl Odds {
+    /// The chances of the runners that have not been removed. `progress` is 0 until the off and 1 at the finish.
+    pub fn chances(&self, market: &MarketView, progress: f64, now_ms: u64) -> Vec<(RunnerId, f64)> {
+        let seed = Seed(market.summary.event.0);
+        let weights = match self {
+            Self::Contest(strengths) => {
+                let live = |(strength, runner): (&f64, &RunnerView)| runner.removed.map_or(*strength, |_| 0.0);
+                contest(seed, &Vec::from_iter(strengths.iter().zip(&market.runners).map(live)), progress)
+            }
+            Self::Goals(winner) => football(seed, *winner, progress).into(),
+        };
+        let live = market.runners.iter().zip(weights).filter(|(runner, _)| runner.removed.is_none());
+        let drifted =
+            |id: RunnerId, weight: f64| (id, weight.max(1e-6) * Seed(market.summary.market.0).with(id.0).drift(now_ms));
+        let weights: Vec<_> = live.map(|(runner, weight)| drifted(runner.runner, weight)).collect();
+        let total: f64 = weights.iter().map(|(_, weight)| weight).sum();
+        weights.into_iter().map(|(runner, weight)| (runner, weight / total)).collect()
+    }
+
+    pub fn winner(&self, market: &MarketView) -> Option<RunnerId> {
+        self.chances(market, 1.0, 0).into_iter().max_by(|a, b| a.1.total_cmp(&b.1)).map(|(runner, _)| runner)
+    }
+}
+
+/// The lead changes hands, until a winner that is drawn by strength pulls away.
+fn contest(seed: Seed, strengths: &[f64], progress: f64) -> Vec<f64> {
+    let winner = seed.pick(strengths);
+    let weight = |(at, strength): (usize, &f64)| {
+        let swing = 3.0 * progress * (1.0 - progress) * seed.with(at as u64).wave(progress * 5.0);
+        let lead = if winner == Some(at) { 6.5 * progress.powi(4) } else { 0.0 };
+        strength * (swing + lead).exp()
+    };
+    strengths.iter().enumerate().map(weight).collect()
+}
+
+/// Each team scores as an independent Poisson process.
+fn football(seed: Seed, winner: fn(u32, u32) -> usize, progress: f64) -> [f64; 3] {
+    let [home, away] = [0, 1].map(|team| final_goals(seed.with(team), progress));
+    let mut weights = [0.0; 3];
+    for (home_goals, home_chance) in home {
+        for (away_goals, away_chance) in &away {
+            weights[winner(home_goals, *away_goals)] += home_chance * away_chance;
+        }
+    }
+    weights
+}
+
+/// The distribution of a team's goals at full time, given those so far.
+fn final_goals(team: Seed, progress: f64) -> Vec<(u32, f64)> {
+    let per_match = 0.9 + team.unit();
+    let played = (progress * MINUTES as f64) as u64;
+    let scored = (0..played).filter(|minute| team.with(*minute).unit() < per_match / MINUTES as f64).count() as u32;
+    let expected = per_match * (1.0 - progress);
+    let poisson = |more| (1..=more).fold((-expected).exp(), |chance, n| chance * expected / f64::from(n));
+    (0..=GOALS_MAX).map(|more| (scored + more, poisson(more))).collect()
+}
