@@ -19,7 +19,7 @@ def script(tmp_path):
     return path
 
 
-@pytest.mark.parametrize("check", [["mypy", "--strict"], ["ruff", "check", "--config", HERE / "ruff.toml"]])
+@pytest.mark.parametrize("check", [["mypy", "--strict"], ["ruff", "check", "--config", HERE.parent / "ruff.toml"]])
 def test_it_passes_the_linters(script, check):
     subprocess.run([sys.executable, "-m", *check, script], cwd=script.parent, check=True)
 

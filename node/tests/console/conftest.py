@@ -1,0 +1,68 @@
+"""Fixtures of the browser tests: clusters, and pages that fail their test on a script error or CSP violation."""
+
+import shutil
+
+import pytest
+from exchange import Cluster, run_dev
+from playwright.sync_api import expect, sync_playwright
+
+expect.set_options(timeout=30_000)
+
+
+@pytest.fixture(scope="session")
+def browser():
+    flags = ["--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
+    with sync_playwright() as playwright:
+        yield playwright.chromium.launch(executable_path=shutil.which("chromium"), args=flags)
+
+
+@pytest.fixture(scope="module")
+def nodes(tmp_path_factory):
+    cluster = Cluster(tmp_path_factory.mktemp("nodes") / "cluster")
+    yield cluster
+    for node in list(cluster.processes):
+        cluster.kill(node)
+
+
+@pytest.fixture
+def cluster(nodes):
+    """The module's three processes, all running."""
+    nodes.start_all()
+    return nodes
+
+
+@pytest.fixture(scope="module")
+def dev(tmp_path_factory):
+    with run_dev(tmp_path_factory.mktemp("dev")) as running:
+        yield running
+
+
+@pytest.fixture
+def new_page(browser):
+    """Opens a blank page in a browser context of its own."""
+    pages, faults = [], []
+
+    def open_page():
+        page = browser.new_page(viewport={"width": 1440, "height": 900})
+        page.on("pageerror", lambda error: faults.append(error.stack))
+        page.on("console", lambda line: "Content Security Policy" in line.text and faults.append(line.text))
+        pages.append(page)
+        return page
+
+    yield open_page
+    for page in pages:
+        page.context.close()
+    assert not faults
+
+
+@pytest.fixture
+def visit(new_page):
+    """Opens a screen as an account, or else as the operator."""
+
+    def open_screen(exchange, screen, account=None, node=1):
+        page = new_page()
+        page.goto(f"{exchange.urls[node]}/console/#{screen}?token={(account or exchange).token}")
+        expect(page.get_by_role("button", name="Sign out")).to_be_visible()
+        return page
+
+    return open_screen

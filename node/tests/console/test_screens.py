@@ -1,0 +1,90 @@
+"""Every screen of the demo, wide and narrow, in both themes. STAKEHOLD_SCREENSHOTS names a directory for the images."""
+
+import itertools
+import os
+import re
+from pathlib import Path
+
+import pytest
+from axe_playwright_python.sync_playwright import Axe
+from exchange import wait_for
+from playwright.sync_api import expect
+from screens import button, fill_slip
+
+SCREENS = {
+    "markets": "/markets",
+    "grid": "/markets/{market}",
+    "slip": "/markets/{market}",
+    "positions": "/positions",
+    "account": "/account",
+    "nodes": "/operator/nodes",
+    "money": "/operator/money",
+    "operator-markets": "/operator/markets",
+    "operator-market": "/operator/markets/{market}",
+    "settle": "/operator/markets/{market}",
+    "accounts": "/operator/accounts",
+    "operator-account": "/operator/accounts/1001",
+    "ladder": "/markets/{market}/ladder",
+    "chart": "/markets/{market}/chart",
+    "overview": "/operator/overview",
+}
+
+
+@pytest.fixture(scope="module")
+def market(dev):
+    """The demo's standing race, in which the first account has matched and unmatched bets."""
+    race = dev.get("/markets", events=2)["markets"][0]["market"]
+    for runner in dev.get(f"/markets/{race}/book")["runners"][:3]:
+        dev.bet(dev.accounts[0], race, "BACK", runner["to_back"][1][0], 500 * runner["runner"], runner["runner"])
+        side, levels = ("BACK", "to_lay") if runner["runner"] % 2 else ("LAY", "to_back")
+        dev.bet(dev.accounts[0], race, side, runner[levels][-1][0], 1000, runner["runner"])
+    return race
+
+
+@pytest.fixture
+def inspect(tmp_path):
+    directory = Path(os.environ.get("STAKEHOLD_SCREENSHOTS", tmp_path))
+
+    def check(page, name):
+        expect(page.locator("h1")).to_be_visible()
+        expect(page.locator(".loading")).to_have_count(0)
+        findings = []
+        for width, theme in itertools.product((1440, 390), ("light", "dark")):
+            page.set_viewport_size({"width": width, "height": 900})
+            page.emulate_media(color_scheme=theme, reduced_motion="reduce")
+            page.screenshot(path=directory / f"{name}-{width}-{theme}.png", animations="disabled")
+            if page.evaluate("document.documentElement.scrollWidth") > width:
+                findings.append((width, theme, "scrolls sideways"))
+            # The ladders are alike, and their thousands of empty cells would take minutes.
+            skipped = [".ladder + .ladder", ".ladder tbody tr:not(:has(.offer:not(:empty)))"]
+            for violation in Axe().run(page, context={"exclude": skipped}).response["violations"]:
+                if violation["impact"] in ("serious", "critical"):
+                    findings.append((width, theme, violation["id"], violation["nodes"][0]["html"]))
+        assert not findings
+
+    return check
+
+
+def test_the_links_of_dev_sign_in(dev, new_page):
+    page = new_page()
+    links = wait_for(lambda: re.findall(r"http\S+#token=\S+", dev.banner.read_text()))
+    for link, name in zip(links, ["Alice", "Operator"], strict=True):
+        page.goto(link)
+        expect(page.locator(".bar .name")).to_have_text(name)
+
+
+@pytest.mark.parametrize(("name", "path"), [("sign-in", "/console/"), ("reference", "/docs")])
+def test_a_public_page_is_accessible(dev, new_page, inspect, name, path):
+    page = new_page()
+    page.goto(dev.urls[1] + path)
+    inspect(page, name)
+
+
+@pytest.mark.parametrize(("name", "screen"), SCREENS.items(), ids=list(SCREENS))
+def test_a_screen_is_accessible(dev, market, visit, inspect, name, screen):
+    page = visit(dev, screen.format(market=market), None if screen.startswith("/operator") else dev.accounts[0])
+    if name == "slip":
+        fill_slip(page, "lay", "10")
+    elif name == "settle":
+        button(page, "Settle").click()
+    inspect(page, name)
