@@ -1,6 +1,6 @@
 // Stops and starts the nodes of `stakehold dev`, beside the figures that show that betting goes on.
 
-import { ApiError, get, send, sleep, token } from "../core/api.js";
+import { get, send, sleep, token } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { clock, money } from "../core/format.js";
 import { button, tiles, toastError } from "../ui/parts.js";
@@ -19,11 +19,9 @@ let isDev;
 async function detectDev(signal) {
   while (isDev === undefined && !signal.aborted) {
     try {
-      await get("/dev/nodes");
-      isDev = true;
-    } catch (error) {
-      if (error instanceof ApiError && error.status === 404) isDev = false;
-      else await sleep(POLL_MS);
+      isDev = (await get("/cluster")).dev === true;
+    } catch {
+      await sleep(POLL_MS);
     }
   }
   return isDev;

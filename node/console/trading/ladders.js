@@ -51,6 +51,10 @@ export function ladderView(root, signal, state, slip) {
     changed();
   }
 
+  addEventListener("resize", () => {
+    for (const { element } of ladders.splice(capacity())) element.remove();
+    changed();
+  }, { signal });
   root.append(picker, board);
   if (slip) {
     stake.oninput = changed;

@@ -10,7 +10,12 @@ import { table } from "./table.js";
 
 const PAGE_LINES = 20;
 /** @type {Record<string, string>} */
-const KINDS = { fund: "To market", release: "From market", settle: "Settlement", withdraw: "Withdrawal" };
+const KINDS = {
+  fund: "To market", release: "From market", return: "Returned unused", settle: "Settlement", withdraw: "Withdrawal",
+  correct: "Correction", collect: "Collection",
+};
+/** A line's amount has no sign. */
+const DEBITS = ["withdraw", "fund", "collect"];
 
 /** @param {Account} account */
 export function balances({ available, in_markets, owed, cap, discount_bp }) {
@@ -36,7 +41,7 @@ export function statement(signal, account) {
       ["Time", (line) => dateTime(line.at)],
       ["Entry", (line) => KINDS[line.kind] ?? word(line.kind)],
       ["Market", ({ market }) => market && link(market, `#/markets/${market}`), "wide"],
-      ["Amount", (line) => profit(line.amount), "num"],
+      ["Amount", ({ kind, amount }) => profit(DEBITS.includes(kind) ? -amount : amount), "num"],
       ["Available", (line) => money(line.available), "num"],
     ],
   }));

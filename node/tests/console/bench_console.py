@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from playwright.sync_api import expect
+
 from screens import expect_leader
 
 RATE, SECONDS, ROUNDS = 100, 30, 5
@@ -51,9 +52,10 @@ def test_failure_to_screen(cluster, visit, fault):
     matrix = visit(cluster, "/operator/nodes", node=leader % 3 + 1)
     expect(prices.locator(".banner")).to_contain_text("Open")
     expect_leader(matrix, cell["cell"], leader)
+    others = f'[data-key="{cell["cell"]}"] > :not(:nth-child({leader + 1}))'
     awaited = {
         "grey prices": prices.locator(".stale"),
-        "new leader": matrix.locator(f'[data-key="{cell["cell"]}"] > :not(:nth-child({leader + 1}))', has_text="Leader"),
+        "new leader": matrix.locator(others).get_by_text("Leader", exact=True),
     }
     cluster.processes[leader].send_signal(fault)
     start = time.monotonic()

@@ -3,8 +3,9 @@
 import shutil
 
 import pytest
-from exchange import Cluster, run_dev
 from playwright.sync_api import expect, sync_playwright
+
+from exchange import Cluster, run_dev
 
 expect.set_options(timeout=30_000)
 

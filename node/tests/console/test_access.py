@@ -1,6 +1,7 @@
 """Tokens, roles and users' text."""
 
 from playwright.sync_api import expect
+
 from screens import button, expect_toast, fill_slip, go
 
 MARKUP = "<img src=x onerror=alert(1)>"

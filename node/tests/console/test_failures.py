@@ -4,6 +4,7 @@ import signal
 
 import pytest
 from playwright.sync_api import expect
+
 from screens import best_price, button, expect_leader, expect_toast, fill_slip, own_bets
 
 SET_HIDDEN = """hidden => {

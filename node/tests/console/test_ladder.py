@@ -3,8 +3,9 @@
 import signal
 import subprocess
 
-from exchange import money, program, wait_for
 from playwright.sync_api import expect
+
+from exchange import money, program, wait_for
 from screens import button, expect_toast, ladder_cell, own_bets
 
 COLUMNS = {"to_back": ".offer.back", "to_lay": ".offer.lay", "traded": ".traded"}

@@ -3,8 +3,9 @@
 import re
 import signal
 
-from exchange import money, wait_for
 from playwright.sync_api import expect
+
+from exchange import money, wait_for
 from screens import button, expect_toast, go, tile
 
 

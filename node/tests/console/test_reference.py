@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 from playwright.sync_api import expect
+
 from screens import button, go
 
 

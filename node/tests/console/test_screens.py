@@ -7,8 +7,9 @@ from pathlib import Path
 
 import pytest
 from axe_playwright_python.sync_playwright import Axe
-from exchange import wait_for
 from playwright.sync_api import expect
+
+from exchange import wait_for
 from screens import button, fill_slip
 
 SCREENS = {

@@ -1,7 +1,10 @@
 """Betting from the grid and the slip, compared with the API."""
 
-from exchange import money, wait_for
+from itertools import pairwise
+
 from playwright.sync_api import expect
+
+from exchange import money, wait_for
 from screens import best_price, button, expect_toast, fill_slip, go, own_bets, tile
 
 
@@ -49,7 +52,8 @@ def test_two_bettors_match_and_the_operator_settles(cluster, visit):
         expect(tile(page, "Available")).to_have_text(money(100_000 + result))
         expect(page.get_by_label("Settled markets")).to_contain_text(money(result, signed=True))
         lines = cluster.get(f"/accounts/{account.id}/statement")["lines"]
-        amounts = [text for line in lines for text in (money(line["amount"], signed=True), money(line["available"]))]
+        balances = pairwise([line["available"] for line in lines] + [0])
+        amounts = [text for after, before in balances for text in (money(after - before, signed=True), money(after))]
         expect(page.get_by_label("Statement").locator("td.num")).to_have_text(amounts)
 
 
