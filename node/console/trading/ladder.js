@@ -8,6 +8,8 @@ import { runnerProfit } from "./market-state.js";
 import { cancel } from "./orders.js";
 
 const PRICES = [...TICKS].reverse();
+/** The browser skips the layout and paint of groups that are out of view. The style sheet fixes their height. */
+const GROUP_ROWS = 14;
 const TITLES = ["Mine", "Back", "Price", "Lay", "Mine", "Traded"];
 const CLASSES = ["own back", "offer back", "tick", "offer lay", "own lay", "traded"];
 const [OWN, OFFER, TRADED] = [{ BACK: 0, LAY: 4 }, { BACK: 1, LAY: 3 }, 5];
@@ -38,9 +40,10 @@ export class Ladder {
     this.tradedScale = 0;
     /** @type {{ orders: Order[], price: number } | null} */
     this.drag = null;
+    const rows = [...this.rows.values()];
     this.table = h("table", { role: "grid", tabindex: 0, "aria-label": `Ladder of ${state.book.runnerName(runner)}` },
       h("thead", "", h("tr", "", TITLES.map((title) => h("th", { scope: "col" }, title)))),
-      h("tbody", "", [...this.rows.values()]));
+      rows.map((_, at) => at % GROUP_ROWS === 0 && h("tbody", "", rows.slice(at, at + GROUP_ROWS))));
     this.head = h("header");
     this.element = h("section", { class: "card ladder", "data-runner": runner }, this.head, this.table);
     this.listen();
@@ -124,7 +127,7 @@ export class Ladder {
     const row = this.select(book.best("BACK")[0]?.[0] ?? book.best("LAY")[0]?.[0] ?? book.lastPrice ?? 200);
     if (!row) return;
     const height = row.offsetHeight;
-    this.table.scrollTop = (row.sectionRowIndex - Math.floor(this.table.clientHeight / height / 2)) * height;
+    this.table.scrollTop = (row.rowIndex - 1 - Math.floor(this.table.clientHeight / height / 2)) * height;
   }
 
   /**

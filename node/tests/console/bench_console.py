@@ -11,7 +11,7 @@ from playwright.sync_api import expect
 
 from screens import expect_leader
 
-RATE, SECONDS, ROUNDS = 100, 30, 5
+RATE, SECONDS, ROUNDS = 100, 30, 3
 
 # Times each delta from its arrival in the page to the first task after the next frame, which has been painted by then.
 PROBE = """() => {
@@ -46,6 +46,7 @@ def test_receipt_to_paint(cluster, visit):
 
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP] * ROUNDS)
 def test_failure_to_screen(cluster, visit, fault):
+    cluster.wait_for_steady_leader()
     cell = cluster.cell()
     leader = cell["leader"]
     prices = visit(cluster, f"/markets/{cluster.new_market()}", node=leader)

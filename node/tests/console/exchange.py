@@ -121,6 +121,12 @@ class Cluster(Exchange):
         """The status of the markets' cell, once it has a leader."""
         return wait_for(lambda: [c for c in self.get("/cluster")["cells"] if c["cell"] != "meta" and c["leader"]])[0]
 
+    def wait_for_steady_leader(self):
+        """A cell moves to its preferred node a few seconds after that node has started."""
+        term = None
+        while term != (term := self.cell()["term"]):
+            time.sleep(5)
+
 
 def free_ports(count):
     """The first of consecutive ports below the ephemeral range, so that a restarted node finds its own free."""

@@ -74,7 +74,9 @@ def test_an_old_bet_is_sent_again_only_on_request(cluster, slip):
     slip.expect_one_order()
 
 
-def test_killing_the_leader_during_a_bet_places_one_order(cluster, visit, slip):
+def test_killing_the_leader_during_a_bet_places_one_order(cluster, visit):
+    cluster.wait_for_steady_leader()
+    slip = FilledSlip(cluster, visit)
     matrix, cell = visit(cluster, "/operator/nodes", node=slip.node), cluster.cell()
     expect_leader(matrix, cell["cell"], cell["leader"])
     slip.place()
