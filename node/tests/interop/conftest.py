@@ -14,6 +14,8 @@ import httpx
 import pytest
 from httpx_sse import connect_sse
 
+from betfair import Betfair
+
 TIMEOUT_S = 300
 
 
@@ -48,10 +50,11 @@ class Cluster:
         self.post(f"/v1/accounts/{account}/deposit", amount=100_000_000, reference="funds")
         return account, token
 
-    def new_market(self):
-        """The id of an open market with runners 1 and 2."""
+    def new_market(self, **fields):
+        """The id of an open market, by default with runners 1 and 2."""
         event, runners = next(self.ids), [{"id": 1, "name": "Home"}, {"id": 2, "name": "Away"}]
-        market = self.post("/v1/markets", event=event, name="Winner", runners=runners, reference=f"m{event}")["market"]
+        fields = {"event": event, "name": "Winner", "runners": runners, "reference": f"m{event}"} | fields
+        market = self.post("/v1/markets", **fields)["market"]
         self.post(f"/v1/markets/{market}/open")
         return market
 
@@ -95,6 +98,12 @@ def cluster(tmp_path_factory):
                     yield running
             finally:
                 dev.kill()
+
+
+@pytest.fixture
+def betfair(cluster, monkeypatch):
+    with Betfair(cluster.info["exchange_api"], monkeypatch) as clients:
+        yield clients
 
 
 @pytest.fixture(autouse=True)
