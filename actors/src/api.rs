@@ -3,6 +3,7 @@
 //!
 //! Amounts are integers in minor units, prices are odds in hundredths, and times are milliseconds since the Unix epoch.
 
+mod compat;
 pub mod journal;
 mod spec;
 pub mod stats;
@@ -16,8 +17,20 @@ use std::{
 use serde::{Deserialize, Serialize};
 use stakehold_raft::CellId;
 
-pub use self::spec::{Access, Kind, Retry, RoutingKey, Spec};
+pub use self::{
+    compat::for_first_release,
+    spec::{Access, Kind, Retry, RoutingKey, Spec},
+};
+pub use crate::domain::{
+    batch::NewOrder,
+    command::WhichOrder,
+    views::{
+        AccountSummary, AccountView, BookView, Few, LevelChange, MarketDelta, MarketSummary, MarketView, OrdersPage,
+        RunnerBook, RunnerView, StatementLine, Trade, WalletReceipt,
+    },
+};
 use crate::domain::{
+    batch::{Amendments, Batch, BatchOutcome},
     catalogue::{MarketRow, MarketState, MarketUpdate},
     cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
     command::OrderKey,
@@ -28,16 +41,10 @@ use crate::domain::{
     options::{MarketOptions, NonRunners},
     order_details::{OrderDetail, OrderFacts, OrderRefs},
     paging::Paged,
+    starting_price::StartingPrices,
     types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderView, Persistence,
-        Reference, Refusal, RunnerId, Side,
-    },
-};
-pub use crate::domain::{
-    command::WhichOrder,
-    views::{
-        AccountSummary, AccountView, BookView, Few, LevelChange, MarketDelta, MarketSummary, MarketView, OrdersPage,
-        RunnerBook, RunnerView, StatementLine, Trade, WalletReceipt,
+        Reference, Refusal, RunnerId,
     },
 };
 
@@ -320,6 +327,45 @@ pub enum Request {
         market: MarketId,
         query: TradesQuery,
     },
+    /// Returns [`Response::Batch`], which carries every refusal except `REFERENCE_REUSED`.
+    PlaceBatch(Box<Batch>),
+    /// Moves each order to its new price, after one bet delay. Returns [`Response::Placed`], with a verdict for each.
+    ReplaceAll {
+        account: AccountId,
+        market: MarketId,
+        reference: Reference,
+        /// See [`Batch::nonce`].
+        nonce: u64,
+        orders: Vec<(OrderId, u32)>,
+        market_version: Option<u64>,
+    },
+    /// Returns [`Response::Cancelled`]. A change of persistence reports a size of zero.
+    Amend(Box<Amendments>),
+    /// The successor of [`Request::Heartbeat`]. Returns [`Response::Heartbeat`]: the last expiry, unless a call with
+    /// another `nonce` has reported it.
+    RenewHeartbeat {
+        account: AccountId,
+        timeout_ms: u64,
+        nonce: u64,
+    },
+    /// Returns [`Response::Funds`]: the account, once all that its markets have released or are paying out has arrived.
+    /// If that takes over two seconds, the response is not `complete`.
+    GetFunds {
+        account: AccountId,
+    },
+    /// The part of [`Request::GetFunds`] that waits in this market's cell. Returns [`Response::Done`].
+    AwaitCredits {
+        account: AccountId,
+        market: MarketId,
+    },
+    /// Suspends the market and determines its starting prices. Returns [`Response::Market`] when they are known.
+    Reconcile {
+        market: MarketId,
+    },
+    /// Returns [`Response::StartingPrices`].
+    StartingPrices {
+        market: MarketId,
+    },
 }
 
 impl Request {
@@ -350,40 +396,14 @@ impl Request {
 
     /// The key of the first instruction of a place or replace request.
     pub fn first_order(&self) -> Option<OrderKey> {
-        match self {
-            Self::Place { account, market, reference, .. }
-            | Self::Replace { account, market, reference, .. }
-            | Self::PlaceWith { account, market, reference, .. }
-            | Self::ReplaceWith { account, market, reference, .. } => {
-                Some(OrderKey { account: *account, market: *market, reference: reference.clone(), index: 0 })
-            }
-            _ => None,
-        }
+        let spec = self.spec();
+        let Access::Owner(account) = spec.access else { return None };
+        Some(OrderKey { account, market: spec.delayed_in()?, reference: spec.reference?.clone(), index: 0 })
     }
 
     /// Whether the request changes nothing, so that its outcome is never unknown.
     pub fn is_read(&self) -> bool {
         self.spec().kind == Kind::Read
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NewOrder {
-    pub runner: RunnerId,
-    pub side: Side,
-    pub price: u32,
-    pub size: Minor,
-    pub persistence: Persistence,
-    pub fill_or_kill: bool,
-    pub min_fill: Option<Minor>,
-    pub post_only: bool,
-}
-
-impl NewOrder {
-    /// An unconditional limit order. Its unmatched part rests until the market turns in-play.
-    pub fn plain(runner: RunnerId, side: Side, price: u32, size: Minor) -> Self {
-        let persistence = Persistence::Lapse;
-        Self { runner, side, price, size, persistence, fill_or_kill: false, min_fill: None, post_only: false }
     }
 }
 
@@ -422,6 +442,10 @@ pub enum Response {
     Depth(Box<DepthView>),
     PriceHistory(Vec<RunnerHistory>),
     Trades(TradesPage),
+    Batch(BatchOutcome),
+    Heartbeat { expired_at: Option<u64> },
+    Funds { account: AccountView, complete: bool },
+    StartingPrices(StartingPrices),
 }
 
 /// Facts about a [`Response`] for which its types, whose encoding is fixed, have no field.
@@ -435,11 +459,13 @@ pub struct Details {
     /// The state of the market in a [`Response::Market`]. It is read just after the response, so it can be newer.
     pub market: Option<Box<MarketState>>,
     /// For [`Request::PageOrders`], the facts of each order that has any. For an order that was placed or changed, only
-    /// its references.
+    /// its references and starting-price terms.
     pub orders: BTreeMap<OrderId, OrderFacts>,
     /// By line number, the result behind each `settle` line of a statement. A line is absent if its market's cell does
     /// not answer within a second.
     pub settlements: BTreeMap<u64, ClearedAmounts>,
+    /// The part of [`AuditView::rounding`] that is income from cross-matching.
+    pub cross: i128,
 }
 
 /// Why a call failed.
@@ -567,6 +593,7 @@ pub struct AuditView {
     pub held: i128,
     pub owed: i128,
     pub commission: i128,
+    /// Includes [`Details::cross`].
     pub rounding: i128,
     pub clearing: i128,
     pub in_flight: i128,

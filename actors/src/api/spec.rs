@@ -4,6 +4,7 @@
 
 use super::Request;
 use crate::domain::{
+    batch::{Amendment, Amendments},
     paging::PAGE_MAX,
     types::{AccountId, EventId, MarketId, Reference},
 };
@@ -162,6 +163,26 @@ impl Request {
             Self::Trades { market, query } => {
                 (Market(market), AnyAccount, Read, Idempotent, None, page_cost(query.limit))
             }
+            Self::PlaceBatch(ref batch) => (
+                Market(batch.market),
+                Owner(batch.account),
+                Bet,
+                Idempotent,
+                Some(&batch.reference),
+                batch.orders.len(),
+            ),
+            Self::ReplaceAll { account, market, ref reference, ref orders, .. } => {
+                (Market(market), Owner(account), Bet, Idempotent, Some(reference), orders.len())
+            }
+            Self::Amend(ref call) => {
+                let (kind, retry) = classify(call);
+                (Market(call.market), Owner(call.account), kind, retry, call.reference.as_ref(), call.changes.len())
+            }
+            Self::RenewHeartbeat { account, .. } => (Account(account), Owner(account), Write, Idempotent, None, 1),
+            Self::GetFunds { account } => (Cluster, Owner(account), Read, Idempotent, None, HEAVY_COST),
+            Self::AwaitCredits { account, market } => (Market(market), Owner(account), Read, Idempotent, None, 1),
+            Self::Reconcile { market } => (Market(market), Operator, Write, Idempotent, None, 1),
+            Self::StartingPrices { market } => (Market(market), AnyAccount, Read, Idempotent, None, 1),
         };
         Spec { key, access, kind, retry, reference, cost: u32::try_from(cost.max(1)).unwrap_or(u32::MAX) }
     }
@@ -183,7 +204,10 @@ impl Request {
             | Self::UpdateMarket { reference, .. }
             | Self::PlaceWith { reference, .. }
             | Self::ReplaceWith { reference, .. }
+            | Self::ReplaceAll { reference, .. }
             | Self::Replace { reference, .. } => Some(reference),
+            Self::PlaceBatch(batch) => Some(&mut batch.reference),
+            Self::Amend(call) => call.reference.as_mut(),
             Self::Cancel { .. }
             | Self::CancelAll { .. }
             | Self::CreateAccount { .. }
@@ -212,6 +236,11 @@ impl Request {
             | Self::Depth { .. }
             | Self::PriceHistory { .. }
             | Self::Trades { .. }
+            | Self::RenewHeartbeat { .. }
+            | Self::GetFunds { .. }
+            | Self::AwaitCredits { .. }
+            | Self::Reconcile { .. }
+            | Self::StartingPrices { .. }
             | Self::ListMarkets
             | Self::Status
             | Self::Audit => None,
@@ -227,6 +256,17 @@ impl Spec<'_> {
             _ => None,
         }
     }
+}
+
+fn classify(call: &Amendments) -> (Kind, Retry) {
+    let has = |which: fn(&Amendment) -> bool| call.changes.iter().any(|(_, change)| which(change));
+    let sets = has(|change| matches!(change, Amendment::SetPersistence(_)));
+    let retry = match call.reference {
+        None if has(|change| matches!(change, Amendment::Cancel { reduction: Some(_) })) => Retry::Accumulates,
+        None if sets => Retry::Overwrites,
+        _ => Retry::Idempotent,
+    };
+    (if sets { Kind::Write } else { Kind::ReducesRisk }, retry)
 }
 
 /// The largest page of orders or trades costs as much as a heavy request.

@@ -2,6 +2,7 @@
 
 use super::{ApiError, Request};
 use crate::domain::{
+    batch::{CHANGES_MAX, check_count},
     market_data::{BUCKET_MS_MAX, BUCKET_MS_MIN},
     paging::{PAGE_MAX, ROWS_MAX},
     validation::{InvalidField, require, within},
@@ -14,7 +15,10 @@ impl Request {
     /// The first field that breaks a limit.
     pub fn validate(&self) -> Result<(), InvalidField> {
         match self {
-            Self::CreateMarketWith { definition, options, .. } => options.catalogue.validate(definition),
+            Self::CreateMarketWith { definition, options, .. } => options.validate(definition),
+            Self::PlaceBatch(batch) => batch.validate(),
+            Self::ReplaceAll { orders, .. } => check_count(orders.len(), CHANGES_MAX),
+            Self::Amend(call) => check_count(call.changes.len(), CHANGES_MAX),
             Self::PutEvent { event, .. } => event.validate(),
             Self::UpdateMarket { update, .. } => update.validate(),
             Self::PlaceWith { orders, .. } => orders.iter().try_for_each(|(_, refs)| refs.validate()),
@@ -59,6 +63,11 @@ impl Request {
             | Self::GetOrder { .. }
             | Self::GetCleared { .. }
             | Self::Position { .. }
+            | Self::RenewHeartbeat { .. }
+            | Self::GetFunds { .. }
+            | Self::AwaitCredits { .. }
+            | Self::Reconcile { .. }
+            | Self::StartingPrices { .. }
             | Self::ListMarkets
             | Self::Status
             | Self::Audit => Ok(()),

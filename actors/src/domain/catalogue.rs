@@ -5,10 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{
+    cross,
     events::Event,
     market::RUNNERS_MAX,
     options::NonRunners,
     settlement::WHOLE_FACTOR,
+    starting_price::Reconciliation,
     types::{MarketDefinition, RunnerId},
     validation::{self, InvalidField},
     views::{MarketSummary, MarketView},
@@ -57,7 +59,7 @@ pub enum LadderType {
     Classic,
 }
 
-/// What a market allows; by default, everything.
+/// What a market allows; by default, everything but cross-matching and the starting price.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MarketFlags {
     /// Otherwise turning in-play is refused with `IN_PLAY_NOT_ALLOWED`.
@@ -66,11 +68,15 @@ pub struct MarketFlags {
     pub persistence: bool,
     /// Otherwise every account pays the full commission.
     pub discount: bool,
+    /// Orders also match [virtual offers](super::cross). It implies [`NonRunners::None`].
+    pub cross_matching: bool,
+    /// The market takes bets at the [starting price](super::starting_price).
+    pub starting_price: bool,
 }
 
 impl Default for MarketFlags {
     fn default() -> Self {
-        Self { in_play: true, persistence: true, discount: true }
+        Self { in_play: true, persistence: true, discount: true, cross_matching: false, starting_price: false }
     }
 }
 
@@ -94,6 +100,14 @@ impl Catalogue {
             let is_text = rules.chars().all(|c| !c.is_control() || matches!(c, '\n' | '\r' | '\t'));
             validation::require(is_text, "rules", "must not contain control characters other than line ends and tabs")?;
         }
+        let can_cross = definition.complete
+            && definition.winners == 1
+            && (2..=cross::RUNNERS_MAX).contains(&definition.runners.len());
+        validation::require(
+            can_cross || !self.flags.cross_matching,
+            "cross_matching",
+            format_args!("needs a complete market with one winner and 2 to {} runners", cross::RUNNERS_MAX),
+        )?;
         validation::entries("related", self.related.len(), RELATED_MAX)?;
         self.related.iter().try_for_each(|key| validation::name("related", key))?;
         let defined: BTreeSet<_> = definition.runners.iter().map(|runner| runner.id).collect();
@@ -143,7 +157,8 @@ pub struct MarketState {
     pub catalogue: Catalogue,
     pub non_runners: NonRunners,
     /// Starts at 1, or at 0 for a market from before format 11. From that format on it rises by one with each change
-    /// of status, in-play or bet delay, and each removal, result, finished payout, finalisation or update.
+    /// of status, in-play or bet delay, and each removal, result, finished payout, finalisation or update, and when
+    /// a reconciliation begins or ends.
     pub version: u64,
     /// The [feed sequence](super::views::MarketDelta::sequence) of the last change that this state includes.
     pub sequence: u64,
@@ -151,6 +166,9 @@ pub struct MarketState {
     /// When the payout of the present result finished; `None` while it runs.
     pub settled_at: Option<u64>,
     pub last_match_at: Option<u64>,
+    pub reconciliation: Reconciliation,
+    /// Empty until the reconciliation is done. A runner without a match or offers on both sides has none.
+    pub starting_prices: BTreeMap<RunnerId, u32>,
 }
 
 /// One row of a market search. [`MarketState`] has the runners and rules.
@@ -168,4 +186,5 @@ pub struct MarketRow {
     pub version: u64,
     pub settled_at: Option<u64>,
     pub finalised: bool,
+    pub winners: u16,
 }

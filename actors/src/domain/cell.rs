@@ -306,6 +306,7 @@ impl Cell {
             Command::Settle { market, result, reference } => self.settle(ctx, market, result, &reference),
             Command::Resettle { market, result, reference } => self.resettle(ctx, market, result, &reference),
             Command::Finalise { market } => self.finalise(ctx, market),
+            Command::Amend(_) | Command::RenewHeartbeat { .. } | Command::Reconcile { .. } => Err(Refusal::WrongState),
             Command::Marker { audit } => {
                 self.start_audit(ctx, audit);
                 Ok(Verdict::Done)

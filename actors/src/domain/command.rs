@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, machine::Stamp};
 
 use super::{
+    batch::{Amendments, Batch},
     catalogue::{MarketState, MarketUpdate},
     content::content,
     events::Event,
@@ -45,6 +46,19 @@ pub enum Instruction {
         replacement: Replacement,
         market_version: u64,
     },
+    /// Its verdict shows the first order; [`Cell::batch_outcome`](super::cell::Cell::batch_outcome) has all.
+    Batch(Box<Batch>),
+    ReplaceAt(Box<IndexedReplacement>),
+}
+
+/// One of several replacements under one reference.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IndexedReplacement {
+    pub replacement: Replacement,
+    pub index: u16,
+    /// See [`Batch::nonce`].
+    pub nonce: u64,
+    pub market_version: Option<u64>,
 }
 
 /// A new order with references or a condition.
@@ -61,6 +75,7 @@ pub struct Placement {
 pub enum Action<'a> {
     Place(&'a OrderRequest),
     Replace(&'a Replacement),
+    Batch(&'a Batch),
 }
 
 /// Atomically moves an order's unmatched part to another price, under a new order id.
@@ -107,6 +122,8 @@ impl Instruction {
             Self::Place(order) => Action::Place(order),
             Self::PlaceWith(placement) => Action::Place(&placement.order),
             Self::Replace(replacement) | Self::ReplaceWith { replacement, .. } => Action::Replace(replacement),
+            Self::ReplaceAt(indexed) => Action::Replace(&indexed.replacement),
+            Self::Batch(batch) => Action::Batch(batch),
         }
     }
 
@@ -115,14 +132,16 @@ impl Instruction {
             Self::Place(_) | Self::Replace(_) => None,
             Self::PlaceWith(placement) => placement.market_version,
             Self::ReplaceWith { market_version, .. } => Some(*market_version),
+            Self::ReplaceAt(indexed) => indexed.market_version,
+            Self::Batch(batch) => batch.market_version,
         }
     }
 
-    /// The references that a new order brings.
+    /// The references that a single new order brings.
     pub fn refs(&self) -> Option<&OrderRefs> {
         match self {
             Self::PlaceWith(placement) => Some(&placement.refs),
-            Self::Place(_) | Self::Replace(_) | Self::ReplaceWith { .. } => None,
+            Self::Place(_) | Self::Replace(_) | Self::ReplaceWith { .. } | Self::ReplaceAt(_) | Self::Batch(_) => None,
         }
     }
 
@@ -130,6 +149,7 @@ impl Instruction {
         match self.action() {
             Action::Place(order) => order.account,
             Action::Replace(replacement) => replacement.account,
+            Action::Batch(batch) => batch.account,
         }
     }
 
@@ -137,6 +157,7 @@ impl Instruction {
         match self.action() {
             Action::Place(order) => order.market,
             Action::Replace(replacement) => replacement.market,
+            Action::Batch(batch) => batch.market,
         }
     }
 
@@ -144,7 +165,10 @@ impl Instruction {
     pub fn reference(&self) -> (&Reference, u16) {
         match self.action() {
             Action::Place(order) => (&order.reference, order.index),
-            Action::Replace(replacement) => (&replacement.reference, 0),
+            Action::Replace(replacement) => {
+                (&replacement.reference, if let Self::ReplaceAt(indexed) = self { indexed.index } else { 0 })
+            }
+            Action::Batch(batch) => (&batch.reference, 0),
         }
     }
 
@@ -299,6 +323,17 @@ pub enum Command {
         update: Box<MarketUpdate>,
         reference: Reference,
     },
+    Amend(Box<Amendments>),
+    /// As `Heartbeat`, with [`Verdict::Heartbeat`]. A retry has the same `nonce`.
+    RenewHeartbeat {
+        account: AccountId,
+        timeout_ms: u64,
+        nonce: u64,
+    },
+    /// Suspends the market and starts the auctions for its starting prices.
+    Reconcile {
+        market: MarketId,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -346,6 +381,15 @@ pub enum Verdict {
     },
     /// For `SetPersistence`.
     Order(OrderView),
+    /// For `Amend`: the size that each change cancelled, and the money that the cancels released.
+    Amended {
+        outcomes: Vec<Result<Minor, Refusal>>,
+        released: Minor,
+    },
+    /// For `RenewHeartbeat`: the last expiry, unless another renewal has reported it.
+    Heartbeat {
+        expired_at: Option<Stamp>,
+    },
 }
 
 /// A message between cells. The receiver can always apply it, so no business rule blocks a stream.

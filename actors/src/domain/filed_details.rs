@@ -119,6 +119,7 @@ impl Gather for DetailSearch {
                 for mut detail in details.into_iter().rev() {
                     if let Selection::Ids { with_fills: false, .. } = self.selection {
                         detail.more_fills = !std::mem::take(&mut detail.fills).is_empty();
+                        detail.earlier_fills.clear();
                     }
                     let id = detail.order.order;
                     if self.selection.overlaps(id.0.checked_sub(1).map(OrderId), id) {

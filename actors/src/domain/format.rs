@@ -76,5 +76,9 @@ pub const JOURNAL: u16 = 11;
 /// orders](super::order_details) and [cleared markets](super::cleared).
 pub const CATALOGUE: u16 = 11;
 
+/// A cell accepts [batches and amendments](super::batch), remembers expired heartbeats, and offers
+/// [cross-matching](super::cross) and the [starting price](super::starting_price).
+pub const BETTING_PRODUCTS: u16 = 11;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 11;

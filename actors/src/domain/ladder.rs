@@ -3,6 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::types::Side;
+
 /// (from, to, step) in hundredths; see `docs/exchange-rules.md`, section 1.
 const BANDS: [(u32, u32, u32); 10] = [
     (101, 200, 1),
@@ -80,6 +82,19 @@ impl Tick {
 
     pub fn index(self) -> usize {
         usize::from(self.0)
+    }
+
+    /// The limit with which an order of this side accepts every price.
+    pub fn any_price(side: Side) -> Tick {
+        match side {
+            Side::Back => Tick::LOWEST,
+            Side::Lay => Tick::HIGHEST,
+        }
+    }
+
+    /// The number of ticks, from the lowest on, whose prices satisfy a condition that holds up to some price.
+    pub(super) fn count_while(holds: impl Fn(u32) -> bool) -> usize {
+        PRICES.partition_point(|price| holds(*price))
     }
 
     /// The next longer odds.

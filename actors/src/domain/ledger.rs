@@ -37,6 +37,8 @@ pub enum Account {
         from: CellId,
         to: CellId,
     },
+    /// This cell's income from cross-matching.
+    Cross,
 }
 
 /// One posting: `amount` (never negative) moves from `debit` to `credit`.
@@ -68,6 +70,7 @@ pub struct Totals {
     pub held: i128,
     pub clearing: i128,
     pub commission: i128,
+    /// Includes [`Account::Cross`], the income from rounding virtual prices to the ladder.
     pub rounding: i128,
     pub transit: i128,
 }
@@ -96,7 +99,7 @@ impl Totals {
             Account::Held(..) => &mut self.held,
             Account::Clearing(_) => &mut self.clearing,
             Account::Commission => &mut self.commission,
-            Account::Rounding => &mut self.rounding,
+            Account::Rounding | Account::Cross => &mut self.rounding,
             Account::Transit { .. } => &mut self.transit,
         }
     }

@@ -4,7 +4,8 @@
 //! - Catalogue and reports: [`events`], [`catalogue`], [`order_details`], [`cleared`], [`market_data`], with
 //!   [`filters`], [`paging`] and [`validation`].
 //! - Entities: a [`cell`] holds each [`wallet`] and [`market`], and a [`ledger`].
-//! - Trading: [`ladder`], [`book`], [`position`], `reserve`, [`settlement`].
+//! - Trading: [`ladder`], [`book`], [`position`], `reserve`, [`settlement`], [`batch`], [`cross`],
+//!   [`starting_price`] with its `auction`.
 //! - Orders in flight: [`funding`], [`deadlines`], `interruptions`.
 //! - Deduplication: [`references`], [`content`].
 //! - Archive: [`statement`], [`filed_orders`], [`filed_details`], [`filed_results`], [`order_locator`]. To *file* is to
@@ -15,6 +16,7 @@
 //! iteration over a randomly seeded map. The domain imports nothing from the rest of this crate. Invariants I1 to I9
 //! are listed in `docs/architecture.md`, section 3.
 
+pub mod batch;
 pub mod book;
 pub mod buckets;
 pub mod catalogue;
@@ -22,6 +24,7 @@ pub mod cell;
 pub mod cleared;
 pub mod command;
 pub mod content;
+pub mod cross;
 pub mod deadlines;
 pub mod events;
 pub mod filed_details;
@@ -48,6 +51,7 @@ pub mod records;
 pub mod references;
 mod reserve;
 pub mod settlement;
+pub mod starting_price;
 pub mod statement;
 pub mod types;
 pub mod validation;

@@ -1,10 +1,14 @@
-//! Settings of a market beyond its [`MarketDefinition`](super::types::MarketDefinition), whose encoding is fixed.
+//! Settings of a market beyond its [`MarketDefinition`], whose encoding is fixed.
 
 use std::{fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 
-use super::catalogue::Catalogue;
+use super::{
+    catalogue::Catalogue,
+    types::MarketDefinition,
+    validation::{InvalidField, require},
+};
 
 /// What the operator may choose when creating a market. `None` takes the node's default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -12,6 +16,17 @@ pub struct MarketOptions {
     pub non_runners: Option<NonRunners>,
     /// Boxed, so that it does not enlarge every request and command.
     pub catalogue: Box<Catalogue>,
+}
+
+impl MarketOptions {
+    /// # Errors
+    /// The first field that breaks a limit or contradicts another.
+    pub fn validate(&self, definition: &MarketDefinition) -> Result<(), InvalidField> {
+        self.catalogue.validate(definition)?;
+        // A removal would void one leg of each cross-match and leave the house with a loss.
+        let has_removals = self.non_runners.is_some_and(|policy| policy != NonRunners::None);
+        require(!(self.catalogue.flags.cross_matching && has_removals), "cross_matching", "needs `non_runners` NONE")
+    }
 }
 
 /// How a market treats the removal of a runner.

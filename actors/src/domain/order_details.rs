@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
+    starting_price::SpTerms,
     types::{AccountId, Minor, OrderView, Reference},
     validation::{self, InvalidField},
 };
@@ -43,6 +44,8 @@ pub enum LapseReason {
     TurnedInPlay,
     RunnerRemoved,
     MarketClosed,
+    /// The auction for the starting price did not match it.
+    Reconciled,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,6 +61,8 @@ pub struct OrderFacts {
     pub price_reduced: bool,
     /// Present if the order has fills and the market's present result is paid out.
     pub cleared: Option<ClearedBet>,
+    /// Present if the order was placed at the starting price.
+    pub sp: Option<SpTerms>,
 }
 
 /// The result of an order's matched part.
@@ -89,12 +94,21 @@ pub struct OrderDetail {
     pub fills: Vec<OrderFill>,
     /// Whether earlier fills were left out; see [`ORDER_FILLS_MAX`].
     pub more_fills: bool,
+    /// The stake of the fills beyond that limit, by reduced price, lowest first.
+    pub earlier_fills: Vec<(u32, Minor)>,
 }
 
 impl OrderDetail {
     /// An order of which only the view is known.
     pub fn bare(account: AccountId, order: OrderView) -> Self {
-        Self { account, order, facts: OrderFacts::default(), fills: Vec::new(), more_fills: false }
+        Self {
+            account,
+            order,
+            facts: OrderFacts::default(),
+            fills: Vec::new(),
+            more_fills: false,
+            earlier_fills: Vec::new(),
+        }
     }
 }
 

@@ -10,6 +10,7 @@ use super::{
     events::Event,
     ledger::{Account, Checkpoint, Posting},
     order_details::{LapseReason, OrderRefs},
+    starting_price::SpTerms,
     types::{AccountId, MarketId, Minor, OrderId, OrderView, RunnerId, Side},
     views::Few,
 };
@@ -35,8 +36,10 @@ pub enum Record {
         order: OrderView,
         refs: OrderRefs,
         lapse_reason: Option<LapseReason>,
+        sp: Option<SpTerms>,
     },
-    /// One side of a match. The taker's record comes first, and the maker's directly after it.
+    /// One side of a match. The taker's record comes first, and the maker's directly after it. The house's side
+    /// of a cross-match has no record.
     Fill(Fill),
     /// A market's state at its creation, when the journal opens (unless it is final), and at each new version.
     Market(Box<MarketState>),
@@ -70,4 +73,16 @@ pub struct Fill {
     pub size: Minor,
     /// Whether this side's order was the incoming one.
     pub taker: bool,
+    pub kind: FillKind,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+pub enum FillKind {
+    /// A back and a lay met in the book.
+    Direct,
+    /// One leg of a cross-match.
+    Cross,
+    /// From the runner's auction, where the later order counts as the taker. It is not a public trade.
+    StartingPrice,
 }

@@ -222,11 +222,13 @@ pub enum Side {
 
 /// What happens to an order's unmatched part when the market turns in-play.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "UPPERCASE")]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum Persistence {
     #[default]
     Lapse,
     Persist,
+    /// Becomes a bet at the [starting price](super::starting_price), without a limit.
+    MarketOnClose,
 }
 
 /// A client's order before validation (`docs/exchange-rules.md`, section 2).
@@ -299,8 +301,16 @@ pub enum Refusal {
     UnknownEvent,
     /// The market's flags rule out turning in-play.
     InPlayNotAllowed,
-    /// The market's flags rule out `PERSIST`.
+    /// The market's flags rule out `PERSIST`, or a change of persistence would raise the account's reserve.
     PersistenceNotAllowed,
+    /// The market has no starting price, or its reconciliation has begun.
+    StartingPriceNotAvailable,
+    /// An order that waits for the starting price cannot be changed.
+    StartingPriceBinding,
+    /// The market cannot open or lose a runner during its reconciliation.
+    Reconciling,
+    /// Only a void result is accepted while orders wait for the starting price.
+    NotReconciled,
 }
 
 impl Refusal {
@@ -359,7 +369,15 @@ impl Refusal {
             }
             Refusal::UnknownEvent => "There is no such event; list the events to see which there are.",
             Refusal::InPlayNotAllowed => "This market was created without in-play betting; suspend it instead.",
-            Refusal::PersistenceNotAllowed => "This market keeps no orders in play; use the persistence LAPSE.",
+            Refusal::PersistenceNotAllowed => {
+                "The market does not allow this persistence, or it needs a larger reserve; use LAPSE, or a new order."
+            }
+            Refusal::StartingPriceNotAvailable => {
+                "This market has no starting price, or betting at it has ended; place a limit order instead."
+            }
+            Refusal::StartingPriceBinding => "An order at the starting price cannot be cancelled or changed.",
+            Refusal::Reconciling => "The market is working out its starting prices; try again in a moment.",
+            Refusal::NotReconciled => "Orders wait for the starting price; reconcile the market first, or void it.",
             Refusal::MarketFinal => {
                 "The market is final and takes nothing any more; the list of the account's orders there says what came of them."
             }

@@ -48,6 +48,7 @@ impl Cell {
                     reached!("pending.cancelled");
                     let cancelled = match pending.instruction.action() {
                         Action::Place(order) => order.size,
+                        Action::Batch(batch) => batch.request(0).map_or(Minor::ZERO, |first| first.size),
                         // The order that was to be replaced stays as it is.
                         Action::Replace(_) => Minor::ZERO,
                     };

@@ -109,7 +109,7 @@ impl Cell {
         for order in &changes.orders {
             let (refs, lapse_reason) = (slot.market.refs_of(*order), slot.market.lapse_reason(*order));
             let (account, order) = slot.market.changed(*order);
-            self.recorder.append(at, &Record::Order { account, order, refs, lapse_reason });
+            self.recorder.append(at, &Record::Order { account, order, refs, lapse_reason, sp: None });
         }
     }
 

@@ -213,6 +213,7 @@ impl Cell {
                         }
                         placed
                     }
+                    Action::Batch(_) => return Err(Refusal::WrongState.into()),
                     Action::Replace(replacement) => {
                         market.replace(stamp, order, &replacement.into(), money, others, changes)?
                     }
@@ -254,6 +255,8 @@ impl Cell {
         match instruction.action() {
             Action::Place(order) => market.check_rounding(order, self.format),
             Action::Replace(replacement) => market.check_rounding_of_move(&replacement.into(), self.format),
+            // The market checks each order of a batch in its turn.
+            Action::Batch(_) => Ok(()),
         }
     }
 

@@ -165,6 +165,7 @@ impl Cell {
         }
         let exposure = match instruction.action() {
             Action::Place(order) => slot.market.exposure_with(order),
+            Action::Batch(_) => Err(Refusal::WrongState),
             Action::Replace(replacement) => slot.market.exposure_with_replacement(&replacement.into()),
         };
         let exposure = exposure.and_then(|exposure| self.check_rounding(&slot.market, instruction).map(|()| exposure));

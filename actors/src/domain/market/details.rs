@@ -1,5 +1,7 @@
 //! Reads of an order's [details](crate::domain::order_details).
 
+use std::collections::BTreeMap;
+
 use super::Market;
 use crate::domain::{
     book::OrderNo,
@@ -64,10 +66,16 @@ impl Market {
             lapse_reason: note.lapse_reason,
             price_reduced: note.price_reduced,
             cleared: self.cleared_bet(&order, note.rounded_off),
+            sp: None,
         };
         let mut fills: Vec<_> = latest.by_ref().take(if with_fills { ORDER_FILLS_MAX } else { 0 }).collect();
         fills.reverse();
-        OrderDetail { account, order, facts, fills, more_fills: latest.next().is_some() }
+        let mut earlier = BTreeMap::new();
+        for fill in latest.take_while(|_| with_fills) {
+            *earlier.entry(fill.price).or_default() += fill.size;
+        }
+        let more_fills = if with_fills { !earlier.is_empty() } else { facts.matched_at.is_some() };
+        OrderDetail { account, order, facts, fills, more_fills, earlier_fills: earlier.into_iter().collect() }
     }
 
     fn cleared_bet(&self, order: &OrderView, rounded_off: u32) -> Option<ClearedBet> {

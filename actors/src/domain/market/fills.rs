@@ -28,6 +28,7 @@ impl Market {
                 price: self.original_price(fill),
                 size: fill.stake,
                 taker: number == taker,
+                kind: records::FillKind::Direct,
             }
         })
     }

@@ -27,7 +27,7 @@ impl Listing {
     /// Each reason arises once for a runner, so orders need not store the time.
     pub fn lapsed_at(&self, reason: LapseReason, runner: RunnerId) -> Option<u64> {
         match reason {
-            LapseReason::TurnedInPlay => self.in_play_at,
+            LapseReason::TurnedInPlay | LapseReason::Reconciled => self.in_play_at,
             LapseReason::RunnerRemoved => self.removed_at.get(&runner).copied(),
             LapseReason::MarketClosed => self.closed_at,
         }
@@ -55,6 +55,8 @@ impl Market {
             removed_at: listing.removed_at.clone(),
             settled_at: listing.settled_at,
             last_match_at: self.extension.last_match_at,
+            reconciliation: Default::default(),
+            starting_prices: BTreeMap::new(),
         }
     }
 
@@ -72,6 +74,7 @@ impl Market {
             version: self.version(),
             settled_at: *settled_at,
             finalised: self.finalised(),
+            winners: self.definition.winners,
         }
     }
 

@@ -50,6 +50,8 @@ impl Priority {
             Command::Fund(_) => Self::Funding,
             Command::Withdraw { .. }
             | Command::Heartbeat { .. }
+            | Command::RenewHeartbeat { .. }
+            | Command::Amend(_)
             | Command::CancelEverywhere { .. }
             | Command::Cancel { .. }
             | Command::CancelAll { .. }
@@ -68,6 +70,7 @@ impl Priority {
             | Command::RemoveRunner { .. }
             | Command::Settle { .. }
             | Command::Resettle { .. }
+            | Command::Reconcile { .. }
             | Command::Finalise { .. }
             | Command::Marker { .. }
             | Command::TrimJournal { .. }

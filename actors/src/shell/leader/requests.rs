@@ -144,7 +144,13 @@ async fn serve_command(leaders: &Leaders, leader: &CellLeader, request: Request)
             return cancel::in_market(leaders, leader, account, market).await;
         }
         R::CancelAll { account, market: None } => return cancel::everywhere(leaders, leader, account).await,
+        R::PlaceBatch(_) | R::ReplaceAll { .. } | R::Amend(_) | R::RenewHeartbeat { .. } | R::Reconcile { .. } => {
+            return Err(Failure::unsupported_request());
+        }
         R::Place { .. }
+        | R::GetFunds { .. }
+        | R::AwaitCredits { .. }
+        | R::StartingPrices { .. }
         | R::PlaceWith { .. }
         | R::ReplaceWith { .. }
         | R::Replace { .. }

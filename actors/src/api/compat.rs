@@ -1,0 +1,36 @@
+//! Rewrites answers for programs that were built before format 11 and cannot decode newer enum variants.
+
+use super::{ApiError, Response};
+use crate::domain::types::{OrderView, Persistence, Refusal};
+
+/// Shows `MARKET_ON_CLOSE` as `LAPSE`, and a newer refusal as `WRONG_STATE`.
+///
+/// # Errors
+/// The error of `answer`.
+pub fn for_first_release(mut answer: Result<Response, ApiError>) -> Result<Response, ApiError> {
+    match &mut answer {
+        Ok(Response::Order(order)) => rewrite_order(order),
+        Ok(Response::Orders(orders)) => orders.iter_mut().for_each(rewrite_order),
+        Ok(Response::Placed { reports, .. }) => {
+            reports.iter_mut().for_each(|report| report.outcome.as_mut().map_or_else(rewrite_refusal, rewrite_order));
+        }
+        Ok(Response::Cancelled { reports, .. }) => {
+            reports.iter_mut().filter_map(|report| report.outcome.as_mut().err()).for_each(rewrite_refusal);
+        }
+        Err(ApiError::Refused(refusal)) => rewrite_refusal(refusal),
+        _ => {}
+    }
+    answer
+}
+
+fn rewrite_order(order: &mut OrderView) {
+    if order.persistence == Persistence::MarketOnClose {
+        order.persistence = Persistence::Lapse;
+    }
+}
+
+fn rewrite_refusal(refusal: &mut Refusal) {
+    if *refusal > Refusal::MarketFinal {
+        *refusal = Refusal::WrongState;
+    }
+}
