@@ -152,9 +152,15 @@ impl HttpClient {
         }
         // JSON cannot express all invalid requests: it would drop the metadata of an unknown runner, for example.
         request.validate().map_err(|invalid| ClientError::Api(invalid.into()))?;
+        let is_batch = matches!(request, Request::PlaceBatch(_));
         let rest::Outgoing { method, path, body, decode } = rest::outgoing(request);
-        let answer = self.exchange(method, &path, body.into()).await?;
-        Ok((decode(&answer)?, answer))
+        let (status, answer) = self.round_trip(method, &path, body.into()).await?;
+        let response = match status.as_u16() {
+            200..300 => decode(&answer),
+            status if is_batch => rest::batch_refusal(status, &answer),
+            status => Err(rest::failure(status, &answer)),
+        };
+        Ok((response?, answer))
     }
 
     /// Creates an account and returns its token. The server chooses the id if `account` is `None`.

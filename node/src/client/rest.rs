@@ -8,17 +8,23 @@ use hyper::Method;
 use serde::{Serialize, de::DeserializeOwned};
 use stakehold_actors::{
     api::{ApiError, Request, Response},
-    domain::types::{AccountId, MarketId, OrderId, Reference},
+    domain::{
+        batch::{Amendments, Batch},
+        types::{AccountId, MarketId, OrderId, Reference},
+    },
 };
 
-pub(super) use self::decode::details;
+pub(super) use self::decode::{batch_refusal, details};
 use self::{
     decode::{account_view, cancelled, done, market, order_view, orders_list, placed, receipt},
     url::Url,
 };
 use super::ClientError;
 use crate::protocol::{
-    json::{Empty, ErrorBody, accounts, all, books, catalogue, changes, cluster, market_data, markets, orders, word},
+    json::{
+        Empty, ErrorBody, accounts, all, batches, books, catalogue, changes, cluster, market_data, markets, orders,
+        word,
+    },
     problem::Problem,
 };
 
@@ -85,7 +91,7 @@ pub fn outgoing(request: Request) -> Outgoing {
             Url::new("/v1/orders").with("account", account).each("market", market).page(page).get(orders_list)
         }
         R::Heartbeat { account, timeout_ms } => {
-            post("/v1/heartbeat".into(), &accounts::Heartbeat { account: Some(account), timeout_ms }, done)
+            post("/v1/heartbeat".into(), &accounts::Heartbeat { account: Some(account), timeout_ms, nonce: None }, done)
         }
         R::CreateAccount { account, name } => {
             let body = accounts::CreateAccount { account: Some(account), name };
@@ -225,6 +231,37 @@ pub fn outgoing(request: Request) -> Outgoing {
             .each("cursor", query.resume.map(market_data::trade_cursor))
             .with("limit", query.limit)
             .get(decode::trades),
+        R::PlaceBatch(batch) => {
+            let Batch { account, market, reference, nonce, market_version, orders } = *batch;
+            let (account, reference) = (Some(account), Some(reference));
+            let body = batches::PlaceBatch { account, reference, nonce, orders: all(orders), market_version };
+            post(format!("/v1/markets/{market}/orders/batch"), &body, decode::batch)
+        }
+        R::ReplaceAll { account, market, reference, nonce, orders, market_version } => {
+            let orders = orders.into_iter().map(|(order, price)| batches::NewPrice { order, price }).collect();
+            let body = batches::ReplaceOrders {
+                account: Some(account),
+                reference: Some(reference),
+                nonce,
+                orders,
+                market_version,
+            };
+            post(format!("/v1/markets/{market}/orders/replace"), &body, placed)
+        }
+        R::Amend(call) => {
+            let Amendments { account, market, reference, nonce, changes } = *call;
+            let body = batches::AmendOrders { account: Some(account), reference, nonce, orders: all(changes) };
+            post(format!("/v1/markets/{market}/orders/amend"), &body, cancelled)
+        }
+        R::RenewHeartbeat { account, timeout_ms, nonce } => {
+            let body = accounts::Heartbeat { account: Some(account), timeout_ms, nonce: Some(nonce) };
+            post("/v1/heartbeat".into(), &body, decode::heartbeat)
+        }
+        R::GetFunds { account } => get(format!("/v1/accounts/{account}/funds"), decode::funds),
+        // It has no route of its own; this one waits for all of the account's markets.
+        R::AwaitCredits { account, .. } => get(format!("/v1/accounts/{account}/funds"), decode::credited),
+        R::Reconcile { market: id } => post(format!("/v1/markets/{id}/reconcile"), &Empty {}, market),
+        R::StartingPrices { market } => get(format!("/v1/markets/{market}/starting-prices"), decode::starting_prices),
     }
 }
 

@@ -3,10 +3,12 @@
 use stakehold_actors::{
     api::{ApiError, CancelOrder, MarketDelta, NewOrder, OrdersPage, Principal, Request, Response, WhichOrder},
     domain::{
+        batch::{Amendment, Amendments, Batch, BatchOrder, BatchRefusal},
         catalogue::MarketUpdate,
         filters::{EventFilter, MarketFilter, TimeRange},
         market_data::{HistoryQuery, TradesQuery},
         options::MarketOptions,
+        starting_price::SpTerms,
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, Persistence,
             Reference, Refusal, RunnerId, Side, WinFraction,
@@ -167,11 +169,47 @@ fn catalogue_requests() -> Vec<Request> {
     ]
 }
 
+fn batch_requests() -> Vec<Request> {
+    let (account, market, order, r) = (ADA, MARKET, OrderId::new(0, 9), || reference("r-1"));
+    let (nonce, market_version, refs) = (3, Some(4), || samples::order().facts.refs);
+    let sp = |side, limit| {
+        BatchOrder::at_starting_price(RunnerId(1), side, SpTerms { limit, liability: Minor(1000) }, refs())
+    };
+    let limit = BatchOrder::limit(NewOrder::plain(RunnerId(2), Side::Lay, 350, Minor(100)), refs());
+    let orders = vec![limit, sp(Side::Back, None), sp(Side::Lay, Some(400))];
+    let changes = vec![
+        (order, Amendment::Cancel { reduction: None }),
+        (order, Amendment::Cancel { reduction: Some(Minor(5)) }),
+        (order, Amendment::SetPersistence(Persistence::MarketOnClose)),
+    ];
+    vec![
+        Request::PlaceBatch(Box::new(Batch { account, market, reference: r(), nonce, market_version, orders })),
+        Request::ReplaceAll { account, market, reference: r(), nonce, orders: vec![(order, 360)], market_version },
+        Request::Amend(Box::new(Amendments { account, market, reference: Some(r()), nonce, changes })),
+        Request::RenewHeartbeat { account, timeout_ms: 5000, nonce },
+        Request::GetFunds { account },
+        Request::Reconcile { market },
+        Request::StartingPrices { market },
+    ]
+}
+
+#[tokio::test]
+async fn a_refused_batch_names_its_order_through_either_client() {
+    let bridged = bridged(Limits::default()).await;
+    let refused = Response::Batch(Err(BatchRefusal { refusal: Refusal::StartingPriceNotAvailable, index: Some(1) }));
+    for client in both(&bridged, ADA_TOKEN) {
+        for answer in [Ok(refused.clone()), Err(ApiError::Refused(Refusal::ReferenceReused))] {
+            bridged.fake().answer_next(answer.clone());
+            assert_eq!(client.call(batch_requests().remove(0)).await, answer.map_err(ClientError::Api));
+        }
+    }
+}
+
 #[tokio::test]
 async fn every_request_arrives_and_every_answer_comes_back() {
     let bridged = bridged(Limits::default()).await;
     let [http, quic] = both(&bridged, OPERATOR_TOKEN);
-    for request in requests().into_iter().chain(catalogue_requests()) {
+    for request in requests().into_iter().chain(catalogue_requests()).chain(batch_requests()) {
         let over_quic = quic.call_detailed(request.clone()).await;
         assert_eq!(bridged.fake().last().request, request);
         let before = bridged.fake().asked();

@@ -140,7 +140,7 @@ impl Fake {
             }
             Request::Withdraw { .. } => Err(ApiError::Refused(Refusal::InsufficientFunds)),
             Request::Statement { .. } => Ok(Response::Statement { lines: vec![statement_line()] }),
-            Request::Heartbeat { .. } => Ok(Response::Done),
+            Request::Heartbeat { .. } | Request::AwaitCredits { .. } => Ok(Response::Done),
             Request::CreateMarket { .. } | Request::CreateMarketWith { .. } => {
                 Ok(Response::Market(Box::new(market_view())))
             }
@@ -148,6 +148,7 @@ impl Fake {
             Request::GetMarket { market }
             | Request::TurnInPlay { market, .. }
             | Request::UpdateMarket { market, .. }
+            | Request::Reconcile { market }
             | Request::Settle { market, .. }
             | Request::Resettle { market, .. }
             | Request::RemoveRunner { market, .. } => done(market),
@@ -169,7 +170,7 @@ impl Fake {
                     .collect();
                 Ok(Response::Cancelled { reports, funds_pending: false })
             }
-            Request::CancelAll { .. } => {
+            Request::CancelAll { .. } | Request::Amend(_) => {
                 let reports = vec![CancelReport { order: None, outcome: Err(Refusal::OrderDone) }];
                 Ok(Response::Cancelled { reports, funds_pending: true })
             }
@@ -198,6 +199,17 @@ impl Fake {
             Request::Depth { traded, .. } => Ok(Response::Depth(Box::new(samples::depth(traded)))),
             Request::PriceHistory { .. } => Ok(Response::PriceHistory(vec![samples::history()])),
             Request::Trades { .. } => Ok(Response::Trades(samples::trades())),
+            Request::PlaceBatch(_) => Ok(Response::Batch(Ok(vec![order_view()]))),
+            Request::ReplaceAll { market, reference, .. } => Ok(Response::Placed {
+                market,
+                reference,
+                reports: vec![PlaceReport { index: 0, outcome: Ok(order_view()) }],
+            }),
+            Request::RenewHeartbeat { .. } => Ok(Response::Heartbeat { expired_at: Some(samples::AT) }),
+            Request::GetFunds { account } => {
+                Ok(Response::Funds { account: account_view(account, "Ada".into()), complete: true })
+            }
+            Request::StartingPrices { .. } => Ok(Response::StartingPrices(samples::starting_prices())),
             Request::Status => Ok(Response::Status(Box::new(status()))),
             Request::Audit => Ok(Response::Audit(Box::new(audit()))),
             Request::ListAccounts { after, limit } => {

@@ -41,7 +41,7 @@ pub fn check(request: &Request) -> Result<(), String> {
         Request::PageOrders { page, .. } if page.limit > ORDERS_PAGE_MAX => {
             Err(format!("`limit` is at most {ORDERS_PAGE_MAX}, not {}.", page.limit))
         }
-        Request::Heartbeat { timeout_ms, .. } => heartbeat(*timeout_ms),
+        Request::Heartbeat { timeout_ms, .. } | Request::RenewHeartbeat { timeout_ms, .. } => heartbeat(*timeout_ms),
         Request::CreateAccount { account, name } => new_account(*account, name),
         Request::CreateMarket { definition, .. } => new_market(definition),
         Request::CreateMarketWith { definition, options, .. } => {
@@ -84,6 +84,13 @@ pub fn check(request: &Request) -> Result<(), String> {
         | Request::Depth { .. }
         | Request::PriceHistory { .. }
         | Request::Trades { .. }
+        | Request::PlaceBatch(_)
+        | Request::ReplaceAll { .. }
+        | Request::Amend(_)
+        | Request::GetFunds { .. }
+        | Request::AwaitCredits { .. }
+        | Request::Reconcile { .. }
+        | Request::StartingPrices { .. }
         | Request::Status
         | Request::Audit => Ok(()),
     }

@@ -6,6 +6,7 @@ use hyper::StatusCode;
 use stakehold_actors::{
     api::ApiError,
     domain::{
+        batch::BatchRefusal,
         ladder::Tick,
         types::{Reference, Refusal},
     },
@@ -26,12 +27,14 @@ pub struct Problem {
     pub retry_after_ms: Option<u64>,
     /// The `Allow` header of a 405.
     pub allow: Option<String>,
+    /// The order for which a batch was refused.
+    pub index: Option<u16>,
 }
 
 impl Problem {
     pub fn new(status: StatusCode, code: &'static str, message: impl Into<Cow<'static, str>>) -> Self {
         let (code, message) = (Cow::Borrowed(code), message.into());
-        Self { status, code, message, reference: None, retry_after_ms: None, allow: None }
+        Self { status, code, message, reference: None, retry_after_ms: None, allow: None, index: None }
     }
 
     /// 400: the request is malformed.
@@ -73,6 +76,10 @@ impl Problem {
             | Refusal::RemovalNotAllowed
             | Refusal::InPlayNotAllowed
             | Refusal::PersistenceNotAllowed
+            | Refusal::StartingPriceNotAvailable
+            | Refusal::StartingPriceBinding
+            | Refusal::Reconciling
+            | Refusal::NotReconciled
             | Refusal::MarketFinal => StatusCode::CONFLICT,
             Refusal::Busy => StatusCode::SERVICE_UNAVAILABLE,
             Refusal::InvalidRunner
@@ -144,6 +151,7 @@ impl Problem {
                 request_id: request_id.into(),
                 reference: self.reference.as_ref().map(|r| r.as_str().into()),
                 retry_after_ms: self.retry_after_ms,
+                index: self.index,
             },
         }
     }
@@ -192,6 +200,12 @@ impl From<ApiError> for Problem {
                 Self::new(StatusCode::INSUFFICIENT_STORAGE, "DISK_FULL", message).after(retry_after_ms)
             }
         }
+    }
+}
+
+impl From<BatchRefusal> for Problem {
+    fn from(BatchRefusal { refusal, index }: BatchRefusal) -> Self {
+        Self { index, ..Self::refused(refusal) }
     }
 }
 

@@ -17,3 +17,7 @@ pub(crate) const REFERENCE_SCOPE: &str = "A reference for an order is scoped to 
     deposit, withdrawal, cap or discount is scoped to the account, even if the operator sends it. The operator's \
     references for creating, settling, resettling and voiding markets and for removing runners share one scope across \
     all markets of a cell, so keep them unique in the whole cluster.";
+
+/// A clause, without a full stop.
+pub(crate) const ODDS_MARKETS_ONLY: &str =
+    "line and handicap markets are not offered; create an ODDS market on the CLASSIC ladder for each line instead";

@@ -78,7 +78,7 @@ async fn every_node_and_protocol_reports_policies_and_self_cancels() {
         assert_eq!(policy, NonRunners::None);
         let remove =
             Request::RemoveRunner { market: fixed, runner: RunnerId(1), factor: 0, reference: reference("out") };
-        assert_eq!(client.call(remove).await, Err(ApiError::Refused(Refusal::RemovalNotAllowed).into()));
+        assert_eq!(client.call_detailed(remove).await, Err(ApiError::Refused(Refusal::RemovalNotAllowed).into()));
         for (request, cancelled) in [
             (place("a", Side::Lay, 300), None),
             (place("b", Side::Back, 300), Some((id(2), vec![id(1)]))),

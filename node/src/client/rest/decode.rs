@@ -1,17 +1,22 @@
 //! Decodes the bodies of successful responses.
 
 use stakehold_actors::{
-    api::{Details, Response},
+    api::{ApiError, Details, Response},
     domain::{
+        batch::BatchRefusal,
         cleared::ClearedAmounts,
         market_data::TradesPage,
         order_details::{OrderFacts, OrderRefs},
         paging::Paged,
+        types::Refusal,
     },
 };
 
-use super::{ClientError, read};
-use crate::protocol::json::{Empty, accounts, all, catalogue, changes, cleared, market_data, markets, orders};
+use super::{ClientError, failure, read};
+use crate::protocol::json::{
+    Empty, ErrorBody, accounts, all, catalogue, changes, cleared, cluster, market_data, markets, orders,
+    starting_prices::StartingPrices,
+};
 
 /// Reads the details from the body that `response` was decoded from.
 pub fn details(response: &Response, body: &[u8]) -> Result<Details, ClientError> {
@@ -35,7 +40,8 @@ pub fn details(response: &Response, body: &[u8]) -> Result<Details, ClientError>
             details.orders.insert(order.order, order.facts());
             details.self_cancelled.insert(order.order, order.self_cancelled);
         }
-        Response::Orders(_) => {
+        Response::Audit(_) => details.cross = read::<cluster::Audit>(body)?.cross.unwrap_or(0),
+        Response::Orders(_) | Response::Batch(Ok(_)) => {
             details.orders =
                 read::<orders::Orders>(body)?.orders.iter().map(|order| (order.order, order.facts())).collect();
         }
@@ -154,4 +160,35 @@ pub fn trades(bytes: &[u8]) -> Result<Response, ClientError> {
     let page: market_data::Trades = read(bytes)?;
     let next = page.next.map(|next| whole(market_data::trade_key(&next).ok())).transpose()?;
     Ok(Response::Trades(TradesPage { trades: all(page.trades), next, complete: page.complete }))
+}
+
+pub fn batch(bytes: &[u8]) -> Result<Response, ClientError> {
+    Ok(Response::Batch(Ok(all(read::<orders::Orders>(bytes)?.orders))))
+}
+
+/// A batch's refusal has an error status over HTTP, but is part of [`Response::Batch`].
+pub fn batch_refusal(status: u16, bytes: &[u8]) -> Result<Response, ClientError> {
+    match failure(status, bytes) {
+        ClientError::Api(ApiError::Refused(refusal)) if refusal != Refusal::ReferenceReused => {
+            Ok(Response::Batch(Err(BatchRefusal { refusal, index: read::<ErrorBody>(bytes)?.error.index })))
+        }
+        error => Err(error),
+    }
+}
+
+pub fn heartbeat(bytes: &[u8]) -> Result<Response, ClientError> {
+    Ok(Response::Heartbeat { expired_at: read::<accounts::HeartbeatReport>(bytes)?.expired_at })
+}
+
+pub fn funds(bytes: &[u8]) -> Result<Response, ClientError> {
+    let accounts::Funds { account, complete } = read(bytes)?;
+    Ok(Response::Funds { account: account.into(), complete })
+}
+
+pub fn credited(bytes: &[u8]) -> Result<Response, ClientError> {
+    if read::<accounts::Funds>(bytes)?.complete { Ok(Response::Done) } else { Err(ApiError::Unavailable.into()) }
+}
+
+pub fn starting_prices(bytes: &[u8]) -> Result<Response, ClientError> {
+    Ok(Response::StartingPrices(read::<StartingPrices>(bytes)?.into()))
 }

@@ -12,6 +12,7 @@ use stakehold_actors::{
         options::NonRunners,
         order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill, OrderRefs},
         paging::Paged,
+        starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices},
         types::{EventId, Minor, Reference, RunnerId},
     },
 };
@@ -45,7 +46,7 @@ pub fn state() -> MarketState {
         race_type: Some("Flat".into()),
         regulator: Some("GC".into()),
         rules: Some("One\nTwo".into()),
-        flags: MarketFlags { discount: false, ..MarketFlags::default() },
+        flags: MarketFlags { discount: false, cross_matching: true, starting_price: true, ..MarketFlags::default() },
         related: vec!["race".into()],
         runners: [(RUNNER, runner)].into(),
         ..Catalogue::default()
@@ -59,6 +60,8 @@ pub fn state() -> MarketState {
         removed_at: [(RUNNER, AT + 2)].into(),
         settled_at: Some(AT + 3),
         last_match_at: Some(AT + 4),
+        reconciliation: Reconciliation::Done,
+        starting_prices: [(RUNNER, 351)].into(),
     }
 }
 
@@ -77,6 +80,7 @@ pub fn row() -> MarketRow {
         version,
         settled_at,
         finalised: true,
+        winners: 1,
     }
 }
 
@@ -88,10 +92,18 @@ pub fn order() -> OrderDetail {
         lapsed_at: Some(AT + 3),
         lapse_reason: Some(LapseReason::MarketClosed),
         price_reduced: true,
+        sp: Some(SpTerms { limit: Some(350), liability: Minor(1000) }),
         cleared: Some(ClearedBet { outcome: BetOutcome::DeadHeat, profit: Minor(232), settled_at: AT + 4 }),
     };
     let fill = OrderFill { position: 2, at: AT + 1, price: 355, original_price: 400, size: Minor(300), taker: true };
-    OrderDetail { account: ADA, order: order_view(), facts, fills: vec![fill], more_fills: true }
+    OrderDetail {
+        account: ADA,
+        order: order_view(),
+        facts,
+        fills: vec![fill],
+        more_fills: true,
+        earlier_fills: vec![(360, Minor(7))],
+    }
 }
 
 pub fn cleared() -> ClearedMarket {
@@ -126,11 +138,27 @@ pub fn trades() -> TradesPage {
     TradesPage { trades: vec![trade], next: Some(TradeKey { sequence: 9, position: 2 }), complete: true }
 }
 
+pub fn starting_prices() -> StartingPrices {
+    let runner = RunnerSp {
+        runner: RUNNER,
+        near: Some(352),
+        far: Some(353),
+        actual: Some(351),
+        matched: Minor(300),
+        backs: vec![(101, Minor(400))],
+        lays: vec![(400, Minor(1000))],
+    };
+    StartingPrices { market: MARKET, sequence: 10, reconciliation: Reconciliation::Done, runners: vec![runner] }
+}
+
 pub fn details(response: &Response) -> Details {
     let mut details = Details::default();
     match response {
         Response::Market(view) => details.market = Some(Box::new(MarketState { view: (**view).clone(), ..state() })),
-        Response::Orders(orders) => details.orders = orders.iter().map(|view| (view.order, order().facts)).collect(),
+        Response::Audit(_) => details.cross = 8,
+        Response::Orders(orders) | Response::Batch(Ok(orders)) => {
+            details.orders = orders.iter().map(|view| (view.order, order().facts)).collect()
+        }
         Response::Statement { lines } => {
             details.settlements = lines.iter().map(|line| (line.number, cleared().amounts)).collect()
         }

@@ -37,6 +37,9 @@ pub(super) async fn reply(
     if let (api::Response::Done, Some(read)) = (&response, follow_up) {
         (response, details) = context.call(read).await.map_err(fail)?;
     }
+    if let api::Response::Batch(Err(refused)) = response {
+        return Err(Problem::from(refused).with_price(price).with_reference(reference));
+    }
     if single && let Some(refusal) = refusal_of_one(&response) {
         return Err(Problem::refused(refusal).with_price(price).with_reference(reference));
     }
@@ -73,6 +76,7 @@ fn price_of(request: &api::Request) -> Option<u32> {
     match request {
         api::Request::Place { orders, .. } if orders.len() == 1 => Some(orders[0].price),
         api::Request::PlaceWith { orders, .. } if orders.len() == 1 => Some(orders[0].0.price),
+        api::Request::PlaceBatch(batch) if batch.orders.len() == 1 => Some(batch.orders[0].order.price),
         api::Request::Replace { price, .. } | api::Request::ReplaceWith { price, .. } => Some(*price),
         _ => None,
     }

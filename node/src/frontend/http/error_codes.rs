@@ -38,12 +38,12 @@ const EXECUTION: &[Refusal] = &[
     EventCap,
     InsufficientFunds,
 ];
-const NEW_ORDER: &[Refusal] =
-    &[InvalidRunner, RunnerRemoved, InvalidSize, InvalidMinFill, Conflict, NotFilled, PersistenceNotAllowed];
-const RESTING_ORDER: &[Refusal] = &[UnknownMarket, UnknownOrder, MarketClosed, OrderDone];
+const NEW_ORDER: &[Refusal] = &[InvalidRunner, RunnerRemoved, InvalidSize, InvalidMinFill, Conflict];
+const PERSISTENCE: &[Refusal] = &[PersistenceNotAllowed, StartingPriceNotAvailable, MarketCap];
+const RESTING_ORDER: &[Refusal] = &[UnknownMarket, UnknownOrder, MarketClosed, OrderDone, StartingPriceBinding];
 const MARKET: &[Refusal] = &[UnknownMarket];
 const SETTLEMENT: &[Refusal] = &[UnknownMarket, WrongState, ReferenceReused];
-const REMOVAL: &[Refusal] = &[RemovalNotAllowed, InvalidRunner, RunnerRemoved, InvalidFactor];
+const REMOVAL: &[Refusal] = &[RemovalNotAllowed, InvalidRunner, RunnerRemoved, InvalidFactor, Reconciling];
 const ACCOUNT: &[Refusal] = &[UnknownAccount];
 const WALLET_CHANGE: &[Refusal] = &[UnknownAccount, ReferenceReused, InvalidAmount];
 
@@ -52,11 +52,14 @@ type Row = (&'static str, &'static [&'static [Refusal]], &'static [Code]);
 
 /// Refusals that a batch reports inside a successful response are not errors of the operation.
 const ROWS: &[Row] = &[
-    ("place", &[EXECUTION, NEW_ORDER], &[DISK_FULL]),
+    ("place", &[EXECUTION, NEW_ORDER, PERSISTENCE, &[NotFilled]], &[DISK_FULL]),
+    ("place_batch", &[EXECUTION, NEW_ORDER, PERSISTENCE], &[DISK_FULL]),
+    ("replace_orders", &[MARKET, &[MarketFinal, ReferenceReused]], &[DISK_FULL]),
+    ("amend_orders", &[MARKET, &[MarketFinal, ReferenceReused]], &[]),
     ("replace", &[EXECUTION, RESTING_ORDER], &[DISK_FULL]),
     ("cancel", &[MARKET], &[]),
     ("cancel_order", &[RESTING_ORDER], &[]),
-    ("persistence", &[RESTING_ORDER, &[PersistenceNotAllowed]], &[]),
+    ("persistence", &[RESTING_ORDER, PERSISTENCE], &[]),
     ("list_orders", &[ACCOUNT, MARKET], &[]),
     ("cancel_all", &[ACCOUNT, MARKET], &[]),
     ("heartbeat", &[ACCOUNT], &[]),
@@ -65,10 +68,11 @@ const ROWS: &[Row] = &[
     ("market", &[MARKET], &[]),
     ("markets", &[], &[]),
     ("create_market", &[&[InvalidDefinition, ReferenceReused]], &[]),
-    ("open", &[MARKET, &[MarketClosed]], &[]),
+    ("open", &[MARKET, &[MarketClosed, Reconciling]], &[]),
     ("suspend", &[MARKET, &[MarketNotOpen, MarketClosed]], &[]),
     ("in_play", &[MARKET, &[MarketNotOpen, MarketClosed, InvalidDefinition, InPlayNotAllowed]], &[]),
-    ("settle", &[SETTLEMENT, &[InvalidResult, InvalidRunner]], &[]),
+    ("reconcile", &[MARKET, &[MarketNotOpen, MarketClosed, StartingPriceNotAvailable]], &[]),
+    ("settle", &[SETTLEMENT, &[InvalidResult, InvalidRunner, NotReconciled]], &[]),
     ("resettle", &[SETTLEMENT, &[InvalidResult, InvalidRunner]], &[]),
     ("void", &[SETTLEMENT], &[]),
     ("finalise", &[MARKET, &[WrongState]], &[]),
@@ -81,6 +85,7 @@ const ROWS: &[Row] = &[
     ("position", &[MARKET], &[]),
     ("prices", &[MARKET, &[InvalidRunner, MarketFinal]], &[]),
     ("trades", &[MARKET], &[]),
+    ("starting_prices", &[MARKET], &[]),
     ("order", &[&[UnknownOrder]], &[]),
     ("market_order", &[&[UnknownOrder]], &[]),
     ("market_orders", &[MARKET, &[MarketFinal]], &[]),
@@ -88,6 +93,7 @@ const ROWS: &[Row] = &[
     ("cleared_market", &[MARKET], &[]),
     ("cleared_orders", &[MARKET], &[]),
     ("account", &[ACCOUNT], &[]),
+    ("funds", &[ACCOUNT], &[]),
     ("accounts", &[], &[]),
     // Old formats limit a name in bytes, and refuse a longer one as an invalid definition.
     ("create_account", &[&[AccountExists, InvalidDefinition]], &[]),

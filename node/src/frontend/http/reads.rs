@@ -18,7 +18,12 @@ use super::{
 use crate::{
     frontend::service::RequestContext,
     protocol::{
-        json::{self, lenient, market_data::Traded, markets::Markets},
+        bounds,
+        json::{
+            self, lenient,
+            market_data::{BookDepth, Traded},
+            markets::Markets,
+        },
         order_pages::Orders,
         problem::Problem,
     },
@@ -70,6 +75,29 @@ fn market_search(query: Query<'_>) -> Result<Request, Problem> {
         include_final: query.flag("include_final"),
     });
     Ok(Request::FindMarkets { filter, after: query.get("after").map(MarketId), limit: query.limit() })
+}
+
+pub(super) async fn book(context: &mut RequestContext<'_>, input: &Input<'_>) -> Result<Reply, Problem> {
+    let (market, query) = (input.market()?, input.query);
+    let (depth, traded) = (query.count("depth"), query.flag("traded"));
+    let direct = if query.is_empty() { Request::Book { market } } else { Request::Depth { market, depth, traded } };
+    if !query.flag("virtual") || !has_cross_matching(context, market).await? {
+        return Ok(reply(context.call(direct).await?.0));
+    }
+    bounds::check(&direct).map_err(Problem::invalid)?;
+    let depth = depth.map_or(usize::MAX, |depth| depth as usize);
+    // One virtual level can use any number of the other runners' levels.
+    match context.call(Request::Depth { market, depth: None, traded }).await?.0 {
+        Response::Depth(view) => Ok(Reply::json(200, &BookDepth::with_virtual(*view, depth))),
+        other => Err(unexpected(&other)),
+    }
+}
+
+async fn has_cross_matching(context: &mut RequestContext<'_>, market: MarketId) -> Result<bool, Problem> {
+    match context.call(Request::GetMarketState { market }).await?.0 {
+        Response::MarketState(state) => Ok(state.catalogue.flags.cross_matching),
+        other => Err(unexpected(&other)),
+    }
 }
 
 pub(super) async fn traded(context: &mut RequestContext<'_>, input: &Input<'_>) -> Result<Reply, Problem> {

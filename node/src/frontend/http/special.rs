@@ -48,6 +48,7 @@ impl Api {
         match special {
             Special::ListOrders => Box::pin(reads::list_orders(authenticated(context)?, &input)).await,
             Special::ListMarkets => Box::pin(reads::list_markets(authenticated(context)?, &input)).await,
+            Special::Book => Box::pin(reads::book(authenticated(context)?, &input)).await,
             Special::Traded => Box::pin(reads::traded(authenticated(context)?, &input)).await,
             Special::MarketOrder => Box::pin(reads::market_order(authenticated(context)?, &input)).await,
             Special::ClearedOrders => Box::pin(reads::cleared_orders(authenticated(context)?, &input)).await,

@@ -1,48 +1,32 @@
-//! Keeps plain answers readable for clients from before format 11. An unknown variant would cost them the whole frame.
+//! Tells which plain calls may come from clients that predate format 11. An unknown variant in the answer would cost
+//! them the whole frame.
 
-use stakehold_actors::{
-    api::{ApiError, Response},
-    domain::types::Refusal,
-};
+use stakehold_actors::api::Request;
 
-/// Replaces the refusals by a market's flags.
-pub(super) fn downgrade(outcome: Result<&mut Response, &mut ApiError>) {
-    let replace = |refusal: &mut Refusal| {
-        if matches!(refusal, Refusal::InPlayNotAllowed | Refusal::PersistenceNotAllowed) {
-            *refusal = Refusal::WrongState;
-        }
-    };
-    match outcome {
-        Err(ApiError::Refused(refusal)) => replace(refusal),
-        Ok(Response::Placed { reports, .. }) => {
-            reports.iter_mut().filter_map(|report| report.outcome.as_mut().err()).for_each(replace)
-        }
-        _ => {}
-    }
+/// The variants of [`Request`] that the first release has. Later ones are only ever appended.
+const FIRST_REQUESTS: u8 = 29;
+
+pub(super) fn is_in_first_release(request: &Request) -> bool {
+    // The encoding starts with the variant's index. It then fails for lack of space, which saves the rest of the work.
+    let mut index = [0];
+    let _ = postcard::to_slice(request, &mut index);
+    index[0] < FIRST_REQUESTS
 }
 
 #[cfg(test)]
 mod tests {
-    use stakehold_actors::{
-        api::PlaceReport,
-        domain::types::{MarketId, Reference},
-    };
+    use stakehold_actors::domain::{options::MarketOptions, types::Reference};
 
     use super::*;
+    use crate::frontend::fake::market_view;
 
     #[test]
-    fn only_newer_refusals_are_replaced_in_errors_and_reports() {
-        let placed = |refusal| Response::Placed {
-            market: MarketId(1),
+    fn the_first_release_ends_with_list_accounts() {
+        assert!(is_in_first_release(&Request::ListAccounts { after: None, limit: 1 }));
+        assert!(!is_in_first_release(&Request::CreateMarketWith {
+            definition: Box::new(market_view().definition),
+            options: MarketOptions::default(),
             reference: Reference::new("r").unwrap(),
-            reports: vec![PlaceReport { index: 0, outcome: Err(refusal) }],
-        };
-        for (given, sent) in
-            [(Refusal::PersistenceNotAllowed, Refusal::WrongState), (Refusal::Expired, Refusal::Expired)]
-        {
-            let mut outcomes = [Ok(placed(given)), Err(ApiError::Refused(given))];
-            outcomes.iter_mut().for_each(|outcome| downgrade(outcome.as_mut()));
-            assert_eq!(outcomes, [Ok(placed(sent)), Err(ApiError::Refused(sent))]);
-        }
+        }));
     }
 }

@@ -334,9 +334,11 @@ impl<'a> Session<'a> {
 }
 
 async fn call(api: &Api, mut context: RequestContext<'_>, id: u64, request: Request, detailed: bool) -> Done {
+    let may_be_old = !detailed && legacy::is_in_first_release(&request);
     let mut outcome = context.call(request).await.map_err(wire_error);
-    if !detailed {
-        legacy::downgrade(outcome.as_mut().map(|(response, _)| response));
+    if may_be_old {
+        let plain = stakehold_actors::api::for_first_release(outcome.map(|(response, _)| response));
+        outcome = plain.map(|response| (response, Default::default()));
     }
     let who = context.principal();
     let outcome = outcome.and_then(|answer| Ok((api.unread.room(who, bytes_of_list(&answer.0))?, answer)));
@@ -365,6 +367,7 @@ fn bytes_of_list(response: &Response) -> usize {
         | Response::ClearedMarkets(_)
         | Response::Depth(_)
         | Response::PriceHistory(_)
+        | Response::StartingPrices(_)
         | Response::Trades(_) => postcard::experimental::serialized_size(response).unwrap_or(0),
         _ => 0,
     }

@@ -110,6 +110,14 @@ impl Efforts {
             | Request::GetCleared { .. }
             | Request::Position { .. }
             | Request::Depth { traded: false, .. }
+            | Request::PlaceBatch(_)
+            | Request::ReplaceAll { .. }
+            | Request::Amend(_)
+            | Request::GetFunds { .. }
+            | Request::AwaitCredits { .. }
+            | Request::Reconcile { .. }
+            | Request::RenewHeartbeat { .. }
+            | Request::StartingPrices { .. }
             | Request::Status
             | Request::Audit => None,
         }

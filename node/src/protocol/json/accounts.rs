@@ -156,6 +156,25 @@ pub struct Heartbeat {
     /// milliseconds: 500 to 86,400,000 (one day). 0 disarms the heartbeat.
     #[schema(example = 5_000, maximum = 86_400_000)]
     pub timeout_ms: u64,
+    /// Asks for `expired_at`. Use a new number for each call, and the same one for its retries.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub nonce: Option<u64>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct HeartbeatReport {
+    /// When the heartbeat last expired, unless a call with another `nonce` has reported that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expired_at: Option<u64>,
+}
+
+/// An account, read after the money that its markets have released or are paying out has arrived.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Funds {
+    #[serde(flatten)]
+    pub account: Account,
+    /// False if a market's cell has not answered within two seconds.
+    pub complete: bool,
 }
 
 mirror! {

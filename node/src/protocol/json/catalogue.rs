@@ -108,7 +108,7 @@ impl PutEvent {
 }
 
 mirror! {
-    /// What a market allows; by default, everything.
+    /// What a market allows; by default, everything but cross-matching and the starting price.
     #[serde(default, deny_unknown_fields)]
     MarketFlags = ApiFlags {
         /// Whether the market can turn in-play.
@@ -117,6 +117,11 @@ mirror! {
         persistence: bool,
         /// Whether accounts' discounts apply to the commission.
         discount: bool,
+        /// Whether orders also match virtual offers, made from the other runners' orders. For a complete market with
+        /// one winner, 2 to 32 runners and no non-runners.
+        cross_matching: bool,
+        /// Whether the market takes bets at the starting price.
+        starting_price: bool,
     }
 }
 

@@ -149,6 +149,11 @@ mirror! {
         #[serde(default)]
         warnings: Vec<String> = debt_warning(owed, &format!("{} minor units", owed.abs())).into_iter().collect()
     }
+    optional {
+        /// The part of `rounding` that is the house's income from cross-matching.
+        #[schema(value_type = Option<i64>)]
+        cross: Option<i128>,
+    }
 }
 
 /// The audit's warning if accounts are in debt; `amount` is the debt in the reader's units.

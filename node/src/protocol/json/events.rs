@@ -3,7 +3,7 @@
 use serde::Serialize;
 use stakehold_actors::domain::{
     ledger,
-    records::{Fill, Record},
+    records::{Fill, FillKind, Record},
     types::{AccountId, MarketId, Minor, OrderId, RunnerId, Side},
 };
 use utoipa::ToSchema;
@@ -71,6 +71,8 @@ mirror! {
         size: Minor,
         /// Whether this side's order was the incoming one.
         taker: bool,
+        #[schema(value_type = named::FillKind)]
+        kind: FillKind,
     }
 }
 
@@ -108,6 +110,7 @@ pub enum LedgerAccount {
     Commission,
     Rounding,
     Transit { from: u16, to: u16 },
+    Cross,
 }
 
 impl From<Event> for JournalEvent {
@@ -127,9 +130,10 @@ impl From<Record> for EventContent {
                 Self::Open { balances, checkpoint: None, transit: None }
             }
             Record::Post(postings) => Self::Post { postings: postings.into_iter().map(Into::into).collect() },
-            Record::Order { account, order, refs, lapse_reason } => {
-                Self::Order(Box::new(Order::recorded(account, order, refs, lapse_reason)))
-            }
+            Record::Order { account, order, refs, lapse_reason, sp } => Self::Order(Box::new(Order {
+                sp: sp.map(Into::into),
+                ..Order::recorded(account, order, refs, lapse_reason)
+            })),
             Record::Fill(fill) => Self::Fill(fill.into()),
             Record::Market(state) => Self::Market(Box::new((*state).into())),
             Record::Event(event) => Self::Event(Box::new((*event).into())),
@@ -165,6 +169,7 @@ impl From<ledger::Account> for LedgerAccount {
             A::Clearing(MarketId(market)) => Self::Clearing { market },
             A::Commission => Self::Commission,
             A::Rounding => Self::Rounding,
+            A::Cross => Self::Cross,
             A::Transit { from, to } => Self::Transit { from: from.0, to: to.0 },
         }
     }

@@ -89,7 +89,7 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
     integers!(deserialize_u8 visit_u8, deserialize_u16 visit_u16, deserialize_u32 visit_u32, deserialize_u64 visit_u64);
     integers!(deserialize_i8 visit_i8, deserialize_i16 visit_i16, deserialize_i32 visit_i32, deserialize_i64 visit_i64);
     serde::forward_to_deserialize_any! {
-        f32 f64 char bytes byte_buf unit unit_struct tuple tuple_struct identifier ignored_any
+        f32 char bytes byte_buf unit unit_struct tuple tuple_struct identifier ignored_any
     }
 
     /// Requests use this only for times, which are strings or unsigned integers.
@@ -99,6 +99,10 @@ impl<'de> Deserializer<'de> for Lenient<'de> {
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         visitor.visit_bool(self.parse("true or false")?)
+    }
+
+    fn deserialize_f64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        visitor.visit_f64(self.parse("a number")?)
     }
 
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {

@@ -4,18 +4,19 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::{
     api::{BookView, RunnerBook},
     domain::{
+        cross,
         market_data::{
             Candle as ApiCandle, DepthView, PositionView, PublicTrade as ApiTrade, RunnerHistory,
             RunnerPosition as ApiPosition, TradeKey, TradesPage,
         },
-        types::{AccountId, MarketId, MarketStatus, Minor, RunnerId},
+        types::{AccountId, MarketId, MarketStatus, Minor, RunnerId, Side},
     },
 };
 use utoipa::ToSchema;
 
 use super::{all, mirror, named};
 
-/// A Book, with further fields if the request has `depth` or `traded`.
+/// A Book, with further fields if the request has `depth`, `traded` or `virtual`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct BookDepth {
     #[schema(value_type = u64)]
@@ -51,6 +52,12 @@ mirror! {
         /// Pairs of price and traded stake, lowest price first.
         #[schema(value_type = Option<Vec<Vec<i64>>>)]
         traded: Option<Vec<(u32, Minor)>>,
+        /// With `virtual` in a market with cross-matching: the part of `to_back` that is virtual.
+        #[schema(value_type = Option<Vec<Vec<i64>>>)]
+        virtual_to_back: Option<Vec<(u32, Minor)>>,
+        /// With `virtual` in a market with cross-matching: the part of `to_lay` that is virtual.
+        #[schema(value_type = Option<Vec<Vec<i64>>>)]
+        virtual_to_lay: Option<Vec<(u32, Minor)>>,
     }
 }
 
@@ -65,6 +72,22 @@ impl From<DepthView> for BookDepth {
 }
 
 impl BookDepth {
+    /// Adds the virtual offers to the whole book of a market with cross-matching, and keeps `depth` levels.
+    pub fn with_virtual(mut view: DepthView, depth: usize) -> Self {
+        let whole = view.book;
+        view.book = cross::with_virtual(&whole, depth);
+        let mut book = Self::from(view);
+        for (index, runner) in book.runners.iter_mut().enumerate() {
+            let part = |taker, shown: &[(u32, Minor)]| {
+                let offers = cross::virtual_offers(&whole, index, taker);
+                Some(offers.take_while(|offer| shown.iter().any(|level| level.0 == offer.0)).collect())
+            };
+            runner.virtual_to_back = part(Side::Back, &runner.to_back);
+            runner.virtual_to_lay = part(Side::Lay, &runner.to_lay);
+        }
+        book
+    }
+
     /// `None` for a plain book.
     pub(crate) fn into_view(self) -> Option<DepthView> {
         let Self { market, status, in_play, sequence, mut runners, version, last_match_at } = self;

@@ -45,6 +45,7 @@ mirror! {
         version: Option<u64>,
         settled_at: Option<u64>,
         finalised: Option<bool>,
+        winners: Option<u16>,
     }
 }
 
@@ -70,6 +71,7 @@ impl From<MarketRow> for MarketSummary {
             version: Some(row.version),
             settled_at: row.settled_at,
             finalised: Some(row.finalised),
+            winners: Some(row.winners),
             ..row.summary.into()
         }
     }
@@ -89,6 +91,7 @@ impl MarketSummary {
             version: self.version?,
             settled_at: self.settled_at,
             finalised: self.finalised?,
+            winners: self.winners?,
             summary: self.into(),
         })
     }

@@ -8,6 +8,7 @@ use stakehold_actors::{
     domain::{
         catalogue::{BettingType, Catalogue, LadderType, MarketState, RunnerCatalogue},
         options::NonRunners,
+        starting_price::Reconciliation,
         types::{
             EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, Reference, RunnerDefinition,
             RunnerId, WinFraction,
@@ -44,6 +45,8 @@ mirror! {
         metadata: BTreeMap<String, String>,
         status: Option<RunnerStatus>,
         removed_at: Option<u64>,
+        /// In hundredths, once the market is reconciled.
+        starting_price: Option<u32>,
     }
 }
 
@@ -274,6 +277,10 @@ pub struct Market {
     /// Up to 16 labels that markets with related outcomes share.
     #[serde(default, skip_serializing_if = "super::is_default")]
     pub related: Vec<String>,
+    /// Present in a market with the flag `starting_price`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<named::Reconciliation>)]
+    pub reconciliation: Option<Reconciliation>,
 }
 
 impl From<MarketView> for Market {
@@ -331,6 +338,7 @@ impl From<MarketView> for Market {
             rules: None,
             flags: None,
             related: Vec::new(),
+            reconciliation: None,
         }
     }
 }
@@ -379,10 +387,12 @@ impl From<MarketState> for Market {
             sequence: Some(state.sequence),
             settled_at: state.settled_at,
             last_match_at: state.last_match_at,
+            reconciliation: state.catalogue.flags.starting_price.then_some(state.reconciliation),
             ..state.view.into()
         };
         for runner in &mut market.runners {
             runner.removed_at = state.removed_at.get(&runner.runner).copied();
+            runner.starting_price = state.starting_prices.get(&runner.runner).copied();
         }
         market.with_catalogue(state.catalogue)
     }
@@ -399,6 +409,8 @@ impl Market {
             removed_at: self.runners.iter().filter_map(|runner| Some((runner.runner, runner.removed_at?))).collect(),
             settled_at: self.settled_at,
             last_match_at: self.last_match_at,
+            reconciliation: self.reconciliation.unwrap_or_default(),
+            starting_prices: self.runners.iter().filter_map(|row| Some((row.runner, row.starting_price?))).collect(),
             view: self.into(),
         })
     }

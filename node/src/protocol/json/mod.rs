@@ -9,6 +9,8 @@
 //! - [`cleared`]: results in settled markets.
 //! - [`books`]: books and feed events.
 //! - [`orders`], [`changes`]: placing, cancelling and changing orders.
+//! - [`batches`]: several orders under one reference.
+//! - [`starting_prices`]: projected and actual starting prices.
 //! - [`order_state`]: an order's state and fills.
 //! - [`cluster`]: status and audit.
 //! - [`dev`]: the nodes of `stakehold dev`.
@@ -21,7 +23,10 @@ use serde::{Deserialize, Serialize};
 use stakehold_actors::api::{Details, Response};
 use utoipa::ToSchema;
 
+use super::problem::Problem;
+
 pub mod accounts;
+pub mod batches;
 pub mod books;
 pub mod catalogue;
 pub mod changes;
@@ -37,6 +42,7 @@ pub mod named;
 mod new_market;
 mod order_state;
 pub mod orders;
+pub mod starting_prices;
 pub mod stats;
 pub mod streams;
 pub(crate) mod time;
@@ -99,6 +105,9 @@ pub struct ErrorDetail {
     /// Milliseconds to wait before retrying.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retry_after_ms: Option<u64>,
+    /// The position of the order for which an all-or-nothing batch was refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub index: Option<u16>,
 }
 
 /// The body of a `CURSOR_TRIMMED` response.
@@ -170,13 +179,13 @@ pub fn encode_detailed(response: Response, mut details: Details) -> Vec<u8> {
             self_cancelled: cancelled_by(view.order),
             ..orders::Order::new(facts_of(view.order), view)
         }),
-        R::Orders(list) => {
+        R::Orders(list) | R::Batch(Ok(list)) => {
             let orders = list.into_iter().map(|view| orders::Order::new(facts_of(view.order), view)).collect();
             bytes(&orders::Orders { orders, next: None })
         }
         R::Done => bytes(&Empty {}),
         R::Status(view) => bytes(&cluster::Status::from(*view)),
-        R::Audit(view) => bytes(&cluster::Audit::from(*view)),
+        R::Audit(view) => bytes(&cluster::Audit { cross: Some(details.cross), ..(*view).into() }),
         R::Accounts(list) => bytes(&accounts::Accounts { accounts: all(list) }),
         R::Event(event) => bytes(&catalogue::CatalogueEvent::from(*event)),
         R::Events(page) => bytes(&catalogue::CatalogueEvents { events: all(page.items), next: page.next }),
@@ -192,6 +201,10 @@ pub fn encode_detailed(response: Response, mut details: Details) -> Vec<u8> {
         R::Depth(view) => bytes(&market_data::BookDepth::from(*view)),
         R::PriceHistory(runners) => bytes(&market_data::Prices { runners: all(runners) }),
         R::Trades(page) => bytes(&market_data::Trades::from(page)),
+        R::Batch(Err(refused)) => bytes(&Problem::from(refused).body("")),
+        R::Heartbeat { expired_at } => bytes(&accounts::HeartbeatReport { expired_at }),
+        R::Funds { account, complete } => bytes(&accounts::Funds { account: account.into(), complete }),
+        R::StartingPrices(prices) => bytes(&starting_prices::StartingPrices::from(prices)),
     }
 }
 

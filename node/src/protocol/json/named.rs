@@ -95,8 +95,8 @@ macro_rules! words {
 words!(Side, "BACK" "LAY", "A back wins if the runner wins, a lay if it does not.");
 words!(
     Persistence,
-    "LAPSE" "PERSIST",
-    "Whether an order's unmatched part lapses or persists when the market turns in-play."
+    "LAPSE" "PERSIST" "MARKET_ON_CLOSE",
+    "Whether an order's unmatched part lapses, persists or takes the starting price when the market turns in-play."
 );
 words!(MarketStatus, "INACTIVE" "OPEN" "SUSPENDED" "CLOSED", "Orders are accepted while the market is `OPEN`.");
 words!(
@@ -105,7 +105,23 @@ words!(
     "`COVERED`: margins include a reserve, so removing a runner leaves no account in debt. `UNCOVERED`: margins are \
      smaller, and the operator bears such debts. `NONE`: no runner can be removed."
 );
-words!(BettingType, "ODDS", "What a price means: decimal odds.");
+words!(BettingType, "ODDS", "What a price means: decimal odds. Line and handicap markets are not offered.");
 words!(LadderType, "CLASSIC", "The prices that orders may have.");
-words!(LapseReason, "TURNED_IN_PLAY" "RUNNER_REMOVED" "MARKET_CLOSED", "Why an order's unmatched part lapsed.");
+words!(
+    LapseReason,
+    "TURNED_IN_PLAY" "RUNNER_REMOVED" "MARKET_CLOSED" "RECONCILED",
+    "Why an order's unmatched part lapsed."
+);
 words!(BetOutcome, "WON" "LOST" "DEAD_HEAT" "VOID", "From the bettor's side: a lay on a loser has won.");
+words!(
+    OrderType,
+    "LIMIT" "LIMIT_ON_CLOSE" "MARKET_ON_CLOSE",
+    "`LIMIT`, the default, enters the book. The others wait for the starting price, with or without a limit, and \
+     cannot be cancelled."
+);
+words!(Reconciliation, "PENDING" "RUNNING" "DONE", "How far the auctions for the starting prices are.");
+words!(
+    FillKind,
+    "DIRECT" "CROSS" "STARTING_PRICE",
+    "A match in the runner's book, a leg of a cross-match, or a match in the auction for the starting price."
+);

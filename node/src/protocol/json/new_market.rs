@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{
+    Deserialize, Deserializer, Serialize,
+    de::{DeserializeOwned, Error as _},
+};
 use stakehold_actors::domain::{
     catalogue::{BettingType, Catalogue, LadderType, RunnerCatalogue},
     options::{MarketOptions, NonRunners},
@@ -12,8 +15,9 @@ use utoipa::ToSchema;
 
 use super::{
     catalogue::{MarketFlags, catalogue_fields},
-    mirror, named, time,
+    lenient, mirror, named, time,
 };
+use crate::protocol::rule_texts::ODDS_MARKETS_ONLY;
 
 mirror! {
     #[serde(deny_unknown_fields)]
@@ -95,10 +99,10 @@ pub struct CreateMarket {
     #[serde(default, deserialize_with = "time::optional", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::Time>)]
     pub market_time: Option<u64>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "odds_only", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::BettingType>)]
     pub betting_type: Option<BettingType>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "odds_only", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<named::LadderType>)]
     pub ladder_type: Option<LadderType>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -115,6 +119,12 @@ pub struct CreateMarket {
     pub related: Vec<String>,
 }
 
+/// Reads a betting or ladder type, and explains why the types of other exchanges are refused.
+fn odds_only<'de, D: Deserializer<'de>, T: DeserializeOwned>(deserializer: D) -> Result<Option<T>, D::Error> {
+    let word = Option::<String>::deserialize(deserializer)?.map(|text| lenient::word(&text));
+    word.transpose().map_err(|error| D::Error::custom(format_args!("{error}: {ODDS_MARKETS_ONLY}")))
+}
+
 fn runners<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<NewRunner>, D::Error> {
     #[derive(Deserialize)]
     #[serde(deny_unknown_fields)]
@@ -122,11 +132,15 @@ fn runners<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<NewRunner>,
         id: Option<RunnerId>,
         name: String,
         factor: Option<u32>,
+        handicap: Option<f64>,
         #[serde(default)]
         metadata: BTreeMap<String, String>,
     }
 
     let given = Vec::<Given>::deserialize(deserializer)?;
+    if given.iter().any(|runner| runner.handicap.is_some_and(|handicap| handicap != 0.0)) {
+        return Err(D::Error::custom(ODDS_MARKETS_ONLY));
+    }
     let numbered = number_runners(given.iter().map(|runner| (runner.id, runner.name.clone())).collect());
     let runners = numbered.into_iter().zip(given);
     Ok(runners

@@ -7,7 +7,7 @@ use stakehold_actors::domain::{
 };
 use utoipa::ToSchema;
 
-use super::{all, mirror, named};
+use super::{all, mirror, named, starting_prices::StartingPriceTerms};
 
 /// An order's current state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -92,6 +92,13 @@ pub struct Order {
     /// Whether earlier fills were left out.
     #[serde(default, skip_serializing_if = "super::is_default")]
     pub more_fills: bool,
+    /// The fills that were left out, as pairs of price and total size.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<Vec<i64>>)]
+    pub earlier_fills: Vec<(u32, Minor)>,
+    /// Present if the order was placed at the starting price. Until a lay is matched, its sizes are liabilities.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sp: Option<StartingPriceTerms>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -149,6 +156,8 @@ impl Order {
             settled_at: facts.cleared.map(|bet| bet.settled_at),
             fills: None,
             more_fills: false,
+            earlier_fills: Vec::new(),
+            sp: facts.sp.map(Into::into),
         }
     }
 
@@ -158,13 +167,15 @@ impl Order {
         let cleared = self
             .outcome
             .and_then(|outcome| Some(ClearedBet { outcome, profit: self.profit?, settled_at: self.settled_at? }));
-        OrderFacts { refs, matched_at, cancelled_at, lapsed_at, lapse_reason, price_reduced, cleared }
+        let sp = self.sp.clone().map(Into::into);
+        OrderFacts { refs, matched_at, cancelled_at, lapsed_at, lapse_reason, price_reduced, cleared, sp }
     }
 
     /// `None` without the owner or the fills.
     pub(crate) fn into_detail(mut self) -> Option<OrderDetail> {
         let (account, fills) = (self.account?, all(self.fills.take()?));
-        Some(OrderDetail { account, fills, facts: self.facts(), more_fills: self.more_fills, order: self.into() })
+        let (more_fills, earlier_fills) = (self.more_fills, std::mem::take(&mut self.earlier_fills));
+        Some(OrderDetail { account, fills, facts: self.facts(), more_fills, earlier_fills, order: self.into() })
     }
 }
 
@@ -175,8 +186,8 @@ impl From<OrderView> for Order {
 }
 
 impl From<OrderDetail> for Order {
-    fn from(OrderDetail { account, order, facts, fills, more_fills }: OrderDetail) -> Self {
-        Self { account: Some(account), fills: Some(all(fills)), more_fills, ..Self::new(facts, order) }
+    fn from(OrderDetail { account, order, facts, fills, more_fills, earlier_fills }: OrderDetail) -> Self {
+        Self { account: Some(account), fills: Some(all(fills)), more_fills, earlier_fills, ..Self::new(facts, order) }
     }
 }
 

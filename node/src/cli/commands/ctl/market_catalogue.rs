@@ -48,6 +48,12 @@ pub struct CatalogueArgs {
     /// Charge every account the full commission.
     #[arg(long)]
     no_discount: bool,
+    /// Also match orders against those on all other runners. Implies --non-runners NONE.
+    #[arg(long)]
+    cross_matching: bool,
+    /// Take bets at the starting price.
+    #[arg(long)]
+    starting_price: bool,
     /// A runner's advertised reduction factor in per cent, such as 3=16.2; repeat for several.
     #[arg(long, value_name = "RUNNER=FACTOR", value_parser = parse::runner_factor)]
     runner_factor: Vec<(RunnerId, u32)>,
@@ -59,8 +65,13 @@ pub struct CatalogueArgs {
 impl From<CatalogueArgs> for Catalogue {
     fn from(args: CatalogueArgs) -> Self {
         let CatalogueArgs { market_time, race_type, regulator, rules, related, .. } = args;
-        let flags =
-            MarketFlags { in_play: !args.no_in_play, persistence: !args.no_persistence, discount: !args.no_discount };
+        let flags = MarketFlags {
+            in_play: !args.no_in_play,
+            persistence: !args.no_persistence,
+            discount: !args.no_discount,
+            cross_matching: args.cross_matching,
+            starting_price: args.starting_price,
+        };
         let mut catalogue = Self { market_time, race_type, regulator, rules, related, flags, ..Self::default() };
         for (runner, factor) in args.runner_factor {
             catalogue.runners.entry(runner).or_default().factor = Some(factor);
@@ -192,8 +203,8 @@ async fn search(session: &Session<'_>, args: ListArgs) -> Result<Markets, Client
 /// Scripts find a market's number by the label `Market`, so none of these labels starts with that word.
 pub fn facts(state: &MarketState) -> Vec<(&'static str, String)> {
     let Catalogue { market_time, race_type, regulator, rules, flags, related, .. } = state.catalogue.clone();
-    let flags = [(flags.in_play, "in-play"), (flags.persistence, "persistence"), (flags.discount, "discount")];
-    let barred: Vec<&str> = flags.into_iter().filter_map(|(allowed, name)| (!allowed).then_some(name)).collect();
+    let allowances = [(flags.in_play, "in-play"), (flags.persistence, "persistence"), (flags.discount, "discount")];
+    let barred: Vec<&str> = allowances.into_iter().filter_map(|(allowed, name)| (!allowed).then_some(name)).collect();
     show::known([
         ("Version", Some(state.version.to_string())),
         ("Advertised", market_time.map(show::time)),
@@ -202,6 +213,8 @@ pub fn facts(state: &MarketState) -> Vec<(&'static str, String)> {
         ("Race type", race_type),
         ("Regulator", regulator),
         ("Not allowed", (!barred.is_empty()).then(|| barred.join(", "))),
+        ("Cross-matching", flags.cross_matching.then(|| "yes".into())),
+        ("Starting price", flags.starting_price.then(|| show::word(state.reconciliation))),
         ("Related", (!related.is_empty()).then(|| related.join(", "))),
         ("Rules", rules),
     ])

@@ -12,6 +12,12 @@ pub(super) const ACCOUNT: Route =
     })
     .answer::<accounts::Account>();
 
+pub(super) const FUNDS: Route =
+    call(Method::GET, "/v1/accounts/{account}/funds", "funds", "Get an account once its credits arrive", |input| {
+        Ok(Request::GetFunds { account: input.account()? })
+    })
+    .answer::<accounts::Funds>();
+
 pub(super) const ACCOUNTS: Route =
     call(Method::GET, "/v1/accounts", "accounts", "List accounts by number, page by page", |input| {
         Ok(Request::ListAccounts { after: input.query.get("after").map(AccountId), limit: input.query.limit() })

@@ -1,4 +1,4 @@
-//! Routes for traded volume, positions, price history and trades.
+//! Routes for traded volume, positions, price history, trades and starting prices.
 
 use hyper::Method;
 use stakehold_actors::{
@@ -10,7 +10,7 @@ use stakehold_actors::{
 };
 
 use super::{ACCOUNT, Act, CURSOR, PAGE_LIMIT, Route, Special, call, route};
-use crate::protocol::json::market_data;
+use crate::protocol::json::{market_data, starting_prices::StartingPrices};
 
 const BUCKET_MS_DEFAULT: u64 = 60_000;
 
@@ -64,3 +64,12 @@ pub(super) const TRADES: Route =
         PAGE_LIMIT,
     ])
     .answer::<market_data::Trades>();
+
+pub(super) const STARTING_PRICES: Route = call(
+    Method::GET,
+    "/v1/markets/{market}/starting-prices",
+    "starting_prices",
+    "Get a market's near, far and actual starting prices",
+    |input| Ok(Request::StartingPrices { market: input.market()? }),
+)
+.answer::<StartingPrices>();

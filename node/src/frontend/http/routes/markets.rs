@@ -7,15 +7,13 @@ use super::{Act, Route, Special, call, route};
 use crate::protocol::json::{Empty, books, market_data, markets};
 
 pub(super) const BOOK: Route =
-    call(Method::GET, "/v1/markets/{market}/book", "book", "Get a market's order book", |input| {
-        let (market, query) = (input.market()?, input.query);
-        if query.is_empty() {
-            return Ok(Request::Book { market });
-        }
-        Ok(Request::Depth { market, depth: query.count("depth"), traded: query.flag("traded") })
-    })
-    .query(&[("depth", "Price levels on each side. Defaults to all."), ("traded", "Adds the traded volume by price.")])
-    .answer::<market_data::BookDepth>();
+    route(Method::GET, "/v1/markets/{market}/book", "book", "Get a market's order book", Act::Special(Special::Book))
+        .query(&[
+            ("depth", "Price levels on each side. Defaults to all."),
+            ("traded", "Adds the traded volume by price."),
+            ("virtual", "Includes the virtual offers of a market with cross-matching."),
+        ])
+        .answer::<market_data::BookDepth>();
 
 pub(super) const FEED: Route = route(
     Method::GET,
@@ -72,6 +70,20 @@ pub(super) const IN_PLAY: Route = route(
 )
 .operator()
 .body::<markets::TurnInPlay>()
+.answer::<markets::Market>();
+
+pub(super) const RECONCILE: Route = call(
+    Method::POST,
+    "/v1/markets/{market}/reconcile",
+    "reconcile",
+    "Suspend, and fix the starting prices",
+    |input| {
+        input.json::<Empty>()?;
+        Ok(Request::Reconcile { market: input.market()? })
+    },
+)
+.operator()
+.body::<Empty>()
 .answer::<markets::Market>();
 
 pub(super) const SETTLE: Route = route(

@@ -4,6 +4,7 @@
 //! [`Input`] to a [`Request`]. The others are named in [`Special`] and handled in [`special`](super::special).
 
 mod accounts;
+mod batches;
 mod catalogue;
 mod cleared;
 mod cluster;
@@ -97,6 +98,7 @@ pub enum Special {
     DevNodes,
     StopNode,
     StartNode,
+    Book,
 }
 
 /// Name and description of a query parameter.
@@ -184,6 +186,9 @@ pub static ROUTES: &[Route] = &[
     orders::LIST_ORDERS,
     orders::CANCEL_ALL,
     orders::HEARTBEAT,
+    batches::PLACE,
+    batches::REPLACE,
+    batches::AMEND,
     markets::BOOK,
     markets::FEED,
     markets::MARKET,
@@ -195,6 +200,7 @@ pub static ROUTES: &[Route] = &[
     market_data::POSITION,
     market_data::PRICES,
     market_data::TRADES,
+    market_data::STARTING_PRICES,
     catalogue::EVENTS,
     catalogue::EVENT,
     catalogue::PUT_EVENT,
@@ -203,12 +209,14 @@ pub static ROUTES: &[Route] = &[
     markets::OPEN,
     markets::SUSPEND,
     markets::IN_PLAY,
+    markets::RECONCILE,
     markets::SETTLE,
     markets::RESETTLE,
     markets::VOID,
     markets::FINALISE,
     markets::REMOVE_RUNNER,
     accounts::ACCOUNT,
+    accounts::FUNDS,
     accounts::ACCOUNTS,
     accounts::CREATE_ACCOUNT,
     tokens::ISSUE_TOKEN,

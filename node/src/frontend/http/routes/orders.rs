@@ -141,6 +141,11 @@ pub(super) const CANCEL_ALL: Route =
 pub(super) const HEARTBEAT: Route =
     call(Method::POST, "/v1/heartbeat", "heartbeat", "Arm or renew the heartbeat that keeps orders alive", |input| {
         let body = input.json::<accounts::Heartbeat>()?;
-        Ok(Request::Heartbeat { account: input.acting(body.account)?, timeout_ms: body.timeout_ms })
+        let (account, timeout_ms) = (input.acting(body.account)?, body.timeout_ms);
+        Ok(match body.nonce {
+            None => Request::Heartbeat { account, timeout_ms },
+            Some(nonce) => Request::RenewHeartbeat { account, timeout_ms, nonce },
+        })
     })
-    .body::<accounts::Heartbeat>();
+    .body::<accounts::Heartbeat>()
+    .answer::<accounts::HeartbeatReport>();

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use stakehold_actors::{
     api::{Request, Response},
     domain::{
+        batch::{BATCH_MAX, CHANGES_MAX},
         cell::MAX_HEARTBEAT_MS,
         market::{BET_DELAY_MAX_S, RUNNERS_MAX},
         settlement::WHOLE_FACTOR,
@@ -105,6 +106,11 @@ pub(super) fn body(name: &str) -> Value {
             {"runner": 1, "side": "LAY", "price": 1, "size": 1000, "persistence": "PERSIST", "post_only": true},
         ]}),
         "cancel" => json!({"account": 7, "orders": [{"order": 1}, {"reference": "a", "index": 2, "reduction": 5}]}),
+        "place_batch" => json!({"account": 7, "orders": [
+            {"runner": 1, "side": "LAY", "type": "LIMIT_ON_CLOSE", "price": 350, "liability": 1000},
+        ]}),
+        "replace_orders" => json!({"account": 7, "orders": [{"order": 1, "price": 360}]}),
+        "amend_orders" => json!({"account": 7, "orders": [{"order": 1, "persistence": "MARKET_ON_CLOSE"}]}),
         "replace" => json!({"account": 7, "price": 360}),
         "persistence" => json!({"account": 7, "persistence": "PERSIST"}),
         "cancel_all" => json!({"account": 7, "market": 100_000_001}),
@@ -146,7 +152,7 @@ async fn every_route_answers_as_the_document_says() {
         }
         // These parameters add fields to the response.
         path += match route.name {
-            "book" => "?traded=1",
+            "book" => "?traded=1&virtual=1",
             "markets" => "?limit=1",
             _ => "",
         };
@@ -242,7 +248,10 @@ async fn the_document_knows_every_header_that_is_read_and_sent() {
 #[test]
 fn documented_bounds_match_enforced_bounds() {
     let document = serde_json::to_value(crate::frontend::http::openapi::document()).unwrap();
-    let bounds: [(&str, &str, u64); 13] = [
+    let bounds: [(&str, &str, u64); 16] = [
+        ("PlaceBatch/properties/orders", "maxItems", BATCH_MAX as u64),
+        ("ReplaceOrders/properties/orders", "maxItems", CHANGES_MAX as u64),
+        ("AmendOrders/properties/orders", "maxItems", CHANGES_MAX as u64),
         ("Place/properties/orders", "maxItems", bounds::ORDERS_MAX as u64),
         ("Cancel/properties/orders", "maxItems", bounds::ORDERS_MAX as u64),
         ("CreateAccount/properties/account", "maximum", AccountId::MAX.0),

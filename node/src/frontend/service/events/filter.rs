@@ -88,6 +88,7 @@ fn holder(account: Account) -> Option<AccountId> {
         | Account::Clearing(_)
         | Account::Commission
         | Account::Rounding
+        | Account::Cross
         | Account::Transit { .. } => None,
     }
 }
