@@ -279,7 +279,7 @@ fn check_start(start: Option<u64>) -> Result<(), ClientError> {
     }
 }
 
-async fn view(session: &Session<'_>, request: Request) -> Result<MarketView, ClientError> {
+pub(super) async fn view(session: &Session<'_>, request: Request) -> Result<MarketView, ClientError> {
     match session.call(request).await? {
         Response::Market(view) => Ok(*view),
         other => Err(unexpected(&other)),

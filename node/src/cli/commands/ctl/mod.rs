@@ -2,7 +2,7 @@
 //!
 //! - [`accounts`], [`markets`], [`orders`], [`cluster`], [`events`]: the commands.
 //! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`]: further
-//!   commands.
+//!   commands. [`hook`]: market operations for test harnesses.
 //! - [`parse`]: argument parsers. [`selection`]: shared filters. [`show`]: tables and JSON.
 //! - [`mod@failure`], [`invocation`]: errors, and the command that retries. [`local_status`]: status without a quorum.
 //!
@@ -15,6 +15,7 @@ mod cluster;
 mod dev_nodes;
 mod events;
 mod failure;
+mod hook;
 mod invocation;
 mod local_status;
 mod market_catalogue;
@@ -112,6 +113,8 @@ pub enum CtlCommand {
     /// Sporting events: the races and matches that markets belong to.
     #[command(subcommand)]
     Catalogue(catalogue::CatalogueCommand),
+    /// Operate markets for a test harness of the Betfair-compatible API: JSON in, JSON out.
+    Hook(hook::HookArgs),
 }
 
 /// Notices about earlier tokens, printed with a new one.
@@ -211,6 +214,7 @@ impl<'a> Session<'a> {
             CtlCommand::Ledger(command) => cluster::audit(self, command).await,
             CtlCommand::Catalogue(command) => catalogue::run(self, command).await,
             CtlCommand::Events(args) => events::execute(self, &args).await,
+            CtlCommand::Hook(args) => Ok(hook::run(self, &args).await),
         }
     }
 
@@ -304,12 +308,13 @@ async fn attempt(
     let invocation = Invocation { words, globals: globals.chain(args.json.then(|| "--json".into())).collect() };
     let data = args.data.unwrap_or_else(data_dir);
     let session = Session::new(target, &data, entropy, tell, invocation).map_err(|error| Failure::plain(&error))?;
+    let takes_reference = !matches!(args.command, CtlCommand::Hook(_));
     let mut running = pin!(session.execute(args.command));
     let outcome = loop {
         if let Ok(outcome) = tokio::time::timeout(NOTICE_AFTER, &mut running).await {
             break outcome;
         }
-        if let Some(retry) = session.retry() {
+        if let Some(retry) = session.retry().filter(|_| takes_reference) {
             notice(&retry);
             break running.await;
         }
