@@ -309,7 +309,7 @@ impl Book {
     }
 }
 
-fn opposite(side: Side) -> Side {
+pub(super) fn opposite(side: Side) -> Side {
     match side {
         Side::Back => Side::Lay,
         Side::Lay => Side::Back,
@@ -317,7 +317,7 @@ fn opposite(side: Side) -> Side {
 }
 
 /// Whether a taker accepts an offer at `tick`: a back at its limit or higher, a lay at its limit or lower.
-fn accepts(taker: Side, limit: Tick, tick: Tick) -> bool {
+pub(super) fn accepts(taker: Side, limit: Tick, tick: Tick) -> bool {
     match taker {
         Side::Back => tick >= limit,
         Side::Lay => tick <= limit,

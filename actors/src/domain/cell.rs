@@ -1,7 +1,7 @@
 //! The state machine that one Raft group replicates. [`Cell`] describes how to drive it.
 //!
 //! - Wallet commands: `accounts`, `fund`, `heartbeat`.
-//! - Market commands: `orders`, `cancel`, `lifecycle`, `settle`, `archive`.
+//! - Market commands: `orders`, `batch`, `cancel`, `lifecycle`, `settle`, `archive`.
 //! - Events, searches and reports: `catalogue`, `order_details`, `cleared`.
 //! - All money movement: `apply_context`.
 //! - Stored verdicts and their eviction: `dedup`, `refusals`.
@@ -13,6 +13,7 @@ mod accounts;
 mod apply_context;
 mod archive;
 mod audit;
+mod batch;
 mod cancel;
 mod catalogue;
 mod cleared;
@@ -43,8 +44,14 @@ use stakehold_raft::{
 };
 
 use self::{
-    apply_context::ApplyContext, archive::ArchiveState, audit::Audits, dedup::Verdicts, journal::Recorder,
-    markets::Markets, settle::ACCOUNTS_PER_STEP,
+    apply_context::ApplyContext,
+    archive::ArchiveState,
+    audit::{Audits, CrossIncome},
+    dedup::Verdicts,
+    heartbeat::Expiry,
+    journal::Recorder,
+    markets::Markets,
+    settle::ACCOUNTS_PER_STEP,
 };
 pub use self::{
     archive::Orders,
@@ -123,6 +130,9 @@ pub struct Cell {
     events: Buckets<EventId, Event>,
     results: Buckets<AccountId, Results>,
     locator: Arc<OrderLocator>,
+    /// This and the next are empty before [`format::BETTING_PRODUCTS`].
+    expiries: Buckets<AccountId, Expiry>,
+    cross: CrossIncome,
     verdicts: Verdicts,
     markets: Markets,
     /// Scratch buffers, empty between uses.
@@ -201,6 +211,8 @@ impl Cell {
             events: Buckets::default(),
             results: Buckets::default(),
             locator: Arc::default(),
+            expiries: Buckets::default(),
+            cross: CrossIncome::default(),
             verdicts: Verdicts::default(),
             markets: Markets::default(),
             changes: Changes::default(),
@@ -306,7 +318,14 @@ impl Cell {
             Command::Settle { market, result, reference } => self.settle(ctx, market, result, &reference),
             Command::Resettle { market, result, reference } => self.resettle(ctx, market, result, &reference),
             Command::Finalise { market } => self.finalise(ctx, market),
-            Command::Amend(_) | Command::RenewHeartbeat { .. } | Command::Reconcile { .. } => Err(Refusal::WrongState),
+            Command::Amend(call) => self.amend(ctx, &call),
+            Command::RenewHeartbeat { account, timeout_ms, nonce } => {
+                self.renew_heartbeat(ctx, account, timeout_ms, nonce)
+            }
+            Command::Reconcile { market } => {
+                self.require_catalogue()?;
+                self.begin_reconciliation(ctx, market, Market::reconcile)
+            }
             Command::Marker { audit } => {
                 self.start_audit(ctx, audit);
                 Ok(Verdict::Done)
@@ -445,6 +464,7 @@ impl Machine for Cell {
                 Deadline::Settlement(market) => cell.settlement_step(ctx, market),
                 Deadline::Filing(market) => cell.archive_orders(ctx, market),
                 Deadline::Refusals(market, account) => cell.evict_refusals(ctx, market, account),
+                Deadline::Reconciliation(market) => cell.reconciliation_step(ctx, market),
             });
         }
     }

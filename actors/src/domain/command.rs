@@ -177,6 +177,11 @@ impl Instruction {
         OrderKey { account: self.account(), market: self.market(), reference: reference.clone(), index }
     }
 
+    /// The number of orders that it creates. They have consecutive indexes, from that of its key.
+    pub fn order_count(&self) -> usize {
+        if let Self::Batch(batch) = self { batch.orders.len() } else { 1 }
+    }
+
     /// A non-zero hash of the instruction, used to detect a reference that is reused for other content.
     pub fn content(&self) -> u64 {
         content(self)

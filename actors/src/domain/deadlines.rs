@@ -26,6 +26,8 @@ pub enum Deadline {
     Filing(MarketId),
     /// The account's oldest refusals in a market, or those of its wallet, are evicted.
     Refusals(Option<MarketId>, AccountId),
+    /// The next runner's auction for its starting price.
+    Reconciliation(MarketId),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,6 +1,7 @@
 //! One market: its order books, positions, lifecycle and settlement. [`Market`] describes how to drive it.
 
 mod accounts;
+mod batch;
 mod cancel;
 mod changes;
 mod check;
@@ -9,6 +10,7 @@ mod details;
 mod extension;
 mod fills;
 mod forecast;
+mod house;
 mod lifecycle;
 mod limits;
 mod listing;
@@ -19,11 +21,14 @@ mod notes;
 mod orders;
 mod place;
 mod prefetch;
+mod reconcile;
 mod refs;
 mod removal;
 mod rounding;
+mod route;
 mod screens;
 mod settle;
+mod sp_orders;
 mod trades;
 mod unmatched;
 mod views;
@@ -73,6 +78,8 @@ use super::{
 /// 1. [`new`](Self::new), then [`open`](Self::open).
 /// 2. Trade with [`place`](Self::place), [`replace`](Self::replace) and [`cancel`](Self::cancel). The operator may
 ///    [`suspend`](Self::suspend), [`turn_in_play`](Self::turn_in_play) or [`remove_runner`](Self::remove_runner).
+///    After [`reconcile`](Self::reconcile) or turning in-play, call [`reconciliation_step`](Self::reconciliation_step)
+///    while the market is [`reconciling`](Self::reconciling).
 /// 3. [`begin_settlement`](Self::begin_settlement), then [`settlement_step`](Self::settlement_step) until it returns
 ///    `true`.
 /// 4. To correct the result, [`resettle`](Self::resettle) and step again.

@@ -89,10 +89,11 @@ pub struct TradesQuery {
     pub limit: u32,
 }
 
-/// Orders a market's trades. Those of one sequence are all on one runner.
+/// Orders a market's trades.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct TradeKey {
     pub sequence: u64,
+    /// The trade's index in its delta.
     pub position: u32,
 }
 
@@ -110,7 +111,7 @@ pub struct PublicTrade {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TradesPage {
-    /// In execution order, including those on runners that were removed since.
+    /// In the feed's order, including those on runners that were removed since.
     pub trades: Vec<PublicTrade>,
     /// `None` on the last page.
     pub next: Option<TradeKey>,

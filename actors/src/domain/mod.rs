@@ -16,6 +16,7 @@
 //! iteration over a randomly seeded map. The domain imports nothing from the rest of this crate. Invariants I1 to I9
 //! are listed in `docs/architecture.md`, section 3.
 
+mod auction;
 pub mod batch;
 pub mod book;
 pub mod buckets;

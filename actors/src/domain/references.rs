@@ -61,6 +61,15 @@ impl Key {
         Self::wallet(Self::OPERATOR, reference)
     }
 
+    pub(crate) fn of_request(order: &OrderRequest) -> Self {
+        Self::of_order(order.account, order.market, &order.reference, order.index)
+    }
+
+    /// Among a market's verdicts, no order has such a key.
+    pub(crate) fn amendments(account: AccountId, reference: &Reference) -> Self {
+        Self::wallet(account, reference)
+    }
+
     /// The key of the first order in the instruction's call.
     pub(crate) fn call(instruction: &Instruction) -> Self {
         Self::of_order(instruction.account(), instruction.market(), instruction.reference().0, 0)
@@ -106,23 +115,42 @@ pub enum Stored {
     },
     MarketCreated(MarketId),
     Done,
+    /// See [`Verdict::Amended`](super::command::Verdict::Amended).
+    Amended {
+        outcomes: Vec<Result<Minor, Refusal>>,
+        released: Minor,
+    },
 }
 
 impl Stored {
     pub fn order(instruction: &Instruction, outcome: &Result<OrderView, Refusal>) -> Self {
         match (outcome, instruction.action()) {
             (Err(refusal), _) => Stored::Refused(*refusal),
-            (Ok(view), Action::Place(order)) if *view == rested(order, view.order, view.placed) => {
-                Stored::Rested { order: view.order, placed: view.placed }
-            }
+            (Ok(view), Action::Place(order)) => Self::placed(order, view),
             (Ok(view), _) => Stored::Accepted(view.clone()),
+        }
+    }
+
+    pub(crate) fn placed(order: &OrderRequest, view: &OrderView) -> Self {
+        if *view == rested(order, view.order, view.placed) {
+            Stored::Rested { order: view.order, placed: view.placed }
+        } else {
+            Stored::Accepted(view.clone())
         }
     }
 
     /// Rebuilds the instruction's original outcome.
     pub fn outcome(&self, instruction: &Instruction) -> Result<OrderView, Refusal> {
-        match (self, instruction.action()) {
-            (Stored::Rested { order, placed }, Action::Place(request)) => Ok(rested(request, *order, *placed)),
+        match instruction.action() {
+            Action::Place(request) => self.outcome_of(Some(request)),
+            Action::Batch(batch) => self.outcome_of(batch.request(0).as_ref()),
+            Action::Replace(_) => self.outcome_of(None),
+        }
+    }
+
+    pub(crate) fn outcome_of(&self, request: Option<&OrderRequest>) -> Result<OrderView, Refusal> {
+        match (self, request) {
+            (Stored::Rested { order, placed }, Some(request)) => Ok(rested(request, *order, *placed)),
             (Stored::Accepted(view), _) => Ok(view.clone()),
             (Stored::Refused(refusal), _) => Err(*refusal),
             _ => Err(Refusal::ReferenceReused),

@@ -19,7 +19,9 @@ const PAR: u32 = 100;
 struct Levels {
     /// Lowest price first. No stake is zero.
     net: SmallVec<[(u32, Minor); 1]>,
-    /// The most that the account loses if the runner wins, after any reductions. Cached from `net`.
+    /// Liabilities, in hundredths, of lays whose price is not known yet, so that no back covers them.
+    unpriced: i128,
+    /// The most that the account loses if the runner wins, after any reductions. Cached from the other fields.
     liability: Minor,
 }
 
@@ -30,8 +32,11 @@ impl Levels {
             Ok(at) => self.net[at].1 += stake,
             Err(at) => self.net.insert(at, (price, stake)),
         }
+    }
+
+    fn update_liability(&mut self) {
         // Over each gap between two prices, the account pays on the lay stake above it that no back above it covers.
-        let (mut above, mut hundredths) = (Minor::ZERO, 0_u128);
+        let (mut above, mut hundredths) = (Minor::ZERO, self.unpriced.unsigned_abs());
         for (at, &(price, stake)) in self.net.iter().enumerate().rev() {
             let lower = at.checked_sub(1).map_or(PAR, |below| self.net[below].0);
             above += stake;
@@ -63,6 +68,11 @@ impl Stakes {
         }
     }
 
+    /// As [`add_unmatched`](Self::add_unmatched), for a lay that may be matched at the starting price.
+    pub fn add_unpriced_lay(&mut self, runner: u16, price: u32, change: Minor) {
+        self.change(runner, |levels| levels.unpriced += i128::from(change.0) * i128::from(price - PAR));
+    }
+
     /// The position without any profit that a removal could take away.
     pub fn worst_case(&self, runner: u16, position: Position) -> Position {
         let win = self.find(runner).map_or(Minor::ZERO, |at| -self.0[at].1.liability);
@@ -75,17 +85,22 @@ impl Stakes {
     }
 
     fn add(&mut self, runner: u16, price: u32, stake: Minor) {
-        if stake == Minor::ZERO {
-            return;
+        if stake != Minor::ZERO {
+            self.change(runner, |levels| levels.add(price, stake));
         }
+    }
+
+    fn change(&mut self, runner: u16, change: impl FnOnce(&mut Levels)) {
         let at = self.find(runner).unwrap_or_else(|at| {
             // Most accounts bet on one or two runners.
             self.0.reserve_exact(1);
             self.0.insert(at, (runner, Levels::default()));
             at
         });
-        self.0[at].1.add(price, stake);
-        if self.0[at].1.net.is_empty() {
+        let levels = &mut self.0[at].1;
+        change(levels);
+        levels.update_liability();
+        if levels.net.is_empty() && levels.unpriced == 0 {
             self.0.remove(at);
         }
     }

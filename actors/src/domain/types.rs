@@ -338,7 +338,7 @@ impl Refusal {
             }
             Refusal::WouldMatch => "A post-only order would have matched at once; choose another price.",
             Refusal::NotFilled => "Not enough was on offer to fill the order at once.",
-            Refusal::Conflict => "Fill-or-kill and post-only exclude each other.",
+            Refusal::Conflict => "Fill-or-kill, post-only and the starting price exclude each other.",
             Refusal::AccountCap => "The order would exceed the account's exposure cap over all markets.",
             Refusal::MarketCap => "The order would exceed the exposure cap in this market.",
             Refusal::EventCap => "The order would exceed the exposure cap in this event.",

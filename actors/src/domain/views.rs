@@ -155,7 +155,7 @@ pub struct Trade {
 /// Selects a page of an account's orders.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OrdersPage {
-    /// Include only orders that rest in a book.
+    /// Include only orders that rest in a book or wait for the starting price.
     pub open: bool,
     /// Exclusive lower bound: the last id of the previous page.
     pub after: Option<OrderId>,

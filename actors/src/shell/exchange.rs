@@ -13,7 +13,7 @@ use super::{
     journal::Journals,
     leader::{self, Leaders},
     limits::Limits,
-    query::{Queries, details::details, fan_out::FanOut},
+    query::{Queries, details::details, fan_out::FanOut, funds::await_credits},
     replica::{CellReplica, ExchangeMachine, LocalCells},
     router::{
         Router,
@@ -132,7 +132,8 @@ impl Exchange {
                 return Box::pin(route(&self.router, self, cell, call)).await;
             }
             Request::Status => Response::Status(Box::new(Box::pin(self.status.cluster()).await)),
-            Request::Audit => Box::pin(self.auditor.audit(call.good_until)).await?,
+            Request::Audit => return Box::pin(self.auditor.audit(call.good_until)).await,
+            Request::GetFunds { account } => Box::pin(fan_out.funds(account)).await?,
             ref request => {
                 let cell = self.router.cell_of(request.spec().key)?;
                 return route(&self.router, self, cell, call).await;
@@ -187,12 +188,8 @@ impl Exchange {
             R::Meta(_) | R::Revoke { .. } | R::MetaIndex => {
                 Box::pin(self.auth.serve_meta(request)).await.map(PeerResponse::Meta)
             }
-            R::Audit { cell, audit, begin } => {
-                Box::pin(self.auditor.serve_part(cell, audit, begin)).await.map(PeerResponse::Audit)
-            }
-            R::WholeAudit { within_ms } => {
-                Box::pin(self.auditor.coordinate(within_ms)).await.map(PeerResponse::Response)
-            }
+            R::Audit { cell, audit, begin } => Box::pin(self.auditor.serve_part(cell, audit, begin)).await,
+            R::WholeAudit { within_ms } => Box::pin(self.auditor.coordinate(within_ms)).await.map(PeerResponse::from),
             R::Journal { cell, read } => Box::pin(self.journals.serve(cell, read)).await.map(PeerResponse::Journal),
             R::Stats { from, to } => Ok(PeerResponse::Stats(self.stats.local(from..to))),
             R::Status => Ok(PeerResponse::Status(self.status.report())),
@@ -212,6 +209,10 @@ impl LocalHandler for Exchange {
             let leader = self.leaders.local.live(cell)?;
             if leader.replica.awaits_founding_format() {
                 return Err(Failure::UNAVAILABLE);
+            }
+            if let Request::AwaitCredits { account, .. } = call.request {
+                Box::pin(await_credits(&self.router, &leader.replica, account)).await?;
+                return Ok((Response::Done, Details::default()));
             }
             if call.request.is_read() {
                 return Box::pin(self.queries.serve(&leader.replica, &call.request)).await;

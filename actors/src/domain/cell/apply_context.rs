@@ -265,7 +265,8 @@ impl Cell {
         measured.margin += market.margins_total() - before.0;
         measured.clearing += i128::from(market.clearing().0) - i128::from(before.1.0);
         measured.commission += i128::from(changes.commission.0);
-        measured.rounding += i128::from(changes.rounding.0);
+        measured.rounding += i128::from(changes.rounding.0) + i128::from(changes.cross.0);
+        self.cross.total += i128::from(changes.cross.0);
         for &order in &changes.orders {
             ctx.emit_verbose(|| {
                 let (account, order) = market.changed(order);
@@ -306,6 +307,7 @@ impl Cell {
                 MarketAccount::Clearing => Account::Clearing(market),
                 MarketAccount::Commission => Account::Commission,
                 MarketAccount::Rounding => Account::Rounding,
+                MarketAccount::Cross => Account::Cross,
             };
             if let MarketAccount::Margin(account) = posting.debit {
                 *moved.entry(account).or_default() -= posting.amount;

@@ -35,6 +35,14 @@ struct Audit {
     missing: BTreeSet<CellId>,
 }
 
+/// The part of [`Totals::rounding`] that is income from cross-matching. The encoding of the totals is fixed.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct CrossIncome {
+    pub total: i128,
+    /// By audit, the total at its cut, unless that was zero.
+    at_cuts: BTreeMap<u64, i128>,
+}
+
 impl Audits {
     /// Counts incoming money as in flight for every audit that still awaits the sender's marker.
     pub fn crossed(&mut self, from: CellId, money: i128) {
@@ -72,11 +80,15 @@ impl Cell {
         let totals = Totals { transit: 0, ..self.totals() };
         let checkpoint = self.checkpoint();
         self.record(ctx.stamp, &Record::Cut { audit: number, checkpoint });
+        if self.cross.total != 0 {
+            self.cross.at_cuts.insert(number, self.cross.total);
+        }
         let audits = &mut self.head.audits;
         audits.running.insert(number, Audit { totals, checkpoint, in_flight: 0, missing: others });
         while audits.running.len() > AUDITS_KEPT {
             let (oldest, _) = audits.running.pop_first().expect("there are more than are kept");
             audits.forgotten = oldest;
+            self.cross.at_cuts.remove(&oldest);
         }
         self.emit_audited(ctx, number);
     }
@@ -94,6 +106,16 @@ impl Cell {
             reached!("audit.crossed_by_money", part.in_flight != 0);
             ctx.emit(Effect::Audited(part));
         }
+    }
+
+    /// The house's income from cross-matching in this cell.
+    pub fn cross_income(&self) -> i128 {
+        self.cross.total
+    }
+
+    /// The same at an audit's cut.
+    pub fn cross_income_at(&self, audit: u64) -> i128 {
+        self.cross.at_cuts.get(&audit).copied().unwrap_or(0)
     }
 
     /// The highest number of any audit that has begun here; 0 if none has.

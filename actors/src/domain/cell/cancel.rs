@@ -73,7 +73,7 @@ impl Cell {
         ctx.emit(Effect::OrderDecided { key: order, content: ANY_CONTENT, outcome: Err(Refusal::Cancelled) });
     }
 
-    fn cancel_order(
+    pub(super) fn cancel_order(
         &mut self,
         ctx: &mut ApplyContext<'_>,
         account: AccountId,

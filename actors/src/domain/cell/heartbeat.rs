@@ -4,6 +4,7 @@
 //! are admitted but not yet funded, such as those in a bet delay, so every cell also advances the account's cancel
 //! epoch.
 
+use serde::{Deserialize, Serialize};
 use stakehold_raft::{machine::Stamp, reached};
 
 use super::{Cell, apply_context::ApplyContext};
@@ -21,7 +22,28 @@ pub const MIN_HEARTBEAT_MS: u64 = 500;
 /// A longer timeout would offer no useful protection.
 pub const MAX_HEARTBEAT_MS: u64 = 24 * 3_600_000;
 
+/// An account's last expired heartbeat.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Expiry {
+    at: Stamp,
+    /// The nonce of the renewal that reported it.
+    reported_to: Option<u64>,
+}
+
 impl Cell {
+    pub(super) fn renew_heartbeat(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        account: AccountId,
+        timeout_ms: u64,
+        nonce: u64,
+    ) -> Result<Verdict, Refusal> {
+        self.require_catalogue()?;
+        self.heartbeat(ctx, account, timeout_ms)?;
+        let report = |expiry: &mut Expiry| (*expiry.reported_to.get_or_insert(nonce) == nonce).then_some(expiry.at);
+        Ok(Verdict::Heartbeat { expired_at: self.expiries.get_mut(&account).and_then(report) })
+    }
+
     /// Arms or renews the heartbeat. A timeout of 0 disarms it.
     pub(super) fn heartbeat(
         &mut self,
@@ -53,6 +75,9 @@ impl Cell {
             "a heartbeat of account {account} expired that was not armed"
         );
         reached!("heartbeat.expired");
+        if self.format >= format::BETTING_PRODUCTS {
+            self.expiries.insert(account, Expiry { at: ctx.stamp, reported_to: None });
+        }
         ctx.emit(Effect::HeartbeatExpired { account });
         self.cancel_in_all(ctx, account);
     }

@@ -73,7 +73,8 @@ impl Cell {
         let house = [
             (Account::External, totals.external),
             (Account::Commission, totals.commission),
-            (Account::Rounding, totals.rounding),
+            (Account::Rounding, totals.rounding - self.cross_income()),
+            (Account::Cross, self.cross_income()),
         ];
         let mut balances: BTreeMap<_, _> = house.into_iter().filter(|(_, balance)| *balance != 0).collect();
         let mut add = |account, amount: Minor| {
@@ -108,8 +109,9 @@ impl Cell {
         }
         for order in &changes.orders {
             let (refs, lapse_reason) = (slot.market.refs_of(*order), slot.market.lapse_reason(*order));
+            let sp = slot.market.sp_terms_of(*order);
             let (account, order) = slot.market.changed(*order);
-            self.recorder.append(at, &Record::Order { account, order, refs, lapse_reason, sp: None });
+            self.recorder.append(at, &Record::Order { account, order, refs, lapse_reason, sp });
         }
     }
 

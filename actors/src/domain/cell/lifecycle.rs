@@ -50,7 +50,11 @@ impl Cell {
         let is_plain = *options == MarketOptions::default();
         let content =
             content(&if is_plain { Call::Create(&definition) } else { Call::CreateWith(&definition, options) });
-        let non_runners = options.non_runners.unwrap_or(default_non_runners);
+        let non_runners = if options.catalogue.flags.cross_matching {
+            NonRunners::None
+        } else {
+            options.non_runners.unwrap_or(default_non_runners)
+        };
         self.operator_call(reference, content, |cell| {
             if non_runners != NonRunners::Uncovered && cell.format < format::MARKET_OPTIONS {
                 return Err(Refusal::InvalidDefinition);
@@ -59,7 +63,7 @@ impl Cell {
                 return Err(Refusal::InvalidDefinition);
             }
             if *options.catalogue != Catalogue::default()
-                && (!cell.has_catalogue() || options.catalogue.validate(&definition).is_err())
+                && (!cell.has_catalogue() || options.validate(&definition).is_err())
             {
                 return Err(Refusal::InvalidDefinition);
             }
@@ -104,7 +108,38 @@ impl Cell {
         market: MarketId,
         bet_delay_s: u16,
     ) -> Result<Verdict, Refusal> {
-        self.transition(ctx, market, |market, changes| market.turn_in_play(bet_delay_s, changes))
+        self.begin_reconciliation(ctx, market, |market, changes| market.turn_in_play(bet_delay_s, changes))
+    }
+
+    /// Runs a transition that may begin a reconciliation, and schedules the first step if it does.
+    pub(super) fn begin_reconciliation(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        id: MarketId,
+        act: impl FnOnce(&mut Market, &mut Changes) -> Result<(), Refusal>,
+    ) -> Result<Verdict, Refusal> {
+        let is_scheduled = self.market(id).is_some_and(Market::reconciling);
+        self.transition(ctx, id, act)?;
+        if !is_scheduled {
+            self.schedule_reconciliation(ctx, id);
+        }
+        Ok(Verdict::Done)
+    }
+
+    pub(super) fn reconciliation_step(&mut self, ctx: &mut ApplyContext<'_>, id: MarketId) {
+        let step = |market: &mut Market, changes: &mut Changes| {
+            market.reconciliation_step(changes);
+            Ok(())
+        };
+        if self.transition(ctx, id, step).is_ok() {
+            self.schedule_reconciliation(ctx, id);
+        }
+    }
+
+    fn schedule_reconciliation(&mut self, ctx: &ApplyContext<'_>, id: MarketId) {
+        if self.market(id).is_some_and(Market::reconciling) {
+            self.head.deadlines.set(self.next_step(ctx), Deadline::Reconciliation(id));
+        }
     }
 
     /// Suspends a market at its scheduled start, if it is open and not yet in play.
@@ -172,7 +207,9 @@ impl Cell {
             Stored::Done => Ok(Verdict::Done),
             Stored::MarketCreated(market) => Ok(Verdict::MarketCreated(market)),
             Stored::Refused(refusal) => Err(refusal),
-            Stored::Rested { .. } | Stored::Accepted(_) | Stored::Wallet { .. } => Err(Refusal::ReferenceReused),
+            Stored::Rested { .. } | Stored::Accepted(_) | Stored::Wallet { .. } | Stored::Amended { .. } => {
+                Err(Refusal::ReferenceReused)
+            }
         }
     }
 }

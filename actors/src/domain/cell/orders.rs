@@ -213,23 +213,27 @@ impl Cell {
                         }
                         placed
                     }
-                    Action::Batch(_) => return Err(Refusal::WrongState.into()),
+                    Action::Batch(batch) => return market.place_batch(order, batch, money, others, changes),
                     Action::Replace(replacement) => {
-                        market.replace(stamp, order, &replacement.into(), money, others, changes)?
+                        let request = ReplaceRequest { index: instruction.reference().1, ..replacement.into() };
+                        market.replace(stamp, order, &request, money, others, changes)?
                     }
                 };
-                Ok::<_, PlaceError>((view, changes.self_cancelled.clone()))
+                let cancelled = Some((order, changes.self_cancelled.clone())).filter(|(_, own)| !own.is_empty());
+                Ok((view, Vec::from_iter(cancelled)))
             })
             .ok_or(Refusal::UnknownMarket)??;
         if !self_cancelled.is_empty()
             && self.format >= format::SELF_CANCELS
             && let Some(slot) = self.markets.get_mut(&id)
         {
-            Arc::make_mut(&mut slot.self_cancelled).insert(order, self_cancelled);
+            Arc::make_mut(&mut slot.self_cancelled).extend(self_cancelled);
         }
-        self.head.orders += 1;
-        if self.has_catalogue() {
-            self.index_order(order, id);
+        for _ in 0..instruction.order_count() {
+            if self.has_catalogue() {
+                self.index_order(self.next_order(), id);
+            }
+            self.head.orders += 1;
         }
         ctx.post(Account::Held(id, account), Account::Margin(id, account), money);
         Ok(view)
@@ -241,11 +245,22 @@ impl Cell {
             self.require_catalogue()?;
             refs.validate().map_err(|_| Refusal::InvalidDefinition)?;
         }
+        match instruction {
+            Instruction::Batch(batch) => {
+                self.require_catalogue()?;
+                batch.validate().map_err(|_| Refusal::InvalidDefinition)?;
+            }
+            Instruction::ReplaceAt(_) => self.require_catalogue()?,
+            _ => {}
+        }
         if let Some(version) = instruction.market_version() {
             self.require_catalogue()?;
             if version != market.version() {
                 return Err(Refusal::MarketChanged);
             }
+        }
+        if let Instruction::Batch(batch) = instruction {
+            self.check_batch_keys(batch)?;
         }
         Ok(())
     }
@@ -284,6 +299,9 @@ impl Cell {
             let refused =
                 Refused { key, call: Key::call(instruction), content, refusal, keep_until: admission.good_until };
             self.remember_refusal(ctx.stamp, Some(market), refused);
+            self.remember_culprit(instruction, key, refusal);
+        } else if let (Instruction::Batch(batch), Ok(first)) = (instruction, &outcome) {
+            self.remember_batch(batch, content, first);
         } else {
             self.remember(market, key, content, &Stored::order(instruction, &outcome));
             if instruction.reference().1 > 0
@@ -310,7 +328,7 @@ impl Cell {
         ctx.emit(Effect::OrderPending { key: instruction.key(), content, short, attempt });
     }
 
-    fn pending(&self, market: MarketId, key: Key) -> Option<&Pending> {
+    pub(super) fn pending(&self, market: MarketId, key: Key) -> Option<&Pending> {
         self.markets.get(&market)?.funding.pending(key)
     }
 

@@ -1,5 +1,7 @@
 //! Prefetches the state that upcoming bets will touch; see [`prefetch`](crate::domain::prefetch).
 
+use std::borrow::Cow;
+
 use smallvec::SmallVec;
 use stakehold_raft::machine::{Coming, LOOK_AHEAD};
 
@@ -17,7 +19,7 @@ const SMALL_CELL_MAX: u64 = 2_048;
 /// An order for a market of this cell.
 struct Bet<'a> {
     slot: &'a MarketSlot,
-    order: &'a OrderRequest,
+    order: Cow<'a, OrderRequest>,
     key: Key,
 }
 
@@ -30,7 +32,7 @@ impl Bet<'_> {
             prefetch::shared(funding);
             return prefetch::shared(verdicts);
         };
-        market.prefetch(self.order, depth);
+        market.prefetch(&self.order, depth);
         verdicts.prefetch(&self.key, depth);
         if depth == 0 {
             funding.prefetch();
@@ -77,7 +79,11 @@ impl Cell {
     }
 
     fn bet<'a>(&'a self, instruction: &'a Instruction) -> Option<Bet<'a>> {
-        let Action::Place(order) = instruction.action() else { return None };
+        let order = match instruction.action() {
+            Action::Place(order) => Cow::Borrowed(order),
+            Action::Batch(batch) => Cow::Owned(batch.request(0)?),
+            Action::Replace(_) => return None,
+        };
         let is_here = self.market_cell(order.market) == Some(self.head.id);
         let slot = self.markets.slot_at(order.market).filter(|_| is_here)?;
         prefetch::value(slot);

@@ -18,6 +18,7 @@
 //! interruptions                                        format 10
 //! wallets' refusals; journal                           format 11
 //! buckets of events, of results; order locator         format 11
+//! buckets of heartbeat expiries; cross income          format 11
 //! ```
 //!
 //! The parts are concatenated postcard values, except for verdicts. Before format 3 those are buckets. Since then they
@@ -95,6 +96,9 @@ impl Cell {
             self.events.chunks().chain(self.results.chunks()).chain(iter::once_with(|| bytes(&*self.locator)))
         });
         let tail = tail.chain(catalogue.into_iter().flatten());
+        let products = (format >= format::BETTING_PRODUCTS)
+            .then(|| self.expiries.chunks().chain(iter::once_with(|| bytes(&self.cross))));
+        let tail = tail.chain(products.into_iter().flatten());
         Box::new(parts.chain(tail).flat_map(split_chunk))
     }
 
@@ -195,6 +199,11 @@ impl Cell {
             results = Buckets::read(rest).map_err(|e| format!("the snapshot's results are unreadable: {e}"))?;
             locator = Arc::new(take(rest, "order locator")?);
         }
+        let (mut expiries, mut cross) = Default::default();
+        if format >= format::BETTING_PRODUCTS {
+            expiries = Buckets::read(rest).map_err(|e| format!("the snapshot's heartbeats are unreadable: {e}"))?;
+            cross = take(rest, "income from cross-matching")?;
+        }
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));
         }
@@ -214,6 +223,8 @@ impl Cell {
             events,
             results,
             locator,
+            expiries,
+            cross,
             verdicts,
             markets,
             changes: Changes::default(),

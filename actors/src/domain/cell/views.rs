@@ -163,16 +163,24 @@ impl Cell {
             }
             return Needed::More { short: pending.short, attempt: pending.attempt };
         }
+        if self.check_terms(&slot.market, instruction).is_err() {
+            return Needed::Funds(Minor::ZERO);
+        }
         let exposure = match instruction.action() {
             Action::Place(order) => slot.market.exposure_with(order),
-            Action::Batch(_) => Err(Refusal::WrongState),
+            Action::Batch(batch) => slot.market.exposure_with_batch(batch).map_err(|refused| refused.refusal),
             Action::Replace(replacement) => slot.market.exposure_with_replacement(&replacement.into()),
         };
         let exposure = exposure.and_then(|exposure| self.check_rounding(&slot.market, instruction).map(|()| exposure));
-        let exposure = self.check_terms(&slot.market, instruction).and(exposure);
         let margin = slot.market.margin(instruction.account());
         let least = slot.market.entrance(instruction.account());
         Needed::Funds(exposure.map_or(Minor::ZERO, |exposure| (exposure.max(least) - margin).or_zero()))
+    }
+
+    /// Whether a running settlement has yet to pay the account.
+    pub fn has_payout_for(&self, account: AccountId) -> bool {
+        let mut live = self.markets.live_after(None).filter_map(|id| self.market(id));
+        live.any(|market| market.settlement_of(account) < market.settlement())
     }
 
     /// Money held for the account's pending instructions in a market, in addition to its margin.

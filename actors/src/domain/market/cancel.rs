@@ -1,6 +1,6 @@
 //! Cancelling and reducing unmatched orders, and changing their persistence.
 
-use super::{Changes, Market, matching::WithdrawReason};
+use super::{Changes, Market, matching::WithdrawReason, orders::Order};
 use crate::domain::types::{AccountId, MarketStatus, Minor, OrderId, OrderView, Persistence, Refusal};
 
 impl Market {
@@ -57,7 +57,7 @@ impl Market {
     /// Sets whether the order lapses when the market turns in-play. It keeps its queue position.
     ///
     /// # Errors
-    /// If the market is closed, or the order is not a resting order of the account.
+    /// If the market is closed, the order is not a resting order of the account, or the persistence is not allowed.
     pub fn set_persistence(
         &mut self,
         account: AccountId,
@@ -68,10 +68,14 @@ impl Market {
         self.begin(out);
         self.allows_changes()?;
         let number = self.own_resting(account, id)?;
-        self.check_persistence(persistence)?;
+        let &Order { runner, persistence: before, .. } = self.order_ref(number);
+        self.check_persistence(runner, persistence)?;
+        if [before, persistence].contains(&Persistence::MarketOnClose) {
+            self.switch_on_close(number, persistence, out)?;
+        }
         self.order_mut(number).persistence = persistence;
         out.touched.orders.push(number);
-        self.report(out, false);
+        self.finish(out, false);
         Ok(self.order_view(number))
     }
 

@@ -25,16 +25,18 @@ pub struct Changes {
     pub orders: Vec<OrderNo>,
     /// The new total of each changed level, sorted by runner, side and price.
     pub levels: Vec<LevelChange>,
-    /// In execution order.
+    /// By runner, then in execution order.
     pub trades: Vec<Trade>,
     /// Settlement postings within the market. The cell posts `releases` and `collects` itself.
     pub postings: Vec<Posting>,
     /// Net postings to the house's commission and rounding accounts. A correction can make them negative.
     pub commission: Minor,
     pub rounding: Minor,
+    /// The same for its income from cross-matching.
+    pub(crate) cross: Minor,
     /// Resting orders that self-trade prevention cancelled, in the order in which they were reached.
     pub(crate) self_cancelled: Vec<OrderId>,
-    /// The fills behind `trades`.
+    /// The new fills, in execution order.
     pub(crate) fills: Vec<FillNo>,
     /// The time of the operation, which the cell sets beforehand.
     pub(crate) now: u64,
@@ -48,6 +50,8 @@ pub(super) struct Touched {
     pub accounts: Vec<u32>,
     pub orders: Vec<OrderNo>,
     pub levels: Vec<(u16, Side, Tick)>,
+    /// The projected starting prices may have changed, which needs a delta even if no level did.
+    pub starting_prices: bool,
 }
 
 impl Changes {
@@ -74,6 +78,7 @@ impl Changes {
         self.postings.clear();
         self.commission = Minor::ZERO;
         self.rounding = Minor::ZERO;
+        self.cross = Minor::ZERO;
         self.touched.accounts.clear();
         self.touched.orders.clear();
         self.touched.levels.clear();
@@ -99,6 +104,8 @@ pub enum MarketAccount {
     Commission,
     /// The house's rounding income.
     Rounding,
+    /// The house's income from cross-matching.
+    Cross,
 }
 
 /// Why an order was not accepted. The market is unchanged and has not taken the order's funding.

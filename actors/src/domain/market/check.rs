@@ -6,25 +6,34 @@ use super::{
     limits::{FIRST_FUNDING_MIN, SMALL_STAKE_RETURN_MIN, VOLUME_MAX},
     margin::Resize,
     orders::{Flags, Order},
+    route::Taker,
 };
 use crate::domain::{
     book::OrderNo,
     ladder::Tick,
     position::liability,
-    types::{AccountId, MarketStatus, Minor, OrderId, OrderRequest, Refusal, Side},
+    types::{AccountId, MarketStatus, Minor, OrderId, OrderRequest, Persistence, Refusal, RunnerId, Side},
 };
 
-/// The runner index and tick of a validated order.
+/// Odds of 2.00, at which a lay risks its size.
+const EVENS: u32 = 200;
+
+/// The terms of a validated order.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Checked {
     pub runner: u16,
     pub tick: Tick,
+    pub persistence: Persistence,
+    pub flags: Flags,
 }
 
 impl Checked {
     /// The change that a new order of this side and size makes.
     pub fn open(self, side: Side, size: Minor) -> Resize {
-        Resize { runner: self.runner, side, price: self.tick.price(), before: Minor::ZERO, after: size }
+        // The size of an order at the starting price is its liability.
+        let price = if self.flags.has(Flags::STARTING_PRICE) { EVENS } else { self.tick.price() };
+        let on_close = self.persistence == Persistence::MarketOnClose;
+        Resize { runner: self.runner, side, price, before: Minor::ZERO, after: size, on_close }
     }
 }
 
@@ -50,10 +59,18 @@ impl Market {
 
     pub(super) fn check(&self, order: &OrderRequest) -> Result<Checked, Refusal> {
         self.accepts_orders()?;
-        let runner = self.runner_number(order.runner).ok_or(Refusal::InvalidRunner)?;
-        if !self.runners[usize::from(runner)].is_live() {
-            return Err(Refusal::RunnerRemoved);
-        }
+        let checked = self.check_limit_order(order)?;
+        if self.lacks_offers(order, checked) { Err(Refusal::NotFilled) } else { Ok(checked) }
+    }
+
+    pub(super) fn live_runner(&self, id: RunnerId) -> Result<u16, Refusal> {
+        let runner = self.runner_number(id).ok_or(Refusal::InvalidRunner)?;
+        if self.runners[usize::from(runner)].is_live() { Ok(runner) } else { Err(Refusal::RunnerRemoved) }
+    }
+
+    /// The checks from the runner to post-only.
+    pub(super) fn check_limit_order(&self, order: &OrderRequest) -> Result<Checked, Refusal> {
+        let runner = self.live_runner(order.runner)?;
         let tick = Tick::of_price(order.price).ok_or(Refusal::InvalidOdds)?;
         if !self.is_size_of_new_order(order.size, tick) {
             return Err(Refusal::InvalidSize);
@@ -64,18 +81,20 @@ impl Market {
             return Err(Refusal::InvalidMinFill);
         }
         check_profit_ratio(order.size, tick)?;
-        self.check_persistence(order.persistence)?;
-        let book = &self.runners[usize::from(runner)].book;
+        self.check_persistence(runner, order.persistence)?;
         if order.post_only && order.fill_or_kill {
             return Err(Refusal::Conflict);
         }
-        if order.post_only && book.first_against(order.side, tick).is_some() {
+        let checked = Checked { runner, tick, persistence: order.persistence, flags: Flags::default() };
+        if order.post_only && self.would_match(self.taker(order, checked)) {
             return Err(Refusal::WouldMatch);
         }
-        if order.fill_or_kill && !self.can_fill(order, runner, tick, order.min_fill.unwrap_or(order.size)) {
-            return Err(Refusal::NotFilled);
-        }
-        Ok(Checked { runner, tick })
+        Ok(checked)
+    }
+
+    /// Whether the order is a fill-or-kill that cannot reach its minimum.
+    pub(super) fn lacks_offers(&self, order: &OrderRequest, checked: Checked) -> bool {
+        order.fill_or_kill && !self.can_fill(order, checked, order.min_fill.unwrap_or(order.size))
     }
 
     /// Applies the rules for a new order, except the stake limits.
@@ -85,11 +104,10 @@ impl Market {
         let old = self.order_ref(number);
         let tick = Tick::of_price(request.price).ok_or(Refusal::InvalidOdds)?;
         check_profit_ratio(old.remaining(), tick)?;
-        let book = &self.runners[usize::from(old.runner)].book;
-        if old.flags.has(Flags::POST_ONLY) && book.first_against(old.side, tick).is_some() {
+        if old.flags.has(Flags::POST_ONLY) && self.would_match(Taker { limit: tick, ..old.into() }) {
             return Err(Refusal::WouldMatch);
         }
-        Ok((number, Checked { runner: old.runner, tick }))
+        Ok((number, Checked { tick, ..old.checked() }))
     }
 
     /// Checks the market and event caps. An order that does not raise the exposure always passes.
@@ -109,7 +127,11 @@ impl Market {
 
     /// Enforces [`VOLUME_MAX`], an overflow guard that real trading does not reach.
     pub(super) fn check_volume(&self, size: Minor) -> Result<(), Refusal> {
-        if self.matched + self.resting + size > VOLUME_MAX { Err(Refusal::MarketCap) } else { Ok(()) }
+        if self.matched + self.matched_at_sp() + self.resting + size > VOLUME_MAX {
+            Err(Refusal::MarketCap)
+        } else {
+            Ok(())
+        }
     }
 
     /// The minimum funding for the account's next order: one minor unit for its first in this market, otherwise zero.
@@ -130,7 +152,11 @@ impl Market {
         if self.accounts[order.account as usize].id != account {
             return Err(Refusal::UnknownOrder);
         }
-        if order.slot.is_none() { Err(Refusal::OrderDone) } else { Ok(number) }
+        match order.slot {
+            Some(_) => Ok(number),
+            None if order.remaining().is_positive() => Err(Refusal::StartingPriceBinding),
+            None => Err(Refusal::OrderDone),
+        }
     }
 
     /// Checks the stake limits. A stake below the minimum passes if its potential return is large enough.
@@ -156,7 +182,7 @@ impl Market {
         self.margin_rule().margin_after(Some(&self.accounts[old.account as usize]), checked.runner, &changes)
     }
 
-    fn accepts_orders(&self) -> Result<(), Refusal> {
+    pub(super) fn accepts_orders(&self) -> Result<(), Refusal> {
         match self.status {
             MarketStatus::Open => Ok(()),
             MarketStatus::Inactive => Err(Refusal::MarketNotOpen),
@@ -166,10 +192,13 @@ impl Market {
     }
 
     /// Whether other accounts offer at least `least` at the limit or better.
-    fn can_fill(&self, order: &OrderRequest, runner: u16, limit: Tick, least: Minor) -> bool {
+    fn can_fill(&self, order: &OrderRequest, checked: Checked, least: Minor) -> bool {
+        if let Some(route) = self.route(self.taker(order, checked)) {
+            return route.matched >= least;
+        }
         let own = self.account_number(order.account);
         let mut on_offer = Minor::ZERO;
-        self.offered_to(own, runner, order.side, limit).any(|(_, size)| {
+        self.offered_to(own, checked.runner, order.side, checked.tick).any(|(_, size)| {
             on_offer += size;
             on_offer >= least
         })

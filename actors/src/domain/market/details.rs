@@ -41,7 +41,7 @@ impl Market {
             Selection::Page(page) => {
                 let numbers = (self.first_after(page.after).0..self.order_count()).map(OrderNo);
                 let Paged { items, next } = Paged::scan(numbers, page.limit, |number| {
-                    (!page.open || self.order_ref(number).slot.is_some()).then(|| self.detail(number, true))
+                    (!page.open || self.order_ref(number).remaining().is_positive()).then(|| self.detail(number, true))
                 });
                 Paged { items, next: next.map(|number| self.order_ref(number).id) }
             }
@@ -62,11 +62,11 @@ impl Market {
             refs: self.refs_of(number),
             matched_at: self.fills_of(number).next().map(|(_, fill)| self.time_of(fill)),
             cancelled_at: Some(note.cancelled_at.into()).filter(|at| *at != 0),
-            lapsed_at: note.lapse_reason.and_then(|reason| self.extension.listing.lapsed_at(reason, order.runner)),
+            lapsed_at: note.lapse_reason.and_then(|reason| self.lapsed_at(reason, order.runner)),
             lapse_reason: note.lapse_reason,
             price_reduced: note.price_reduced,
             cleared: self.cleared_bet(&order, note.rounded_off),
-            sp: None,
+            sp: self.sp_terms_of(number),
         };
         let mut fills: Vec<_> = latest.by_ref().take(if with_fills { ORDER_FILLS_MAX } else { 0 }).collect();
         fills.reverse();

@@ -7,7 +7,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Market, chunks::Chunks, listing::Listing, notes::Note, orders::Fill, refs::RefTable};
+use super::{
+    Market, chunks::Chunks, house::House, listing::Listing, notes::Note, orders::Fill, refs::RefTable,
+    sp_orders::SpBook,
+};
 use crate::domain::{catalogue::Catalogue, types::Minor};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +27,10 @@ pub(crate) struct Extension {
     /// `None` until an order has a reference.
     pub(super) refs: Option<Box<RefTable>>,
     pub(super) listing: Box<Listing>,
+    /// Present if the market has cross-matching.
+    pub(super) house: Option<Box<House>>,
+    /// Present if the market has starting prices.
+    pub(super) sp: Option<Box<SpBook>>,
 }
 
 impl Extension {
@@ -31,6 +38,7 @@ impl Extension {
     pub(super) fn finalise(&mut self) {
         self.version += u64::from(self.is_active);
         (self.notes, self.void_fills, self.refs) = Default::default();
+        self.sp.iter_mut().for_each(|sp| sp.finalise());
     }
 }
 
@@ -42,6 +50,8 @@ impl Market {
     pub(crate) fn extend_new(&mut self, catalogue: Catalogue) {
         self.extension.is_active = true;
         self.extension.version = 1;
+        self.extension.house = catalogue.flags.cross_matching.then(Box::default);
+        self.extension.sp = catalogue.flags.starting_price.then(|| Box::new(SpBook::new(self.runners.len())));
         self.extension.listing.catalogue = catalogue;
     }
 

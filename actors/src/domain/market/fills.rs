@@ -1,7 +1,7 @@
 //! Queries on a market's fills.
 
 use super::{Market, chunks::Chunks, orders::Fill};
-use crate::domain::records;
+use crate::domain::records::{self, FillKind};
 
 /// Locates a fill: the runner's index, and the fill's index among that runner's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -11,12 +11,16 @@ pub(crate) struct FillNo {
 }
 
 impl Market {
-    /// Both sides of a fill, the taker's first.
-    pub(crate) fn sides_of(&self, FillNo { runner, position }: FillNo) -> [records::Fill; 2] {
+    /// The customers' sides of a fill, the taker's first.
+    pub(crate) fn sides_of(&self, FillNo { runner, position }: FillNo) -> impl Iterator<Item = records::Fill> {
         let runner = &self.runners[usize::from(runner)];
         let fill = &runner.fills[position as usize];
-        let (taker, maker) = (fill.taker(), fill.maker());
-        [taker, maker].map(|number| {
+        let kind = match self.auction_of(fill) {
+            Some(_) => FillKind::StartingPrice,
+            None if fill.is_cross() => FillKind::Cross,
+            None => FillKind::Direct,
+        };
+        fill.orders().map(move |number| {
             let order = self.order_ref(number);
             records::Fill {
                 account: self.accounts[order.account as usize].id,
@@ -27,8 +31,8 @@ impl Market {
                 side: order.side,
                 price: self.original_price(fill),
                 size: fill.stake,
-                taker: number == taker,
-                kind: records::FillKind::Direct,
+                taker: number == fill.taker(),
+                kind,
             }
         })
     }
@@ -43,10 +47,15 @@ impl Market {
     }
 
     pub(super) fn time_of(&self, fill: &Fill) -> u64 {
-        self.order_ref(fill.taker()).placed
+        self.auction_of(fill).map_or_else(|| self.order_ref(fill.taker()).placed, |auction| auction.at)
     }
 
     pub(super) fn original_price(&self, fill: &Fill) -> u32 {
-        self.order_ref(fill.maker()).tick.price()
+        // A market with cross-matching has no reductions.
+        if fill.is_cross() {
+            return fill.price;
+        }
+        let starting_price = self.auction_of(fill).and_then(|auction| auction.view.actual);
+        starting_price.unwrap_or_else(|| self.order_ref(fill.maker()).tick.price())
     }
 }

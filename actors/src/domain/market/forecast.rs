@@ -36,11 +36,11 @@ impl Forecast {
     pub fn add(&mut self, market: &Market, order: &OrderRequest, format: u16) -> Option<Minor> {
         let before = self.exposure?;
         let checked = market.check(order).and_then(|checked| market.check_rounding(order, format).map(|()| checked));
-        let Ok(checked @ Checked { runner, tick }) = checked else { return Some(Minor::ZERO) };
+        let Ok(checked @ Checked { runner, .. }) = checked else { return Some(Minor::ZERO) };
         self.rule.resize(self.positions.get_mut(runner), &mut self.stakes, checked.open(order.side, order.size));
         let after = self.rule.margin(&self.positions, &self.stakes);
-        let rests = market.runners[usize::from(runner)].book.first_against(order.side, tick).is_none()
-            && market.check_caps(before, after, Minor::ZERO).is_ok();
+        let rests =
+            !market.would_match(market.taker(order, checked)) && market.check_caps(before, after, Minor::ZERO).is_ok();
         self.exposure = rests.then_some(after);
         Some((after - before).or_zero())
     }

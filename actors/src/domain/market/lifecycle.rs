@@ -15,12 +15,13 @@ impl Market {
     /// Starts or resumes accepting orders.
     ///
     /// # Errors
-    /// If the market is closed.
+    /// If the market is closed or reconciling.
     pub fn open(&mut self, out: &mut Changes) -> Result<(), Refusal> {
         self.begin(out);
         match self.status {
             MarketStatus::Closed => Err(Refusal::MarketClosed),
             MarketStatus::Open => Ok(()),
+            _ if self.reconciling() => Err(Refusal::Reconciling),
             MarketStatus::Inactive | MarketStatus::Suspended => {
                 self.enter_status(MarketStatus::Open, out);
                 Ok(())
@@ -37,7 +38,10 @@ impl Market {
         match self.status {
             MarketStatus::Inactive => Err(Refusal::MarketNotOpen),
             MarketStatus::Closed => Err(Refusal::MarketClosed),
-            MarketStatus::Suspended => Ok(()),
+            MarketStatus::Suspended => {
+                self.stay_suspended();
+                Ok(())
+            }
             MarketStatus::Open => {
                 self.enter_status(MarketStatus::Suspended, out);
                 Ok(())
@@ -46,7 +50,7 @@ impl Market {
     }
 
     /// Turns the market in-play, irreversibly: `LAPSE` orders lapse, and new orders wait for the bet delay. A repeat
-    /// only changes the delay.
+    /// only changes the delay. A market with starting prices is [reconciled](Self::reconcile) first.
     ///
     /// # Errors
     /// If the market is inactive or closed, allows no in-play betting, or the delay is too long.
@@ -64,14 +68,12 @@ impl Market {
         if bet_delay_s > BET_DELAY_MAX_S {
             return Err(Refusal::InvalidDefinition);
         }
+        if self.defer_in_play(bet_delay_s, out) {
+            return Ok(());
+        }
         self.definition.bet_delay_s = bet_delay_s;
         if !self.in_play {
-            self.in_play = true;
-            self.epoch += 1;
-            self.withdraw_all(out, |order| {
-                (order.persistence == Persistence::Lapse).then_some(WithdrawReason::Lapsed(LapseReason::TurnedInPlay))
-            });
-            reached!("market.lapsed_in_play", !out.touched.orders.is_empty());
+            self.enter_play(out);
             self.finish(out, true);
         } else if is_new_delay && self.is_extended() {
             self.report(out, true);
@@ -79,7 +81,16 @@ impl Market {
         Ok(())
     }
 
-    fn enter_status(&mut self, status: MarketStatus, out: &mut Changes) {
+    pub(super) fn enter_play(&mut self, out: &mut Changes) {
+        self.in_play = true;
+        self.epoch += 1;
+        self.withdraw_all(out, |order| {
+            (order.persistence == Persistence::Lapse).then_some(WithdrawReason::Lapsed(LapseReason::TurnedInPlay))
+        });
+        reached!("market.lapsed_in_play", !out.touched.orders.is_empty());
+    }
+
+    pub(super) fn enter_status(&mut self, status: MarketStatus, out: &mut Changes) {
         self.status = status;
         self.epoch += 1;
         self.finish(out, true);

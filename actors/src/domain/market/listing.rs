@@ -23,17 +23,6 @@ pub(super) struct Listing {
     pub settled_at: Option<u64>,
 }
 
-impl Listing {
-    /// Each reason arises once for a runner, so orders need not store the time.
-    pub fn lapsed_at(&self, reason: LapseReason, runner: RunnerId) -> Option<u64> {
-        match reason {
-            LapseReason::TurnedInPlay | LapseReason::Reconciled => self.in_play_at,
-            LapseReason::RunnerRemoved => self.removed_at.get(&runner).copied(),
-            LapseReason::MarketClosed => self.closed_at,
-        }
-    }
-}
-
 impl Market {
     /// See [`MarketState::version`].
     pub fn version(&self) -> u64 {
@@ -55,8 +44,8 @@ impl Market {
             removed_at: listing.removed_at.clone(),
             settled_at: listing.settled_at,
             last_match_at: self.extension.last_match_at,
-            reconciliation: Default::default(),
-            starting_prices: BTreeMap::new(),
+            reconciliation: self.reconciliation(),
+            starting_prices: self.actual_prices(),
         }
     }
 
@@ -105,9 +94,23 @@ impl Market {
         Ok(())
     }
 
-    pub(super) fn check_persistence(&self, persistence: Persistence) -> Result<(), Refusal> {
-        let is_allowed = persistence == Persistence::Lapse || self.flags().persistence;
-        if is_allowed { Ok(()) } else { Err(Refusal::PersistenceNotAllowed) }
+    pub(super) fn check_persistence(&self, runner: u16, persistence: Persistence) -> Result<(), Refusal> {
+        match persistence {
+            Persistence::Persist if !self.flags().persistence => Err(Refusal::PersistenceNotAllowed),
+            Persistence::Lapse | Persistence::Persist => Ok(()),
+            Persistence::MarketOnClose => self.accepts_sp(runner),
+        }
+    }
+
+    /// Each reason arises once for a runner, so orders need not store the time.
+    pub(super) fn lapsed_at(&self, reason: LapseReason, runner: RunnerId) -> Option<u64> {
+        let listing = &self.extension.listing;
+        match reason {
+            LapseReason::TurnedInPlay => listing.in_play_at,
+            LapseReason::RunnerRemoved => listing.removed_at.get(&runner).copied(),
+            LapseReason::MarketClosed => listing.closed_at,
+            LapseReason::Reconciled => Some(self.auction_on(self.runner_number(runner)?)?.at),
+        }
     }
 
     pub(super) fn raise_version(&mut self, now: u64) {

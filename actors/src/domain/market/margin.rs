@@ -23,6 +23,19 @@ pub(super) struct Resize {
     pub price: u32,
     pub before: Minor,
     pub after: Minor,
+    /// The order may be matched at the starting price.
+    pub on_close: bool,
+}
+
+impl Resize {
+    fn apply_to(self, stakes: &mut Stakes) {
+        let Self { runner, side, price, before, after, on_close } = self;
+        if on_close && side == Side::Lay {
+            stakes.add_unpriced_lay(runner, price, after - before);
+        } else {
+            stakes.add_unmatched(runner, side, price, after - before);
+        }
+    }
 }
 
 impl MarginRule {
@@ -44,10 +57,10 @@ impl MarginRule {
     }
 
     pub fn resize(self, position: &mut Position, stakes: &mut Stakes, change: Resize) {
-        let Resize { runner, side, price, before, after } = change;
+        let Resize { side, price, before, after, .. } = change;
         position.reopen(side, cost(side, before, price), cost(side, after, price));
         if self.covered {
-            stakes.add_unmatched(runner, side, price, after - before);
+            change.apply_to(stakes);
         }
     }
 
@@ -86,16 +99,18 @@ impl Market {
         self.margin_rule().margin(&account.positions, &account.stakes)
     }
 
-    /// Derives every account's stakes from the fills and the resting orders.
+    /// Derives every account's stakes from the fills and the unmatched orders.
     pub(super) fn rebuild_stakes(&mut self) {
         if !self.is_covered() {
             return;
         }
         for account in self.accounts.iter_mut() {
             account.stakes = Stakes::default();
-            for order in account.resting.iter().map(|number| &self.orders[number.0 as usize]) {
-                account.stakes.add_unmatched(order.runner, order.side, order.tick.price(), order.remaining());
-            }
+        }
+        for order in self.orders.iter() {
+            order
+                .resize(Minor::ZERO, order.remaining())
+                .apply_to(&mut self.accounts.at_mut(order.account as usize).stakes);
         }
         for fill in self.runners.iter().flat_map(|runner| runner.fills.iter()) {
             for order in [fill.back, fill.lay].map(|number| &self.orders[number.0 as usize]) {

@@ -10,9 +10,10 @@ use super::{
 };
 use crate::domain::{
     book::{OrderNo, Resting},
+    ladder::Tick,
     order_details::LapseReason,
     position::liability,
-    types::{Minor, Side},
+    types::{Minor, Persistence},
     views::{LevelChange, Trade},
 };
 
@@ -29,10 +30,20 @@ impl Market {
         assert!(out.is_empty(), "the changes of the previous operation were not taken");
     }
 
+    /// Matches an incoming order against direct and virtual offers.
+    pub(super) fn cross(&mut self, taker: OrderNo, out: &mut Changes) {
+        if self.extension.house.is_some()
+            && let Some(route) = self.route(self.order_ref(taker).into())
+        {
+            self.follow(taker, route, out);
+        }
+        self.match_directly(taker, self.order_ref(taker).tick, out);
+    }
+
     /// Matches an incoming order in price-time priority. Each fill takes the resting order's price. Self-trade
     /// prevention cancels any resting order of the same account that matching reaches.
-    pub(super) fn cross(&mut self, taker: OrderNo, out: &mut Changes) {
-        let &Order { side, tick: limit, account, runner, .. } = self.order_ref(taker);
+    pub(super) fn match_directly(&mut self, taker: OrderNo, limit: Tick, out: &mut Changes) {
+        let &Order { side, account, runner, .. } = self.order_ref(taker);
         loop {
             let wanted = self.order_ref(taker).remaining();
             if wanted == Minor::ZERO {
@@ -42,44 +53,60 @@ impl Market {
                 return;
             };
             if self.order_ref(maker.order).account == account {
-                reached!("match.own_order_cancelled");
-                if out.self_cancelled.len() < SELF_CANCELS_MAX {
-                    out.self_cancelled.push(self.order_ref(maker.order).id);
-                }
-                self.withdraw_rest(maker.order, WithdrawReason::Cancelled, out);
+                self.cancel_own(maker.order, out);
             } else {
                 self.fill(taker, maker, wanted.min(maker.size), out);
             }
         }
     }
 
+    /// Self-trade prevention.
+    pub(super) fn cancel_own(&mut self, resting: OrderNo, out: &mut Changes) {
+        reached!("match.own_order_cancelled");
+        if out.self_cancelled.len() < SELF_CANCELS_MAX {
+            out.self_cancelled.push(self.order_ref(resting).id);
+        }
+        self.withdraw_rest(resting, WithdrawReason::Cancelled, out);
+    }
+
     fn fill(&mut self, taker: OrderNo, maker: Resting, stake: Minor, out: &mut Changes) {
         let price = maker.tick.price();
-        let fill_liability = liability(stake, price);
         self.leave_book(maker.order, stake, out);
         for number in [taker, maker.order] {
-            self.change(number, out, |order| {
-                order.matched += stake;
-                order.matched_value = order.matched_value.strict_add(stake.times(price));
-            });
-            let &Order { account, runner, side, .. } = self.order_ref(number);
-            self.account_mut(account).positions.get_mut(runner).fill(side, stake, fill_liability);
-            if self.is_covered() {
-                self.account_mut(account).stakes.add_fill(runner, side, price, stake);
-            }
+            self.fill_side(number, stake, price, out);
         }
-        let (back, lay) = match maker.side {
-            Side::Back => (maker.order, taker),
-            Side::Lay => (taker, maker.order),
-        };
         let runner = self.order_ref(taker).runner;
+        self.record_trade(runner, Fill::new(maker.side, maker.order, taker, stake, price), maker.tick, out);
+    }
+
+    /// Matches a part of an order's unmatched size.
+    pub(super) fn fill_side(&mut self, number: OrderNo, stake: Minor, price: u32, out: &mut Changes) {
+        self.change(number, out, |order| order.add_match(stake, price));
+        self.add_to_position(number, stake, price);
+    }
+
+    pub(super) fn add_to_position(&mut self, number: OrderNo, stake: Minor, price: u32) {
+        let fill_liability = liability(stake, price);
+        let &Order { account, runner, side, .. } = self.order_ref(number);
+        self.account_mut(account).positions.get_mut(runner).fill(side, stake, fill_liability);
+        if self.is_covered() {
+            self.account_mut(account).stakes.add_fill(runner, side, price, stake);
+        }
+    }
+
+    pub(super) fn record_trade(&mut self, runner: u16, fill: Fill, tick: Tick, out: &mut Changes) {
         let number = FillNo { runner, position: self.runners[usize::from(runner)].fills.len() as u32 };
         out.fills.push(number);
         let runner = &mut self.runners[usize::from(runner)];
-        runner.record(Fill { stake, back, lay, price, earlier: 0, sequence: 0 }, maker.tick);
-        self.matched += stake;
-        out.trades.push(Trade { runner: runner.id, price, size: stake });
+        runner.record(fill, tick);
+        self.matched += fill.stake;
+        out.trades.push(Trade { runner: runner.id, price: fill.price, size: fill.stake });
         self.note_fill(number, out.now);
+    }
+
+    /// Puts the trades of an operation on several runners in the order in which [`Market::trades`] lists them.
+    pub(super) fn sort_trades(&self, out: &mut Changes) {
+        out.trades.sort_by_key(|trade| self.runner_number(trade.runner));
     }
 
     /// Queues the order's unmatched part at its price.
@@ -150,6 +177,9 @@ impl Market {
         self.resting -= left_before - order.remaining();
         out.touched.accounts.push(order.account);
         out.touched.orders.push(number);
+        if order.persistence == Persistence::MarketOnClose {
+            self.index_waiting(number, out);
+        }
     }
 
     /// Ends an operation: releases the touched accounts' excess margin and reports the changes. `state_changed` forces
@@ -186,7 +216,11 @@ impl Market {
             let runner = &self.runners[usize::from(runner)];
             LevelChange { runner: runner.id, side, price: tick.price(), size: runner.book.total(side, tick) }
         }));
-        if state_changed || !out.levels.is_empty() || !out.trades.is_empty() {
+        if std::mem::take(&mut touched.starting_prices)
+            || state_changed
+            || !out.levels.is_empty()
+            || !out.trades.is_empty()
+        {
             self.sequence += 1;
         }
         if state_changed {

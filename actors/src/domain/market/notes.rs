@@ -1,7 +1,8 @@
 //! A side table with one [`Note`] per order, and the links from an order to its fills.
 //!
 //! An order's fills as taker are consecutive in its runner's list. Its later fills, as maker, each link to its previous
-//! one. The links are derived from the fills, and are rebuilt on restore.
+//! one. The links are derived from the fills, and are rebuilt on restore. An order's fills at the starting
+//! price are consecutive too, and the auction's result links to those before.
 
 use std::iter::successors;
 
@@ -86,10 +87,10 @@ impl Market {
         }
     }
 
-    fn link_fill(&mut self, FillNo { runner, position }: FillNo) -> &mut Fill {
+    pub(super) fn link_fill(&mut self, FillNo { runner, position }: FillNo) -> &mut Fill {
         let fill = self.fills_on(runner)[position as usize];
         let (earlier, is_reduced) = (self.note(fill.maker()).last_fill, fill.price != self.original_price(&fill));
-        for order in [fill.back, fill.lay] {
+        for order in fill.orders() {
             let note = self.extension.notes.at_mut(order.0 as usize);
             note.last_fill = position + 1;
             note.rounded_off = note.rounded_off.saturating_add((fill.stake.times(fill.price) % 100) as u32);
@@ -105,10 +106,13 @@ impl Market {
         let fills = self.fills_on(self.order_ref(order).runner);
         let before = |end: u32| end.checked_sub(1).map(|position| (position, &fills[position as usize]));
         successors(before(self.note(order).last_fill), move |&(position, fill)| {
-            if fill.maker() == order {
+            let adjacent = || before(position).filter(|(_, fill)| fill.back == order || fill.lay == order);
+            if let Some(auction) = self.auction_of(fill) {
+                adjacent().or_else(|| before(*auction.earlier_fills.get(&order)?))
+            } else if fill.maker() == order {
                 before(fill.earlier)
             } else {
-                before(position).filter(|(_, fill)| fill.taker() == order)
+                adjacent()
             }
         })
     }

@@ -3,12 +3,13 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{chunks::Chunks, margin::Resize, unmatched::Unmatched};
+use super::{check::Checked, chunks::Chunks, margin::Resize, unmatched::Unmatched};
 use crate::domain::{
     book::{Book, OrderNo, Slot},
     ladder::Tick,
     position::Positions,
     reserve::Stakes,
+    starting_price::OrderType,
     types::{AccountId, Minor, OrderId, Persistence, Reference, RunnerId, Side},
 };
 
@@ -45,6 +46,18 @@ impl Flags {
     pub const VOIDED: Flags = Flags(1);
     /// The order may only match as the resting side, even after a replace.
     pub const POST_ONLY: Flags = Flags(2);
+    /// The order was placed at the starting price, and is never in the book.
+    pub const STARTING_PRICE: Flags = Flags(4);
+    /// Such an order's tick is a limit that the client named.
+    pub const LIMITED: Flags = Flags(8);
+
+    pub fn of(order_type: OrderType) -> Self {
+        match order_type {
+            OrderType::Limit => Self::default(),
+            OrderType::LimitOnClose => Self(Self::STARTING_PRICE.0 | Self::LIMITED.0),
+            OrderType::MarketOnClose => Self::STARTING_PRICE,
+        }
+    }
 
     pub fn has(self, flag: Flags) -> bool {
         self.0 & flag.0 != 0
@@ -62,9 +75,22 @@ impl Order {
         remaining
     }
 
+    pub fn add_match(&mut self, stake: Minor, price: u32) {
+        self.matched += stake;
+        self.matched_value = self.matched_value.strict_add(stake.times(price));
+    }
+
     /// A change of this order's unmatched size.
     pub fn resize(&self, before: Minor, after: Minor) -> Resize {
-        Resize { runner: self.runner, side: self.side, price: self.tick.price(), before, after }
+        Resize { before, ..self.checked().open(self.side, after) }
+    }
+
+    pub fn checked(&self) -> Checked {
+        Checked { runner: self.runner, tick: self.tick, persistence: self.persistence, flags: self.flags }
+    }
+
+    pub fn is_sp(&self) -> bool {
+        self.flags.has(Flags::STARTING_PRICE)
     }
 }
 
@@ -84,14 +110,33 @@ pub(super) struct Fill {
     pub sequence: u64,
 }
 
+/// Marks the house's side of a fill. The other bits are the number of the incoming order.
+pub(super) const HOUSE: u32 = 1 << 31;
+
 impl Fill {
-    /// The maker was in the book already, so it is the earlier order.
+    /// `order` has this side, and `other` the opposite one.
+    pub fn new(side: Side, order: OrderNo, other: OrderNo, stake: Minor, price: u32) -> Self {
+        let (back, lay) = if side == Side::Back { (order, other) } else { (other, order) };
+        Self { stake, back, lay, price, earlier: 0, sequence: 0 }
+    }
+
+    pub fn is_cross(&self) -> bool {
+        (self.back.0 | self.lay.0) & HOUSE != 0
+    }
+
+    /// The customers' orders, the later one first.
+    pub fn orders(&self) -> impl Iterator<Item = OrderNo> + use<> {
+        [self.back.max(self.lay), self.maker()].into_iter().filter(|order| order.0 & HOUSE == 0)
+    }
+
+    /// The maker was in the book already, so it is the earlier order. In a cross-match it is the customer's.
     pub fn maker(&self) -> OrderNo {
         self.back.min(self.lay)
     }
 
+    /// The incoming order, which in a cross-match may be on another runner.
     pub fn taker(&self) -> OrderNo {
-        self.back.max(self.lay)
+        OrderNo(self.back.max(self.lay).0 & !HOUSE)
     }
 }
 

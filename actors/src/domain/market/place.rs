@@ -6,7 +6,7 @@ use super::{
     Changes, Market, PlaceError,
     check::Checked,
     matching::WithdrawReason,
-    orders::{Flags, Order},
+    orders::{Flags, HOUSE, Order},
 };
 use crate::domain::{
     book::OrderNo,
@@ -25,16 +25,21 @@ pub struct ReplaceRequest {
 }
 
 /// The caller-supplied fields of a new order record.
-struct NewOrder<'a> {
+pub(super) struct NewOrder<'a> {
     id: OrderId,
     placed: u64,
     account: u32,
     side: Side,
     size: Minor,
-    persistence: Persistence,
-    flags: Flags,
     reference: &'a Reference,
     index: u16,
+}
+
+impl<'a> NewOrder<'a> {
+    pub fn of(order: &'a OrderRequest, id: OrderId, placed: u64, account: u32) -> Self {
+        let OrderRequest { side, size, ref reference, index, .. } = *order;
+        Self { id, placed, account, side, size, reference, index }
+    }
 }
 
 impl Market {
@@ -63,24 +68,9 @@ impl Market {
         self.check_caps(margin, after, event_exposure_others)?;
         self.check_funds(margin, after.max(self.entrance(order.account)), funded)?;
 
-        let new = NewOrder {
-            id,
-            placed: stamp,
-            account: account.unwrap_or_else(|| self.accounts.enter(order.account)),
-            side: order.side,
-            size: order.size,
-            persistence: order.persistence,
-            flags: Flags::default(),
-            reference: &order.reference,
-            index: order.index,
-        };
-        let number = self.record_order(new, checked, funded, out);
-        self.cross(number, out);
-        if order.fill_or_kill {
-            self.withdraw_rest(number, WithdrawReason::Cancelled, out);
-        } else {
-            self.rest(number, out);
-        }
+        let account = account.unwrap_or_else(|| self.accounts.enter(order.account));
+        let number = self.record_order(NewOrder::of(order, id, stamp, account), checked, funded, out);
+        self.execute(number, order, out);
         self.finish(out, false);
         Ok(self.order_view(number))
     }
@@ -106,7 +96,7 @@ impl Market {
         self.check_caps(margin, after, event_exposure_others)?;
         self.check_funds(margin, after, funded)?;
 
-        let &Order { account, side, persistence, flags, .. } = self.order_ref(old);
+        let &Order { account, side, .. } = self.order_ref(old);
         let size = self.order_ref(old).remaining();
         self.withdraw_rest(old, WithdrawReason::Cancelled, out);
         let new = NewOrder {
@@ -115,9 +105,6 @@ impl Market {
             account,
             side,
             size,
-            persistence,
-            // A resting order is never void, so this carries over only `POST_ONLY`.
-            flags,
             reference: &request.reference,
             index: request.index,
         };
@@ -137,11 +124,28 @@ impl Market {
         }
     }
 
+    /// Matches a recorded limit order, and rests or kills the remainder.
+    pub(super) fn execute(&mut self, number: OrderNo, order: &OrderRequest, out: &mut Changes) {
+        self.cross(number, out);
+        if order.fill_or_kill {
+            self.withdraw_rest(number, WithdrawReason::Cancelled, out);
+        } else {
+            self.rest(number, out);
+        }
+    }
+
     /// Records a fully unmatched order and adds its funding to the margin.
-    fn record_order(&mut self, new: NewOrder<'_>, checked: Checked, funded: Minor, out: &mut Changes) -> OrderNo {
+    pub(super) fn record_order(
+        &mut self,
+        new: NewOrder<'_>,
+        checked: Checked,
+        funded: Minor,
+        out: &mut Changes,
+    ) -> OrderNo {
         assert!(!funded.is_negative(), "an order brings money or none");
         assert!(self.orders.last().is_none_or(|last| last.id < new.id), "order ids rise, {} does not", new.id);
-        let number = OrderNo(u32::try_from(self.orders.len()).expect("a market has fewer than 2^32 orders"));
+        assert!(self.orders.len() < HOUSE as usize, "a market has fewer than 2^31 orders");
+        let number = OrderNo(self.orders.len() as u32);
         let order = Order {
             id: new.id,
             placed: new.placed,
@@ -158,8 +162,8 @@ impl Market {
             tick: checked.tick,
             index: new.index,
             side: new.side,
-            persistence: new.persistence,
-            flags: new.flags,
+            persistence: checked.persistence,
+            flags: checked.flags,
         };
         self.margins += i128::from(funded.0);
         let rule = self.margin_rule();
@@ -171,6 +175,9 @@ impl Market {
         self.orders.push(order);
         self.index_order(number);
         self.note_order();
+        if checked.persistence == Persistence::MarketOnClose {
+            self.index_waiting(number, out);
+        }
         out.touched.accounts.push(new.account);
         out.touched.orders.push(number);
         number

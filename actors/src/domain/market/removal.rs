@@ -19,7 +19,7 @@ impl Market {
     /// cancelling the account's unmatched orders, then by `collects`; caps do not apply.
     ///
     /// # Errors
-    /// The market is closed, allows no removal, has no such runner, or the factor is not below 100 %.
+    /// The market is closed or reconciling, allows no removal, has no such runner, or the factor is not below 100 %.
     pub fn remove_runner(&mut self, runner: RunnerId, factor: u32, out: &mut Changes) -> Result<(), Refusal> {
         self.remove_runner_in(format::NEWEST, runner, factor, out)
     }
@@ -36,13 +36,13 @@ impl Market {
         if self.status == MarketStatus::Closed {
             return Err(Refusal::MarketClosed);
         }
+        if self.reconciling() {
+            return Err(Refusal::Reconciling);
+        }
         if self.non_runners == NonRunners::None {
             return Err(Refusal::RemovalNotAllowed);
         }
-        let number = self.runner_number(runner).ok_or(Refusal::InvalidRunner)?;
-        if !self.runners[usize::from(number)].is_live() {
-            return Err(Refusal::RunnerRemoved);
-        }
+        let number = self.live_runner(runner)?;
         if factor >= WHOLE_FACTOR {
             return Err(Refusal::InvalidFactor);
         }
@@ -53,6 +53,11 @@ impl Market {
         self.withdraw_all(out, |order| match order.side {
             _ if order.runner == number => Some(WithdrawReason::Lapsed(LapseReason::RunnerRemoved)),
             Side::Lay => Some(WithdrawReason::Cancelled),
+            Side::Back => None,
+        });
+        self.withdraw_sp_orders(out, |order| match order.side {
+            _ if order.runner == number => Some(WithdrawReason::Lapsed(LapseReason::RunnerRemoved)),
+            Side::Lay => order.flags.has(Flags::LIMITED).then_some(WithdrawReason::Cancelled),
             Side::Back => None,
         });
         self.void_runner(number, factor, out);

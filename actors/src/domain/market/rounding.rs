@@ -3,7 +3,7 @@
 //! Each fill's liability is rounded down, so repeating a tiny lay could win stakes at almost no risk. The cell runs
 //! these checks before it places, replaces or reduces an order, and passes its [format](mod@format).
 
-use super::{Market, ReplaceRequest, limits::ROUNDING_LOSS_DIVISOR};
+use super::{Market, ReplaceRequest, limits::ROUNDING_LOSS_DIVISOR, route::Taker};
 use crate::domain::{
     format,
     ladder::Tick,
@@ -70,7 +70,7 @@ impl Market {
         }
     }
 
-    fn rounds_away(&self, layer: AccountId, runner: u16, limit: Tick, size: Minor, format: u16) -> bool {
+    pub(super) fn rounds_away(&self, layer: AccountId, runner: u16, limit: Tick, size: Minor, format: u16) -> bool {
         // A lay this large passes even at 1.01, so the book need not be read.
         let is_large = i128::from(size.0) >= 100 * ROUNDING_LOSS_DIVISOR;
         if is_large || format < format::NO_GAIN_BY_ROUNDING {
@@ -79,8 +79,11 @@ impl Market {
         let passes_own = format >= format::NO_WAY_AROUND_ROUNDING;
         let own = self.account_number(layer).filter(|_| passes_own);
         let lowest = self.offered_to(own, runner, Side::Lay, limit).next();
+        let route = self.route(Taker { account: own, runner, side: Side::Lay, limit, size });
+        let lowest_virtual = route.and_then(|route| route.virtual_prices().min());
         self.rounding_gains_too_much(size, limit)
             || lowest.is_some_and(|(tick, _)| self.rounding_gains_too_much(size, tick))
+            || lowest_virtual.is_some_and(|tick| self.rounding_gains_too_much(size, tick))
     }
 
     /// Whether rounding removes too much of the liability. With a minimum stake of one unit, as in replays, only

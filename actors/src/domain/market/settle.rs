@@ -69,10 +69,14 @@ impl Market {
         if !opened && !void_unopened {
             return Err(Refusal::WrongState);
         }
+        if result != MarketResult::Void && self.awaits_starting_prices() {
+            return Err(Refusal::NotReconciled);
+        }
         let shares = self.shares(&result)?;
         self.status = MarketStatus::Closed;
         self.epoch += 1;
         self.withdraw_all(out, |_| Some(WithdrawReason::Lapsed(LapseReason::MarketClosed)));
+        self.abandon_starting_prices(out);
         self.settle_by(result, shares);
         self.report(out, true);
         Ok(())
@@ -119,6 +123,9 @@ impl Market {
         progress.next = end as u32;
         let finished = end == self.accounts.len();
         if finished {
+            if let Some(house) = &mut self.extension.house {
+                self.settlement.clearing -= house.settle(progress.shares.as_ref(), out);
+            }
             self.close_clearing(out);
         } else {
             self.settlement.progress = Some(progress);
@@ -216,7 +223,7 @@ impl Market {
     /// Posts the rounding remainder to the house. It is never negative, and below one unit per account.
     fn close_clearing(&mut self, out: &mut Changes) {
         let left = std::mem::take(&mut self.settlement.clearing);
-        let accounts = self.accounts.len() as i64;
+        let accounts = self.accounts.len() as i64 + i64::from(self.extension.house.is_some());
         assert!((0..accounts.max(1)).contains(&left.0), "I5: {accounts} floors cannot leave {left}");
         self.settlement.rounding = left;
         out.rounding += left;
@@ -246,7 +253,7 @@ fn settle(account: &mut Account, now: Settled, correction: bool, out: &mut Chang
 }
 
 /// Posts a signed amount. A negative one swaps the accounts, and zero is skipped.
-fn post(out: &mut Changes, debit: MarketAccount, credit: MarketAccount, amount: Minor) {
+pub(super) fn post(out: &mut Changes, debit: MarketAccount, credit: MarketAccount, amount: Minor) {
     if amount.is_positive() {
         out.postings.push(Posting { debit, credit, amount });
     } else if amount.is_negative() {

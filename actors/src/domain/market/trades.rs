@@ -1,7 +1,7 @@
 //! Reads of a market's public trades, one by one or as candles. A runner's fills are sorted by both time and feed
 //! sequence, so each read starts with a binary search.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, ops::Range};
 
 use super::Market;
 use crate::domain::{
@@ -18,20 +18,20 @@ impl Market {
         let start = TradeKey { sequence: query.after, position: u32::MAX };
         let start = query.resume.map_or(start, |resume| resume.max(start));
         let head = |runner, position: usize| {
-            let fills = self.fills_on(runner);
+            let (fills, auctioned) = (self.fills_on(runner), self.auctioned(runner));
+            let position = if auctioned.contains(&position) { auctioned.end } else { position };
             let sequence = (position < fills.len()).then(|| fills[position].sequence)?;
-            (sequence <= query.through).then_some((TradeKey { sequence, position: position as u32 }, runner))
+            (sequence <= query.through).then_some((sequence, runner, position))
         };
-        let runners = 0..self.runners.len() as u16;
         let mut heads: BTreeSet<_> =
-            runners.filter_map(|runner| head(runner, self.first_fill_after(runner, start))).collect();
+            self.first_fills_after(start).filter_map(|(runner, position)| head(runner, position)).collect();
         let (mut trades, mut last) = (Vec::new(), start);
         while trades.len() < query.limit as usize
-            && let Some((key, runner)) = heads.pop_first()
+            && let Some((sequence, runner, position)) = heads.pop_first()
         {
-            trades.push(self.trade(runner, key.position as usize));
-            heads.extend(head(runner, key.position as usize + 1));
-            last = key;
+            trades.push(self.trade(runner, position));
+            heads.extend(head(runner, position + 1));
+            last = TradeKey { sequence, position: if sequence == last.sequence { last.position + 1 } else { 0 } };
         }
         let complete = self.is_extended() && !self.finalised() && query.after >= self.extension.sequenced_after;
         TradesPage { trades, next: (!heads.is_empty()).then_some(last), complete }
@@ -57,7 +57,10 @@ impl Market {
         let fills = self.fills_on(runner);
         let first_at = |at| fills.partition_point(|fill| self.time_of(fill) < at);
         let positions = query.range.from.map_or(0, first_at)..query.range.to.map_or(fills.len(), first_at);
-        let mut truncated = positions.len() > fills_max;
+        let auctioned = self.auctioned(runner);
+        let positions = (positions.start..positions.end.min(auctioned.start))
+            .chain(positions.start.max(auctioned.end)..positions.end);
+        let mut truncated = positions.clone().nth(fills_max).is_some();
         let mut candles: Vec<Candle> = Vec::new();
         for position in positions.rev().take(fills_max) {
             let PublicTrade { price, size, at, .. } = self.trade(runner, position);
@@ -82,11 +85,23 @@ impl Market {
         RunnerHistory { runner: self.runners[usize::from(runner)].id, candles, truncated }
     }
 
-    fn first_fill_after(&self, runner: u16, key: TradeKey) -> usize {
-        let fills = self.fills_on(runner);
-        let first = fills.partition_point(|fill| fill.sequence < key.sequence);
-        let end = fills.partition_point(|fill| fill.sequence <= key.sequence);
-        (key.position as usize).saturating_add(1).clamp(first, end)
+    /// Each runner, and the position of its first fill after `key`.
+    fn first_fills_after(&self, key: TradeKey) -> impl Iterator<Item = (u16, usize)> {
+        let mut to_skip = (key.position as usize).saturating_add(1);
+        (0..self.runners.len() as u16).map(move |runner| {
+            let fills = self.fills_on(runner);
+            let first = fills.partition_point(|fill| fill.sequence < key.sequence);
+            let skipped = to_skip.min(fills.partition_point(|fill| fill.sequence <= key.sequence) - first);
+            to_skip -= skipped;
+            (runner, first + skipped)
+        })
+    }
+
+    /// The positions of the runner's fills at the starting price, which are not public trades.
+    fn auctioned(&self, runner: u16) -> Range<usize> {
+        let (fills, Some(auction)) = (self.fills_on(runner), self.auction_on(runner)) else { return 0..0 };
+        let first_from = |sequence| fills.partition_point(|fill| fill.sequence < sequence);
+        first_from(auction.sequence)..first_from(auction.sequence + 1)
     }
 
     fn trade(&self, runner: u16, position: usize) -> PublicTrade {

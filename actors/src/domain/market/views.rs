@@ -138,7 +138,11 @@ impl Market {
         let Some(account) = self.account_number(account) else { return Vec::new() };
         let first = self.first_after(page.after);
         let mut numbers: Vec<OrderNo> = if page.open {
-            self.accounts[account as usize].resting.since(first).take(page.limit as usize).collect()
+            let resting = self.accounts[account as usize].resting.since(first).take(page.limit as usize);
+            let mut numbers: Vec<_> =
+                resting.chain(self.sp_orders_since(account, first).take(page.limit as usize)).collect();
+            numbers.sort_unstable();
+            numbers
         } else {
             let mut numbers: Vec<OrderNo> = self.orders_down_to(account, first, page.limit).collect();
             numbers.reverse();

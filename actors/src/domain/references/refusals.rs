@@ -38,6 +38,8 @@ struct Entry {
     content: u64,
     refusal: Refusal,
     keep_until: Stamp,
+    /// For a batch, the index of the order that broke a rule.
+    culprit: Option<u16>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -71,17 +73,39 @@ impl Refusals {
     }
 
     pub(super) fn set_content(&mut self, key: Key, content: u64) {
-        if let Some(queue) = self.0.get_mut(&key.account)
-            && let Some(position) = queue.position(key)
-        {
-            Arc::make_mut(queue).entries[position].content = content;
+        if let Some(entry) = self.entry_mut(key) {
+            entry.content = content;
         }
+    }
+
+    pub(crate) fn culprit(&self, key: Key) -> Option<u16> {
+        let queue = self.0.get(&key.account)?;
+        queue.entries[queue.position(key)?].culprit
+    }
+
+    pub(crate) fn set_culprit(&mut self, key: Key, culprit: Option<u16>) {
+        if let Some(entry) = self.entry_mut(key) {
+            entry.culprit = culprit;
+        }
+    }
+
+    fn entry_mut(&mut self, key: Key) -> Option<&mut Entry> {
+        let queue = self.0.get_mut(&key.account)?;
+        let position = queue.position(key)?;
+        Arc::make_mut(queue).entries.get_mut(position)
     }
 
     pub(super) fn push(&mut self, refused: Refused) {
         let Refused { key, call, content, refusal, keep_until } = refused;
         let queue = Arc::make_mut(self.0.entry(key.account).or_default());
-        queue.push(Entry { key: key.hash.to_le_bytes(), call: call.hash.to_le_bytes(), content, refusal, keep_until });
+        queue.push(Entry {
+            key: key.hash.to_le_bytes(),
+            call: call.hash.to_le_bytes(),
+            content,
+            refusal,
+            keep_until,
+            culprit: None,
+        });
     }
 
     /// When the account's oldest refusal can be evicted; `None` while the account is within its bound.
@@ -94,7 +118,7 @@ impl Refusals {
     pub(super) fn pop(&mut self, account: AccountId, now: Stamp) -> Option<Refused> {
         self.next_eviction(account).filter(|due| *due <= now)?;
         let queue = Arc::make_mut(self.0.get_mut(&account)?);
-        let Entry { key, call, content, refusal, keep_until } = queue.entries.pop_front()?;
+        let Entry { key, call, content, refusal, keep_until, .. } = queue.entries.pop_front()?;
         queue.index.remove(&key);
         queue.evicted += 1;
         if queue.entries.capacity() > 4 * queue.entries.len() {

@@ -5,15 +5,11 @@ use std::sync::atomic::Ordering;
 
 use stakehold_raft::{host::CellStatus, timer};
 
-use super::{Auditor, NODE_BITS, next_number};
-use crate::{
-    api::{ApiError, Response},
-    domain::cell::Cell,
-    shell::router::POLL_PAUSE,
-};
+use super::{Audited, Auditor, NODE_BITS, next_number};
+use crate::{api::ApiError, domain::cell::Cell, shell::router::POLL_PAUSE};
 
 impl Auditor {
-    pub(super) async fn legacy_audit(&self, good_until: u64) -> Result<Response, ApiError> {
+    pub(super) async fn legacy_audit(&self, good_until: u64) -> Result<Audited, ApiError> {
         // Cells keep only the highest numbers, so the time must be neither ahead of the cluster nor behind the cells.
         let cell_times = self.replicas.iter().map(|replica| replica.group.read(|state| state.stamp() + 1));
         let by_time = cell_times.fold(self.router.host.now_ms(), u64::max) << NODE_BITS;

@@ -25,7 +25,7 @@ use super::{
     },
 };
 use crate::{
-    api::{ApiError, Response},
+    api::{ApiError, Details, Response},
     domain::{
         cell::Cell,
         command::{AuditPart, Command},
@@ -39,7 +39,8 @@ const TIMEOUT_MAX_MS: u64 = 60_000;
 /// Low bits of an audit number: the node that ran a [`legacy`] audit, or zero.
 const NODE_BITS: u32 = 12;
 
-type AuditFuture = BoxFuture<'static, Result<Response, Failure>>;
+type Audited = (Response, Details);
+type AuditFuture = BoxFuture<'static, Result<Audited, Failure>>;
 
 pub struct Auditor {
     router: Arc<Router>,
@@ -63,18 +64,19 @@ impl Auditor {
     }
 
     /// Sums the ledgers at a cut taken after this call.
-    pub async fn audit(self: &Arc<Self>, good_until: u64) -> Result<Response, ApiError> {
+    pub async fn audit(self: &Arc<Self>, good_until: u64) -> Result<Audited, ApiError> {
         loop {
             let within_ms = good_until.saturating_sub(self.router.now_ms());
             let leader = self.router.host.leader_of(FIRST);
             let response = match leader {
                 Some(node) if node == self.router.world.node => {
-                    self.coordinate(within_ms).await.map(PeerResponse::Response)
+                    self.coordinate(within_ms).await.map(PeerResponse::from)
                 }
                 _ => self.request_at(FIRST, leader, &PeerRequest::WholeAudit { within_ms }, good_until).await,
             };
             match response {
-                Ok(PeerResponse::Response(audit)) => return Ok(audit),
+                Ok(PeerResponse::Response(audit)) => return Ok((audit, Details::default())),
+                Ok(PeerResponse::Detailed(audit, details)) => return Ok((audit, details)),
                 // The coordinator runs an older release.
                 Err(Failure::Api(ApiError::Invalid(_))) => return self.legacy_audit(good_until).await,
                 other => self.before_retry(FIRST, leader, other.err(), good_until).await?,
@@ -83,7 +85,7 @@ impl Auditor {
     }
 
     /// As the first cell's leader, joins or starts an audit that begins after this call.
-    pub async fn coordinate(self: &Arc<Self>, within_ms: u64) -> Result<Response, Failure> {
+    pub async fn coordinate(self: &Arc<Self>, within_ms: u64) -> Result<Audited, Failure> {
         if seldom!("audit.question_not_known") {
             return Err(Failure::unsupported_request());
         }
@@ -100,7 +102,7 @@ impl Auditor {
         audit
     }
 
-    async fn run_audit(self: Arc<Self>) -> Result<Response, Failure> {
+    async fn run_audit(self: Arc<Self>) -> Result<Audited, Failure> {
         let _running = self.running.lock().await;
         *self.next() = None;
         let replica = self.led_replica(FIRST)?;
@@ -112,24 +114,34 @@ impl Auditor {
         audit.map_err(|_| ApiError::Unknown.into())
     }
 
-    async fn collect(&self, audit: u64, begin: bool, good_until: u64) -> Result<Response, ApiError> {
+    async fn collect(&self, audit: u64, begin: bool, good_until: u64) -> Result<Audited, ApiError> {
         let parts = self.router.cells.all().map(|cell| self.part(cell, audit, begin, good_until));
-        Ok(Response::Audit(Box::new(add_up(&futures::future::try_join_all(parts).await?))))
+        let (parts, cross): (Vec<_>, Vec<_>) = futures::future::try_join_all(parts).await?.into_iter().unzip();
+        Ok((Response::Audit(Box::new(add_up(&parts))), Details { cross: cross.iter().sum(), ..Details::default() }))
     }
 
     /// Polls one cell for its part until all markers have arrived there. `begin` starts the audit in that cell.
-    async fn part(&self, cell: CellId, audit: u64, mut begin: bool, good_until: u64) -> Result<AuditPart, ApiError> {
+    /// Also returns its income from cross-matching.
+    async fn part(
+        &self,
+        cell: CellId,
+        audit: u64,
+        mut begin: bool,
+        good_until: u64,
+    ) -> Result<(AuditPart, i128), ApiError> {
         loop {
             let leader = self.router.host.leader_of(cell);
             let response = match leader {
                 Some(node) if node == self.router.world.node => {
                     let here = pin!(self.serve_part(cell, audit, begin));
-                    self.router.with_deadline(good_until, here).await.map(PeerResponse::Audit)
+                    self.router.with_deadline(good_until, here).await
                 }
                 _ => self.request_at(cell, leader, &PeerRequest::Audit { cell, audit, begin }, good_until).await,
             };
-            if let Ok(PeerResponse::Audit(Some(part))) = response {
-                return Ok(part);
+            match response {
+                Ok(PeerResponse::Audit(Some(part))) => return Ok((part, 0)),
+                Ok(PeerResponse::AuditWith(part, cross)) => return Ok((part, cross)),
+                _ => {}
             }
             if self.is_overtaken(audit) {
                 return Err(ApiError::Unavailable);
@@ -189,12 +201,15 @@ impl Auditor {
         Ok(replica)
     }
 
-    pub async fn serve_part(&self, cell: CellId, audit: u64, begin: bool) -> Result<Option<AuditPart>, Failure> {
+    pub async fn serve_part(&self, cell: CellId, audit: u64, begin: bool) -> Result<PeerResponse, Failure> {
         let replica = self.led_replica(cell)?;
         if begin {
             replica.propose(Command::Marker { audit }).await?;
         }
-        Ok(replica.read(|cell| cell.audit(audit)))
+        Ok(match replica.read(|cell| (cell.audit(audit), cell.cross_income_at(audit))) {
+            (Some(part), cross) if cross != 0 => PeerResponse::AuditWith(part, cross),
+            (part, _) => PeerResponse::Audit(part),
+        })
     }
 }
 

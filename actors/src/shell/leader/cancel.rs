@@ -8,6 +8,7 @@ use super::{Leaders, admission::Priority, cell::CellLeader, verdicts};
 use crate::{
     api::{CancelOrder, CancelReport, Response},
     domain::{
+        batch::Amendments,
         command::{Command, Verdict},
         types::{AccountId, MarketId, Minor},
     },
@@ -49,6 +50,17 @@ pub async fn orders(
     }
     let funds_pending = !is_refunded(leaders, leader, account, total).await;
     Ok(Response::Cancelled { reports, funds_pending })
+}
+
+pub async fn amend(leaders: &Leaders, leader: &CellLeader, call: Box<Amendments>) -> Result<Response, Failure> {
+    match leader.market_command(call.market, Command::Amend(call.clone())).await? {
+        Verdict::Amended { outcomes, released } => {
+            let funds_pending = !is_refunded(leaders, leader, call.account, released).await;
+            let report = |(&(order, _), outcome)| CancelReport { order: Some(order), outcome };
+            Ok(Response::Cancelled { reports: call.changes.iter().zip(outcomes).map(report).collect(), funds_pending })
+        }
+        verdict => verdicts::plain(verdict),
+    }
 }
 
 pub async fn in_market(

@@ -1,10 +1,28 @@
 //! Rejects writes that the cell's format cannot store.
 
 use crate::{
-    api::ApiError,
-    domain::cell::Cell,
+    api::{ApiError, Request},
+    domain::{cell::Cell, types::Persistence::MarketOnClose},
     shell::{failure::Failure, replica::CellReplica},
 };
+
+/// The subject for [`require`], if a trading request needs format 11. An older replica could not decode its command.
+pub fn newer_feature(request: &Request) -> Option<&'static str> {
+    const ON_CLOSE: &str = "The starting price";
+    match request {
+        Request::Place { orders, .. } => {
+            orders.iter().any(|order| order.persistence == MarketOnClose).then_some(ON_CLOSE)
+        }
+        Request::SetPersistence { persistence: MarketOnClose, .. } | Request::Reconcile { .. } => Some(ON_CLOSE),
+        Request::PlaceWith { .. } | Request::ReplaceWith { .. } => {
+            Some("An order with references or a `market_version`")
+        }
+        Request::PlaceBatch(_) | Request::ReplaceAll { .. } | Request::Amend(_) | Request::RenewHeartbeat { .. } => {
+            Some("This call")
+        }
+        _ => None,
+    }
+}
 
 /// The cell's format. One below `needed` is confirmed by a quorum first.
 pub async fn current(replica: &CellReplica, needed: u16) -> Result<u16, Failure> {

@@ -101,6 +101,11 @@ impl InFlightOrders {
         self.0.contains_key(key)
     }
 
+    /// The instruction with index 0 under the key's reference.
+    pub fn first_of_call(&self, key: &OrderKey) -> Option<&Instruction> {
+        self.0.get(&OrderKey { index: 0, ..key.clone() }).map(|registration| &registration.order.instruction)
+    }
+
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

@@ -3,22 +3,20 @@
 use super::MostlyOne;
 use crate::{
     api::{NewOrder, Request},
-    domain::{
-        command::{Instruction, Replacement},
-        types::{AccountId, MarketId, OrderRequest, Reference},
-    },
+    domain::command::{IndexedReplacement, Instruction, Replacement},
 };
 
 pub fn of(request: &Request) -> MostlyOne<Instruction> {
     match *request {
         Request::Place { account, market, ref reference, ref orders } => {
-            let place = |(order, index)| Instruction::Place(order_request(account, market, reference, order, index));
+            let place =
+                |(order, index)| Instruction::Place(NewOrder::request(order, account, market, reference, index));
             orders.iter().zip(0..).map(place).collect()
         }
         Request::PlaceWith { account, market, ref reference, ref orders, market_version } => {
             let instructions = orders.iter().zip(0..).map(|((order, refs), index)| {
                 Instruction::place(
-                    order_request(account, market, reference, order, index),
+                    NewOrder::request(order, account, market, reference, index),
                     refs.clone(),
                     market_version,
                 )
@@ -32,30 +30,14 @@ pub fn of(request: &Request) -> MostlyOne<Instruction> {
             let replacement = Replacement { account, market, order, price, reference: reference.clone() };
             [Instruction::ReplaceWith { replacement, market_version }].into()
         }
+        Request::PlaceBatch(ref batch) => [Instruction::Batch(batch.clone())].into(),
+        Request::ReplaceAll { account, market, ref reference, nonce, ref orders, market_version } => {
+            let instructions = orders.iter().zip(0..).map(|(&(order, price), index)| {
+                let replacement = Replacement { account, market, order, price, reference: reference.clone() };
+                Instruction::ReplaceAt(Box::new(IndexedReplacement { replacement, index, nonce, market_version }))
+            });
+            instructions.collect()
+        }
         _ => unreachable!("only bets have instructions"),
-    }
-}
-
-fn order_request(
-    account: AccountId,
-    market: MarketId,
-    reference: &Reference,
-    order: &NewOrder,
-    index: u16,
-) -> OrderRequest {
-    let NewOrder { runner, side, price, size, persistence, fill_or_kill, min_fill, post_only } = *order;
-    OrderRequest {
-        account,
-        market,
-        runner,
-        side,
-        price,
-        size,
-        persistence,
-        fill_or_kill,
-        min_fill,
-        post_only,
-        reference: reference.clone(),
-        index,
     }
 }

@@ -14,7 +14,7 @@ use super::{
     actor::Entity,
     admission::Permit,
     command::CommandMessage,
-    in_flight::{Decision, InFlightOrders, OrderResult, OrderVerdict},
+    in_flight::{Decision, InFlightOrder, InFlightOrders, OrderResult, OrderVerdict},
     order::{CallContext, OrderTask},
     orphans::Orphans,
     reply::Reply,
@@ -22,7 +22,11 @@ use super::{
 };
 use crate::{
     api::WhichOrder,
-    domain::command::{Command, Instruction, OrderKey},
+    domain::{
+        cell::views::Needed,
+        command::{Command, Instruction, OrderKey},
+        types::Refusal,
+    },
     shell::{failure::Failure, replica::CellReplica},
 };
 
@@ -92,6 +96,12 @@ impl MarketActor {
             // Deposed while the message was in the mailbox. The dropped replies send the caller to the new leader.
             return;
         }
+        if orders.first().is_some_and(|first| self.reuses_reference(&first.instruction)) {
+            for order in orders {
+                let _ = order.reply.accept().send(Ok(Err(Refusal::ReferenceReused)));
+            }
+            return;
+        }
         let sequencers = BatchSequencer::chain(orders.len());
         for (AdmittedOrder { instruction, permit, reply }, sequencer) in orders.into_iter().zip(sequencers) {
             let mut task = Box::new(OrderTask::new(
@@ -111,9 +121,23 @@ impl MarketActor {
         }
     }
 
+    /// Whether another call has the reference of these replacements. They are then refused together, because those
+    /// beyond the other call's length would find their keys free.
+    fn reuses_reference(&self, first: &Instruction) -> bool {
+        matches!(first, Instruction::ReplaceAt(_))
+            && (self.in_flight.first_of_call(&first.key()).is_some_and(|other| other != first)
+                || self.replica.read(|cell| cell.needed(first)) == Needed::Verdict(Err(Refusal::ReferenceReused)))
+    }
+
+    fn abandon(&self, first: &OrderKey, order: &InFlightOrder) {
+        for index in (first.index..=u16::MAX).take(order.instruction.order_count()) {
+            self.orphans.abandon(OrderKey { index, ..first.clone() }, order.good_until);
+        }
+    }
+
     fn complete(&mut self, task: Box<OrderTask>, result: &OrderResult) {
         if *result == Err(Failure::UNKNOWN) {
-            self.orphans.abandon(task.key.clone(), task.order.good_until);
+            self.abandon(&task.key, &task.order);
         }
         self.in_flight.complete(&task.key, result);
         // Dropping the task releases its permit and unblocks its successor, which must not overtake earlier orders.
@@ -132,7 +156,11 @@ impl MarketActor {
             &mut command
         {
             let key = OrderKey { account: *account, market: *market, reference: reference.clone(), index: *index };
-            *in_funding = self.in_flight.contains(&key) || self.orphans.may_arrive(&key);
+            let in_batch = self
+                .in_flight
+                .first_of_call(&key)
+                .is_some_and(|first| (1..first.order_count()).contains(&key.index.into()));
+            *in_funding = in_batch || self.in_flight.contains(&key) || self.orphans.may_arrive(&key);
         }
         let replica = self.replica.clone();
         self.tasks.push(Box::pin(async move {
@@ -148,7 +176,7 @@ impl Drop for MarketActor {
     /// After a panic, fundings may still bring the orders to the market. Their dropped replies answer `Unknown`.
     fn drop(&mut self) {
         for (key, order) in self.in_flight.iter() {
-            self.orphans.abandon(key.clone(), order.good_until);
+            self.abandon(key, order);
         }
     }
 }

@@ -24,6 +24,7 @@ use crate::{
         format,
         market::Forecast,
         types::{Minor, Refusal},
+        wallet::MAX_BALANCE,
     },
     shell::{failure::Failure, replica::CellReplica},
 };
@@ -236,6 +237,8 @@ impl OrderTask {
                 // Money that the account's other orders did not need is on its way back, and this order may need it.
                 self.leaders.wait_for_releases(&self.replica, self.key.account).await;
             }
+            // A batch can need more than any wallet holds, which is not a valid funding.
+            amount = amount.min(MAX_BALANCE);
             let decision = self.order.next_decision();
             let fund = Fund { instruction: self.order.instruction.clone(), admission: self.admission, attempt, amount };
             // The funding is on its way before the successor is polled.

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use stakehold_raft::machine::Stamp;
+use stakehold_raft::{machine::Stamp, timer};
 
 use super::{
     Leaders, MostlyOne,
-    admission::{self, Priority},
+    admission::{self, Permit, Priority},
     cancel,
     cell::CellLeader,
     creation, formats,
@@ -19,12 +19,13 @@ use super::{
 use crate::{
     api::{Call, PlaceReport, Request, Response},
     domain::{
-        command::{Command, Instruction},
+        batch::Batch,
+        command::{Command, Instruction, Verdict},
         format::CATALOGUE,
         options::MarketOptions,
-        types::{AccountId, EventId, MarketId},
+        types::{AccountId, EventId, MarketId, Refusal},
     },
-    shell::failure::Failure,
+    shell::{failure::Failure, router::POLL_PAUSE},
 };
 
 /// A market has no id until it is created, so creations and events go through the actor with this key.
@@ -37,22 +38,33 @@ pub async fn serve(
     first_sent: Option<Stamp>,
 ) -> Result<Response, Failure> {
     let context = CallContext { request_id: call.request_id, first_sent, good_until: call.good_until };
-    if matches!(call.request, Request::PlaceWith { .. } | Request::ReplaceWith { .. }) {
-        Box::pin(formats::require(&leader.replica, CATALOGUE, "An order with references or a `market_version`"))
-            .await?;
+    if let Some(what) = formats::newer_feature(&call.request) {
+        Box::pin(formats::require(&leader.replica, CATALOGUE, what)).await?;
     }
     match call.request {
-        Request::Place { market, ref reference, .. } | Request::PlaceWith { market, ref reference, .. } => {
+        Request::Place { market, ref reference, .. }
+        | Request::PlaceWith { market, ref reference, .. }
+        | Request::ReplaceAll { market, ref reference, .. } => {
             let replies = submit(leaders, leader, market, instructions::of(&call.request), context)?;
             let mut results = Vec::with_capacity(replies.len());
             for (reply, index) in replies.into_iter().zip(0..) {
                 results.push(reply.await.map(|outcome| PlaceReport { index, outcome }));
+            }
+            if matches!(call.request, Request::ReplaceAll { .. })
+                && let Some(Ok(PlaceReport { outcome: Err(Refusal::ReferenceReused), .. })) = results.first()
+            {
+                return Err(Refusal::ReferenceReused.into());
             }
             Ok(Response::Placed { market, reference: reference.clone(), reports: verdicts::all_or_unknown(results)? })
         }
         Request::Replace { market, .. } | Request::ReplaceWith { market, .. } => {
             let reply = submit(leaders, leader, market, instructions::of(&call.request), context)?.remove(0);
             Ok(Response::Order(reply.await??))
+        }
+        Request::PlaceBatch(ref batch) => {
+            let _permits = admit_later_orders(leader, batch)?;
+            let reply = submit(leaders, leader, batch.market, instructions::of(&call.request), context)?.remove(0);
+            verdicts::of_batch(reply.await?, &leader.replica, batch)
         }
         // Boxed: this rare branch would enlarge the future of every order.
         ref request => Box::pin(serve_command(leaders, leader, request.clone())).await,
@@ -87,10 +99,26 @@ fn submit(
     Ok(verdicts)
 }
 
+/// A batch is one instruction, but takes the capacity of all its orders.
+fn admit_later_orders(leader: &CellLeader, batch: &Batch) -> Result<Vec<Permit>, Failure> {
+    let count @ 2.. = batch.orders.len() else { return Ok(Vec::new()) };
+    let is_delayed = leader.replica.bet_delay_ms(batch.market) > 0;
+    if is_delayed && !leader.admission.may_delay(count) {
+        return Err(admission::busy().into());
+    }
+    let mut permits = Vec::from_iter(leader.admission.admit_all(Priority::NewOrder, count - 1)?);
+    if is_delayed {
+        permits.iter_mut().for_each(Permit::begin_delay);
+    }
+    Ok(permits)
+}
+
 /// The actor that proposes a command, and what the response shows.
 enum Target {
     /// The response shows the market.
     Market(MarketId),
+    /// The same, once any reconciliation has ended.
+    Reconciled(MarketId),
     /// The response is the wallet's receipt.
     Wallet(AccountId),
     /// The wallet's actor too, but the response shows the account.
@@ -101,7 +129,7 @@ enum Target {
 
 async fn serve_command(leaders: &Leaders, leader: &CellLeader, request: Request) -> Result<Response, Failure> {
     use Request as R;
-    use Target::{Account, Event, Market, Wallet};
+    use Target::{Account, Event, Market, Reconciled, Wallet};
     let (target, command) = match request {
         R::CreateAccount { account, name } => (Account(account), Command::CreateAccount { account, name }),
         R::Deposit { account, amount, reference } => (Wallet(account), Command::Deposit { account, amount, reference }),
@@ -129,7 +157,7 @@ async fn serve_command(leaders: &Leaders, leader: &CellLeader, request: Request)
         }
         R::OpenMarket { market } => (Market(market), Command::Open { market }),
         R::SuspendMarket { market } => (Market(market), Command::Suspend { market }),
-        R::TurnInPlay { market, bet_delay_s } => (Market(market), Command::TurnInPlay { market, bet_delay_s }),
+        R::TurnInPlay { market, bet_delay_s } => (Reconciled(market), Command::TurnInPlay { market, bet_delay_s }),
         R::Settle { market, result, reference } => (Market(market), Command::Settle { market, result, reference }),
         R::Resettle { market, result, reference } => (Market(market), Command::Resettle { market, result, reference }),
         R::Finalise { market } => (Market(market), Command::Finalise { market }),
@@ -144,10 +172,14 @@ async fn serve_command(leaders: &Leaders, leader: &CellLeader, request: Request)
             return cancel::in_market(leaders, leader, account, market).await;
         }
         R::CancelAll { account, market: None } => return cancel::everywhere(leaders, leader, account).await,
-        R::PlaceBatch(_) | R::ReplaceAll { .. } | R::Amend(_) | R::RenewHeartbeat { .. } | R::Reconcile { .. } => {
-            return Err(Failure::unsupported_request());
+        R::Amend(call) => return cancel::amend(leaders, leader, call).await,
+        R::RenewHeartbeat { account, timeout_ms, nonce } => {
+            (Wallet(account), Command::RenewHeartbeat { account, timeout_ms, nonce })
         }
-        R::Place { .. }
+        R::Reconcile { market } => (Reconciled(market), Command::Reconcile { market }),
+        R::PlaceBatch(_)
+        | R::ReplaceAll { .. }
+        | R::Place { .. }
         | R::GetFunds { .. }
         | R::AwaitCredits { .. }
         | R::StartingPrices { .. }
@@ -181,6 +213,14 @@ async fn serve_command(leaders: &Leaders, leader: &CellLeader, request: Request)
     match target {
         Event(event) => verdicts::with_event(leader.market_command(NEW_MARKET, command).await?, replica, event),
         Market(market) => verdicts::with_market(leader.market_command(market, command).await?, replica, market),
+        Reconciled(market) => {
+            verdicts::plain(leader.market_command(market, command).await?)?;
+            // The call's deadline ends the wait.
+            while replica.read(|cell| cell.market(market).is_some_and(|market| market.reconciling())) {
+                timer::sleep(POLL_PAUSE).await;
+            }
+            verdicts::with_market(Verdict::Done, replica, market)
+        }
         Wallet(account) => verdicts::plain(leader.wallet_command(account, command).await?),
         Account(account) => verdicts::with_account(leader.wallet_command(account, command).await?, replica, account),
     }

@@ -1,9 +1,11 @@
 //! Turns the cell's verdicts into responses.
 
+use super::in_flight::OrderVerdict;
 use crate::{
     api::Response,
     domain::{
-        command::Verdict,
+        batch::Batch,
+        command::{Instruction, Verdict},
         types::{AccountId, EventId, MarketId, Refusal},
     },
     shell::{failure::Failure, replica::CellReplica},
@@ -16,8 +18,21 @@ pub fn plain(verdict: Verdict) -> Result<Response, Failure> {
         Verdict::Refused(refusal) => Err(refusal.into()),
         Verdict::Wallet(receipt) => Ok(Response::Wallet(receipt)),
         Verdict::Order(order) | Verdict::Accepted(order) => Ok(Response::Order(order)),
+        Verdict::Heartbeat { expired_at } => Ok(Response::Heartbeat { expired_at }),
         other => unreachable!("a plain command was answered with {other:?}"),
     }
+}
+
+/// Completes the verdict of a batch's first order with what the cell has stored.
+pub fn of_batch(first: OrderVerdict, replica: &CellReplica, batch: &Batch) -> Result<Response, Failure> {
+    let stored = || replica.read(|cell| cell.batch_outcome(&Instruction::Batch(Box::new(batch.clone()))));
+    Ok(Response::Batch(match first {
+        Ok(order) if batch.orders.len() == 1 => Ok(vec![order]),
+        // The verdicts are gone only if the market has become final since.
+        Ok(_) => stored().ok_or(Failure::UNKNOWN)?,
+        Err(Refusal::ReferenceReused) => return Err(Refusal::ReferenceReused.into()),
+        Err(refusal) => stored().unwrap_or(Err(refusal.into())),
+    }))
 }
 
 /// Shows the market after a successful change.

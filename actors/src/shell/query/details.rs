@@ -19,6 +19,7 @@ pub fn details(cell: &Cell, request: &Request, response: &Response) -> Details {
         (_, Response::Placed { reports, .. }) => {
             of_orders(cell, reports.iter().filter_map(|report| report.outcome.as_ref().ok()))
         }
+        (_, Response::Batch(Ok(orders))) => of_orders(cell, orders.iter()),
         (Request::Replace { .. } | Request::ReplaceWith { .. }, Response::Order(order)) => {
             of_orders(cell, [order].into_iter())
         }
@@ -41,8 +42,9 @@ fn of_orders<'a>(cell: &Cell, orders: impl Iterator<Item = &'a OrderView>) -> De
     details
 }
 
-/// Only the references: other facts change, and a retry must get the same answer.
+/// Only the references and terms: other facts change, and a retry must get the same answer.
 fn refs(cell: &Cell, order: &OrderView) -> Option<(OrderId, OrderFacts)> {
-    let refs = cell.market(order.market)?.order_refs(order.order)?;
-    Some((order.order, OrderFacts { refs, ..OrderFacts::default() }))
+    let market = cell.market(order.market)?;
+    let (refs, sp) = (market.order_refs(order.order).unwrap_or_default(), market.sp_terms(order.order));
+    (!refs.is_empty() || sp.is_some()).then(|| (order.order, OrderFacts { refs, sp, ..OrderFacts::default() }))
 }

@@ -71,11 +71,7 @@ impl<H: LocalHandler> FanOut<'_, H> {
 
     /// The account's orders in every market that it has entered: one page, or all.
     pub async fn orders(self, account: AccountId, page: Option<OrdersPage>) -> Result<(Response, Details), ApiError> {
-        let Response::Account(wallet) =
-            self.read(self.router.wallet_cell(account), Request::GetAccount { account }).await?
-        else {
-            return Err(ApiError::Unavailable);
-        };
+        let wallet = self.account(account).await?;
         let request = |market| match page {
             None => Some(Request::ListOrders { account, market: Some(market) }),
             Some(page) => may_have_after(market, page.after).then_some(Request::PageOrders {

@@ -2,6 +2,7 @@
 
 pub mod details;
 pub mod fan_out;
+pub mod funds;
 mod orders;
 mod pages;
 mod settlements;
@@ -139,6 +140,7 @@ fn read_in_memory(cell: &Cell, request: &Request) -> Result<Response, Failure> {
         Request::Position { account, market } => Response::Position(known(market)?.position(account)),
         Request::Depth { market, depth, traded } => Response::Depth(Box::new(known(market)?.depth(depth, traded))),
         Request::PriceHistory { market, query } => Response::PriceHistory(known(market)?.price_history(query)?),
+        Request::StartingPrices { market } => Response::StartingPrices(known(market)?.starting_prices()),
         Request::Trades { market, query } => Response::Trades(known(market)?.trades(query)),
         _ => return Err(Failure::UNAVAILABLE),
     })

@@ -60,6 +60,8 @@ pub enum PeerResponse {
     /// From format 11 on: a batch, and the definitions that its deltas introduce.
     FeedBatchWith(FeedBatch, Vec<MarketState>),
     Stats(Vec<(u64, Counts)>),
+    /// From format 11 on: a cell's part of an audit, and its income from cross-matching, which is not zero.
+    AuditWith(AuditPart, i128),
 }
 
 impl From<(Response, Details)> for PeerResponse {

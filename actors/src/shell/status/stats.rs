@@ -63,7 +63,8 @@ impl Stats {
                 reports.iter().for_each(|report| count(report.outcome.as_ref().ok()))
             }
             Ok(Response::Order(order)) => count(Some(order)),
-            Err(ApiError::Refused(_)) => count(None),
+            Ok(Response::Batch(Ok(orders))) => orders.iter().map(Some).for_each(count),
+            Ok(Response::Batch(Err(_))) | Err(ApiError::Refused(_)) => count(None),
             _ => {}
         }
     }
