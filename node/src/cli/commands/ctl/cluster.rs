@@ -98,12 +98,15 @@ async fn status(session: &Session<'_>) -> Result<Output, ClientError> {
 }
 
 pub async fn audit(session: &Session<'_>, LedgerCommand::Audit: LedgerCommand) -> Result<Output, ClientError> {
-    match session.call(Request::Audit).await? {
-        Response::Audit(audit) => {
+    match session.call_detailed(Request::Audit).await? {
+        (Response::Audit(audit), details) => {
             let failed = !audit.conserved || audit.sum != 0 || !audit.problems.is_empty();
-            Ok(Output { failed, ..Output::new(audit_text(&audit), Response::Audit(audit)) })
+            Ok(Output {
+                failed,
+                ..Output::detailed(audit_text(&audit, details.cross), Response::Audit(audit), details)
+            })
         }
-        other => Err(unexpected(&other)),
+        (other, _) => Err(unexpected(&other)),
     }
 }
 
@@ -174,7 +177,7 @@ fn outbox(messages: &[(String, u64)]) -> Vec<String> {
     vec![format!("{all} to {} cells", waiting.len())]
 }
 
-fn audit_text(audit: &AuditView) -> String {
+fn audit_text(audit: &AuditView, cross: i128) -> String {
     let lines = [
         ("Available in wallets", audit.available),
         ("Margin in markets", audit.margin),
@@ -182,7 +185,8 @@ fn audit_text(audit: &AuditView) -> String {
         ("In flight between cells", audit.in_flight),
         ("Owed by accounts", audit.owed),
         ("House: commission", audit.commission),
-        ("House: rounding", audit.rounding),
+        ("House: rounding", audit.rounding - cross),
+        ("House: cross-matching", cross),
         ("Clearing", audit.clearing),
         ("External (deposits less withdrawals)", audit.external),
     ];

@@ -12,7 +12,7 @@ use stakehold_actors::{
 use super::{
     Output, Session, parse,
     selection::{PAGE, Period},
-    show, unexpected,
+    show, starting_price, unexpected,
 };
 use crate::{
     client::ClientError,
@@ -23,6 +23,12 @@ use crate::{
 pub enum DataCommand {
     /// Show a market's traded volume by price.
     Traded {
+        /// The market's number.
+        #[arg(value_parser = parse::market)]
+        market: MarketId,
+    },
+    /// Show each runner's near, far and actual starting price.
+    StartingPrices {
         /// The market's number.
         #[arg(value_parser = parse::market)]
         market: MarketId,
@@ -74,6 +80,7 @@ pub enum DataCommand {
 pub async fn run(session: &Session<'_>, command: DataCommand) -> Result<Output, ClientError> {
     match command {
         DataCommand::Traded { market } => traded(session, market).await,
+        DataCommand::StartingPrices { market } => starting_price::prices(session, market).await,
         DataCommand::Position { market, account } => {
             position(session, market, session.account(account, "--account ACCOUNT")?).await
         }

@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 use stakehold_actors::{
-    api::{BookView, Details, MarketSummary, MarketView, Request, Response},
+    api::{Details, MarketSummary, MarketView, Request, Response},
     domain::{
         options::{MarketOptions, NonRunners},
         types::{EventId, MarketDefinition, MarketId, MarketResult, Minor, Reference, RunnerId, WinFraction},
@@ -10,7 +10,7 @@ use stakehold_actors::{
 };
 use stakehold_raft::seam::Clock as _;
 
-use super::{Output, Session, market_catalogue, market_data, parse, show, unexpected};
+use super::{Output, Session, book, market_catalogue, market_data, parse, show, unexpected};
 use crate::{
     client::ClientError,
     protocol::{
@@ -41,14 +41,7 @@ pub enum MarketsCommand {
         market: MarketId,
     },
     /// Show a market's order book.
-    Book {
-        /// The market's number.
-        #[arg(value_parser = parse::market)]
-        market: MarketId,
-        /// Price levels to show on each side. Defaults to 3, or to all with --json.
-        #[arg(long)]
-        depth: Option<usize>,
-    },
+    Book(book::BookArgs),
     /// Open or reopen a market.
     Open {
         /// The market's number.
@@ -61,7 +54,7 @@ pub enum MarketsCommand {
         #[arg(value_parser = parse::market)]
         market: MarketId,
     },
-    /// Turn a market in-play, which cancels its LAPSE orders.
+    /// Turn a market in-play, which fixes any starting prices and cancels its LAPSE orders.
     InPlay {
         /// The market's number.
         #[arg(value_parser = parse::market)]
@@ -69,6 +62,12 @@ pub enum MarketsCommand {
         /// Bet delay for new orders. Defaults to the delay in the market's definition.
         #[arg(long, value_name = "SECONDS")]
         bet_delay: Option<u16>,
+    },
+    /// Suspend a market and match its bets at the starting price. `in-play` does this too.
+    Reconcile {
+        /// The market's number.
+        #[arg(value_parser = parse::market)]
+        market: MarketId,
     },
     /// Settle a market with its result.
     #[command(after_help = "Examples:\n  stakehold ctl markets settle 100000001 --winner 1\n  \
@@ -236,9 +235,10 @@ pub async fn run(session: &Session<'_>, command: MarketsCommand) -> Result<Outpu
         }
         MarketsCommand::Data(command) => return market_data::run(session, command).await,
         MarketsCommand::Show { market } => Request::GetMarket { market },
-        MarketsCommand::Book { market, depth } => return book(session, market, depth).await,
+        MarketsCommand::Book(args) => return book::run(session, args).await,
         MarketsCommand::Open { market } => Request::OpenMarket { market },
         MarketsCommand::Suspend { market } => Request::SuspendMarket { market },
+        MarketsCommand::Reconcile { market } => Request::Reconcile { market },
         MarketsCommand::InPlay { market, bet_delay } => {
             let bet_delay_s = match bet_delay {
                 Some(seconds) => seconds,
@@ -299,22 +299,6 @@ async fn result(session: &Session<'_>, market: MarketId, args: ResultArgs) -> Re
     })
 }
 
-async fn book(session: &Session<'_>, id: MarketId, depth: Option<usize>) -> Result<Output, ClientError> {
-    let view = view(session, Request::GetMarket { market: id }).await?;
-    match session.call(Request::Book { market: id }).await? {
-        Response::Book(mut book) => {
-            if let Some(depth) = depth {
-                for runner in &mut book.runners {
-                    runner.to_back.truncate(depth);
-                    runner.to_lay.truncate(depth);
-                }
-            }
-            Ok(Output::new(book_table(&view, &book, depth.unwrap_or(3)), Response::Book(book)))
-        }
-        other => Err(unexpected(&other)),
-    }
-}
-
 fn event(market: &MarketSummary) -> String {
     if market.event_name.is_empty() { market.event.to_string() } else { market.event_name.clone() }
 }
@@ -373,30 +357,4 @@ fn market(view: &MarketView, details: &Details) -> String {
 
 fn final_suffix(last: bool) -> &'static str {
     if last { ", final" } else { "" }
-}
-
-fn book_table(view: &MarketView, book: &BookView, depth: usize) -> String {
-    let header = ["Runner", "Name", "To back", "To lay", "Last price", "Matched"];
-    let mut table = show::table(&header, &["Runner", "Last price", "Matched"]);
-    let levels = |levels: &[(u32, Minor)]| {
-        let shown: Vec<String> = levels
-            .iter()
-            .take(depth)
-            .map(|(price, size)| format!("{} × {size}", show::price((*price).into())))
-            .collect();
-        if shown.is_empty() { "-".into() } else { shown.join("\n") }
-    };
-    for runner in &book.runners {
-        let name = view.runners.iter().find(|r| r.runner == runner.runner).map(|r| show::short_name(&r.name));
-        table.add_row([
-            runner.runner.to_string(),
-            name.unwrap_or_default(),
-            levels(&runner.to_back),
-            levels(&runner.to_lay),
-            show::maybe(runner.last_price.map(|price| show::price(price.into()))),
-            runner.matched.to_string(),
-        ]);
-    }
-    let state = show::status(book.status, book.in_play).content();
-    format!("{} ({state}, change {})\n{table}", show::name(&view.summary.name), book.sequence)
 }

@@ -1,14 +1,15 @@
 //! `stakehold ctl`: the command-line client of a running cluster.
 //!
 //! - [`accounts`], [`markets`], [`orders`], [`cluster`], [`events`]: the commands.
-//! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`]: further
-//!   commands. [`hook`]: market operations for test harnesses.
+//! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`], [`book`],
+//!   [`starting_price`]: further commands. [`hook`]: market operations for test harnesses.
 //! - [`parse`]: argument parsers. [`selection`]: shared filters. [`show`]: tables and JSON.
 //! - [`mod@failure`], [`invocation`]: errors, and the command that retries. [`local_status`]: status without a quorum.
 //!
 //! A command sends its requests and returns an [`Output`]; only [`run`] and [`events::run`] write to the terminal.
 
 mod accounts;
+mod book;
 mod catalogue;
 mod cleared;
 mod cluster;
@@ -26,6 +27,7 @@ mod orders;
 mod parse;
 mod selection;
 mod show;
+mod starting_price;
 mod stats;
 
 use std::{

@@ -103,13 +103,14 @@ async fn one(session: &Session<'_>, order: OrderId) -> Result<Output, ClientErro
 
 type Column = (&'static str, fn(&Order) -> Option<String>);
 
-const COLUMNS: [Column; 15] = [
+const COLUMNS: [Column; 16] = [
     ("Order", |order| Some(order.order.to_string())),
     ("Market", |order| Some(order.market.to_string())),
     ("Runner", |order| Some(order.runner.to_string())),
     ("Side", |order| Some(show::word(order.side))),
-    ("Price", |order| Some(show::price(order.price.into()))),
+    ("Price", |order| Some(price(order))),
     ("Size", |order| Some(order.size.to_string())),
+    ("Liability", |order| Some(order.sp.as_ref()?.liability.to_string())),
     ("Matched", |order| Some(order.matched.to_string())),
     ("Average", |order| Some(show::maybe(order.average_price.map(show::price)))),
     ("Unmatched", |order| Some(order.remaining.to_string())),
@@ -121,11 +122,20 @@ const COLUMNS: [Column; 15] = [
     ("Profit", |order| Some(order.profit?.to_string())),
 ];
 
+fn price(order: &Order) -> String {
+    let price = show::price(order.price.into());
+    match &order.sp {
+        Some(terms) if terms.limit.is_some() => format!("SP, limit {price}"),
+        Some(_) => "SP".into(),
+        None => price,
+    }
+}
+
 /// Leaves out the columns in which no order has a value.
 pub fn table(orders: &[Order]) -> Table {
     let used = COLUMNS.into_iter().filter(|(_, value)| orders.iter().any(|order| value(order).is_some()));
     let (header, values): (Vec<_>, Vec<_>) = used.unzip();
-    let mut table = show::table(&header, &["Price", "Size", "Matched", "Average", "Unmatched", "Profit"]);
+    let mut table = show::table(&header, &["Price", "Size", "Liability", "Matched", "Average", "Unmatched", "Profit"]);
     for order in orders {
         table.add_row(values.iter().map(|value| show::maybe(value(order))));
     }

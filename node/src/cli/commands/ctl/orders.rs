@@ -12,7 +12,7 @@ use stakehold_actors::{
     },
 };
 
-use super::{Output, Session, order_details, parse, show, unexpected};
+use super::{Output, Session, order_details, parse, show, starting_price, unexpected};
 use crate::{
     client::ClientError,
     protocol::{
@@ -32,6 +32,8 @@ pub enum OrdersCommand {
                             stakehold ctl orders place 100000001 --account 1000000001 --runner 1 --lay 10.00 --price 3.60 --persist")
     )]
     Place(PlaceArgs),
+    /// Bet at the starting price. Such an order cannot be cancelled.
+    Sp(starting_price::SpArgs),
     /// Cancel orders, wholly or in part.
     #[command(
         after_help = "Examples:\n  stakehold ctl orders cancel --market 100000001 1099511627777 --account 1000000001\n  \
@@ -75,6 +77,9 @@ pub struct PlaceArgs {
     /// Keep the unmatched part when the market turns in-play.
     #[arg(long)]
     persist: bool,
+    /// At the off, bet the unmatched part at the starting price.
+    #[arg(long, conflicts_with = "persist")]
+    take_sp: bool,
     /// Match at once or not at all.
     #[arg(long)]
     fill_or_kill: bool,
@@ -153,6 +158,7 @@ pub struct ReplaceArgs {
 pub async fn run(session: &Session<'_>, command: OrdersCommand) -> Result<Output, ClientError> {
     match command {
         OrdersCommand::Place(args) => place(session, args).await,
+        OrdersCommand::Sp(args) => starting_price::place(session, args).await,
         OrdersCommand::Cancel(args) => cancel(session, args).await,
         OrdersCommand::Replace(args) => replace(session, args).await,
         OrdersCommand::Details(command) => order_details::run(session, command).await,
@@ -179,7 +185,11 @@ async fn place(session: &Session<'_>, args: PlaceArgs) -> Result<Output, ClientE
         side,
         price: args.price,
         size,
-        persistence: if args.persist { Persistence::Persist } else { Persistence::Lapse },
+        persistence: match (args.persist, args.take_sp) {
+            (true, _) => Persistence::Persist,
+            (_, true) => Persistence::MarketOnClose,
+            _ => Persistence::Lapse,
+        },
         fill_or_kill: args.fill_or_kill,
         min_fill: args.min_fill,
         post_only: args.post_only,
