@@ -9,7 +9,10 @@ use std::{sync::Arc, time::Duration};
 use stakehold_actors::{
     api::{BookView, CancelOrder, NewOrder, OrdersPage, Request, Response, RunnerBook, WhichOrder},
     domain::{
+        batch::{Batch, BatchOrder},
+        order_details::OrderRefs,
         paging::PAGE_MAX,
+        starting_price::{LIABILITY_MIN, SpTerms},
         types::{AccountId, MarketId, MarketStatus, Minor, OrderId, Persistence, Reference, RunnerId, Side},
     },
 };
@@ -108,6 +111,26 @@ impl Bot {
         quotes.retain(|quote| !plan.cancel.contains(&quote.order));
         self.quotes = Some(quotes);
         taken.map(drop)
+    }
+
+    /// The taker backs and the maker lays every runner, with amounts that balance near its chance.
+    pub(super) async fn bet_at_starting_price(&self, chances: &[(RunnerId, f64)]) -> Result<(), ClientError> {
+        let (mut backs, mut lays) = (Vec::new(), Vec::new());
+        for &(runner, chance) in chances {
+            let price = (100.0 / chance) as u32;
+            let stake = self.stake(price, 1_000.0);
+            let order = |side, liability| {
+                BatchOrder::at_starting_price(runner, side, SpTerms { limit: None, liability }, OrderRefs::default())
+            };
+            backs.push(order(Side::Back, stake));
+            lays.push(order(Side::Lay, Minor(stake.0 * (i64::from(price) - 100) / 100).max(LIABILITY_MIN)));
+        }
+        for (account, orders) in [(self.stage.taker, backs), (self.stage.maker, lays)] {
+            let reference = Reference::new(&format!("bot-{:x}-sp", self.run)).expect("short visible ASCII");
+            let batch = Batch { account, market: self.stage.market, reference, nonce: 0, market_version: None, orders };
+            self.exchange.call(Request::PlaceBatch(Box::new(batch))).await?;
+        }
+        Ok(())
     }
 
     fn drifted(&self) -> Vec<(RunnerId, f64)> {

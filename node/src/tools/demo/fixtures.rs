@@ -5,6 +5,7 @@ use std::{cmp::Ordering, ops::Range};
 
 use stakehold_actors::domain::{
     events::Event,
+    options::MarketOptions,
     types::{EventId, MarketDefinition, Minor},
 };
 
@@ -117,6 +118,14 @@ pub struct Listing {
 }
 
 impl Series {
+    pub fn options(self) -> MarketOptions {
+        let mut options = MarketOptions::default();
+        if let Self::Scheduled(scheduled) = self {
+            options.catalogue.flags = scheduled.sport.flags;
+        }
+        options
+    }
+
     pub fn fixture(self, round: u64) -> Fixture {
         match self {
             Self::Standing(standing) => standing.fixture(round),

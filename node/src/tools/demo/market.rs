@@ -51,6 +51,9 @@ impl<'a> LiveMarket<'a> {
             for _ in 0..OPENING_MOVES {
                 tolerate(self.bot.trade(&chances).await);
             }
+            if view.summary.status == MarketStatus::Inactive && self.series.options().catalogue.flags.starting_price {
+                tolerate(self.bot.bet_at_starting_price(&chances).await);
+            }
         }
         Ok(())
     }

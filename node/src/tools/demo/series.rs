@@ -57,8 +57,9 @@ impl<'a> LiveSeries<'a> {
         loop {
             let (fixture, mut unsettled) = (self.series.fixture(self.round), Vec::new());
             for Listing { reference, definition, odds } in fixture.markets {
-                let (definition, reference) = (Box::new(definition), Reference::new(&reference).expect("short ASCII"));
-                let view = match self.demo.exchange.call(Request::CreateMarket { definition, reference }).await {
+                let reference = Reference::new(&reference).expect("short ASCII");
+                let create = Request::create_market(definition, self.series.options(), reference);
+                let view = match self.demo.exchange.call(create).await {
                     Ok(Response::Market(view)) => self.demo.view(view.summary.market).await?,
                     Ok(other) => return Err(unexpected(&other)),
                     // Another version of the demo had other names in this round.

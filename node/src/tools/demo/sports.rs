@@ -1,6 +1,7 @@
 //! The demo's sports and their fictional names.
 
 use stakehold_actors::domain::{
+    catalogue::MarketFlags,
     events::{Category, Event},
     types::EventId,
 };
@@ -11,6 +12,8 @@ pub struct Sport {
     name: &'static str,
     competition: &'static str,
     pub format: Format,
+    /// Of its scheduled markets.
+    pub flags: MarketFlags,
     pub venues: &'static [&'static str],
     /// Separated by commas.
     pub entrants: &'static str,
@@ -36,11 +39,15 @@ impl Sport {
     }
 }
 
+const PLAIN: MarketFlags =
+    MarketFlags { in_play: true, persistence: true, discount: true, cross_matching: false, starting_price: false };
+
 pub const FOOTBALL: Sport = Sport {
     id: 1,
     name: "Football",
     competition: "Counties Premier Division",
     format: Format::Football,
+    flags: MarketFlags { cross_matching: true, ..PLAIN },
     venues: &["Foundry Lane", "Harbour Road", "The Maltings", "Beacon Park"],
     entrants: "Aldmouth City, Brackwell Town, Carrick Vale, Dunmere Athletic, Eastholm, Fenwick Albion, Port Ellery, \
         Kelbrook Wanderers, Marlow Heath, Northgate County, Stanmoor",
@@ -51,6 +58,7 @@ pub const TENNIS: Sport = Sport {
     name: "Tennis",
     competition: "Westhaven Open",
     format: Format::HeadToHead,
+    flags: MarketFlags { cross_matching: true, ..PLAIN },
     venues: &["Westhaven"],
     entrants: "Lindqvist, Moreau, Takeda, Varga, Castellano, Adeyemi, Brandt, Sorensen, Kowal",
 };
@@ -60,6 +68,7 @@ pub const CRICKET: Sport = Sport {
     name: "Cricket",
     competition: "Shires T20 Cup",
     format: Format::HeadToHead,
+    flags: PLAIN,
     venues: &["Abbey Meadow", "Millpond Oval", "Orchard Ground"],
     entrants: "Wexshire, Coastal Kestrels, Fenland Herons, Harrowdale, Moorland Stags, Avonmere, Lakeland Otters",
 };
@@ -72,6 +81,7 @@ pub const HORSES: Sport = Sport {
         titles: &["5f Sprint Handicap", "1m Maiden Stakes", "7f Novice Stakes", "1m2f Handicap", "6f Fillies' Stakes"],
         has_traps: false,
     },
+    flags: MarketFlags { starting_price: true, ..PLAIN },
     venues: &["Thornbury Park", "Kingsmere", "Elmstead Downs"],
     entrants: "Harbour Lantern, Velvet Almanac, Quiet Rebellion, Saffron Road, Paper Admiral, Winter Orchard, \
         Borrowed Thunder, Marble Finch, Last Tram Home, Amber Signal, Northern Errand, Salt And Silver, \
@@ -86,6 +96,7 @@ pub const GREYHOUNDS: Sport = Sport {
     name: "Greyhound Racing",
     competition: "Graded Series",
     format: Format::Race { titles: &["A3 480m", "D2 275m", "A1 480m", "S2 660m"], has_traps: true },
+    flags: PLAIN,
     venues: &["Canal Road"],
     entrants: "Brisk Biscuit, Millbank Flyer, Pepper Dash, Kilbrack Echo, Tidy Rocket, Blue Thimble, Foxglove Jet, \
         Rapid Pebble, Ginger Arrow, Coalyard Star, Nimble Penny, Dusty Zephyr, Little Tempest",
