@@ -1,9 +1,11 @@
 // The parts of the API's bodies that the console reads. `/openapi.json` has the rest.
 
 type Side = "BACK" | "LAY";
-type Persistence = "LAPSE" | "PERSIST";
+type Persistence = "LAPSE" | "PERSIST" | "MARKET_ON_CLOSE";
 type MarketStatus = "INACTIVE" | "OPEN" | "SUSPENDED" | "CLOSED";
 type Level = [price: number, size: number];
+type SpTerms = { limit: number | null; liability: number };
+type RunnerSp = { runner: number; near: number | null };
 type Category = { id: number; name: string };
 
 interface Account {
@@ -50,7 +52,7 @@ interface MarketSummary {
   version?: number;
   settled_at?: number;
   finalised?: boolean;
-  flags?: { in_play: boolean; persistence: boolean };
+  flags?: { in_play: boolean; persistence: boolean; cross_matching: boolean };
   event_details?: { name: string; sport: Category | null; competition: Category | null; venue: string | null };
 }
 
@@ -60,6 +62,7 @@ interface Runner {
   status: "ACTIVE" | "REMOVED" | "WINNER" | "LOSER" | "VOID";
   removed: number | null;
   factor?: number;
+  starting_price?: number;
   last_price: number | null;
   matched: number;
 }
@@ -75,6 +78,7 @@ interface Market extends MarketSummary {
   non_runners: "NONE" | "COVERED" | "UNCOVERED";
   settlement: number;
   rules?: string;
+  reconciliation?: "PENDING" | "RUNNING" | "DONE";
   result: { void: boolean; fractions: { runner: number; numerator: number; denominator: number }[] } | null;
 }
 
@@ -90,6 +94,7 @@ interface Order {
   average_price?: number | null;
   remaining: number;
   placed: number;
+  sp?: SpTerms;
   self_cancelled?: number[];
   fills?: { at: number; price: number; original_price: number; size: number }[];
 }

@@ -1,5 +1,12 @@
 // A market's order book, built from a feed's image and kept current by its deltas.
 
+import { virtualOffers } from "./cross.js";
+
+/** @typedef {{ levels: Level[], virtual: Map<number, number> }} Offers All levels, and their virtual parts. */
+
+/** @param {Side} side @param {Map<number, number>} sizes @returns {Level[]} */
+const bestFirst = (side, sizes) => [...sizes].sort(([a], [b]) => (side === "BACK" ? b - a : a - b));
+
 export class RunnerBook {
   /** @param {FeedImage["runners"][0]} [image] */
   constructor(image) {
@@ -9,14 +16,6 @@ export class RunnerBook {
     this.traded = new Map();
     this.lastPrice = image?.last_price ?? null;
     this.matched = image?.matched ?? 0;
-  }
-
-  /**
-   * The offers for a bet on `side`, best first.
-   * @param {Side} side @returns {Level[]}
-   */
-  best(side) {
-    return [...this.offers[side]].sort(([a], [b]) => (side === "BACK" ? b - a : a - b));
   }
 }
 
@@ -29,6 +28,31 @@ export class Book {
     this.tradedSequence = image.sequence;
     /** @type {Set<FeedDelta[]>} The deltas that have arrived during each read of the traded volume. */
     this.backlogs = new Set();
+    /** @type {Map<string, Offers>} Valid until the next delta. */
+    this.cache = new Map();
+  }
+
+  /**
+   * The offers for a bet on `side`, best first.
+   * @param {number} id @param {Side} side @returns {Offers}
+   */
+  offers(id, side) {
+    const cached = this.cache.get(side + id);
+    if (cached) return cached;
+    const opposite = side === "BACK" ? "LAY" : "BACK";
+    const others = () => [...this.runners].filter(([other]) => other !== id)
+      .map(([, { offers }]) => bestFirst(opposite, offers[opposite]));
+    const virtual = this.market.flags?.cross_matching ? virtualOffers(side, others()) : new Map();
+    const sizes = new Map(this.runner(id).offers[side]);
+    for (const [price, size] of virtual) sizes.set(price, (sizes.get(price) ?? 0) + size);
+    const offers = { levels: bestFirst(side, sizes), virtual };
+    this.cache.set(side + id, offers);
+    return offers;
+  }
+
+  /** @param {number} id @param {Side} side */
+  bestPrice(id, side) {
+    return this.offers(id, side).levels[0]?.[0];
   }
 
   /** @param {number} id */
@@ -47,6 +71,7 @@ export class Book {
 
   /** @param {FeedDelta} delta */
   apply(delta) {
+    this.cache.clear();
     this.market = { ...(delta.definition ?? this.market), status: delta.status, in_play: delta.in_play };
     for (const { runner, side, price, size } of delta.levels) {
       const levels = this.runner(runner).offers[side === "LAY" ? "BACK" : "LAY"];

@@ -14,7 +14,8 @@ export const store = {
 const bus = new EventTarget();
 let frame = 0;
 
-/** @typedef {"frame" | "connected" | "image" | "definition" | "order" | "post" | "account" | "cancelled"} Topic */
+/** @typedef {"frame" | "connected" | "image" | "delta" | "definition" | "order" | "post" | "account"
+ *   | "cancelled"} Topic */
 
 /** @param {Topic} topic @param {unknown} [detail] */
 export function emit(topic, detail) {

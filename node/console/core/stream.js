@@ -93,6 +93,7 @@ function apply(event, data) {
     emit("image");
   } else if (event === "delta") {
     store.books.get(data.market)?.apply(data);
+    emit("delta");
     if (data.definition) emit("definition");
   } else if (event === "order" || event === "post" || event === "account") {
     emit(event, data.data);

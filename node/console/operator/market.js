@@ -22,17 +22,28 @@ const STATES = {
 };
 
 /** @param {Market} market @param {() => void} done */
-function openInPlay({ market, bet_delay_s }, done) {
+function openInPlay({ market, bet_delay_s, reconciliation }, done) {
   const delay = decimalInput(String(bet_delay_s));
   openForm({
     title: "Turn the market in play",
     action: "Turn in play",
     body: [
-      h("p", "", "Unmatched orders lapse unless they persist. This cannot be undone."),
+      h("p", "", reconciliation === "PENDING" && "Bets at the starting price are matched first. ",
+        "Unmatched orders lapse unless they persist. This cannot be undone."),
       field("Bet delay (s)", delay, "From 0 to 30."),
     ],
     submit: () =>
       send("POST", `/markets/${market}/in-play`, { bet_delay_s: parseDecimal(delay.value, 0, "bet delay") }).then(done),
+  });
+}
+
+/** @param {Market} market @param {() => void} done */
+function openReconcile({ market }, done) {
+  openForm({
+    title: "Fix the starting prices",
+    action: "Reconcile",
+    body: h("p", "", "The market is suspended, and bets at the starting price are matched. This cannot be undone."),
+    submit: () => send("POST", `/markets/${market}/reconcile`).then(done),
   });
 }
 
@@ -78,6 +89,7 @@ function actions(market, done) {
     status === "OPEN" && toggle,
     trading && !market.in_play && market.flags?.in_play !== false
       && action("Turn in play", () => openInPlay(market, done)),
+    trading && market.reconciliation === "PENDING" && action("Reconcile", () => openReconcile(market, done)),
     (trading || result) && action(result ? "Correct" : "Settle", () => openResult(market, done)),
     !result?.void && action("Void", () => confirmResult(market, { void: true, fractions: [] }, done)),
     result && action("Finalise", () => openFinalise(market, result, done)),
@@ -92,7 +104,7 @@ function runnerTable(market, done) {
   return table({
     label: "Runners", rows: market.runners, key: ({ runner }) => runner, none: "The market has no runners.",
     columns: [
-      ["Runner", ({ name }) => h("b", "anywhere", name)],
+      ["Runner", ({ name, starting_price: sp }) => [h("b", "anywhere", name), sp && h("small", "", `SP ${odds(sp)}`)]],
       ["Status", ({ status, removed }) =>
         badge([word(status), removed != null && ` at ${removed / 1000}%`], status === "WINNER" ? "good" : "")],
       ["Last price", ({ last_price }) => (last_price ? odds(last_price) : "–"), "num wide"],
@@ -114,6 +126,8 @@ function facts(market) {
     "Bet delay in play": `${market.bet_delay_s} s`,
     "Minimum stake": money(market.min_stake),
     "Non-runners": word(market.non_runners),
+    "Cross-matching": market.flags?.cross_matching && "On",
+    "Starting prices": market.reconciliation && word(market.reconciliation),
     "Paid out": market.settled_at && dateTime(market.settled_at),
     Corrections: Math.max(market.settlement - 1, 0),
   }).map(([name, value]) => (value ? h("div", "fact", h("dt", "muted", name), h("dd", "", value)) : null)));

@@ -27,7 +27,8 @@ function classes(audit) {
     ["Clearing", "Results that are being paid out", audit.clearing],
     ["Owed", "Debts from non-runners and corrected results", audit.owed],
     ["House: commission", "Charged on net winnings", audit.commission],
-    ["House: rounding", "Remainders of settlements", audit.rounding],
+    ["House: rounding", "Remainders of settlements", audit.rounding - audit.cross],
+    ["House: cross-matching", "Surplus of matches across runners", audit.cross],
     ["External", "Withdrawals minus deposits", -audit.external],
     ["Sum", "Zero unless money was created or lost", audit.sum],
   ];
@@ -51,7 +52,7 @@ function report(audit) {
     tiles([
       ["Audit sum", total(audit.sum), `Over ${plural(audit.cells, "cell")}`],
       ["Net deposits", total(audit.external), "Deposits minus withdrawals"],
-      ["House income", total(audit.commission + audit.rounding), "Commission and rounding"],
+      ["House income", total(audit.commission + audit.rounding), "Commission, rounding, cross-matching"],
       ["Debts", total(-audit.owed), audit.owed ? link("Find the accounts", "#/operator/accounts") : "No account owes"],
     ]),
     h("div", "main-and-side",

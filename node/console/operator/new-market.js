@@ -59,13 +59,16 @@ function marketFields() {
     ["", "The cluster's default"], ["COVERED", "Covered by margin"],
     ["UNCOVERED", "Uncovered: can cause debt"], ["NONE", "Not allowed"],
   ]);
+  const [cross, sp] = [h("input", { type: "checkbox" }), h("input", { type: "checkbox" })];
   function read() {
     const start = time.value ? new Date(time.value).getTime() : null;
     if (start != null && !(start > Date.now())) throw new Error("The start must be in the future.");
+    if (cross.checked && !["", "NONE"].includes(policy.value)) throw new Error("Cross-matching allows no non-runners.");
     const places = parseDecimal(winners.value, 0, "number of winners");
     return {
       name: requiredText(name, "market name"), runners: parseRunners(runners.value), start,
       winners: places, market_type: places > 1 ? "PLACE" : "WIN", non_runners: policy.value || null,
+      flags: { cross_matching: cross.checked, starting_price: sp.checked },
       commission_bp: parsePercent(commission.value, 2, "commission"),
       bet_delay_s: parseDecimal(delay.value, 0, "bet delay"),
     };
@@ -76,6 +79,7 @@ function marketFields() {
     h("div", "field-pairs",
       field("Commission (%)", commission), field("Bet delay in play (s)", delay),
       field("Start", time, "Optional. Suspends the market."), field("Non-runners", policy)),
+    h("div", "field-pairs", h("label", "row", cross, "Cross-matching"), h("label", "row", sp, "SP betting")),
   ];
   return { body, read };
 }

@@ -49,6 +49,8 @@ type LedgerClass = "available" | "margin" | "held" | "in_flight" | "clearing" | 
 interface Audit extends Record<LedgerClass, number> {
   sum: number;
   external: number;
+  /** Part of `rounding`. */
+  cross: number;
   conserved: boolean;
   cells: number;
   ledgers: { cell: string; postings: number; hash: string }[];

@@ -6,6 +6,7 @@ import { messageOf, money, odds, plural, word } from "../core/format.js";
 import { restore, save } from "../core/saved.js";
 import { canBet, changed } from "../core/store.js";
 import { button, toast } from "../ui/parts.js";
+import { spBet } from "./starting-price.js";
 
 /** Each holds a connection during its bet delay. Of the browser's six, the stream and a cancel need one each. */
 const IN_FLIGHT_MAX = 4;
@@ -17,7 +18,7 @@ const IN_FLIGHT_MAX = 4;
  * @typedef {object} Bet
  * @property {string} label
  * @property {string} path
- * @property {{ reference: string, price: number, market_version?: number }} body
+ * @property {{ reference: string, price?: number, orders?: object[], market_version?: number }} body
  * @property {number} sentAt
  * @property {number} delayMs
  * @property {"sending" | "checking" | "unknown"} state
@@ -49,6 +50,17 @@ export function resumeBets() {
 export function place(book, order, reference = newReference()) {
   const label = `${word(order.side)} ${book.runnerName(order.runner)}, ${money(order.size)} at ${odds(order.price)}`;
   return submit(book.market, label, "orders", { ...order, reference });
+}
+
+/**
+ * Bets at the starting price.
+ * @param {Book} book @param {number} runner @param {Side} side @param {SpTerms} terms @param {string} reference
+ */
+export function placeSp(book, runner, side, terms, reference) {
+  const { limit, liability } = terms;
+  const orders = [{ runner, side, type: limit ? "LIMIT_ON_CLOSE" : "MARKET_ON_CLOSE", price: limit, liability }];
+  const label = `${word(side)} ${book.runnerName(runner)}, ${spBet(side, terms)}`;
+  return submit(book.market, label, "orders/batch", { orders, reference });
 }
 
 /**
@@ -107,7 +119,8 @@ async function decide(bet) {
 }
 
 /** @param {Order} order */
-function outcome({ matched, average_price, remaining, self_cancelled }) {
+function outcome({ matched, average_price, remaining, self_cancelled, sp }) {
+  if (sp) return "placed.";
   const parts = [
     average_price && `${money(matched)} matched at ${odds(average_price)}`,
     remaining && `${money(remaining)} unmatched`,

@@ -5,6 +5,7 @@ import { money, odds, shortMoney, word } from "../core/format.js";
 import { canBet, watch } from "../core/store.js";
 import { badge, button } from "../ui/parts.js";
 import { runnerProfit } from "./market-state.js";
+import { nearSp, takesSp } from "./starting-price.js";
 
 /** @typedef {import("../core/book.js").Book} Book */
 
@@ -21,7 +22,9 @@ export function gridView(root, signal, state, slip) {
       return h("tr", { "data-key": runner.runner },
         h("th", { scope: "row" },
           h("div", "row spread", h("span", "", runner.name), runnerProfit(position, runner.runner)),
-          h("small", "muted", lastPrice ? `Last ${odds(lastPrice)} · ${shortMoney(matched)} matched` : "No trades")),
+          h("div", "row spread",
+            h("small", "muted", lastPrice ? `Last ${odds(lastPrice)} · ${shortMoney(matched)} matched` : "No trades"),
+            startingPrice(state, runner, () => slip?.openSp(runner.runner)))),
         h("td", "", runner.status !== "ACTIVE" ? outcome(book.market, runner) : h("div", "prices",
           COLUMNS.map(([side, depth]) =>
             priceButton(book, runner, side, depth, (price) => slip?.open(runner.runner, side, price))))));
@@ -33,18 +36,35 @@ export function gridView(root, signal, state, slip) {
       h("div", "card", h("table", "grid",
         h("thead", "", h("tr", "", h("th", { scope: "col" }, "Runner"), h("th", { scope: "col" }, titles))),
         h("tbody", "", rows))),
+      virtualLegend([book.market]),
       rules && h("details", "card pad rules", h("summary", "", "Rules"), rules));
   });
+}
+
+/** @param {MarketSummary[]} markets */
+export function virtualLegend(markets) {
+  return markets.some(({ flags, status }) => flags?.cross_matching && status !== "CLOSED") &&
+    h("small", "muted", "* Includes virtual offers, made from orders on the other runners.");
+}
+
+/** @param {import("./market-state.js").MarketState} state @param {Runner} runner @param {() => void} choose */
+function startingPrice({ book: { market }, startingPrices }, { runner, status, starting_price }, choose) {
+  if (starting_price) return h("small", "sp", `SP ${odds(starting_price)}`);
+  return takesSp(market) && status === "ACTIVE" && button(`Near SP ${nearSp(startingPrices, runner)}`, choose,
+    { class: "chip sp", title: "Bet at the starting price", disabled: !canBet(market) });
 }
 
 /** @param {Book} book @param {Runner} runner @param {Side} side @param {number} depth
  * @param {(price?: number) => void} choose */
 export function priceButton(book, { runner, name }, side, depth, choose) {
-  const [price, size] = book.runner(runner).best(side)[depth] ?? [];
-  const content = price ? [h("b", "", odds(price)), h("small", "", shortMoney(size))] : "–";
+  const { levels, virtual } = book.offers(runner, side);
+  const [price, size] = levels[depth] ?? [];
+  const part = virtual.get(price);
+  const offer = price && ` at ${odds(price)}, ${money(size)} available${part ? `, ${money(part)} virtual` : ""}`;
+  const content = price ? [h("b", "", odds(price)), h("small", part ? "virtual" : "", shortMoney(size))] : "–";
   return button(content, () => choose(price), {
     class: `price ${side.toLowerCase()} ${depth ? "wide" : "best"}`,
-    "aria-label": `${word(side)} ${name}${price ? ` at ${odds(price)}, ${money(size)} available` : ", no offer"}`,
+    "aria-label": `${word(side)} ${name}${offer || ", no offer"}`,
     "data-flash": depth === 0 && (price ?? 0),
     disabled: !canBet(book.market),
   });
@@ -56,7 +76,7 @@ export function priceButton(book, { runner, name }, side, depth, choose) {
  */
 function overround(book, side) {
   const active = book.market.runners.filter(({ status }) => status === "ACTIVE");
-  const sum = active.reduce((sum, { runner }) => sum + 10000 / book.runner(runner).best(side)[0]?.[0], 0);
+  const sum = active.reduce((sum, { runner }) => sum + 10000 / book.bestPrice(runner, side), 0);
   return h("small", { title: "Book percentage" }, sum ? `${sum.toFixed(1)}%` : "–");
 }
 

@@ -34,6 +34,8 @@ export class Ladder {
         CLASSES.map((name) => h("td", name, name === "tick" && odds(price))))]));
     /** @type {Map<number, number>[]} The amounts on the screen, by column and price. */
     this.shown = CLASSES.map(() => new Map());
+    /** @type {Record<Side, Map<number, number>>} The virtual offers that are marked. */
+    this.virtual = { BACK: new Map(), LAY: new Map() };
     /** @type {Map<string, number | null>} The price whose row has each class. */
     this.marks = new Map();
     /** The volume that fills a bar. It grows in steps, so that bars are rarely rescaled. */
@@ -50,17 +52,17 @@ export class Ladder {
   }
 
   /**
-   * The account's unmatched orders.
+   * The account's orders in the book.
    * @param {Side} side
    */
   resting(side) {
-    const all = [...this.state.orders.values()];
+    const all = [...this.state.orders.values()].filter(({ sp }) => !sp);
     return all.filter((order) => order.remaining && order.runner === this.runner && order.side === side);
   }
 
   draw() {
     const { book, position } = this.state;
-    const { offers, traded, lastPrice, matched } = book.runner(this.runner);
+    const { traded, lastPrice, matched } = book.runner(this.runner);
     patch(this.head,
       h("h2", "", book.runnerName(this.runner)),
       button("Centre", () => this.centre()),
@@ -70,7 +72,12 @@ export class Ladder {
       const own = new Map();
       for (const { price, remaining } of this.resting(side)) own.set(price, (own.get(price) ?? 0) + remaining);
       this.drawColumn(OWN[side], own);
-      this.drawColumn(OFFER[side], offers[side]);
+      const { levels, virtual } = book.offers(this.runner, side);
+      this.drawColumn(OFFER[side], new Map(levels));
+      for (const price of [...this.virtual[side].keys(), ...virtual.keys()]) {
+        this.rows.get(price)?.cells[OFFER[side]].classList.toggle("virtual", virtual.has(price));
+      }
+      this.virtual[side] = virtual;
     }
     const most = Math.max(...traded.values());
     const rescale = most > this.tradedScale;
@@ -123,8 +130,9 @@ export class Ladder {
   }
 
   centre() {
-    const book = this.state.book.runner(this.runner);
-    const row = this.select(book.best("BACK")[0]?.[0] ?? book.best("LAY")[0]?.[0] ?? book.lastPrice ?? 200);
+    const { book } = this.state;
+    const [back, lay] = SIDES.map((side) => book.bestPrice(this.runner, side));
+    const row = this.select(back ?? lay ?? book.runner(this.runner).lastPrice ?? 200);
     if (!row) return;
     const height = row.offsetHeight;
     this.table.scrollTop = (row.rowIndex - 1 - Math.floor(this.table.clientHeight / height / 2)) * height;

@@ -7,6 +7,7 @@ import { changed, watch } from "../core/store.js";
 import { decimalInput } from "../ui/dialog.js";
 import { chip, toastError } from "../ui/parts.js";
 import { move, place } from "./bets.js";
+import { virtualLegend } from "./grid.js";
 import { Ladder } from "./ladder.js";
 import { cancelAll } from "./orders.js";
 import { STAKES } from "./slip.js";
@@ -55,7 +56,7 @@ export function ladderView(root, signal, state, slip) {
     for (const { element } of ladders.splice(capacity())) element.remove();
     changed();
   }, { signal });
-  root.append(picker, board);
+  root.append(picker, board, virtualLegend([state.book.market]) || "");
   if (slip) {
     stake.oninput = changed;
     picker.after(h("div", "row stakes",

@@ -5,6 +5,7 @@ import { h } from "../core/dom.js";
 import { on, store } from "../core/store.js";
 import { keepLoaded } from "../core/tasks.js";
 import { profit } from "../ui/parts.js";
+import { takesSp } from "./starting-price.js";
 
 const ORDER_PAGES_MAX = 5;
 
@@ -22,8 +23,11 @@ export class MarketState {
     this.position = null;
     /** @type {ClearedMarket | null} */
     this.cleared = null;
+    /** @type {RunnerSp[]} */
+    this.startingPrices = [];
     on(signal, ["image"], () => (this.book = store.books.get(id) ?? this.book));
     this.loads = [keepLoaded(signal, ["image", "definition"], () => this.book.loadTraded(get(`${this.path}/traded`)))];
+    if (takesSp(book.market)) this.loads.push(keepLoaded(signal, ["image", "delta"], () => this.loadStartingPrices()));
     if (!store.account) return;
     on(signal, ["order"], (/** @type {Order} */ order) => {
       if (order.market !== id) return;
@@ -42,6 +46,10 @@ export class MarketState {
 
   get problem() {
     return this.loads.find((load) => load.problem)?.problem;
+  }
+
+  async loadStartingPrices() {
+    if (takesSp(this.book.market)) this.startingPrices = (await get(`${this.path}/starting-prices`)).runners;
   }
 
   async loadOrders() {

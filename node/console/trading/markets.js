@@ -7,7 +7,7 @@ import { store, watch } from "../core/store.js";
 import { follow } from "../core/stream.js";
 import { button, card, chip, empty, heading, notice, statusBadge } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
-import { priceButton } from "./grid.js";
+import { priceButton, virtualLegend } from "./grid.js";
 import { prepareSlip } from "./slip.js";
 
 const PAGES_MAX = 5;
@@ -51,6 +51,7 @@ export function marketsScreen(root, signal) {
       !store.live && store.problem && notice(`Prices are out of date. ${store.problem}`, "bad"),
       section("In play", shown.filter((row) => row.in_play)),
       section("Coming up", shown.filter((row) => !row.in_play)),
+      virtualLegend(shown),
       !shown.length && h("div", "card", empty(rows.length || filter.text ? "No market matches." : "No open markets.")),
       more && notice(`Only ${count(rows.length)} markets were read. Search to find the others.`),
       lastPage > 0 && h("div", "row end",

@@ -8,8 +8,10 @@ import { parsePrice } from "../core/ticks.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
 import { badge, button, card, empty, loading, notice, toast, toastError } from "../ui/parts.js";
 import { move } from "./bets.js";
+import { nearSp, spBet } from "./starting-price.js";
 
 const ROWS_MAX = 50;
+const AT_THE_OFF = { LAPSE: "", PERSIST: "Kept in play", MARKET_ON_CLOSE: "Takes SP" };
 
 /** @param {Side} side */
 export const sideBadge = (side) => badge(word(side), side === "BACK" ? "back" : "lay");
@@ -55,7 +57,8 @@ function openEditor(state, order) {
 export function ordersCard(state) {
   const { book } = state;
   const orders = [...state.orders.values()].sort((a, b) => b.order - a.order);
-  const [unmatched, matched] = [orders.filter((order) => order.remaining), orders.filter((order) => order.matched)];
+  const [open, matched] = [orders.filter((order) => order.remaining), orders.filter((order) => order.matched)];
+  const unmatched = open.filter(({ sp }) => !sp);
   /** @param {string} title @param {Order[]} rows @param {(order: Order) => Child} details */
   const group = (title, rows, details) => rows.length > 0 && h("div", { class: "orders", "data-key": title },
     h("h3", "", title, rows.length > ROWS_MAX && ` (${ROWS_MAX} of ${rows.length})`),
@@ -65,9 +68,13 @@ export function ordersCard(state) {
     group("Unmatched", unmatched, (order) => [
       h("b", "", `${money(order.remaining)} at ${odds(order.price)}`),
       h("div", "row",
-        h("small", "muted grow", order.persistence === "PERSIST" && "Kept in play"),
+        h("small", "muted grow", AT_THE_OFF[order.persistence]),
         button("Move", () => openEditor(state, order), { disabled: !canBet(book.market) }),
         button("Cancel", () => cancel([order]))),
+    ]),
+    group("Starting price", open.filter(({ sp }) => sp), ({ runner, side, sp }) => sp && [
+      h("small", "muted", `Near SP ${nearSp(state.startingPrices, runner)}`),
+      h("b", "row end", spBet(side, sp)),
     ]),
     group("Matched", matched, (order) => h("b", "", `${money(order.matched)} at ${odds(order.average_price ?? 0)}`)),
   ];

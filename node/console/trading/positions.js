@@ -10,11 +10,13 @@ import { table } from "../ui/table.js";
 import { pendingBets } from "./bets.js";
 import { runnerProfit } from "./market-state.js";
 import { cancel, cancelAll, sideBadge } from "./orders.js";
+import { nearSp, spAmount, spPrice } from "./starting-price.js";
 
 const PAGE_MARKETS = 10;
 const ROWS_MAX = 100;
 
-/** @typedef {{ market: Market, position: MarketPosition, orders: Order[], unmatched: Order[] }} Holding */
+/** @typedef {{ market: Market, position: MarketPosition, orders: Order[], unmatched: Order[],
+ *   prices: RunnerSp[] }} Holding */
 
 /** @type {ConsoleScreen} */
 export function positionsScreen(root, signal) {
@@ -44,16 +46,18 @@ async function load(before) {
     /** @type {[Market, MarketPosition, { orders: Order[], next?: number }]} */
     const [market, position, { orders, next }] =
       await Promise.all([get(path), get(`${path}/position`), get(`${path}/orders`, { limit: 1000 })]);
+    /** @type {Order[]} */
     const unmatched = next ? (await get(`${path}/orders`, { open: true })).orders : orders.filter((o) => o.remaining);
     if (!market.result && (next || orders.some((order) => order.remaining || order.matched))) {
-      rows.push({ market, position, orders, unmatched });
+      const prices = unmatched.some(({ sp }) => sp) ? (await get(`${path}/starting-prices`)).runners : [];
+      rows.push({ market, position, orders, unmatched, prices });
     }
   }
   return { rows, next: null };
 }
 
 /** @param {Holding} holding */
-function holdingCard({ market, position, orders, unmatched }) {
+function holdingCard({ market, position, orders, unmatched, prices }) {
   const names = new Map(market.runners.map(({ runner, name }) => [runner, name]));
   const fills = orders.flatMap((order) => (order.matched && order.fills || []).map((fill, index) =>
     ({ ...fill, order, key: `${order.order}-${index}`, open: false })));
@@ -62,6 +66,9 @@ function holdingCard({ market, position, orders, unmatched }) {
       ({ at: order.placed, price: order.price, size: order.remaining, order, key: `${order.order}`, open: true })),
     ...fills.sort((a, b) => b.at - a.at),
   ];
+  /** @param {Order} order */
+  const waiting = (order) => order.sp ? `Near SP ${nearSp(prices, order.runner)}` :
+    [h("span", "muted wide", "Unmatched "), button("Cancel", () => cancel([order]))];
   return h("section", { class: "card", "data-key": market.market },
     h("header", "",
       h("div", "row",
@@ -73,10 +80,9 @@ function holdingCard({ market, position, orders, unmatched }) {
         columns: [
           ["Bet", ({ order }) => [sideBadge(order.side), " ", names.get(order.runner)]],
           ["Time", ({ at }) => at > 0 && dateTime(at), "wide"],
-          ["Price", ({ price }) => odds(price), "num"],
-          ["Stake", ({ size }) => money(size), "num"],
-          ["Status", ({ open, order }) =>
-            open ? [h("span", "muted wide", "Unmatched "), button("Cancel", () => cancel([order]))] : "Matched", "num"],
+          ["Price", ({ open, price, order: { side, sp } }) => (open && sp ? spPrice(side, sp) : odds(price)), "num"],
+          ["Stake", ({ open, size, order: { side, sp } }) => (open && sp ? spAmount(side, sp) : money(size)), "num"],
+          ["Status", ({ open, order }) => (open ? waiting(order) : "Matched"), "num"],
         ],
       }),
       table({

@@ -9,18 +9,25 @@ import { canBet, changed, watch } from "../core/store.js";
 import { nextTick, parsePrice } from "../core/ticks.js";
 import { decimalInput, field } from "../ui/dialog.js";
 import { button, card, chip, empty, notice } from "../ui/parts.js";
-import { pendingBets, place } from "./bets.js";
+import { pendingBets, place, placeSp } from "./bets.js";
+import { nearSp, takesSp } from "./starting-price.js";
 
 export const STAKES = [200, 500, 1000, 2500, 5000];
+const SP_LIABILITY_MIN = 1000;
+/** The slip's check boxes, of which at most one is set. */
+const OPTIONS = /** @type {const} */ ([
+  ["PERSIST", "Keep unmatched part in play"], ["MARKET_ON_CLOSE", "Take SP for unmatched part"], ["SP", "Bet at SP"],
+]);
 
-/** @typedef {{ market: number, runner: number, side: Side, price: string, stake: string, keep: boolean }} Draft */
+/** @typedef {{ market: number, runner: number, side: Side, price: string, stake: string,
+ *   option?: Persistence | "SP" }} Draft */
 
 /**
  * Fills the slip of a market that is about to be shown.
  * @param {number} market @param {number} runner @param {Side} side @param {number} price
  */
 export function prepareSlip(market, runner, side, price) {
-  save("draft", { market, runner, side, price: odds(price), stake: "", keep: false, reference: newReference() });
+  save("draft", { market, runner, side, price: odds(price), stake: "", reference: newReference() });
 }
 
 export class Slip {
@@ -36,8 +43,12 @@ export class Slip {
     this.opener = null;
     this.price = decimalInput();
     this.stake = decimalInput();
-    this.keep = h("input", { type: "checkbox" });
-    this.keepField = h("label", "row", this.keep, "Keep unmatched part in play");
+    this.fields = [field("Price", this.price), field("Stake", this.stake)];
+    this.options = OPTIONS.map(([option, label]) => {
+      const box = h("input", { type: "checkbox" });
+      box.onchange = () => this.edit({ option: box.checked ? option : "LAPSE" });
+      return { option, box, row: h("label", "row", box, label) };
+    });
     this.head = h("div", "row");
     this.foot = h("div", "stack");
     this.form = this.buildForm();
@@ -54,13 +65,12 @@ export class Slip {
     const form = h("form", "stack pad",
       this.head,
       h("div", "inputs",
-        stepper("−", "One tick down", -1), field("Price", this.price), stepper("+", "One tick up", 1),
-        field("Stake", this.stake)),
+        stepper("−", "One tick down", -1), this.fields[0], stepper("+", "One tick up", 1), this.fields[1]),
       h("div", "row", STAKES.map((size) =>
         button(shortMoney(size), () => this.edit({ stake: money(size) }), { class: "chip grow" }))),
-      this.keepField,
+      this.options.map(({ row }) => row),
       this.foot);
-    form.oninput = () => this.edit({ price: this.price.value, stake: this.stake.value, keep: this.keep.checked });
+    this.price.oninput = this.stake.oninput = () => this.edit({ price: this.price.value, stake: this.stake.value });
     form.onsubmit = (event) => {
       event.preventDefault();
       this.submit();
@@ -79,10 +89,17 @@ export class Slip {
   open(runner, side, price, stake = this.draft?.stake ?? "") {
     this.opener = document.activeElement;
     const { market } = this.state.book.market;
-    this.set({ market, runner, side, price: price ? odds(price) : "", stake, keep: false });
+    this.set({ market, runner, side, price: price ? odds(price) : "", stake });
     const input = price ? this.stake : this.price;
     input.focus({ preventScroll: true });
     input.select();
+  }
+
+  /** @param {number} runner */
+  openSp(runner) {
+    this.open(runner, "BACK");
+    this.edit({ option: "SP" });
+    this.stake.focus({ preventScroll: true });
   }
 
   close() {
@@ -117,12 +134,28 @@ export class Slip {
     const { draft } = this;
     if (!draft) return;
     try {
-      const verdict = place(this.state.book, toOrder(draft), draft.reference);
+      const { option = "LAPSE", runner, side, reference } = draft;
+      const verdict = option === "SP" ? placeSp(this.state.book, runner, side, toSpTerms(draft), reference) :
+        place(this.state.book, { ...toOrder(draft), persistence: option }, reference);
       this.close();
       const refusal = await verdict;
       if (refusal && !this.draft && !this.signal.aborted) this.set(draft, refusal);
     } catch (error) {
       this.set(draft, messageOf(error));
+    }
+  }
+
+  /** @param {Draft} draft @param {Market} market */
+  drawInputs(draft, market) {
+    if (this.price.value !== draft.price) this.price.value = draft.price;
+    if (this.stake.value !== draft.stake) this.stake.value = draft.stake;
+    const isSp = draft.option === "SP";
+    this.price.placeholder = isSp ? "Any" : "";
+    patch(this.fields[0].children[0], isSp ? "Limit" : "Price");
+    patch(this.fields[1].children[0], isSp && draft.side === "LAY" ? "Liability" : "Stake");
+    for (const { option, box, row } of this.options) {
+      box.checked = draft.option === option;
+      row.hidden = !box.checked && (option === "PERSIST" ? market.flags?.persistence === false : !takesSp(market));
     }
   }
 
@@ -134,16 +167,13 @@ export class Slip {
     const hint = book.market.status === "CLOSED" ? "This market is closed." : "Choose a price to back or lay.";
     patch(this.pending, pending, !draft && !pending.length && empty(hint));
     if (!draft) return;
-    if (this.price.value !== draft.price) this.price.value = draft.price;
-    if (this.stake.value !== draft.stake) this.stake.value = draft.stake;
-    this.keep.checked = draft.keep;
-    this.keepField.hidden = book.market.flags?.persistence === false;
+    this.drawInputs(draft, book.market);
     this.form.dataset.side = draft.side;
     const sides = /** @type {Side[]} */ (["BACK", "LAY"]);
     patch(this.head, h("b", "grow", book.runnerName(draft.runner)),
       sides.map((side) => chip(word(side), side === draft.side, () => this.edit({ side }))));
     patch(this.foot,
-      summary(draft),
+      draft.option === "SP" ? spSummary(nearSp(this.state.startingPrices, draft.runner)) : summary(draft),
       this.problem && notice(this.problem, "bad"),
       h("div", "row",
         button("Clear", () => this.close()),
@@ -151,11 +181,25 @@ export class Slip {
   }
 }
 
-/** @param {Draft} draft @returns {import("./bets.js").NewOrder} */
-function toOrder({ runner, side, price, stake, keep }) {
-  const persistence = keep ? "PERSIST" : "LAPSE";
-  return { runner, side, price: parsePrice(price), size: parseMoney(stake, "stake"), persistence };
+/** @param {Draft} draft */
+function toOrder({ runner, side, price, stake }) {
+  return { runner, side, price: parsePrice(price), size: parseMoney(stake, "stake") };
 }
+
+/** @param {Draft} draft @returns {SpTerms} */
+function toSpTerms({ side, price, stake }) {
+  const liability = parseMoney(stake, side === "LAY" ? "liability" : "stake");
+  if (side === "LAY" && liability < SP_LIABILITY_MIN) {
+    throw new Error(`The liability must be at least ${money(SP_LIABILITY_MIN)}.`);
+  }
+  return { limit: price.trim() ? parsePrice(price) : null, liability };
+}
+
+/** @param {string} near */
+const spSummary = (near) => [
+  h("dl", "summary", h("dt", "", "Near SP"), h("dd", "", near)),
+  h("small", "", "The starting price (SP) is set at the off. This bet cannot be cancelled."),
+];
 
 /**
  * What the bet risks and wins at its limit price.

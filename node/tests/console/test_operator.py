@@ -155,7 +155,7 @@ def test_money_equals_the_audit_and_leads_to_debtors(cluster, visit):
     button(page, "Run audit").click()
     expect(tile(page, "Debts")).to_have_text("29.00")
     audit = cluster.get("/audit")
-    classes = ["available", "margin", "held", "in_flight", "clearing", "owed", "commission", "rounding"]
+    classes = ["available", "margin", "held", "in_flight", "clearing", "owed", "commission", "rounding", "cross"]
     amounts = [*(audit[name] for name in classes), -audit["external"], 0]
     expect(page.get_by_label("Ledger classes").locator("td.num")).to_have_text(list(map(money, amounts)))
     for text in "the ledgers balance", audit["warnings"][0], audit["ledgers"][0]["hash"]:

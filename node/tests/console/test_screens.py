@@ -89,3 +89,23 @@ def test_a_screen_is_accessible(dev, market, visit, inspect, name, screen):
     elif name == "settle":
         button(page, "Settle").click()
     inspect(page, name)
+
+
+@pytest.mark.parametrize("view", ["", "/ladder"])
+def test_the_virtual_offers_of_the_demo_are_accessible(dev, visit, inspect, view):
+    game = next(row for row in dev.get("/markets", statuses="open")["markets"] if row["flags"]["cross_matching"])
+    page = visit(dev, f"/markets/{game['market']}{view}", dev.accounts[0])
+    expect(page.locator(".virtual").first).to_be_attached()
+    inspect(page, "virtual" + view.replace("/", "-"))
+
+
+def test_the_starting_prices_of_the_demo_are_accessible(dev, visit, inspect):
+    races = [row for row in dev.get("/markets", statuses="open")["markets"] if row["flags"]["starting_price"]]
+    path = f"/markets/{max(races, key=lambda race: race.get('market_time', 0))['market']}"
+    assert all(runner["far"] for runner in dev.get(f"{path}/starting-prices")["runners"])
+    lay = {"runner": 2, "side": "LAY", "type": "LIMIT_ON_CLOSE", "price": 1200, "liability": 2500}
+    dev.post(f"{path}/orders/batch", account=dev.accounts[0].id, orders=[lay])
+    page = visit(dev, path, dev.accounts[0])
+    page.locator("button.sp").first.click()
+    inspect(page, "starting-price")
+    inspect(visit(dev, "/positions", dev.accounts[0]), "starting-price-positions")

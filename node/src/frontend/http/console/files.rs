@@ -10,6 +10,7 @@ macro_rules! embed {
 pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
     "core/api.js",
     "core/book.js",
+    "core/cross.js",
     "core/dom.js",
     "core/format.js",
     "core/parse.js",
@@ -55,6 +56,7 @@ pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
     "trading/orders.js",
     "trading/positions.js",
     "trading/slip.js",
+    "trading/starting-price.js",
     "ui/chart.js",
     "ui/dialog.js",
     "ui/parts.js",
