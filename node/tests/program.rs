@@ -5,14 +5,20 @@
 mod catalogue;
 #[path = "program/dev.rs"]
 mod dev;
+#[path = "program/hook.rs"]
+mod hook;
 #[path = "program/markets.rs"]
 mod markets;
 #[path = "program/operation.rs"]
 mod operation;
 #[path = "program/pages.rs"]
 mod pages;
+#[path = "program/products/mod.rs"]
+mod products;
 #[path = "program/tutorials.rs"]
 mod tutorials;
+#[path = "program/user.rs"]
+mod user;
 
 use std::{
     io::{BufRead, BufReader},

@@ -1,100 +1,18 @@
 //! The catalogue, trading reads and cleared results, through `/v1` and `ctl` on real nodes.
 
-use std::{
-    path::Path,
-    time::{Duration, Instant},
-};
-
 use hyper::Method;
 use serde_json::{Value, json};
-use stakehold::{
-    client::{ClientError, HttpClient},
-    tools::harness::Cluster,
-};
+use stakehold::tools::harness::Cluster;
 use stakehold_actors::{api::ApiError, domain::types::Refusal};
 
-use super::{LONG, markets::ctl};
+use super::{
+    markets::ctl,
+    user::{User, ctl_json, refused, shows, start},
+};
 
 const NODES: usize = 3;
 /// 2100-01-01T15:00Z.
 const OFF: u64 = 4_102_498_800_000;
-
-async fn start(nodes: usize, settings: &[(&str, &str)]) -> Cluster {
-    Cluster::start_with_cells(Path::new(env!("CARGO_BIN_EXE_stakehold")), nodes, Some(2), settings).await.unwrap()
-}
-
-struct User(HttpClient);
-
-impl User {
-    fn operator(cluster: &Cluster) -> Self {
-        Self(HttpClient::new(&cluster.target()).unwrap())
-    }
-
-    fn account(cluster: &Cluster, id: u64) -> Self {
-        let created = ctl_json(cluster, &format!("accounts create --name bettor --id {id} --deposit 100"));
-        Self(Self::operator(cluster).0.with_token(created["token"].as_str()))
-    }
-
-    async fn send(&self, method: Method, path: &str, body: String) -> Result<Value, ClientError> {
-        Ok(serde_json::from_slice(&self.0.exchange(method, &format!("/v1/{path}"), body.into()).await?).unwrap())
-    }
-
-    async fn post(&self, path: &str, body: Value) -> Result<Value, ClientError> {
-        self.send(Method::POST, path, body.to_string()).await
-    }
-
-    async fn read(&self, path: &str) -> Result<Value, ClientError> {
-        self.send(Method::GET, path, String::new()).await
-    }
-
-    async fn get(&self, path: &str) -> Value {
-        self.read(path).await.unwrap_or_else(|error| panic!("{path}: {error}"))
-    }
-
-    async fn expect(&self, path: &str, expected: Value) -> Value {
-        let found = self.get(path).await;
-        assert!(has(&found, &expected), "{path}: expected {expected} in {found}");
-        found
-    }
-
-    async fn wait_for(&self, path: &str, expected: Value) {
-        let since = Instant::now();
-        loop {
-            let found = self.read(path).await;
-            if found.as_ref().is_ok_and(|found| has(found, &expected)) {
-                return;
-            }
-            assert!(since.elapsed() < LONG, "{path}: expected {expected} in {found:?}");
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-    }
-}
-
-/// Equality, except that the objects of `found` may have further fields.
-fn has(found: &Value, expected: &Value) -> bool {
-    match (found, expected) {
-        (Value::Object(_), Value::Object(fields)) => fields.iter().all(|(name, value)| has(&found[name], value)),
-        (Value::Array(found), Value::Array(items)) => {
-            found.len() == items.len() && found.iter().zip(items).all(|(found, item)| has(found, item))
-        }
-        _ => found == expected,
-    }
-}
-
-fn refused(refusal: Refusal) -> Result<Value, ClientError> {
-    Err(ApiError::Refused(refusal).into())
-}
-
-fn ctl_json(cluster: &Cluster, line: &str) -> Value {
-    serde_json::from_str(&ctl(cluster, &format!("--json {line}"))).unwrap()
-}
-
-/// The command prints `words`, with any spacing, and `body` with `--json`.
-fn shows(cluster: &Cluster, line: &str, words: &str, body: &Value) {
-    let text = ctl(cluster, line);
-    assert!(text.split_whitespace().collect::<Vec<_>>().join(" ").contains(words), "{line}: no {words:?} in\n{text}");
-    assert_eq!(&ctl_json(cluster, line), body, "{line}");
-}
 
 #[tokio::test]
 async fn events_and_markets_are_described_found_and_updated() {

@@ -1,6 +1,6 @@
 //! Non-runner policies and self-trade prevention, through the front ends of a cluster that `init` made.
 
-use std::path::Path;
+use std::{path::Path, process::Command};
 
 use stakehold::{
     client::{Client, ClientError, Target},
@@ -29,11 +29,15 @@ fn clients(cluster: &Cluster) -> Vec<Client> {
     targets.flat_map(|target| [Client::http(&target).unwrap(), Client::quic(&target).unwrap()]).collect()
 }
 
-/// Runs `ctl`, which must succeed, and returns its output.
-pub fn ctl(cluster: &Cluster, line: &str) -> String {
+pub fn ctl_command(cluster: &Cluster, line: &str) -> Command {
     let (target, mut command) = (cluster.target(), super::stakehold(&["ctl"]));
     command.args(line.split(' ')).env("STAKEHOLD_URL", target.http).env("STAKEHOLD_TOKEN", target.token.unwrap());
-    let output = command.output().unwrap();
+    command
+}
+
+/// Runs `ctl`, which must succeed, and returns its output.
+pub fn ctl(cluster: &Cluster, line: &str) -> String {
+    let output = ctl_command(cluster, line).output().unwrap();
     assert!(output.status.success(), "{line}: {output:?}");
     String::from_utf8(output.stdout).unwrap()
 }
