@@ -1,8 +1,9 @@
-//! The catalogue, order details, cleared markets and their journal records, on one pure cell.
+//! The catalogue, order details, cleared markets, betting products and their journal records, on one pure cell.
 
 mod cleared;
 mod markets;
 mod orders;
+mod products;
 mod rig;
 mod screens;
 mod upgrade;

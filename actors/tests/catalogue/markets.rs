@@ -117,7 +117,7 @@ fn an_update_moves_the_start_and_a_refused_one_changes_nothing() {
 #[test]
 fn flags_are_enforced() {
     let mut rig = Rig::new(CATALOGUE);
-    let flags = MarketFlags { in_play: false, persistence: false, discount: false };
+    let flags = MarketFlags { in_play: false, persistence: false, discount: false, ..MarketFlags::default() };
     let market = rig.market_with(definition(), Catalogue { flags, ..Default::default() });
     assert_eq!(rig.run(Command::TurnInPlay { market, bet_delay_s: 0 }), Verdict::Refused(Refusal::InPlayNotAllowed));
     let persistence = Persistence::Persist;

@@ -32,6 +32,8 @@ pub const LAYER: AccountId = AccountId(2);
 pub struct Rig {
     replica: Replica<Cell>,
     twin: Replica<Cell>,
+    /// Long random runs switch the twin off, and read the cell itself.
+    pub has_twin: bool,
     pub now: u64,
     pub effects: Vec<Effect>,
     references: std::cell::Cell<u32>,
@@ -56,7 +58,7 @@ impl Rig {
         let cell = Cell::with_settlement_step(CellId(0), Cells::new(1).unwrap(), 1);
         let cell = cell.filing(Filing { lines: 2, volume_bytes: 1 << 20 }).for_clients();
         let [replica, twin] = [cell.clone(), cell].map(|cell| Replica::new(CellId(0), cell));
-        let mut rig = Self { replica, twin, now: 1_000, effects: Vec::new(), references: 0.into() };
+        let mut rig = Self { replica, twin, has_twin: true, now: 1_000, effects: Vec::new(), references: 0.into() };
         rig.ok(Command::Raise { format });
         for account in [BACKER, LAYER] {
             rig.ok(Command::CreateAccount { account, name: "u".into() });
@@ -65,8 +67,12 @@ impl Rig {
         rig
     }
 
+    pub fn snapshot(&self) -> Vec<u8> {
+        self.twin.freeze().snapshot().flatten().collect()
+    }
+
     pub fn cell(&self) -> &Cell {
-        self.twin.machine()
+        if self.has_twin { self.twin.machine() } else { self.replica.machine() }
     }
 
     pub fn reference(&self) -> Reference {
@@ -74,12 +80,14 @@ impl Rig {
     }
 
     fn commit(&mut self, item: Item<Command>) -> Option<Verdict> {
-        self.twin = self.twin.restore(&self.twin.freeze().snapshot().flatten().collect::<Vec<_>>()).unwrap();
         let batch = || Batch { stamp: self.now, origin: Origin::default(), acks: vec![], items: vec![item.clone()] };
         let mut applied = self.replica.apply(batch());
-        assert_eq!(self.twin.apply(batch()).effects, applied.effects);
-        assert_eq!(self.twin.digest(), self.replica.digest());
-        assert!(self.cell().market_ids().all(|id| self.cell().market(id) == self.replica.machine().market(id)));
+        if self.has_twin {
+            self.twin = self.twin.restore(&self.snapshot()).unwrap();
+            assert_eq!(self.twin.apply(batch()).effects, applied.effects);
+            assert_eq!(self.twin.digest(), self.replica.digest());
+            assert!(self.cell().market_ids().all(|id| self.cell().market(id) == self.replica.machine().market(id)));
+        }
         self.effects.extend(applied.effects);
         if let Some(Outcome::Verdict(verdict)) = applied.outcomes.pop() { Some(verdict) } else { None }
     }

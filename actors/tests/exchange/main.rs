@@ -11,6 +11,7 @@ mod exact_funds;
 mod final_markets;
 mod leaders;
 mod outages;
+mod products;
 mod statements;
 mod supervision;
 mod support;

@@ -8,6 +8,7 @@ use stakehold_actors::{
         WalletReceipt, WhichOrder,
     },
     domain::{
+        batch::BatchRefusal,
         market_data::DepthView,
         options::{MarketOptions, NonRunners},
         paging::Paged,
@@ -166,6 +167,22 @@ pub(crate) fn requests() -> Vec<(&'static str, Request)> {
         "price history": Request::PriceHistory { .. } =>
             Request::PriceHistory { market: MARKET, query: samples::HISTORY },
         "trades": Request::Trades { .. } => Request::Trades { market: MARKET, query: samples::TRADES },
+        "amend": Request::Amend(_) => Request::Amend(samples::amendments()),
+        "renew heartbeat": Request::RenewHeartbeat { .. } =>
+            Request::RenewHeartbeat { account: ACCOUNT, timeout_ms: 10_000, nonce: 9 },
+        "reconcile": Request::Reconcile { .. } => Request::Reconcile { market: MARKET },
+        "place batch": Request::PlaceBatch(_) => Request::PlaceBatch(samples::batch()),
+        "replace all": Request::ReplaceAll { .. } => Request::ReplaceAll {
+            account: ACCOUNT,
+            market: MARKET,
+            reference: reference("replace-1"),
+            nonce: 9,
+            orders: vec![(ORDER, 360)],
+            market_version: Some(5),
+        },
+        "get funds": Request::GetFunds { .. } => Request::GetFunds { account: ACCOUNT },
+        "await credits": Request::AwaitCredits { .. } => Request::AwaitCredits { account: ACCOUNT, market: MARKET },
+        "starting prices": Request::StartingPrices { .. } => Request::StartingPrices { market: MARKET },
     });
     samples.0
 }
@@ -370,6 +387,12 @@ fn response_encoding_is_stable() {
             })),
             "price history": Response::PriceHistory(_) => Response::PriceHistory(vec![samples::history()]),
             "trades": Response::Trades(_) => Response::Trades(samples::trades()),
+            "batch": Response::Batch(Ok(_)) => Response::Batch(Ok(vec![view()])),
+            "refused batch": Response::Batch(Err(_)) =>
+                Response::Batch(Err(BatchRefusal { refusal: Refusal::InvalidOdds, index: Some(3) })),
+            "heartbeat": Response::Heartbeat { .. } => Response::Heartbeat { expired_at: Some(1_000) },
+            "funds": Response::Funds { .. } => Response::Funds { account: account(), complete: true },
+            "starting prices": Response::StartingPrices(_) => Response::StartingPrices(samples::starting_prices()),
         });
         lines.value(
             "change",

@@ -126,6 +126,10 @@ fn command_encoding_is_stable() {
                 Command::PutEvent { event: samples::event(), reference: reference("event-1") },
             "update market": Command::UpdateMarket { .. } =>
                 Command::UpdateMarket { market: MARKET, update: samples::update(), reference: reference("update-1") },
+            "amend": Command::Amend(_) => Command::Amend(samples::amendments()),
+            "renew heartbeat": Command::RenewHeartbeat { .. } =>
+                Command::RenewHeartbeat { account: ACCOUNT, timeout_ms: 10_000, nonce: 9 },
+            "reconcile": Command::Reconcile { .. } => Command::Reconcile { market: MARKET },
         });
     });
 }

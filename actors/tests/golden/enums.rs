@@ -3,12 +3,14 @@
 use stakehold_actors::{
     api::{Principal, WhichOrder},
     domain::{
-        command::{CollectKind, CreditKind, Instruction},
+        command::{CollectKind, CreditKind, IndexedReplacement, Instruction},
         deadlines::Deadline,
         ledger::{Account, Posting},
         options::NonRunners,
         order_details::{BetOutcome, LapseReason},
+        records::FillKind,
         references::{Key, Stored},
+        starting_price::{OrderType, Reconciliation},
         statement::LineKind,
         types::{MarketResult, MarketStatus, Minor, OrderView, Persistence, Refusal, Side},
     },
@@ -35,7 +37,7 @@ fn enum_encoding_is_stable() {
     check("words.txt", include_str!("words.txt"), |lines| {
         unit_variants!(lines, Side { Back Lay });
         unit_variants!(lines, NonRunners { Uncovered Covered None });
-        unit_variants!(lines, Persistence { Lapse Persist });
+        unit_variants!(lines, Persistence { Lapse Persist MarketOnClose });
         unit_variants!(lines, MarketStatus { Inactive Open Suspended Closed });
         unit_variants!(lines, CreditKind { Release Return Settlement Correction });
         unit_variants!(lines, CollectKind { NonRunner Correction });
@@ -46,18 +48,25 @@ fn enum_encoding_is_stable() {
             Conflict AccountCap MarketCap EventCap InsufficientFunds Cancelled Expired Busy InvalidResult
             InvalidReduction InvalidAmount InvalidDefinition AccountExists ReferenceReused WrongState OrderDone
             InvalidFactor MarketFinal RemovalNotAllowed UnknownEvent InPlayNotAllowed PersistenceNotAllowed
+            StartingPriceNotAvailable StartingPriceBinding Reconciling NotReconciled
         });
-        unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed });
+        unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed Reconciled });
+        unit_variants!(lines, FillKind { Direct Cross StartingPrice });
+        unit_variants!(lines, OrderType { Limit LimitOnClose MarketOnClose });
+        unit_variants!(lines, Reconciliation { Pending Running Done });
         unit_variants!(lines, BetOutcome { Won Lost DeadHeat Void });
         let (Instruction::Place(order), Instruction::Replace(replacement)) = (place(), replace()) else {
             unreachable!()
         };
+        let indexed = IndexedReplacement { replacement: replacement.clone(), index: 3, nonce: 9, market_version: None };
         variants!(lines, Instruction {
             "place": Instruction::Place(_) => place(),
             "replace": Instruction::Replace(_) => replace(),
             "place with": Instruction::PlaceWith(_) => Instruction::place(order, samples::refs(), Some(5)),
             "replace with": Instruction::ReplaceWith { .. } =>
                 Instruction::ReplaceWith { replacement, market_version: 5 },
+            "batch": Instruction::Batch(_) => Instruction::Batch(samples::batch()),
+            "replace at": Instruction::ReplaceAt(_) => Instruction::ReplaceAt(Box::new(indexed)),
         });
         variants!(lines, WhichOrder {
             "order by id": WhichOrder::Id(_) => WhichOrder::Id(ORDER),
@@ -111,6 +120,8 @@ fn stored_state_encoding_is_stable() {
             "wallet": Stored::Wallet { .. } => Stored::Wallet { amount: Minor(700), available: Minor(49_300) },
             "market created": Stored::MarketCreated(_) => Stored::MarketCreated(MARKET),
             "done": Stored::Done => Stored::Done,
+            "amended": Stored::Amended { .. } =>
+                Stored::Amended { outcomes: vec![Ok(Minor(4)), Err(Refusal::OrderDone)], released: Minor(9) },
         });
         variants!(lines, Deadline {
             "start": Deadline::Start(_) => Deadline::Start(MARKET),
@@ -119,6 +130,7 @@ fn stored_state_encoding_is_stable() {
             "settlement": Deadline::Settlement(_) => Deadline::Settlement(MARKET),
             "filing": Deadline::Filing(_) => Deadline::Filing(MARKET),
             "refusals": Deadline::Refusals(..) => Deadline::Refusals(Some(MARKET), ACCOUNT),
+            "reconciliation": Deadline::Reconciliation(_) => Deadline::Reconciliation(MARKET),
         });
         // Ledger checkpoints hash this encoding, so it can never change.
         variants!(lines, Account {
@@ -131,6 +143,7 @@ fn stored_state_encoding_is_stable() {
             "commission": Account::Commission => Account::Commission,
             "rounding": Account::Rounding => Account::Rounding,
             "transit": Account::Transit { .. } => Account::Transit { from: CellId(3), to: CellId(200) },
+            "cross": Account::Cross => Account::Cross,
         });
         let posting = Posting::new(Account::External, Account::Wallet(ACCOUNT), Minor(50_000));
         lines.value("posting", &posting);

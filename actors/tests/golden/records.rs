@@ -4,7 +4,7 @@ use stakehold_actors::domain::{
     filed_orders::Sheet,
     ledger::{Account, Checkpoint, Posting},
     order_details::LapseReason,
-    records::{Fill, Record},
+    records::{Fill, FillKind, Record},
     types::{Minor, Side},
 };
 
@@ -29,6 +29,7 @@ fn record_encoding_is_stable() {
                 order: view(),
                 refs: samples::refs(),
                 lapse_reason: Some(LapseReason::RunnerRemoved),
+                sp: Some(samples::SP),
             },
             "fill": Record::Fill(_) => Record::Fill(Fill {
                 account: ACCOUNT,
@@ -40,6 +41,7 @@ fn record_encoding_is_stable() {
                 price: 350,
                 size: Minor(900),
                 taker: true,
+                kind: FillKind::Cross,
             }),
             "market": Record::Market(_) => Record::Market(samples::state()),
             "account": Record::Account { .. } =>

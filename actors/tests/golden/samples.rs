@@ -1,6 +1,7 @@
 //! Samples of the catalogue, order details and reports.
 
 use stakehold_actors::domain::{
+    batch::{Amendment, Amendments, Batch, BatchOrder},
     catalogue::{
         BettingType, Catalogue, LadderType, MarketFlags, MarketRow, MarketState, MarketUpdate, RunnerCatalogue,
     },
@@ -13,14 +14,17 @@ use stakehold_actors::domain::{
     },
     options::NonRunners,
     order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill, OrderRefs},
-    types::{EventId, MarketStatus, Minor},
+    starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices},
+    types::{EventId, MarketStatus, Minor, Persistence, Side},
 };
 
-use crate::{ACCOUNT, MARKET, RUNNER, api::market, enums::view, reference};
+use crate::{ACCOUNT, MARKET, ORDER, RUNNER, api::market, enums::view, reference};
 
 const RANGE: TimeRange = TimeRange { from: Some(1_000), to: Some(2_000) };
-const FLAGS: MarketFlags = MarketFlags { in_play: true, persistence: false, discount: false };
+const FLAGS: MarketFlags =
+    MarketFlags { in_play: true, persistence: false, discount: false, cross_matching: false, starting_price: true };
 const TRADE: TradeKey = TradeKey { sequence: 6, position: 2 };
+pub const SP: SpTerms = SpTerms { limit: Some(350), liability: Minor(2_000) };
 pub const HISTORY: HistoryQuery = HistoryQuery { runner: Some(RUNNER), range: RANGE, bucket_ms: 5_000 };
 pub const TRADES: TradesQuery = TradesQuery { after: 4, through: 9, resume: Some(TRADE), limit: 300 };
 
@@ -73,6 +77,8 @@ pub fn state() -> Box<MarketState> {
         removed_at: [(RUNNER, 1_000)].into(),
         settled_at: Some(3_000),
         last_match_at: Some(2_000),
+        reconciliation: Reconciliation::Done,
+        starting_prices: [(RUNNER, 347)].into(),
     })
 }
 
@@ -89,6 +95,7 @@ pub fn row() -> MarketRow {
         version: 5,
         settled_at: Some(3_000),
         finalised: true,
+        winners: 2,
     }
 }
 
@@ -128,10 +135,18 @@ pub fn detail() -> OrderDetail {
         lapsed_at: Some(3_000),
         lapse_reason: Some(LapseReason::MarketClosed),
         price_reduced: true,
+        sp: Some(SP),
         cleared: Some(ClearedBet { outcome: BetOutcome::Lost, profit: Minor(-900), settled_at: 4_000 }),
     };
     let fill = OrderFill { position: 2, at: 1_000, price: 306, original_price: 350, size: Minor(900), taker: true };
-    OrderDetail { account: ACCOUNT, order: view(), facts, fills: vec![fill], more_fills: false }
+    OrderDetail {
+        account: ACCOUNT,
+        order: view(),
+        facts,
+        fills: vec![fill],
+        more_fills: false,
+        earlier_fills: vec![(300, Minor(7))],
+    }
 }
 
 pub fn cleared() -> ClearedMarket {
@@ -158,4 +173,37 @@ pub fn history() -> RunnerHistory {
 pub fn trades() -> TradesPage {
     let trade = PublicTrade { runner: RUNNER, price: 350, size: Minor(900), at: 1_000, position: 2, sequence: 6 };
     TradesPage { trades: vec![trade], next: Some(TRADE), complete: true }
+}
+
+pub fn batch() -> Box<Batch> {
+    let orders = vec![BatchOrder::at_starting_price(RUNNER, Side::Lay, SP, refs()); 2];
+    Box::new(Batch {
+        account: ACCOUNT,
+        market: MARKET,
+        reference: reference("place-1"),
+        nonce: 9,
+        market_version: Some(5),
+        orders,
+    })
+}
+
+pub fn amendments() -> Box<Amendments> {
+    let changes = vec![
+        (ORDER, Amendment::Cancel { reduction: Some(Minor(400)) }),
+        (ORDER, Amendment::SetPersistence(Persistence::MarketOnClose)),
+    ];
+    Box::new(Amendments { account: ACCOUNT, market: MARKET, reference: Some(reference("amend-1")), nonce: 9, changes })
+}
+
+pub fn starting_prices() -> StartingPrices {
+    let runner = RunnerSp {
+        runner: RUNNER,
+        near: Some(346),
+        far: Some(700),
+        actual: Some(347),
+        matched: Minor(900),
+        backs: vec![(101, Minor(900))],
+        lays: vec![(350, Minor(2_000))],
+    };
+    StartingPrices { market: MARKET, sequence: 600, reconciliation: Reconciliation::Running, runners: vec![runner] }
 }

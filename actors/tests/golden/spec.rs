@@ -2,18 +2,19 @@
 
 use stakehold_actors::{
     api::{Access, CancelOrder, Kind, OrdersPage, Request, Retry, RoutingKey, WhichOrder},
-    domain::types::Reference,
+    domain::{batch::Amendments, types::Reference},
 };
 
-use crate::{ACCOUNT, MARKET, ORDER, api::requests, commands::definition};
+use crate::{ACCOUNT, MARKET, ORDER, api::requests, commands::definition, samples::amendments};
 
 /// Further samples of the requests whose spec depends on their fields.
-fn edge_cases() -> [(&'static str, Request); 7] {
+fn edge_cases() -> [(&'static str, Request); 8] {
     let account = ACCOUNT;
     let whole = CancelOrder { which: WhichOrder::Id(ORDER), reduction: None };
     let statement = |limit| Request::Statement { account, before: None, limit };
     [
         ("cancel without a reduction", Request::Cancel { account, market: MARKET, orders: vec![whole; 3] }),
+        ("amend without a reference", Request::Amend(Box::new(Amendments { reference: None, ..*amendments() }))),
         ("cancel nothing", Request::Cancel { account, market: MARKET, orders: vec![] }),
         ("list orders everywhere", Request::ListOrders { account, market: None }),
         ("page orders everywhere", Request::PageOrders { account, market: None, page: OrdersPage::ALL }),
@@ -42,7 +43,7 @@ fn every_request_has_the_expected_spec() {
             "set account cap" => (wallet, Operator, Write, Idempotent, 1, Some("cap-1")),
             "set account discount" => (wallet, Operator, Write, Idempotent, 1, Some("discount-1")),
             "statement" => (wallet, owner, Read, Idempotent, 1, None),
-            "heartbeat" => (wallet, owner, Write, Idempotent, 1, None),
+            "heartbeat" | "renew heartbeat" => (wallet, owner, Write, Idempotent, 1, None),
             "create market with options" => (event, Operator, Write, Idempotent, 1, Some("market-1")),
             "create market" => (event, Operator, Write, Idempotent, 1, Some("market-1")),
             "list markets" => (Cluster, AnyAccount, Read, Idempotent, 1, None),
@@ -53,13 +54,13 @@ fn every_request_has_the_expected_spec() {
             "turn in-play" => (market, Operator, Write, Overwrites, 1, None),
             "settle" => (market, Operator, Write, Idempotent, 1, Some("settle-1")),
             "resettle" => (market, Operator, Write, Idempotent, 1, Some("resettle-1")),
-            "finalise" => (market, Operator, Write, Idempotent, 1, None),
+            "finalise" | "reconcile" => (market, Operator, Write, Idempotent, 1, None),
             "remove runner" => (market, Operator, Write, Idempotent, 1, Some("remove-1")),
-            "place" | "place with" => (market, owner, Bet, Idempotent, 2, Some("place-1")),
+            "place" | "place with" | "place batch" => (market, owner, Bet, Idempotent, 2, Some("place-1")),
             "cancel" => (market, owner, ReducesRisk, Accumulates, 2, None),
             "cancel all" => (market, owner, ReducesRisk, Idempotent, 1, None),
             "cancel everywhere" => (wallet, owner, ReducesRisk, Idempotent, 10, None),
-            "replace" | "replace with" => (market, owner, Bet, Idempotent, 1, Some("replace-1")),
+            "replace" | "replace with" | "replace all" => (market, owner, Bet, Idempotent, 1, Some("replace-1")),
             "set persistence" => (market, owner, Write, Overwrites, 1, None),
             "list orders" => (market, owner, Read, Idempotent, 1, None),
             "status" => (Cluster, Operator, Read, Idempotent, 1, None),
@@ -70,11 +71,13 @@ fn every_request_has_the_expected_spec() {
             "update market" => (market, Operator, Write, Idempotent, 1, Some("update-1")),
             "get event" => (event, AnyAccount, Read, Idempotent, 1, None),
             "list events" | "find markets" => (Cluster, AnyAccount, Read, Idempotent, 10, None),
-            "get market state" | "depth" => (market, AnyAccount, Read, Idempotent, 1, None),
+            "get market state" | "depth" | "starting prices" => (market, AnyAccount, Read, Idempotent, 1, None),
             "get order" => (Cluster, owner, Read, Idempotent, 1, None),
             "market orders" => (market, Operator, Read, Idempotent, 3, None),
-            "cleared markets" => (Cluster, owner, Read, Idempotent, 10, None),
-            "get cleared" | "position" => (market, owner, Read, Idempotent, 1, None),
+            "amend" => (market, owner, Write, Idempotent, 2, Some("amend-1")),
+            "amend without a reference" => (market, owner, Write, Accumulates, 2, None),
+            "cleared markets" | "get funds" => (Cluster, owner, Read, Idempotent, 10, None),
+            "get cleared" | "position" | "await credits" => (market, owner, Read, Idempotent, 1, None),
             "price history" => (market, AnyAccount, Read, Idempotent, 10, None),
             "trades" => (market, AnyAccount, Read, Idempotent, 3, None),
             "cancel without a reduction" => (market, owner, ReducesRisk, Idempotent, 3, None),
@@ -91,7 +94,8 @@ fn every_request_has_the_expected_spec() {
         assert_eq!((spec.key, spec.access, spec.kind, spec.retry, spec.cost, reference), expected, "{name}");
         assert_eq!(
             spec.delayed_in(),
-            matches!(name, "place" | "replace" | "place with" | "replace with").then_some(MARKET),
+            matches!(name, "place" | "replace" | "place with" | "replace with" | "place batch" | "replace all")
+                .then_some(MARKET),
             "{name}"
         );
     }

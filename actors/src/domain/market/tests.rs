@@ -349,7 +349,7 @@ impl Harness {
             match account {
                 MarketAccount::Margin(account) => assert_eq!(balance, self.market.margin(account).0),
                 MarketAccount::Clearing => assert_eq!(balance, self.market.clearing().0),
-                MarketAccount::Commission | MarketAccount::Rounding => assert!(balance >= 0),
+                MarketAccount::Commission | MarketAccount::Rounding | MarketAccount::Cross => assert!(balance >= 0),
             }
         }
         let margins = self.market.accounts().map(|account| i128::from(self.market.margin(account).0));

@@ -120,6 +120,7 @@ fn response_encoding_is_stable() {
             "meta": PeerResponse::Meta(_) => PeerResponse::Meta(6),
             "audit": PeerResponse::Audit(_) => PeerResponse::Audit(Some(part())),
             "audit begun": PeerResponse::Audit(_) => PeerResponse::Audit(None),
+            "audit with": PeerResponse::AuditWith(..) => PeerResponse::AuditWith(part(), 8),
             "status": PeerResponse::Status(_) => PeerResponse::Status(report()),
             "failed": PeerResponse::Failed(_) => PeerResponse::Failed(Failure::NotLeader(None)),
             "told": PeerResponse::FeedBatch(_) => PeerResponse::FeedBatch(feed_batch()),
