@@ -8,6 +8,7 @@
 mod catalogue;
 mod clients;
 mod operator;
+mod products;
 mod records;
 mod world;
 
@@ -42,7 +43,9 @@ const ODD_EPISODES: u64 = 4;
 const ODD: u64 = 6;
 /// One episode in this many has the workload of [`catalogue`].
 const CATALOGUE_EPISODES: u64 = 5;
-/// None of the first episodes has it: the museum finds most mutants in those.
+/// One episode in this many has the workload of [`products`].
+const PRODUCT_EPISODES: u64 = 6;
+/// None of the first episodes has either: the museum finds most mutants in those.
 const PLAIN_EPISODES: u64 = 15;
 /// Names the dice that say whether an episode's clients are exacting.
 const EXACTING: u64 = 0x0DDC_11E7;
@@ -122,7 +125,8 @@ fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {
     if watch == Watch::All {
         records::episode(seed).map_err(|violation| Failure { seed, step: 0, violation })?;
     }
-    Run::new(seed, watch).run(seed, steps)
+    let run = Run::new(seed, watch);
+    run.run(seed, steps)
 }
 
 #[derive(Debug)]
@@ -134,6 +138,7 @@ struct Run {
     exacting: bool,
     /// Whether the episode has the workload of [`catalogue`].
     has_catalogue: bool,
+    has_products: bool,
     world: World,
     watch: Watch,
     oracles: Oracles,
@@ -210,6 +215,7 @@ impl Run {
             events: events.collect(),
             exacting: rng::of(seed, &[EXACTING]).is_multiple_of(3),
             has_catalogue: seed > PLAIN_EPISODES && seed.is_multiple_of(CATALOGUE_EPISODES),
+            has_products: seed > PLAIN_EPISODES && seed.is_multiple_of(PRODUCT_EPISODES),
             rng,
             watch,
             oracles: match watch {
@@ -254,6 +260,9 @@ impl Run {
         }
         if self.forger.percent(2) {
             self.forge();
+        }
+        if self.has_products {
+            self.trade_products();
         }
         self.now += self.rng.below(8);
         match self.rng.below(1000) {

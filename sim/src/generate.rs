@@ -20,7 +20,9 @@ use stakehold_actors::{api::Request, domain::market::BET_DELAY_MAX_S};
 
 use self::{
     faults::{absences, crash_loops, decay, fixed, slow_reads},
-    workloads::{base, bookmakers, catalogue, delay_changes, duplicates, herds, ladders, pollers, rushes, stale_reads},
+    workloads::{
+        base, bookmakers, catalogue, delay_changes, duplicates, herds, ladders, pollers, products, rushes, stale_reads,
+    },
 };
 use crate::{
     plan::{Net, Plan, PlannedCall, Setup, Step, What},
@@ -146,6 +148,9 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     if profile.tuning.journal.is_some() {
         catalogue::add_to(&mut steps, &profile, &mut Rng::new(rng::of(seed, &[0xCA7A])));
     }
+    if profile.products {
+        products::add_to(&mut steps, &profile, &mut Rng::new(rng::of(seed, &[0x920D])));
+    }
     if decays {
         profile.tuning.scrub_ms = Some(*rot.pick(&decay::SCRUB_MS));
         steps.extend(decay::steps(&profile, &steps, &mut rot));
@@ -192,7 +197,9 @@ fn longest_bet_delay_ms(steps: &[Step]) -> u64 {
         let What::Call(call) = &step.what else { return None };
         match &call.request {
             Request::TurnInPlay { bet_delay_s, .. } => Some(*bet_delay_s),
-            Request::CreateMarket { definition, .. } => Some(definition.bet_delay_s),
+            Request::CreateMarket { definition, .. } | Request::CreateMarketWith { definition, .. } => {
+                Some(definition.bet_delay_s)
+            }
             _ => None,
         }
     });

@@ -6,7 +6,8 @@
 //!
 //! Markets debit and credit a wallet without a client seeing it, so a wallet is modelled as its statement: an
 //! append-only list of numbered lines. A deposit or withdrawal appends one line, markets append any number at any time,
-//! and a balance is the one after some line. Clients see every change to a market except its scheduled start.
+//! and a balance is the one after some line. Clients see every change to a market except its scheduled start and the
+//! end of its auctions.
 //!
 //! The checker uses only the clients' history, never committed entries or node state.
 
@@ -98,6 +99,15 @@ pub enum Op {
         market: MarketId,
     },
     Place(OrderKey),
+    /// Starts the auctions of a market with a starting price. With `turns` it turns in-play after them.
+    Reconcile {
+        market: MarketId,
+        turns: bool,
+    },
+    /// The end of the auctions, which no client asks for.
+    Reconciled {
+        market: MarketId,
+    },
 }
 
 /// What was answered.
@@ -154,6 +164,8 @@ impl Op {
             | Op::Remove { market, .. }
             | Op::Close { market, .. }
             | Op::Start { market }
+            | Op::Reconcile { market, .. }
+            | Op::Reconciled { market }
             | Op::Look { market } => Object::Market(*market),
             Op::Place(key) => Object::Market(key.market),
         }

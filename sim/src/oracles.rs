@@ -12,6 +12,7 @@ mod i2_means;
 mod i3_streams;
 mod i4_references;
 mod i5_book;
+mod i5_fills;
 mod i6_suspension;
 mod i9_ledger;
 mod journal;
@@ -19,7 +20,10 @@ mod reference;
 
 use std::{any::Any, collections::BTreeMap};
 
-use stakehold_actors::{api::AuditView, domain::command::Effect};
+use stakehold_actors::{
+    api::AuditView,
+    domain::{command::Effect, records::FillKind},
+};
 use stakehold_raft::{CellId, Cells};
 
 use self::{
@@ -138,6 +142,7 @@ impl Oracles {
         self.answers.entry(books, &mut facts, &mut self.counts)?;
         self.money.entry(books, &facts)?;
         self.times.entry(books, &facts)?;
+        self.journals.entry(entry.cell).or_default().entry(books.cell(entry.cell), &mut facts)?;
         self.pitches.entry(books, &facts)?;
         i2_cover::entry(books, &facts, &self.pitches)?;
         self.purses.entry(books, &facts, &self.pitches)?;
@@ -145,7 +150,6 @@ impl Oracles {
         if let Some(exchange) = &mut self.exchange {
             exchange.entry(books, &facts)?;
         }
-        self.journals.entry(entry.cell).or_default().entry(books.cell(entry.cell), entry)?;
         self.note(books, &facts);
         let until = self.until_deep.entry(entry.cell).or_insert(DEEP_EVERY);
         *until -= 1;
@@ -210,6 +214,13 @@ impl Oracles {
                 Effect::Settled { version: 1, .. } => count("settled", 1),
                 Effect::Settled { .. } => count("resettled", 1),
                 _ => {}
+            }
+        }
+        for fill in facts.fills.iter().filter(|fill| fill.taker) {
+            match fill.kind {
+                FillKind::Direct => {}
+                FillKind::Cross => count("cross-matched", 1),
+                FillKind::StartingPrice => count("auctioned", 1),
             }
         }
         count("audit", self.money.take_audits());

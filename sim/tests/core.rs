@@ -13,7 +13,7 @@ const STEPS: u64 = 200_000;
 const EPISODE: u64 = 5_000;
 
 /// All of these must happen in a run of some length.
-const EXPECTED: [&str; 27] = [
+const EXPECTED: [&str; 31] = [
     "message",
     "restart",
     "forged",
@@ -30,6 +30,10 @@ const EXPECTED: [&str; 27] = [
     "in debt",
     "heartbeat expired",
     "replaced",
+    "batched",
+    "amended",
+    "cross-matched",
+    "auctioned",
     "UnknownMarket",
     "MarketSuspended",
     "MarketClosed",

@@ -324,10 +324,9 @@ impl Clients {
             self.counts.calls += 1;
             watch.answers(|answers, _| answers.begin(id, request));
             call.said = watch.verdicts(|verdicts| verdicts.said(request));
-            if let Request::Place { account, market, reference, .. }
-            | Request::PlaceWith { account, market, reference, .. } = request
-                && self.bet.insert((*account, reference.clone()))
-                && !watch.verdicts(|verdicts| verdicts.knows(*account, *market, reference))
+            if let Some(key) = request.first_order()
+                && self.bet.insert((key.account, key.reference.clone()))
+                && !watch.verdicts(|verdicts| verdicts.knows(key.account, key.market, &key.reference))
             {
                 call.delayed_since = Some(now);
             }
@@ -510,14 +509,10 @@ impl Clients {
         if let Err(error @ (ApiError::Forbidden | ApiError::Invalid(_))) = &answer {
             watch.violated(Violation::new("Gateway", format!("{request:?} was answered with {error:?}")));
         }
-        let accepted = |response: &Response| match response {
-            Response::Placed { reports, .. } => reports.iter().any(|report| report.outcome.is_ok()),
-            _ => false,
-        };
-        if let (Some(since), Request::Place { market, .. } | Request::PlaceWith { market, .. }, true) =
-            (call.delayed_since, request, answer.as_ref().is_ok_and(accepted))
-        {
-            let earliest = watch.asked(|asked| asked.delays.earliest(*market, since));
+        let placed: Vec<OrderId> =
+            answers::reports(&answer).iter().filter_map(|(_, outcome)| Some(outcome.ok()?.order)).collect();
+        if let (Some(since), Some(key), false) = (call.delayed_since, request.first_order(), placed.is_empty()) {
+            let earliest = watch.asked(|asked| asked.delays.earliest(key.market, since));
             if now < earliest {
                 let message = format!("{request:?} was accepted {} us before its bet delay was over", earliest - now);
                 watch.violated(Violation::new("I6", message));
@@ -561,11 +556,9 @@ impl Clients {
             Ok(Response::Market(view)) => {
                 self.markets.entry(id).or_insert(view.summary.market);
             }
-            Ok(Response::Placed { reports, .. }) => {
-                for view in reports.iter().filter_map(|report| report.outcome.as_ref().ok()) {
-                    self.counts.bets += 1;
-                    self.orders.entry(id).or_insert(view.order);
-                }
+            Ok(_) if !placed.is_empty() => {
+                self.counts.bets += placed.len() as u64;
+                self.orders.entry(id).or_insert(placed[0]);
             }
             Ok(Response::Order(view)) => {
                 self.orders.entry(id).or_insert(view.order);
@@ -577,9 +570,20 @@ impl Clients {
 
 /// Whether some cell's format is still too old for the request.
 fn awaits_format(request: &Request, books: &Books) -> bool {
-    use Request::{PlaceWith, PutEvent, ReplaceWith, UpdateMarket};
-    matches!(request, PlaceWith { .. } | ReplaceWith { .. } | PutEvent { .. } | UpdateMarket { .. })
-        && books.cells.all().any(|cell| books.cell(cell).format() < format::CATALOGUE)
+    use Request as R;
+    matches!(
+        request,
+        R::PlaceWith { .. }
+            | R::ReplaceWith { .. }
+            | R::PutEvent { .. }
+            | R::UpdateMarket { .. }
+            | R::CreateMarketWith { .. }
+            | R::PlaceBatch(_)
+            | R::ReplaceAll { .. }
+            | R::Amend(_)
+            | R::RenewHeartbeat { .. }
+            | R::Reconcile { .. }
+    ) && books.cells.all().any(|cell| books.cell(cell).format() < format::CATALOGUE)
 }
 
 /// An audit's answer that is not zero.

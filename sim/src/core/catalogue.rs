@@ -2,6 +2,7 @@
 //! trims. Only some episodes have them, because refusals and moved starts leave fewer bets for the other rules.
 
 use stakehold_actors::domain::{
+    batch::Batch,
     catalogue::{Catalogue, MarketFlags, MarketUpdate},
     command::{Command, Instruction},
     events::Event,
@@ -41,7 +42,10 @@ impl Run {
 
     pub(super) fn catalogue(&mut self) -> Box<Catalogue> {
         let [in_play, persistence, discount] = [(); 3].map(|()| !self.has_catalogue || self.rng.percent(70));
-        Box::new(Catalogue { flags: MarketFlags { in_play, persistence, discount }, ..Catalogue::default() })
+        Box::new(Catalogue {
+            flags: MarketFlags { in_play, persistence, discount, ..MarketFlags::default() },
+            ..Catalogue::default()
+        })
     }
 
     /// Adds references or a market version, mostly the current one, to some instructions.
@@ -60,6 +64,13 @@ impl Run {
                 Instruction::place(order, refs, self.rng.percent(50).then_some(market_version))
             }
             Instruction::Replace(replacement) => Instruction::ReplaceWith { replacement, market_version },
+            Instruction::Batch(batch) => {
+                Instruction::Batch(Box::new(Batch { market_version: Some(market_version), ..*batch }))
+            }
+            Instruction::ReplaceAt(mut indexed) => {
+                indexed.market_version = Some(market_version);
+                Instruction::ReplaceAt(indexed)
+            }
             Instruction::PlaceWith(_) | Instruction::ReplaceWith { .. } => instruction,
         }
     }

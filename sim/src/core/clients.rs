@@ -421,5 +421,7 @@ fn in_other_words(instruction: &mut Instruction) {
         Instruction::Replace(replacement) => replacement.price = 300,
         Instruction::PlaceWith(placement) => placement.refs.order_ref = Some(Reference::new("other").unwrap()),
         Instruction::ReplaceWith { market_version, .. } => *market_version += 1,
+        Instruction::Batch(batch) => batch.nonce += 1,
+        Instruction::ReplaceAt(indexed) => indexed.nonce += 1,
     }
 }

@@ -91,7 +91,10 @@ impl Run {
         let command = if self.world.books.cell(cell).format() >= format::MARKET_OPTIONS {
             // Each policy by name, or the default.
             let non_runners = NonRunners::ALL.get(self.count as usize % 4).copied();
-            let options = MarketOptions { non_runners, catalogue: self.catalogue() };
+            let mut options = MarketOptions { non_runners, catalogue: self.catalogue() };
+            if self.has_products {
+                self.offer_products(&definition, &mut options);
+            }
             Command::CreateMarketWith { definition, options, default_non_runners, reference }
         } else {
             Command::CreateMarket { definition, reference }

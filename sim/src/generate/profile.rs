@@ -91,6 +91,8 @@ pub struct Profile {
     pub bookmakers: u64,
     /// Bets with second thoughts, in one more market whose bet delay keeps changing.
     pub waverers: u64,
+    /// Whether there are batches, amendments, cross-matching and starting prices.
+    pub products: bool,
     /// Calls with something in them that makes no sense; of a hundred calls, one more.
     pub extremes: usize,
 }

@@ -21,7 +21,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 42] = [
+pub const SCENARIOS: [Scenario; 43] = [
     Scenario { name: "swarm", what: "a random subset of all workloads and faults, chosen by the seed", make: swarm },
     Scenario { name: "quiet-day", what: "a few bets and no faults", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets per second and no faults", make: busy_day },
@@ -171,6 +171,7 @@ pub const SCENARIOS: [Scenario; 42] = [
         what: "a swarm with small journal volumes, retention, lost disks, and the requests of format 11",
         make: journal,
     },
+    Scenario { name: "products", what: "a swarm with batches, cross-matching and starting prices", make: products },
     Scenario {
         name: "catching-up",
         what: "a node returns far behind or empty to peers with slow disks; service must continue",
@@ -265,6 +266,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         ladders: 0,
         bookmakers: 0,
         waverers: 0,
+        products: false,
         extremes: 10,
     }
 }
@@ -353,6 +355,7 @@ fn swarm(rng: &mut Rng) -> Profile {
         ladders: 0,
         bookmakers: 0,
         waverers: 0,
+        products: false,
         extremes: 10,
         tuning: tuning(rng),
     }
@@ -558,6 +561,12 @@ fn journal(rng: &mut Rng) -> Profile {
     profile.faults.extend([Kind::PowerLoss, Kind::Drain, Kind::Wipe, Kind::RotSnapshot]);
     profile.upgrade = Some(if rng.percent(25) { Upgrade::Somewhen } else { Upgrade::Over });
     Profile { cells: profile.cells.min(4), rate: profile.rate.min(100), ..profile }
+}
+
+fn products(rng: &mut Rng) -> Profile {
+    let profile = Profile { products: true, markets: 3, accounts: 12, rate: 100, surge: 1, ..swarm(rng) };
+    let upgrade = Some(if rng.percent(25) { Upgrade::Somewhen } else { Upgrade::Over });
+    Profile { cells: profile.cells.min(4), deposits: &[20_000, 200_000, 2_000_000], upgrade, ..profile }
 }
 
 fn catching_up(rng: &mut Rng) -> Profile {

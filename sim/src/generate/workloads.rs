@@ -9,5 +9,6 @@ pub mod edge_cases;
 pub mod herds;
 pub mod ladders;
 pub mod pollers;
+pub mod products;
 pub mod rushes;
 pub mod stale_reads;

@@ -25,7 +25,16 @@ pub(super) struct State {
     status: MarketStatus,
     in_play: bool,
     epoch: u64,
+    auctions: Auctions,
     verdicts: Vec<Option<Verdict>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Auctions {
+    Pending,
+    /// With the status in which the market then turns in-play, if it does.
+    Running(Option<MarketStatus>),
+    Done,
 }
 
 impl Market {
@@ -93,6 +102,7 @@ impl State {
             (Op::Close { void: true, .. }, Inactive) => Ok(self.enter(Closed)),
             (Op::Close { .. }, Inactive | Closed) => Err(Refusal::WrongState),
             (_, Closed) => Err(Refusal::MarketClosed),
+            _ if let Auctions::Running(then) = self.auctions => self.change_in_auctions(op, then),
             (Op::Remove { .. }, Open) => Ok(self.enter(Suspended)),
             (Op::Remove { .. }, status) => Ok(self.enter(status)),
             (Op::Open { .. }, Open) => Ok(self.clone()),
@@ -100,12 +110,31 @@ impl State {
             (_, Inactive) => Err(Refusal::MarketNotOpen),
             (Op::Suspend { .. }, Open) => Ok(self.enter(Suspended)),
             (Op::Suspend { .. }, Suspended) => Ok(self.clone()),
+            (Op::Reconcile { turns, .. }, status) if self.auctions == Auctions::Pending => {
+                Ok(State { auctions: Auctions::Running(turns.then_some(status)), ..self.enter(Suspended) })
+            }
+            (&Op::Reconcile { market, turns: true }, _) => self.change(&Op::TurnInPlay { market }),
+            (Op::Reconcile { .. } | Op::Reconciled { .. }, _) => Ok(self.clone()),
             (Op::TurnInPlay { .. }, _) if self.in_play => Ok(self.clone()),
             (Op::TurnInPlay { .. }, status) => Ok(State { in_play: true, ..self.enter(status) }),
             (Op::Move { .. } | Op::Statement { .. } | Op::Balance { .. } | Op::Look { .. } | Op::Place(_), _) => {
                 Ok(self.clone())
             }
         }
+    }
+
+    fn change_in_auctions(&self, op: &Op, then: Option<MarketStatus>) -> Result<State, Refusal> {
+        Ok(match (op, then) {
+            (Op::Open { .. } | Op::Remove { .. }, _) => return Err(Refusal::Reconciling),
+            (Op::Suspend { .. }, Some(_)) | (Op::Reconcile { turns: true, .. }, None) => {
+                State { auctions: Auctions::Running(Some(MarketStatus::Suspended)), ..self.clone() }
+            }
+            (Op::Reconciled { .. }, Some(status)) => {
+                State { auctions: Auctions::Done, in_play: true, ..self.enter(status) }
+            }
+            (Op::Reconciled { .. }, None) => State { auctions: Auctions::Done, ..self.clone() },
+            _ => self.clone(),
+        })
     }
 
     /// Whether an order that comes to its turn now can be answered so.
@@ -140,7 +169,13 @@ impl Model for Market {
     type Rank = u64;
 
     fn start(&self) -> State {
-        State { status: MarketStatus::Inactive, in_play: false, epoch: 0, verdicts: vec![None; self.several.len()] }
+        State {
+            status: MarketStatus::Inactive,
+            in_play: false,
+            epoch: 0,
+            auctions: Auctions::Pending,
+            verdicts: vec![None; self.several.len()],
+        }
     }
 
     fn after(&self, state: &State, of: &Call) -> Vec<State> {
@@ -207,5 +242,12 @@ fn changed(state: &State, op: &Op, said: Option<Verdict>) -> Vec<State> {
 }
 
 fn about_state(refusal: Refusal) -> bool {
-    matches!(refusal, Refusal::WrongState | Refusal::MarketClosed | Refusal::MarketNotOpen | Refusal::MarketSuspended)
+    matches!(
+        refusal,
+        Refusal::WrongState
+            | Refusal::MarketClosed
+            | Refusal::MarketNotOpen
+            | Refusal::MarketSuspended
+            | Refusal::Reconciling
+    )
 }

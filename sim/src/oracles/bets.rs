@@ -11,6 +11,8 @@ use stakehold_actors::domain::{
 
 /// Below this a non-runner leaves the prices of a market with one winner alone.
 const SMALL_FACTOR: u32 = 2_500;
+/// Stands for the order on the house's side of a fill.
+pub const HOUSE: OrderId = OrderId(0);
 
 #[derive(Clone, Debug)]
 pub struct Bet {
@@ -19,6 +21,10 @@ pub struct Bet {
     pub side: Side,
     pub price: u32,
     pub size: i64,
+    /// An order at the starting price is in no queue, and its size is its liability while it waits.
+    pub is_sp: bool,
+    /// The most that it could cost when it was placed.
+    pub risk: i64,
     /// Whether it counts or not.
     pub matched: i64,
     pub cancelled: i64,
@@ -67,6 +73,8 @@ pub struct Pitch {
     /// Each order as whoever listens to its account's orders was told of it last.
     pub told: Table<OrderId, OrderView>,
     pub positions: Table<AccountId, BTreeMap<RunnerId, Position>>,
+    /// From cross-matching.
+    pub house: BTreeMap<RunnerId, Position>,
     /// Unmatched size by runner, side and price.
     pub levels: BTreeMap<(RunnerId, Side, u32), i64>,
 }
@@ -77,11 +85,8 @@ pub fn liability(stake: i64, price: u32) -> i64 {
 }
 
 impl Bet {
-    fn cost(&self) -> i64 {
-        match self.side {
-            Side::Back => self.remaining,
-            Side::Lay => liability(self.remaining, self.price),
-        }
+    pub fn cost(&self) -> i64 {
+        if self.side == Side::Back || self.is_sp { self.remaining } else { liability(self.remaining, self.price) }
     }
 
     /// Where it stands in its queue: lower is sooner.
@@ -127,6 +132,7 @@ impl Pitch {
             bets: BTreeMap::new(),
             told: Table::default(),
             positions: Table::default(),
+            house: BTreeMap::new(),
             levels: BTreeMap::new(),
         }
     }
@@ -156,23 +162,25 @@ impl Pitch {
     }
 
     /// Writes down a new order, unmatched and in no queue yet.
-    pub fn enter(&mut self, account: AccountId, order: &OrderView) {
+    pub fn enter(&mut self, account: AccountId, order: &OrderView, is_sp: bool) {
         let bet = Bet {
             account,
             runner: order.runner,
             side: order.side,
             price: order.price,
             size: order.size.0,
+            is_sp,
+            risk: 0,
             matched: 0,
             cancelled: 0,
             lapsed: 0,
-            remaining: 0,
+            remaining: order.size.0,
             value: 0,
         };
-        self.bets.insert(order.order, bet);
+        self.bets.insert(order.order, Bet { risk: bet.cost(), remaining: 0, ..bet });
     }
 
-    /// Writes down a fill of two orders that are known.
+    /// Writes down a fill of a known order with another, or with the house.
     pub fn fill(&mut self, taker: OrderId, maker: OrderId, stake: i64, price: u32) {
         let (side, runner) = self.bets.get(&taker).map_or((Side::Back, RunnerId(0)), |bet| (bet.side, bet.runner));
         let (back, lay) = if side == Side::Back { (taker, maker) } else { (maker, taker) };
@@ -187,9 +195,14 @@ impl Pitch {
         let liability = liability(fill.stake, fill.price) * sign;
         let stake = fill.stake * sign;
         for (order, side) in [(fill.back, 1), (fill.lay, -1)] {
-            let Some(bet) = self.bets.get_mut(&order) else { continue };
-            bet.value += i128::from(stake) * i128::from(fill.price);
-            let position = self.positions.entry(bet.account).or_default().entry(runner).or_default();
+            let positions = match self.bets.get_mut(&order) {
+                Some(bet) => {
+                    bet.value += i128::from(stake) * i128::from(fill.price);
+                    self.positions.entry(bet.account).or_default()
+                }
+                None => &mut self.house,
+            };
+            let position = positions.entry(runner).or_default();
             position.win += side * liability;
             position.lose -= side * stake;
         }
@@ -207,7 +220,7 @@ impl Pitch {
             Side::Back => position.backs += more,
             Side::Lay => position.lays += more,
         }
-        if before == remaining {
+        if before == remaining || bet.is_sp {
             return;
         }
         if let Some(field) = self.runners.get_mut(&runner) {

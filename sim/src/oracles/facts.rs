@@ -2,9 +2,11 @@
 //! it may have touched.
 
 use stakehold_actors::domain::{
+    batch::Batch,
     command::{Admission, Command, Effect, Instruction, Message, OrderKey, Verdict},
     ledger::Account,
-    types::{AccountId, MarketId},
+    records::Fill,
+    types::{AccountId, MarketId, OrderId},
 };
 use stakehold_raft::{
     CellId,
@@ -43,6 +45,10 @@ pub struct Facts<'a> {
     pub stakes: Vec<(MarketId, AccountId)>,
     /// Which markets of this cell; also of markets that do not exist.
     pub markets: Vec<MarketId>,
+    /// The fills that the entry wrote to the journal, in order.
+    pub fills: Vec<Fill>,
+    /// The orders at the starting price that it wrote there.
+    pub sp_orders: Vec<OrderId>,
 }
 
 impl<'a> Facts<'a> {
@@ -56,6 +62,8 @@ impl<'a> Facts<'a> {
             accounts: vec![],
             stakes: vec![],
             markets: vec![],
+            fills: vec![],
+            sp_orders: vec![],
         };
         for item in entry.items {
             if let Item::Command(command) = item {
@@ -100,6 +108,15 @@ impl<'a> Facts<'a> {
         told.into_iter().chain(came)
     }
 
+    /// The batches that the entry brought to this cell, each with the hash of its content.
+    pub fn batches(&self) -> impl Iterator<Item = (&Batch, u64)> {
+        let all = (0..self.entry.items.len()).flat_map(|item| self.instructions(item));
+        all.filter_map(|(instruction, _)| match instruction {
+            Instruction::Batch(batch) => Some((&**batch, instruction.content())),
+            _ => None,
+        })
+    }
+
     /// The messages that an item took in.
     pub fn taken_by(&self, item: usize) -> impl Iterator<Item = &Taken> {
         let first = self.taken.partition_point(|taken| taken.item < item);
@@ -118,6 +135,7 @@ impl<'a> Facts<'a> {
             | Command::SetCap { account, .. }
             | Command::SetDiscount { account, .. }
             | Command::Heartbeat { account, .. }
+            | Command::RenewHeartbeat { account, .. }
             | Command::CancelEverywhere { account } => self.accounts.push(*account),
             Command::Fund(fund) => {
                 self.accounts.push(fund.instruction.account());
@@ -127,7 +145,9 @@ impl<'a> Facts<'a> {
             Command::Cancel { account, market, .. }
             | Command::CancelAll { account, market }
             | Command::SetPersistence { account, market, .. } => self.stake(*market, *account),
+            Command::Amend(call) => self.stake(call.market, call.account),
             Command::Open { market }
+            | Command::Reconcile { market }
             | Command::Suspend { market }
             | Command::TurnInPlay { market, .. }
             | Command::RemoveRunner { market, .. }
@@ -175,7 +195,11 @@ impl<'a> Facts<'a> {
                             self.stake(market, account);
                         }
                         Account::Clearing(market) => self.markets.push(market),
-                        Account::External | Account::Commission | Account::Rounding | Account::Transit { .. } => {}
+                        Account::External
+                        | Account::Commission
+                        | Account::Rounding
+                        | Account::Cross
+                        | Account::Transit { .. } => {}
                     }
                 }
             }

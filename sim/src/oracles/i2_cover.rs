@@ -2,7 +2,7 @@
 //! section 3; exchange rules, sections 4 and 5).
 //!
 //! The exposure is computed from [`super::bets`]. A collection after a non-runner counts as margin as soon as it is
-//! requested, so the margin alone must cover the exposure.
+//! requested, so the margin alone must cover the exposure. The house has no margin, so it must have no exposure.
 
 use stakehold_actors::domain::{
     cell::Cell,
@@ -20,6 +20,11 @@ pub fn entry(books: &Books, facts: &Facts<'_>, pitches: &Pitches) -> Result<(), 
     }
     for (market, account) in &facts.stakes {
         stake(cell, pitches, *market, *account)?;
+    }
+    for id in &facts.markets {
+        let Some(pitch) = pitches.get(*id).filter(|pitch| !pitch.house.is_empty()) else { continue };
+        let exposure = pitch.exposure_of(&pitch.house);
+        ensure!(exposure.0 == 0, "I2", "the house may lose {exposure} in {id}");
     }
     Ok(())
 }

@@ -172,13 +172,14 @@ fn most_needed(pitch: &Pitch, order: &OrderRequest) -> Option<Minor> {
         return None;
     }
     let bets = pitch.bets.values().filter(|bet| bet.account == order.account);
-    let bets = bets.map(|bet| (bet.runner, bet.side, bet.size, bet.price));
+    let bets = bets.map(|bet| (bet.runner, bet.side, bet.risk));
+    let risk = if order.side == Side::Back { order.size.0 } else { liability(order.size.0, order.price) };
     let mut positions: BTreeMap<RunnerId, Position> = BTreeMap::new();
-    for (runner, side, size, price) in bets.chain([(order.runner, order.side, order.size.0, order.price)]) {
+    for (runner, side, risk) in bets.chain([(order.runner, order.side, risk)]) {
         let position = positions.entry(runner).or_default();
         match side {
-            Side::Back => position.backs += size,
-            Side::Lay => position.lays += liability(size, price),
+            Side::Back => position.backs += risk,
+            Side::Lay => position.lays += risk,
         }
     }
     // It takes a penny to enter a market.

@@ -36,6 +36,8 @@ pub struct Answers {
     orders: Table<OrderId, OrderKey>,
     /// Instructions that were held once.
     held: Set<OrderKey>,
+    /// Batches that were refused because the key of a further order was in use.
+    overlapping: Set<OrderKey>,
     /// Markets that are final: they may have forgotten what they answered, and take nothing more.
     finals: BTreeSet<MarketId>,
     /// The first answer of each other call, with the call. Operators' references belong to a cell.
@@ -67,6 +69,7 @@ impl Answers {
             verdicts: Table::default(),
             orders: Table::default(),
             held: Set::default(),
+            overlapping: Set::default(),
             finals: BTreeSet::new(),
             calls: Table::default(),
         }
@@ -84,9 +87,19 @@ impl Answers {
         for effect in entry.effects {
             match effect {
                 Effect::OrderDecided { key, content, outcome } => {
+                    let batch = facts.batches().find(|(_, hash)| hash == content);
+                    let further = (1..batch.map_or(0, |(batch, _)| batch.orders.len() as u16))
+                        .map(|index| OrderKey { index, ..key.clone() });
+                    let is_used = |key| self.verdicts.contains_key(&key) || self.held.contains(&key);
+                    if *outcome == Err(Refusal::ReferenceReused) && further.clone().any(is_used) {
+                        self.overlapping.insert(key.clone());
+                    }
                     let first = self.decided(key, *content, outcome, counts)?;
                     if first && outcome.is_ok() {
                         facts.accepted.push((key.clone(), *content));
+                        for key in further {
+                            self.batched(&key, *content, entry.effects, counts)?;
+                        }
                     }
                 }
                 Effect::OrderPending { key, attempt, .. } => {
@@ -127,6 +140,27 @@ impl Answers {
         executed.filter(|key| !self.verdicts.contains_key(key)).collect()
     }
 
+    /// A further order of an accepted batch is placed by the same entry, under an unused key.
+    fn batched(
+        &mut self,
+        key: &OrderKey,
+        content: u64,
+        effects: &[Effect],
+        counts: &mut Tally,
+    ) -> Result<(), Violation> {
+        let wanted = (key.account, key.market, &key.reference, key.index);
+        let placed = effects.iter().find_map(|effect| match effect {
+            Effect::Order { account, order } if (*account, order.market, &order.reference, order.index) == wanted => {
+                Some(order)
+            }
+            _ => None,
+        });
+        let order = placed.ok_or_else(|| Violation::new("I4", format!("a batch is accepted without {key:?}")))?;
+        ensure!(self.decided(key, content, &Ok(order.clone()), counts)?, "I4", "{key:?} is placed twice");
+        *counts.entry("batched").or_default() += 1;
+        Ok(())
+    }
+
     /// Whether this is the first verdict.
     fn decided(
         &mut self,
@@ -161,7 +195,8 @@ impl Answers {
         match outcome {
             // Another content is held under the reference: that is not a verdict.
             Err(Refusal::ReferenceReused) => {
-                ensure!(self.held.contains(key), "I4", "{key:?} is refused as another's, and is the first");
+                let is_used = self.held.contains(key) || self.overlapping.contains(key);
+                ensure!(is_used, "I4", "{key:?} is refused as another's, and is the first");
                 count("reused");
                 return Ok(false);
             }
@@ -304,5 +339,6 @@ fn name(refusal: Refusal) -> &'static str {
         InvalidRunner RunnerRemoved InvalidOdds InvalidSize InvalidMinFill InvalidProfitRatio WouldMatch NotFilled
         Conflict AccountCap MarketCap EventCap InsufficientFunds Cancelled Expired Busy InvalidResult
         InvalidReduction InvalidAmount InvalidDefinition AccountExists ReferenceReused WrongState OrderDone
-        InvalidFactor MarketFinal RemovalNotAllowed UnknownEvent InPlayNotAllowed PersistenceNotAllowed)
+        InvalidFactor MarketFinal RemovalNotAllowed UnknownEvent InPlayNotAllowed PersistenceNotAllowed
+        StartingPriceNotAvailable StartingPriceBinding Reconciling NotReconciled)
 }

@@ -3,16 +3,17 @@
 //!
 //! Each effect is checked against the model's queue and then applied to it: a new order must match exactly the next
 //! orders, at their prices. Feed updates (levels, trades, sequence numbers) and order updates to accounts must agree
-//! with the orders.
+//! with the orders. For batches, cross-matching and auctions, [`i5_fills`] takes the place of that prediction.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use stakehold_actors::{
     api::{MarketDelta, Trade},
     domain::{
         command::{Command, Effect, Verdict},
         ledger::Account,
-        types::{AccountId, MarketId, MarketStatus, Minor, OrderId, OrderView, RunnerId, Side},
+        records::{Fill, FillKind},
+        types::{AccountId, MarketId, MarketStatus, Minor, OrderId, OrderView, Persistence, RunnerId, Side},
     },
 };
 use stakehold_raft::{
@@ -25,6 +26,7 @@ use super::{
     bets::{Pitch, Walk},
     ensure,
     facts::Facts,
+    i5_fills::{self, Given},
 };
 use crate::books::Books;
 
@@ -43,6 +45,17 @@ struct Step<'a> {
     orders: Vec<(AccountId, &'a OrderView)>,
     /// Non-runners of this entry, with their factors and formats, whose step has not been seen.
     removals: Vec<(RunnerId, u32, u16)>,
+    /// The journal's fills of this entry whose step has not been seen.
+    fills: VecDeque<Fill>,
+}
+
+impl Step<'_> {
+    /// The next fills, as far as they add up to what the orders have matched since the last step.
+    fn take_fills(&mut self, pitch: &Pitch, orders: &[(AccountId, &OrderView)]) -> Vec<Fill> {
+        let before = |order: &OrderView| pitch.bets.get(&order.order).map_or(0, |bet| bet.matched);
+        let mut left: i64 = orders.iter().map(|(_, order)| matched(order) - before(order)).sum();
+        std::iter::from_fn(|| self.fills.pop_front_if(|_| left > 0).inspect(|fill| left -= fill.size.0)).collect()
+    }
 }
 
 fn side(side: Side) -> usize {
@@ -85,6 +98,9 @@ impl Pitches {
             }
         }
         let mut steps: BTreeMap<MarketId, Step<'_>> = BTreeMap::new();
+        for fill in &facts.fills {
+            steps.entry(fill.market).or_default().fills.push_back(*fill);
+        }
         let answers = facts.entry.items.iter().zip(facts.entry.outcomes).zip(&facts.first);
         let format = self.formats.entry(facts.entry.cell).or_default();
         for ((item, outcome), first) in answers {
@@ -112,7 +128,7 @@ impl Pitches {
                 }
                 Effect::Market(delta) => {
                     let step = steps.entry(delta.market).or_default();
-                    self.step(delta.market, step, Some(delta))?;
+                    self.step(delta.market, step, Some(delta), facts)?;
                     self.told(delta)?;
                 }
                 Effect::Posted(postings) => {
@@ -128,7 +144,7 @@ impl Pitches {
             }
         }
         for (market, mut step) in steps {
-            self.step(market, &mut step, None)?;
+            self.step(market, &mut step, None, facts)?;
             // Those whose step took no value from any bet.
             let mut fields = self.pitches.get_mut(&market).map(|pitch| &mut pitch.runners);
             for (runner, ..) in step.removals {
@@ -189,24 +205,40 @@ impl Pitches {
     }
 
     /// Writes down what was told of a market's orders since the last time.
-    fn step(&mut self, market: MarketId, step: &mut Step<'_>, delta: Option<&MarketDelta>) -> Result<(), Violation> {
+    fn step(
+        &mut self,
+        market: MarketId,
+        step: &mut Step<'_>,
+        delta: Option<&MarketDelta>,
+        facts: &Facts<'_>,
+    ) -> Result<(), Violation> {
         let trades = delta.map_or(&[][..], |delta| &delta.trades);
         let orders = std::mem::take(&mut step.orders);
         let Some(pitch) = self.pitches.get_mut(&market) else {
             ensure!(orders.is_empty(), "I5", "orders of {market}, which is not there");
             return Ok(());
         };
-        let mut new = orders.iter().filter(|(_, order)| !pitch.bets.contains_key(&order.order));
-        let taker = new.next().copied();
-        ensure!(new.next().is_none(), "I5", "two new orders at once in {market}");
-        let walk = taker.map(|(account, order)| pitch.walk(account, order)).unwrap_or_default();
-        if let Some((account, order)) = taker {
-            met(market, order, &walk, trades, pitch, &orders)?;
+        let fills = step.take_fills(pitch, &orders);
+        let mut new: Vec<_> = orders.iter().filter(|(_, order)| !pitch.bets.contains_key(&order.order)).collect();
+        new.sort_by_key(|(_, order)| order.order);
+        for (account, order) in &new {
             let last = pitch.bets.last_key_value().map(|(id, _)| *id);
             ensure!(last < Some(order.order), "I5", "order {} comes after {last:?}", order.order);
-            pitch.enter(account, order);
-            for (maker, stake, price) in &walk.fills {
-                pitch.fill(order.order, *maker, *stake, *price);
+            pitch.enter(*account, order, facts.sp_orders.contains(&order.order));
+        }
+        let is_batch =
+            facts.batches().any(|(batch, _)| new.iter().any(|(_, order)| order.reference == batch.reference));
+        ensure!(is_batch || new.len() < 2, "I5", "two new orders at once in {market}");
+        let mut given = Given::new();
+        if is_batch || fills.iter().any(|fill| fill.kind != FillKind::Direct) {
+            given = i5_fills::write_down(pitch, &fills, trades, &orders)?;
+        } else if let Some((account, order)) = new.first() {
+            let walk = pitch.walk(*account, order);
+            met(market, order, &walk, trades, pitch, &orders)?;
+            for (maker, stake, price) in walk.fills {
+                pitch.fill(order.order, maker, stake, price);
+                given.insert(maker, stake);
+                *given.entry(order.order).or_default() += stake;
             }
         } else {
             ensure!(trades.is_empty(), "I5", "trades in {market} without a new order: {trades:?}");
@@ -222,7 +254,13 @@ impl Pitches {
             }
         }
         for (account, order) in orders {
-            write_down(market, pitch, account, order, &walk)?;
+            // An auction matches such a lay by its liability, which changes its size.
+            if (order.side, order.persistence) == (Side::Lay, Persistence::MarketOnClose)
+                && fills.iter().any(|fill| (fill.order, fill.kind) == (order.order, FillKind::StartingPrice))
+            {
+                pitch.bets.entry(order.order).and_modify(|bet| bet.size = order.size.0);
+            }
+            write_down(market, pitch, account, order, given.get(&order.order).copied().unwrap_or_default())?;
         }
         Ok(())
     }
@@ -336,13 +374,13 @@ fn met(
     Ok(())
 }
 
-/// Takes over an order as it was told, if it can have become so.
+/// Takes over an order as it was told, if it can have become so by matching `next` more.
 fn write_down(
     market: MarketId,
     pitch: &mut Pitch,
     account: AccountId,
     order: &OrderView,
-    walk: &Walk,
+    next: i64,
 ) -> Result<(), Violation> {
     let id = order.order;
     let parts = order.matched + order.voided + order.remaining + order.cancelled + order.lapsed;
@@ -352,10 +390,6 @@ fn write_down(
         == (account, order.runner, order.side, order.price, order.size.0);
     ensure!(same, "I5", "order {id} in {market} is another than it was: {order:?}, {bet:?}");
     let new = bet.matched == 0 && bet.remaining == 0 && bet.cancelled == 0 && bet.lapsed == 0;
-    let next: i64 = match new {
-        true => walk.fills.iter().map(|(_, stake, _)| stake).sum(),
-        false => walk.fills.iter().filter(|(maker, ..)| *maker == id).map(|(_, stake, _)| stake).sum(),
-    };
     ensure!(
         matched(order) == bet.matched + next,
         "I5",

@@ -11,6 +11,7 @@ use stakehold_actors::domain::{
     command::{Admission, Command, Effect, Message, Verdict},
     format,
     ledger::{Account, Posting},
+    starting_price::Reconciliation,
     types::{AccountId, MarketId, MarketStatus, Minor},
 };
 use stakehold_raft::{
@@ -44,13 +45,42 @@ struct Life {
     /// When it suspends itself, unless that has been.
     start: Option<Stamp>,
     cancel_epochs: BTreeMap<AccountId, u64>,
+    /// `None` without a starting price.
+    auctions: Option<Reconciliation>,
+    /// The status in which it turns in-play when its auctions end.
+    turns: Option<MarketStatus>,
 }
 
 impl Life {
     fn enter(&mut self, status: MarketStatus) {
+        self.turns = self.turns.map(|_| status);
         if self.status != status {
             self.status = status;
             self.epoch += 1;
+        }
+    }
+
+    fn reconcile(&mut self) {
+        if self.auctions == Some(Reconciliation::Pending) {
+            (self.auctions, self.status) = (Some(Reconciliation::Running), MarketStatus::Suspended);
+            self.epoch += 1;
+        }
+    }
+
+    fn end_auctions(&mut self) {
+        self.auctions = Some(Reconciliation::Done);
+        if let Some(status) = self.turns.take() {
+            self.status = status;
+            self.turn_in_play();
+        }
+    }
+
+    fn turn_in_play(&mut self) {
+        if self.auctions.is_some_and(|stage| stage != Reconciliation::Done) {
+            self.turns.get_or_insert(self.status);
+            self.reconcile();
+        } else if !self.in_play {
+            (self.in_play, self.epoch) = (true, self.epoch + 1);
         }
     }
 
@@ -87,6 +117,11 @@ impl Times {
         for effect in entry.effects {
             if let Effect::HeartbeatExpired { account } = effect {
                 self.cancel_taken_in(entry.cell, *account);
+            }
+            if let Effect::Redefined(state) = effect
+                && state.reconciliation == Reconciliation::Done
+            {
+                self.lives.entry(state.view.summary.market).and_modify(Life::end_auctions);
             }
         }
         // What is known of an accepted instruction: None once an item was found that may have placed it.
@@ -190,12 +225,15 @@ impl Times {
                 Command::CreateMarket { definition, .. } | Command::CreateMarketWith { definition, .. },
                 Verdict::MarketCreated(market),
             ) if facts.first[number] => {
+                let has_sp = matches!(command, Command::CreateMarketWith { options, .. } if options.catalogue.flags.starting_price);
                 let life = Life {
                     status: MarketStatus::Inactive,
                     in_play: false,
                     epoch: 0,
                     start: definition.start.filter(|start| *start > facts.entry.stamp),
                     cancel_epochs: BTreeMap::new(),
+                    auctions: has_sp.then_some(Reconciliation::Pending),
+                    turns: None,
                 };
                 self.lives.insert(*market, life);
             }
@@ -205,12 +243,10 @@ impl Times {
             (Command::Open { market }, Verdict::Done) => self.enter(*market, MarketStatus::Open),
             (Command::Suspend { market }, Verdict::Done) => self.enter(*market, MarketStatus::Suspended),
             (Command::TurnInPlay { market, .. }, Verdict::Done) => {
-                if let Some(life) = self.lives.get_mut(market)
-                    && !life.in_play
-                {
-                    life.in_play = true;
-                    life.epoch += 1;
-                }
+                self.lives.entry(*market).and_modify(Life::turn_in_play);
+            }
+            (Command::Reconcile { market }, Verdict::Done) => {
+                self.lives.entry(*market).and_modify(Life::reconcile);
             }
             (Command::RemoveRunner { market, .. }, Verdict::Done) if facts.first[number] => {
                 if let Some(life) = self.lives.get_mut(market) {

@@ -13,11 +13,8 @@ use stakehold_actors::domain::{
 };
 use stakehold_raft::{Machine, journal::Position, machine::Stamp, replica::Item};
 
-use super::{Violation, ensure};
-use crate::{
-    books::{Entry, journal_page},
-    table::Table,
-};
+use super::{Violation, ensure, facts::Facts};
+use crate::{books::journal_page, table::Table};
 
 #[derive(Debug, Default)]
 pub struct Reader {
@@ -31,8 +28,9 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// Reads the records that the entry wrote.
-    pub fn entry(&mut self, cell: &Cell, entry: &Entry<'_>) -> Result<(), Violation> {
+    /// Reads the records that the entry wrote, and adds to the facts what only they tell.
+    pub fn entry(&mut self, cell: &Cell, facts: &mut Facts<'_>) -> Result<(), Violation> {
+        let entry = facts.entry;
         let (Some(journal), id) = (cell.journal(), entry.cell) else { return Ok(()) };
         for item in entry.items {
             if let Item::Command(Command::TrimJournal { before }) = item {
@@ -50,13 +48,13 @@ impl Reader {
             let unreadable = || Violation::new("Journal", format!("{id} has no valid records after {after:?}"));
             for (position, record) in journal_page(journal, after).ok_or_else(unreadable)?.records() {
                 self.position = position;
-                self.apply(postcard::from_bytes(record).map_err(|_| unreadable())?);
+                self.apply(postcard::from_bytes(record).map_err(|_| unreadable())?, facts);
             }
         }
         Ok(())
     }
 
-    fn apply(&mut self, record: Record) {
+    fn apply(&mut self, record: Record, facts: &mut Facts<'_>) {
         match record {
             Record::Open { .. } => self.opened_at = self.position.at,
             Record::Balances(balances) => self.balances.extend(balances),
@@ -66,8 +64,12 @@ impl Reader {
                     *self.balances.entry(posting.credit).or_default() += i128::from(posting.amount.0);
                 }
             }
-            Record::Order { account, order, .. } => drop(self.orders.insert((account, order.order), order)),
+            Record::Order { account, order, sp, .. } => {
+                facts.sp_orders.extend(sp.map(|_| order.order));
+                self.orders.insert((account, order.order), order);
+            }
             Record::Fill(fill) => {
+                facts.fills.push(fill);
                 let (size, value) = self.fills.entry((fill.account, fill.order, fill.runner, fill.side)).or_default();
                 *size += fill.size;
                 *value += i128::from(fill.size.0) * i128::from(fill.price);

@@ -6,8 +6,11 @@
 //! or money. The comparison covers what each entry touched, and everything periodically and at the end. Its violations
 //! are named `Reference`.
 
+mod auction;
+mod batch;
 mod catalogue;
 mod cell;
+mod cross;
 mod lifecycle;
 mod market;
 mod matching;
@@ -94,6 +97,10 @@ impl Exchange {
             let Some((cell, naive)) = cell.and_then(|cell| Some((cell, self.naive.get(&cell)?))) else { continue };
             let (is, must) = (books.cell(cell).needed(instruction), naive.needed(instruction));
             ensure!(is == must, "Reference", "{instruction:?} is said to need {is:?}, and needs {must:?}");
+            if let Some(must) = naive.batch_outcome(instruction) {
+                let is = books.cell(cell).batch_outcome(instruction);
+                ensure!(is.as_ref() == Some(&must), "Reference", "{instruction:?} gave {is:?} and must give {must:?}");
+            }
         }
         Ok(())
     }
@@ -137,6 +144,9 @@ impl Exchange {
             let state = other.state();
             let (is, must) = ((state.version, &state.catalogue), (market.market_version, &market.catalogue));
             ensure!(is == must, "Reference", "{id} has (version, catalogue) {is:?} and must have {must:?}");
+            let (is, must) =
+                ((state.reconciliation, state.starting_prices), (market.auctions.stage, market.auctions.published()));
+            ensure!(is == must, "Reference", "{id} has the starting prices {is:?} and must have {must:?}");
             let sums: BTreeMap<_, _> = sums.filter(|(_, position)| *position != (0, 0)).collect();
             let mut fills = market.positions();
             fills.retain(|_, position| *position != (0, 0));
@@ -377,12 +387,12 @@ fn order(naive: &Cell, real: &Real, market: MarketId, id: OrderId) -> Result<(),
 
 fn house(naive: &Cell, real: &Real) -> Result<(), Violation> {
     let totals = real.totals();
-    let must = (i128::from(naive.commission), i128::from(naive.rounding));
-    let is = (totals.commission, totals.rounding);
+    let must = (i128::from(naive.commission), i128::from(naive.rounding + naive.cross), i128::from(naive.cross));
+    let is = (totals.commission, totals.rounding, real.cross_income());
     ensure!(
         is == must,
         "Reference",
-        "the house of {} has (commission, rounding) {is:?} and must have {must:?}",
+        "the house of {} has (commission, rounding, cross) {is:?} and must have {must:?}",
         real.id()
     );
     Ok(())

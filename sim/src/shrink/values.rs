@@ -150,8 +150,11 @@ pub fn kind(step: &Step) -> Option<String> {
 /// Whether other calls come to nothing without it: a chunk that holds one such can seldom go.
 pub fn is_groundwork(step: &Step) -> bool {
     let What::Call(call) = &step.what else { return false };
-    use Request::{CreateAccount, CreateMarket, Deposit, OpenMarket};
-    matches!(call.request, CreateAccount { .. } | Deposit { .. } | CreateMarket { .. } | OpenMarket { .. })
+    use Request::{CreateAccount, CreateMarket, CreateMarketWith, Deposit, OpenMarket};
+    matches!(
+        call.request,
+        CreateAccount { .. } | Deposit { .. } | CreateMarket { .. } | CreateMarketWith { .. } | OpenMarket { .. }
+    )
 }
 
 /// The step with its `nth` value simpler; None when there are no more of them.

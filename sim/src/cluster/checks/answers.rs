@@ -21,7 +21,7 @@ use stakehold_raft::{
 
 use super::{
     capacity::is_order,
-    requests::{commands_of, instructions_of, there, words},
+    requests::{commands_of, instructions_of, owner, there, words},
 };
 use crate::{
     books::{Books, Entry},
@@ -117,13 +117,9 @@ impl Answers {
 impl Wanted {
     fn decided(&mut self, command: &[u8], verdict: &Verdict, cell: CellId, books: &Books) {
         let first = self.verdicts.iter().all(Vec::is_empty);
-        let sent = match &self.request {
-            Request::Cancel { account, .. } | Request::CancelAll { account, .. } => {
-                let wallet = books.cells.cell_of(kind::ACCOUNT, account.0);
-                books.replica(cell).streams().get(&wallet).map_or(0, |(_, last, _)| *last)
-            }
-            _ => 0,
-        };
+        let wallet = owner(&self.request).map(|account| books.cells.cell_of(kind::ACCOUNT, account.0));
+        let sent =
+            wallet.and_then(|wallet| books.replica(cell).streams().get(&wallet).map(|(_, last, _)| *last)).unwrap_or(0);
         for (known, verdicts) in self.commands.iter().zip(&mut self.verdicts) {
             if known == command {
                 verdicts.push(Committed { verdict: verdict.clone(), cell, sent });
@@ -164,10 +160,12 @@ impl Wanted {
 
     fn market(&self) -> Option<MarketId> {
         match &self.request {
-            Request::CreateMarket { .. } => self.verdicts[0].iter().find_map(|committed| match committed.verdict {
-                Verdict::MarketCreated(market) => Some(market),
-                _ => None,
-            }),
+            Request::CreateMarket { .. } | Request::CreateMarketWith { .. } => {
+                self.verdicts[0].iter().find_map(|committed| match committed.verdict {
+                    Verdict::MarketCreated(market) => Some(market),
+                    _ => None,
+                })
+            }
             Request::OpenMarket { market }
             | Request::SuspendMarket { market }
             | Request::TurnInPlay { market, .. }
@@ -175,6 +173,7 @@ impl Wanted {
             | Request::Settle { market, .. }
             | Request::Resettle { market, .. }
             | Request::Finalise { market }
+            | Request::Reconcile { market }
             | Request::RemoveRunner { market, .. } => Some(*market),
             _ => None,
         }
@@ -219,13 +218,14 @@ impl Wanted {
                 | Request::Settle { .. }
                 | Request::Resettle { .. }
                 | Request::Finalise { .. }
+                | Request::Reconcile { .. }
                 | Request::RemoveRunner { .. },
                 Response::Market(_),
             ) => {
                 self.has(|verdict| *verdict == Verdict::Done)?;
                 self.shown(response)
             }
-            (Request::CreateMarket { .. }, Response::Market(view)) => {
+            (Request::CreateMarket { .. } | Request::CreateMarketWith { .. }, Response::Market(view)) => {
                 self.has(|verdict| *verdict == Verdict::MarketCreated(view.summary.market))?;
                 self.shown(response)
             }
@@ -265,6 +265,17 @@ impl Wanted {
                 }
                 Ok(())
             }
+            (Request::RenewHeartbeat { .. }, &Response::Heartbeat { expired_at }) => {
+                self.has(|verdict| *verdict == Verdict::Heartbeat { expired_at })
+            }
+            (Request::Amend(call), Response::Cancelled { reports, funds_pending }) => {
+                let told = self.verdicts[0].iter().filter(|committed| {
+                    let Verdict::Amended { outcomes, .. } = &committed.verdict else { return false };
+                    let must = call.changes.iter().zip(outcomes).map(|((order, _), outcome)| (Some(*order), *outcome));
+                    must.eq(reports.iter().map(|report| (report.order, report.outcome)))
+                });
+                money_is_back(call.account, *funds_pending, told, books)
+            }
             (Request::SetPersistence { .. }, Response::Order(view)) => {
                 self.has(|verdict| matches!(verdict, Verdict::Order(committed) if committed == view))
             }
@@ -278,6 +289,7 @@ impl Wanted {
             Request::Cancel { market, .. }
             | Request::CancelAll { market: Some(market), .. }
             | Request::SetPersistence { market, .. } => there(books.cells, *market).is_none(),
+            Request::Amend(call) => there(books.cells, call.market).is_none(),
             _ => self.market().is_some_and(|market| there(books.cells, market).is_none()),
         }
     }
@@ -290,7 +302,8 @@ impl Wanted {
 /// When it was said too soon.
 pub fn money_awaited(request: &Request, answer: &Result<Response, ApiError>, took_us: u64) -> Result<(), Violation> {
     let least_us = (Limits::default().cancel_wait_ms - TIMERS_MS) * 1_000;
-    let waits = matches!(request, Request::Cancel { .. } | Request::CancelAll { market: Some(_), .. });
+    let waits =
+        matches!(request, Request::Cancel { .. } | Request::Amend(_) | Request::CancelAll { market: Some(_), .. });
     match answer {
         Ok(Response::Cancelled { funds_pending: true, .. }) if waits && took_us < least_us => {
             let message = format!("{request:?} was told after {took_us} us that its money is on its way");
@@ -323,7 +336,9 @@ fn money_is_back<'a>(
     let mut why = Err("that was not decided while it was asked");
     for committed in told {
         let released = match committed.verdict {
-            Verdict::Cancelled { released, .. } | Verdict::CancelledAll { released, .. } => released,
+            Verdict::Cancelled { released, .. }
+            | Verdict::CancelledAll { released, .. }
+            | Verdict::Amended { released, .. } => released,
             _ => Minor::ZERO,
         };
         let back = released == Minor::ZERO
@@ -353,10 +368,23 @@ fn is_of(view: &OrderView, instruction: &Instruction) -> bool {
                     order.index,
                 )
         }
+        Action::Batch(batch) => batch.request(view.index).is_some_and(|order| is_of(view, &Instruction::Place(order))),
         Action::Replace(replacement) => {
             (view.market, view.price, &view.reference)
                 == (replacement.market, replacement.price, &replacement.reference)
         }
+    }
+}
+
+/// The index and outcome of each order in the answer to several. A refused batch has one, under index 0.
+pub fn reports(answer: &Result<Response, ApiError>) -> Vec<(u16, Result<&OrderView, Refusal>)> {
+    match answer {
+        Ok(Response::Placed { reports, .. }) => {
+            reports.iter().map(|report| (report.index, report.outcome.as_ref().map_err(|refusal| *refusal))).collect()
+        }
+        Ok(Response::Batch(Ok(views))) => views.iter().map(|view| (view.index, Ok(view))).collect(),
+        Ok(Response::Batch(Err(refused))) => vec![(0, Err(refused.refusal))],
+        _ => vec![],
     }
 }
 
@@ -368,7 +396,9 @@ pub fn of_orders(request: &Request, answer: &Result<Response, ApiError>) -> Resu
     let asked = instructions_of(request);
     let right = match (request, answer) {
         (
-            Request::Place { market, reference, .. } | Request::PlaceWith { market, reference, .. },
+            Request::Place { market, reference, .. }
+            | Request::PlaceWith { market, reference, .. }
+            | Request::ReplaceAll { market, reference, .. },
             Ok(Response::Placed { market: of, reference: under, reports }),
         ) => {
             let each = |(at, (report, asked)): (usize, (&stakehold_actors::api::PlaceReport, &Instruction))| {
@@ -379,6 +409,11 @@ pub fn of_orders(request: &Request, answer: &Result<Response, ApiError>) -> Resu
                 && reports.iter().zip(&asked).enumerate().all(each)
         }
         (Request::Replace { .. } | Request::ReplaceWith { .. }, Ok(Response::Order(view))) => is_of(view, &asked[0]),
+        (Request::PlaceBatch(batch), Ok(Response::Batch(Ok(views)))) => {
+            views.iter().map(|view| usize::from(view.index)).eq(0..batch.orders.len())
+                && views.iter().all(|view| is_of(view, &asked[0]))
+        }
+        (Request::PlaceBatch(_), Ok(Response::Batch(Err(_)))) => true,
         (_, Ok(_)) => !is_order(request),
         _ => true,
     };

@@ -262,7 +262,8 @@ impl Service {
         let turns = match asked.request {
             Request::Place { orders, .. } => 3 * TURNS * orders.len().max(1) as u64,
             Request::PlaceWith { orders, .. } => 3 * TURNS * orders.len().max(1) as u64,
-            Request::Replace { .. } | Request::ReplaceWith { .. } => 3 * TURNS,
+            Request::Replace { .. } | Request::ReplaceWith { .. } | Request::PlaceBatch(_) => 3 * TURNS,
+            Request::ReplaceAll { orders, .. } => 3 * TURNS * orders.len() as u64,
             Request::Audit if self.may_be_behind_another_audit(asked.at) => 2 * TURNS,
             Request::Audit => AUDIT_TURNS,
             _ => TURNS,
@@ -342,6 +343,7 @@ pub fn decided_in(cells: Cells, request: &Request) -> Option<CellId> {
         | R::SetAccountCap { account, .. }
         | R::SetAccountDiscount { account, .. }
         | R::Statement { account, .. }
+        | R::RenewHeartbeat { account, .. }
         | R::Heartbeat { account, .. } => wallet(account),
         R::PutEvent { event, .. } => Some(cells.cell_of(kind::EVENT, event.event.0)),
         R::GetMarket { market: id }
@@ -350,6 +352,7 @@ pub fn decided_in(cells: Cells, request: &Request) -> Option<CellId> {
         | R::SuspendMarket { market: id }
         | R::TurnInPlay { market: id, .. }
         | R::UpdateMarket { market: id, .. }
+        | R::Reconcile { market: id }
         | R::Settle { market: id, .. }
         | R::Resettle { market: id, .. } => market(id),
         _ => None,

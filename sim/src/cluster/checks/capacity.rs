@@ -28,7 +28,12 @@ pub fn looks_back(request: &Request) -> bool {
 pub fn is_order(request: &Request) -> bool {
     matches!(
         request,
-        Request::Place { .. } | Request::PlaceWith { .. } | Request::Replace { .. } | Request::ReplaceWith { .. }
+        Request::Place { .. }
+            | Request::PlaceWith { .. }
+            | Request::Replace { .. }
+            | Request::ReplaceWith { .. }
+            | Request::PlaceBatch(_)
+            | Request::ReplaceAll { .. }
     )
 }
 
@@ -51,6 +56,9 @@ impl Share {
             Request::Place { orders, .. } => orders.len(),
             Request::PlaceWith { orders, .. } => orders.len(),
             Request::Cancel { orders, .. } => orders.len(),
+            Request::PlaceBatch(batch) => batch.orders.len(),
+            Request::ReplaceAll { orders, .. } => orders.len(),
+            Request::Amend(call) => call.changes.len(),
             _ => 1,
         };
         let orders = instructions_of(request).iter().map(Instruction::key).collect();

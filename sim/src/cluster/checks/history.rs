@@ -9,7 +9,7 @@ use stakehold_actors::{
     domain::types::{MarketId, MarketResult, Minor, Refusal},
 };
 
-use super::requests::instructions_of;
+use super::{answers::reports, requests::instructions_of};
 use crate::{
     linear::{self, Answer, Call, Line, Object, Op},
     oracles::Violation,
@@ -20,6 +20,8 @@ pub struct History {
     calls: Vec<Call>,
     /// Markets that start by themselves some time.
     starting: BTreeSet<MarketId>,
+    /// Markets with a starting price.
+    auctioned: BTreeSet<MarketId>,
 }
 
 /// A question, and where its answer belongs.
@@ -28,6 +30,8 @@ pub struct Asked {
     client: u64,
     invoked: u64,
     calls: Range<usize>,
+    /// It creates a market with a starting price.
+    is_auctioned: bool,
 }
 
 impl History {
@@ -35,13 +39,15 @@ impl History {
     pub fn asked(&mut self, client: u16, now: u64, request: &Request) -> Asked {
         let (client, first) = (u64::from(client), self.calls.len());
         let call = |op| Call { client, invoked: now, returned: None, op, answer: None };
-        self.calls.extend(ops(request).into_iter().map(call));
-        Asked { client, invoked: now, calls: first..self.calls.len() }
+        self.calls.extend(ops(request, &self.auctioned).into_iter().map(call));
+        let is_auctioned =
+            matches!(request, Request::CreateMarketWith { options, .. } if options.catalogue.flags.starting_price);
+        Asked { client, invoked: now, calls: first..self.calls.len(), is_auctioned }
     }
 
     /// The answer has reached the client, at `now`.
     pub fn answered(&mut self, asked: Asked, now: u64, answer: &Result<Response, ApiError>) {
-        let Asked { client, invoked, calls } = asked;
+        let Asked { client, invoked, calls, is_auctioned } = asked;
         for (call, nth) in self.calls[calls].iter_mut().zip(0..) {
             call.answer = answer_of(&call.op, nth, answer);
             call.returned = call.answer.is_some().then_some(now);
@@ -50,6 +56,10 @@ impl History {
             let market = view.summary.market;
             let look = Op::Look { market };
             self.calls.push(Call { client, invoked, returned: Some(now), op: look, answer: Some(shown(view)) });
+            if is_auctioned && self.auctioned.insert(market) {
+                let op = Op::Reconciled { market };
+                self.calls.push(Call { client, invoked: 0, returned: None, op, answer: None });
+            }
             // When that is, the clock of its leader decides. Before the market is opened it does nothing.
             if view.definition.start.is_some() && self.starting.insert(market) {
                 let op = Op::Start { market };
@@ -73,7 +83,7 @@ impl History {
 }
 
 /// What the request asks of wallets and markets, apart from what every answer shows.
-fn ops(request: &Request) -> Vec<Op> {
+fn ops(request: &Request, auctioned: &BTreeSet<MarketId>) -> Vec<Op> {
     match request {
         Request::Deposit { account, amount, reference: name } => {
             vec![Op::Move { account: *account, reference: name.clone(), change: *amount }]
@@ -87,6 +97,9 @@ fn ops(request: &Request) -> Vec<Op> {
         Request::GetAccount { account } => vec![Op::Balance { account: *account }],
         Request::OpenMarket { market } => vec![Op::Open { market: *market }],
         Request::SuspendMarket { market } => vec![Op::Suspend { market: *market }],
+        Request::Reconcile { market } | Request::TurnInPlay { market, .. } if auctioned.contains(market) => {
+            vec![Op::Reconcile { market: *market, turns: matches!(request, Request::TurnInPlay { .. }) }]
+        }
         Request::TurnInPlay { market, .. } => vec![Op::TurnInPlay { market: *market }],
         Request::RemoveRunner { market, reference: name, .. } => {
             vec![Op::Remove { market: *market, reference: name.clone() }]
@@ -95,7 +108,7 @@ fn ops(request: &Request) -> Vec<Op> {
             let void = *result == MarketResult::Void;
             vec![Op::Close { market: *market, reference: name.clone(), void }]
         }
-        Request::Place { .. } | Request::PlaceWith { .. } => {
+        Request::Place { .. } | Request::PlaceWith { .. } | Request::PlaceBatch(_) => {
             instructions_of(request).iter().map(|order| Op::Place(order.key())).collect()
         }
         // A moved start can suspend the market once more.
@@ -113,13 +126,10 @@ fn answer_of(op: &Op, nth: u16, answer: &Result<Response, ApiError>) -> Option<A
         (Op::Place(_), Err(ApiError::Refused(refusal))) => order_refused(*refusal),
         (_, Err(ApiError::Refused(refusal))) => refused(*refusal),
         (_, Err(_)) => None,
-        (Op::Place(_), Ok(Response::Placed { reports, .. })) => {
-            let report = reports.iter().find(|report| report.index == nth)?;
-            match report.outcome {
-                Ok(_) => Some(Answer::Accepted),
-                Err(refusal) => order_refused(refusal),
-            }
-        }
+        (Op::Place(_), Ok(_)) => match reports(answer).into_iter().find(|(index, _)| *index == nth)?.1 {
+            Ok(_) => Some(Answer::Accepted),
+            Err(refusal) => order_refused(refusal),
+        },
         (Op::Move { .. }, Ok(Response::Wallet(receipt))) => Some(Answer::Receipt { available: receipt.available }),
         (Op::Balance { .. }, Ok(Response::Account(view))) => {
             Some(Answer::Balance { available: view.available, owed: view.owed })
@@ -129,7 +139,12 @@ fn answer_of(op: &Op, nth: u16, answer: &Result<Response, ApiError>) -> Option<A
             lines: lines.iter().map(line).collect(),
         }),
         (
-            Op::Open { .. } | Op::Suspend { .. } | Op::TurnInPlay { .. } | Op::Remove { .. } | Op::Close { .. },
+            Op::Open { .. }
+            | Op::Suspend { .. }
+            | Op::TurnInPlay { .. }
+            | Op::Reconcile { .. }
+            | Op::Remove { .. }
+            | Op::Close { .. },
             Ok(Response::Market(_) | Response::Done),
         ) => Some(Answer::Done),
         _ => None,

@@ -12,6 +12,7 @@ use stakehold_actors::{
 };
 use stakehold_raft::replica::{Item, Outcome};
 
+use super::answers::reports;
 use crate::{
     books::Entry,
     oracles::Violation,
@@ -136,21 +137,14 @@ impl Verdicts {
             return Err(Violation::new("I8", format!("{request:?} was acknowledged and is not committed")));
         }
         match (request, answer) {
-            (
-                Request::Place { account, market, reference, .. }
-                | Request::PlaceWith { account, market, reference, .. },
-                Ok(Response::Placed { reports, .. }),
-            ) => {
-                for report in reports {
-                    let key = OrderKey {
-                        account: *account,
-                        market: *market,
-                        reference: reference.clone(),
-                        index: report.index,
-                    };
-                    self.order(&key, &report.outcome)?;
-                }
-                Ok(())
+            (_, Ok(response @ (Response::Placed { .. } | Response::Batch(_)))) => {
+                let Some(first) = request.first_order() else { return Ok(()) };
+                // The verdict of a batch shows its first order.
+                let verdicts = if matches!(response, Response::Batch(_)) { 1 } else { usize::MAX };
+                let mut told = reports(answer).into_iter().take(verdicts);
+                told.try_for_each(|(index, outcome)| {
+                    self.order(&OrderKey { index, ..first.clone() }, &outcome.cloned())
+                })
             }
             (
                 Request::Replace { account, market, reference, .. }
@@ -188,7 +182,9 @@ impl Verdicts {
     /// I5 when one has overtaken another.
     pub fn in_order(&self, request: &Request, answer: &Result<Response, ApiError>) -> Result<(), Violation> {
         let (
-            Request::Place { account, market, reference, .. } | Request::PlaceWith { account, market, reference, .. },
+            Request::Place { account, market, reference, .. }
+            | Request::PlaceWith { account, market, reference, .. }
+            | Request::ReplaceAll { account, market, reference, .. },
             Ok(Response::Placed { reports, .. }),
         ) = (request, answer)
         else {

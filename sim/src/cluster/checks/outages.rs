@@ -71,7 +71,10 @@ impl Outages {
             R::Place { account, market, .. }
             | R::PlaceWith { account, market, .. }
             | R::Replace { account, market, .. }
+            | R::ReplaceAll { account, market, .. }
             | R::ReplaceWith { account, market, .. } => of(market).chain([self.wallet(account)]).collect(),
+            R::PlaceBatch(ref batch) => of(batch.market).chain([self.wallet(batch.account)]).collect(),
+            R::Amend(ref call) => of(call.market).collect(),
             R::Cancel { market, .. }
             | R::CancelAll { market: Some(market), .. }
             | R::SetPersistence { market, .. }
@@ -94,6 +97,7 @@ impl Outages {
             {
                 Hit::Delayed
             }
+            Request::Amend(ref call) if down.contains(&self.wallet(call.account)) => Hit::Delayed,
             _ => Hit::Not,
         }
     }

@@ -12,7 +12,8 @@ use smallvec::SmallVec;
 use stakehold_actors::{
     api::{ApiError, CancelOrder, NewOrder, Principal, Request, Response},
     domain::{
-        command::{Command, Effect, Fund, Instruction, OrderKey, Replacement, Verdict},
+        batch::Amendment,
+        command::{Command, Effect, Fund, IndexedReplacement, Instruction, OrderKey, Replacement, Verdict},
         format,
         order_details::OrderRefs,
         types::{AccountId, MarketId, Minor, OrderRequest, Refusal},
@@ -130,6 +131,7 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         | Command::SetCap { account, .. }
         | Command::SetDiscount { account, .. }
         | Command::Heartbeat { account, .. }
+        | Command::RenewHeartbeat { account, .. }
         | Command::CancelEverywhere { account } => Some(cells.cell_of(kind::ACCOUNT, account.0)),
         Command::Fund(Fund { instruction, .. }) => Some(cells.cell_of(kind::ACCOUNT, instruction.account().0)),
         Command::CreateMarket { definition, .. } | Command::CreateMarketWith { definition, .. } => {
@@ -145,7 +147,9 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         | Command::UpdateMarket { market, .. }
         | Command::Settle { market, .. }
         | Command::Resettle { market, .. }
+        | Command::Reconcile { market }
         | Command::Finalise { market } => there(cells, *market),
+        Command::Amend(call) => there(cells, call.market),
         Command::Execute { instruction, .. } => there(cells, instruction.market()),
         Command::PutEvent { event, .. } => Some(cells.cell_of(kind::EVENT, event.event.0)),
         Command::Marker { .. } | Command::Raise { .. } | Command::TrimJournal { .. } => None,
@@ -202,7 +206,14 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         Request::SetPersistence { account, market, order, persistence } => {
             Command::SetPersistence { account, market, order, persistence }
         }
+        Request::Amend(call) => Command::Amend(call),
+        Request::Reconcile { market } => Command::Reconcile { market },
+        Request::RenewHeartbeat { account, timeout_ms, nonce } => {
+            Command::RenewHeartbeat { account, timeout_ms, nonce }
+        }
         Request::Place { .. }
+        | Request::PlaceBatch(_)
+        | Request::ReplaceAll { .. }
         | Request::PlaceWith { .. }
         | Request::Replace { .. }
         | Request::ReplaceWith { .. }
@@ -225,6 +236,9 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         | Request::Depth { .. }
         | Request::PriceHistory { .. }
         | Request::Trades { .. }
+        | Request::GetFunds { .. }
+        | Request::AwaitCredits { .. }
+        | Request::StartingPrices { .. }
         | Request::Status
         | Request::Audit
         | Request::ListAccounts { .. } => return Vec::new(),
@@ -271,6 +285,14 @@ pub fn instructions_of(request: &Request) -> Vec<Instruction> {
             let replacement = Replacement { account, market, order, price, reference };
             vec![Instruction::ReplaceWith { replacement, market_version }]
         }
+        Request::PlaceBatch(batch) => vec![Instruction::Batch(batch)],
+        Request::ReplaceAll { account, market, reference, nonce, orders, market_version } => {
+            let replace = |(index, (order, price))| {
+                let replacement = Replacement { account, market, order, price, reference: reference.clone() };
+                Instruction::ReplaceAt(Box::new(IndexedReplacement { replacement, index, nonce, market_version }))
+            };
+            (0..).zip(orders).map(replace).collect()
+        }
         _ => Vec::new(),
     }
 }
@@ -278,14 +300,20 @@ pub fn instructions_of(request: &Request) -> Vec<Instruction> {
 /// What a command says, without what the node that proposes it adds to it.
 pub fn words(command: &Command) -> Words {
     let mut command = command.clone();
-    if let Command::Cancel { in_funding, .. } = &mut command {
-        *in_funding = false;
+    match &mut command {
+        Command::Cancel { in_funding, .. } => *in_funding = false,
+        Command::CreateMarketWith { default_non_runners, .. } => *default_non_runners = Default::default(),
+        _ => {}
     }
     postcard::to_stdvec(&command).expect("plain data")
 }
 
 /// Whether to say it twice is more than to say it once.
 fn counts(command: &Command) -> bool {
+    if let Command::Amend(call) = command {
+        return call.reference.is_none()
+            && call.changes.iter().any(|(_, change)| *change != Amendment::Cancel { reduction: None });
+    }
     matches!(
         command,
         Command::Open { .. }
@@ -325,7 +353,11 @@ pub fn owner(request: &Request) -> Option<AccountId> {
         | Request::ReplaceWith { account, .. }
         | Request::SetPersistence { account, .. }
         | Request::ListOrders { account, .. }
+        | Request::ReplaceAll { account, .. }
+        | Request::RenewHeartbeat { account, .. }
         | Request::PageOrders { account, .. } => Some(*account),
+        Request::PlaceBatch(batch) => Some(batch.account),
+        Request::Amend(call) => Some(call.account),
         _ => None,
     }
 }

@@ -45,6 +45,16 @@ pub(super) fn resolve(
             *order = known(*order, orders)?
         }
         Request::PageOrders { page: OrdersPage { after: Some(order), .. }, .. } => *order = known(*order, orders)?,
+        Request::ReplaceAll { orders: moves, .. } => {
+            for (order, _) in moves {
+                *order = known(*order, orders)?;
+            }
+        }
+        Request::Amend(call) => {
+            for (order, _) in &mut call.changes {
+                *order = known(*order, orders)?;
+            }
+        }
         Request::Cancel { orders: which, .. } => {
             for CancelOrder { which, .. } in which {
                 if let WhichOrder::Id(order) = which {
@@ -78,10 +88,14 @@ fn market_of(request: &mut Request) -> Option<&mut MarketId> {
         | Request::Cancel { market, .. }
         | Request::Replace { market, .. }
         | Request::ReplaceWith { market, .. }
+        | Request::ReplaceAll { market, .. }
+        | Request::Reconcile { market }
         | Request::SetPersistence { market, .. }
         | Request::CancelAll { market: Some(market), .. }
         | Request::ListOrders { market: Some(market), .. }
         | Request::PageOrders { market: Some(market), .. } => Some(market),
+        Request::PlaceBatch(batch) => Some(&mut batch.market),
+        Request::Amend(call) => Some(&mut call.market),
         _ => None,
     }
 }

@@ -10,6 +10,7 @@ use stakehold_actors::domain::{
 use stakehold_raft::ids::kind;
 
 use super::{
+    batch::ORDERS_MAX,
     cell::{CATALOGUE, Cell, Due, Told},
     market::Market,
 };
@@ -69,7 +70,18 @@ impl Cell {
             }
             Instruction::PlaceWith(placement) => placement.market_version,
             Instruction::ReplaceWith { market_version, .. } => Some(*market_version),
+            Instruction::Batch(batch)
+                if !(1..=ORDERS_MAX).contains(&batch.orders.len())
+                    || batch.orders.iter().any(|order| order.refs.validate().is_err()) =>
+            {
+                return Some(Refusal::InvalidDefinition);
+            }
+            Instruction::Batch(batch) => batch.market_version,
+            Instruction::ReplaceAt(indexed) => indexed.market_version,
         };
-        (version? != market.market_version).then_some(Refusal::MarketChanged)
+        if version.is_some_and(|version| version != market.market_version) {
+            return Some(Refusal::MarketChanged);
+        }
+        self.taken_key(market, instruction)
     }
 }

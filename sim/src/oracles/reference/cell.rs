@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_actors::{
     api::{Trade, WalletReceipt},
     domain::{
+        batch::Amendments,
         catalogue::Catalogue,
         command::{CollectKind, Command, CreditKind, Funded, Instruction, OrderKey, Verdict},
         events::Event,
@@ -54,6 +55,8 @@ pub(super) const WALLET_TELLS_ITS_MEANS: u16 = 9;
 pub(super) const NON_RUNNER_RULES: u16 = 11;
 /// From this format on there are event records, and markets have a catalogue entry and a version.
 pub(super) const CATALOGUE: u16 = 11;
+/// From this format on there are amendments and reconciliations, and an expired heartbeat is remembered.
+const PRODUCTS: u16 = 11;
 /// The longest bet delay, in seconds.
 pub(super) const BET_DELAY_MAX_S: u16 = 30;
 const RUNNER_ID_MAX: u64 = (1 << 31) - 1;
@@ -92,6 +95,7 @@ pub(super) enum Due {
     /// What is held for an instruction goes back.
     Held(OrderKey),
     Settlement(MarketId),
+    Auction(MarketId),
 }
 
 #[derive(Debug)]
@@ -114,11 +118,17 @@ pub struct Cell {
     pub(super) verdicts: Table<OrderKey, (Option<Instruction>, Outcome)>,
     /// Those of them that a market forgets when it is final.
     pub(super) forgettable: BTreeSet<OrderKey>,
+    /// The order for which a batch was refused.
+    pub(super) culprits: Table<OrderKey, u16>,
+    pub(super) amendments: Table<(AccountId, MarketId, Reference), (Amendments, Verdict)>,
+    /// When a heartbeat last expired, and the nonce of the renewal that reported it.
+    expiries: BTreeMap<AccountId, (Stamp, Option<u64>)>,
     pub(super) due: BTreeSet<(Stamp, Due)>,
     /// How many accounts a settlement pays at once.
     step: usize,
     pub commission: i64,
     pub rounding: i64,
+    pub cross: i64,
     pub told: Vec<Told>,
     pub sent: Vec<(CellId, Sent)>,
     /// Wallets and markets that the entry has to do with.
@@ -143,10 +153,14 @@ impl Cell {
             calls: Table::default(),
             verdicts: Table::default(),
             forgettable: BTreeSet::new(),
+            culprits: Table::default(),
+            amendments: Table::default(),
+            expiries: BTreeMap::new(),
             due: BTreeSet::new(),
             step: step as usize,
             commission: 0,
             rounding: 0,
+            cross: 0,
             told: vec![],
             sent: vec![],
             wallets_touched: vec![],
@@ -196,6 +210,9 @@ impl Cell {
                     if let Some(wallet) = self.wallets.get_mut(&account) {
                         wallet.heartbeat = None;
                     }
+                    if self.format >= PRODUCTS {
+                        self.expiries.insert(account, (stamp, None));
+                    }
                     self.told.push(Told::HeartbeatExpired(account));
                     self.cancel_everywhere(account);
                 }
@@ -203,6 +220,7 @@ impl Cell {
                     self.end_held(&key, Refusal::InsufficientFunds);
                 }
                 Due::Settlement(market) => self.pay(market),
+                Due::Auction(market) => drop(self.live(market, Market::next_auction)),
             }
         }
     }
@@ -254,15 +272,21 @@ impl Cell {
             }
             Command::CancelAll { account, market } => self.cancel_all(*account, *market),
             Command::SetPersistence { account, market, order, persistence } => {
-                let market = self.market(*market)?;
-                if market.status == MarketStatus::Closed {
-                    return Err(Refusal::MarketClosed);
-                }
-                let at = market.own_open(*account, *order)?;
-                market.allows(*persistence)?;
-                market.orders[at].persistence = *persistence;
-                Ok(Verdict::Order(market.view(&market.orders[at])))
+                self.set_persistence(*account, *market, *order, *persistence)
             }
+            Command::Amend(_) | Command::RenewHeartbeat { .. } | Command::Reconcile { .. }
+                if self.format < PRODUCTS =>
+            {
+                Err(Refusal::WrongState)
+            }
+            Command::Amend(call) => self.amend(call),
+            Command::RenewHeartbeat { account, timeout_ms, nonce } => {
+                self.heartbeat(*account, *timeout_ms)?;
+                let expiry = self.expiries.get_mut(account);
+                let expired_at = expiry.and_then(|(at, first)| (first.get_or_insert(*nonce) == nonce).then_some(*at));
+                Ok(Verdict::Heartbeat { expired_at })
+            }
+            Command::Reconcile { market } => self.live(*market, |m| m.reconcile().map(|()| Moves::default())),
             Command::Finalise { market } => {
                 let orders_stay = self.format >= ORDERS_STAY;
                 self.live(*market, |market| market.finalise(orders_stay).map(|()| Moves::default()))?;
@@ -352,11 +376,11 @@ impl Cell {
             Command::CreateMarket { definition, .. } => {
                 self.create_market(definition, NonRunners::Uncovered, Catalogue::default())
             }
-            Command::CreateMarketWith { definition, options, default_non_runners, .. } => self.create_market(
-                definition,
-                options.non_runners.unwrap_or(*default_non_runners),
-                (*options.catalogue).clone(),
-            ),
+            Command::CreateMarketWith { definition, options, default_non_runners, .. } => {
+                let default =
+                    if options.catalogue.flags.cross_matching { NonRunners::None } else { *default_non_runners };
+                self.create_market(definition, options.non_runners.unwrap_or(default), (*options.catalogue).clone())
+            }
             Command::PutEvent { event, .. } => self.put_event(event),
             Command::UpdateMarket { market, update, .. } => self.update_market(*market, update),
             Command::RemoveRunner { market, runner, factor, .. } => {
@@ -402,11 +426,14 @@ impl Cell {
     ) -> Result<Verdict, Refusal> {
         let d = definition;
         let ids: BTreeSet<u64> = d.runners.iter().map(|runner| runner.id.0).collect();
+        let may_cross =
+            d.complete && d.winners == 1 && (2..=32).contains(&ids.len()) && non_runners == NonRunners::None;
         let right = self.cells.cell_of(kind::EVENT, d.event.0) == self.id
             && ids.len() == d.runners.len()
             && ids.last().is_some_and(|last| *last <= RUNNER_ID_MAX)
             && ids.len() <= RUNNERS_MAX
             && d.winners >= 1
+            && (may_cross || !catalogue.flags.cross_matching)
             && catalogue.validate(d).is_ok()
             && (catalogue == Catalogue::default() || self.format >= CATALOGUE)
             && (non_runners == NonRunners::Uncovered || self.format >= NON_RUNNER_RULES)
@@ -459,11 +486,14 @@ impl Cell {
         id: MarketId,
         act: impl FnOnce(&mut Market) -> Result<Moves, Refusal>,
     ) -> Result<Verdict, Refusal> {
-        let state = |m: &Market| (m.epoch, m.definition.bet_delay_s, m.version, m.finalised);
+        let state = |m: &Market| (m.epoch, m.definition.bet_delay_s, m.version, m.finalised, m.auctions.stage);
         let before = state(self.market(id)?);
         let moves = act(self.market(id)?)?;
         if state(self.market(id)?) != before {
             self.redefine(id);
+        }
+        if self.market(id)?.is_reconciling() && self.due.iter().all(|(_, due)| *due != Due::Auction(id)) {
+            self.due.insert((self.stamp + 1, Due::Auction(id)));
         }
         self.moved(id, &moves, CreditKind::Release, CollectKind::NonRunner);
         let market = self.market(id)?;
@@ -500,6 +530,7 @@ impl Cell {
     pub(super) fn moved(&mut self, market: MarketId, moves: &Moves, credit: CreditKind, collect: CollectKind) {
         self.commission += moves.commission;
         self.rounding += moves.rounding;
+        self.cross += moves.cross;
         for (account, amount) in &moves.collects {
             let to = self.wallet_cell(*account);
             if to == self.id {

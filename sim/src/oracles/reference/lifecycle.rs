@@ -9,6 +9,7 @@ use stakehold_actors::domain::{
 };
 
 use super::{
+    auction::Auctions,
     cell::{BET_DELAY_MAX_S, NO_WAY_AROUND_ROUNDING, NON_RUNNER_RULES},
     market::Market,
     rules::{Ratio, commission, fits, reduced, reduced_winnings},
@@ -23,11 +24,12 @@ pub struct Moves {
     /// What the house gets.
     pub commission: i64,
     pub rounding: i64,
+    pub cross: i64,
 }
 
 impl Market {
     /// Takes every margin down to its exposure.
-    fn release_all(&mut self) -> Moves {
+    pub fn release_all(&mut self) -> Moves {
         let accounts: Vec<AccountId> = self.stakes.iter().map(|stake| stake.account).collect();
         let mut moves = Moves::default();
         for account in accounts {
@@ -55,6 +57,7 @@ impl Market {
         match self.status {
             MarketStatus::Closed => Err(Refusal::MarketClosed),
             MarketStatus::Open => Ok(()),
+            _ if self.is_reconciling() => Err(Refusal::Reconciling),
             MarketStatus::Inactive | MarketStatus::Suspended => {
                 (self.status, self.epoch) = (MarketStatus::Open, self.epoch + 1);
                 Ok(())
@@ -62,29 +65,35 @@ impl Market {
         }
     }
 
-    pub fn suspend(&mut self) -> Result<(), Refusal> {
+    pub fn is_live(&self) -> Result<(), Refusal> {
         match self.status {
             MarketStatus::Inactive => Err(Refusal::MarketNotOpen),
             MarketStatus::Closed => Err(Refusal::MarketClosed),
-            MarketStatus::Suspended => Ok(()),
-            MarketStatus::Open => {
-                (self.status, self.epoch) = (MarketStatus::Suspended, self.epoch + 1);
-                Ok(())
-            }
+            MarketStatus::Open | MarketStatus::Suspended => Ok(()),
         }
     }
 
-    pub fn turn_in_play(&mut self, bet_delay_s: u16) -> Result<Moves, Refusal> {
-        match self.status {
-            MarketStatus::Inactive => return Err(Refusal::MarketNotOpen),
-            MarketStatus::Closed => return Err(Refusal::MarketClosed),
-            MarketStatus::Open | MarketStatus::Suspended => {}
+    pub fn suspend(&mut self) -> Result<(), Refusal> {
+        self.is_live()?;
+        self.auctions.reopens = false;
+        if self.status == MarketStatus::Open {
+            (self.status, self.epoch) = (MarketStatus::Suspended, self.epoch + 1);
         }
+        Ok(())
+    }
+
+    pub fn turn_in_play(&mut self, bet_delay_s: u16) -> Result<Moves, Refusal> {
+        self.is_live()?;
         if !self.catalogue.flags.in_play {
             return Err(Refusal::InPlayNotAllowed);
         }
         if bet_delay_s > BET_DELAY_MAX_S {
             return Err(Refusal::InvalidDefinition);
+        }
+        if self.offers_starting_price() || self.is_reconciling() {
+            self.auctions.reopens |= self.status == MarketStatus::Open;
+            self.auctions.bet_delay_s = Some(bet_delay_s);
+            return self.reconcile().map(|()| Moves::default());
         }
         self.definition.bet_delay_s = bet_delay_s;
         if self.in_play {
@@ -103,15 +112,13 @@ impl Market {
         if self.status == MarketStatus::Closed {
             return Err(Refusal::MarketClosed);
         }
+        if self.is_reconciling() {
+            return Err(Refusal::Reconciling);
+        }
         if self.non_runners == NonRunners::None {
             return Err(Refusal::RemovalNotAllowed);
         }
-        if !self.definition.runners.iter().any(|defined| defined.id == runner) {
-            return Err(Refusal::InvalidRunner);
-        }
-        if !self.live.contains(&runner) {
-            return Err(Refusal::RunnerRemoved);
-        }
+        self.runs(runner)?;
         if factor >= 100_000 {
             return Err(Refusal::InvalidFactor);
         }
@@ -122,7 +129,7 @@ impl Market {
         for at in self.all_open() {
             if self.orders[at].runner == runner {
                 self.lapse(at);
-            } else if self.orders[at].side == Side::Lay {
+            } else if self.orders[at].side == Side::Lay && self.orders[at].sp.is_none_or(|sp| sp.limit.is_some()) {
                 self.cancel(at, i64::MAX);
             }
         }
@@ -155,12 +162,10 @@ impl Market {
         let mut collects = vec![];
         let accounts: Vec<AccountId> = self.stakes.iter().map(|stake| stake.account).collect();
         for account in accounts {
-            if self.exposure_with(account, None, None) > self.margin(account) {
-                for at in self.stake_mut(account).open.clone() {
-                    self.cancel(at, i64::MAX);
-                }
+            if self.exposure_with(account, &[], None) > self.margin(account) {
+                self.cancel_all(account);
             }
-            let short = self.exposure_with(account, None, None) - self.margin(account);
+            let short = self.exposure_with(account, &[], None) - self.margin(account);
             if short > 0 {
                 self.stake_mut(account).margin += short;
                 collects.push((account, short));
@@ -185,7 +190,14 @@ impl Market {
         if !fits {
             return Err(Refusal::WrongState);
         }
+        let awaits_auction = self.is_reconciling() || self.all_open().iter().any(|at| self.orders[*at].sp.is_some());
+        if awaits_auction && *result != MarketResult::Void {
+            return Err(Refusal::NotReconciled);
+        }
         self.check_result(result)?;
+        if self.is_reconciling() {
+            self.auctions = Auctions::default();
+        }
         (self.status, self.epoch) = (MarketStatus::Closed, self.epoch + 1);
         for at in self.all_open() {
             self.lapse(at);
@@ -212,7 +224,7 @@ impl Market {
         let Some(first) = self.reached else { return (moves, true) };
         let end = self.stakes.len().min(first + accounts);
         for at in first..end {
-            let net = self.net(at);
+            let net = self.net(|runner| self.stakes[at].positions.get(&runner).copied().unwrap_or_default());
             let (rate, stake) = (self.definition.commission_bp, &mut self.stakes[at]);
             let commission = commission(net, rate, if self.catalogue.flags.discount { stake.discount } else { 0 });
             let (net_before, commission_before) = std::mem::replace(&mut stake.settled, (net, commission));
@@ -229,6 +241,9 @@ impl Market {
         let finished = end == self.stakes.len();
         self.reached = (!finished).then_some(end);
         if finished {
+            moves.cross = self.net(|runner| self.house_position(runner)) - self.cross;
+            self.cross += moves.cross;
+            self.clearing -= moves.cross;
             self.rounding = std::mem::take(&mut self.clearing);
             moves.rounding += self.rounding;
         }
@@ -236,11 +251,11 @@ impl Market {
     }
 
     /// One floor over the exact values on all runners.
-    fn net(&self, at: usize) -> i64 {
+    fn net(&self, position: impl Fn(RunnerId) -> (i64, i64)) -> i64 {
         let Some(MarketResult::Fractions(fractions)) = &self.result else { return 0 };
         let mut exact = Ratio::ZERO;
         for (runner, fraction) in fractions {
-            let (win, lose) = self.stakes[at].positions.get(runner).copied().unwrap_or_default();
+            let (win, lose) = position(*runner);
             let share = Ratio::of(*fraction);
             exact = exact.plus(share.times(win)).plus(share.rest().times(lose));
         }
@@ -294,7 +309,8 @@ impl Market {
 
     /// Those that were cancelled, oldest first.
     pub fn cancel_all(&mut self, account: AccountId) -> Vec<(OrderId, i64)> {
-        let open = self.stake(account).map(|stake| stake.open.clone()).unwrap_or_default();
+        let mut open = self.stake(account).map(|stake| stake.open.clone()).unwrap_or_default();
+        open.retain(|at| self.orders[*at].sp.is_none());
         open.into_iter().map(|at| (self.orders[at].id, self.cancel(at, i64::MAX))).collect()
     }
 
@@ -303,8 +319,7 @@ impl Market {
         let mut positions: BTreeMap<_, (i64, i64)> = BTreeMap::new();
         for fill in &self.fills {
             let liability = super::rules::liability(fill.stake, fill.price);
-            let (backer, layer) = (self.orders[fill.back].account, self.orders[fill.lay].account);
-            for (account, sign) in [(backer, 1), (layer, -1)] {
+            for (account, sign) in self.parties(fill) {
                 let (win, lose) = positions.entry((account, fill.runner)).or_default();
                 *win += sign * liability;
                 *lose -= sign * fill.stake;

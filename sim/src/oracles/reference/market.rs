@@ -9,6 +9,7 @@ use stakehold_actors::{
         catalogue::Catalogue,
         command::{Admission, Instruction, OrderKey},
         options::NonRunners,
+        starting_price::SpTerms,
         types::{
             AccountId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, OrderView, Persistence,
             Reference, RunnerId, Side,
@@ -17,11 +18,15 @@ use stakehold_actors::{
 };
 use stakehold_raft::machine::Stamp;
 
-use super::rules::cost;
+use super::{auction::Auctions, rules::cost};
 use crate::table::Table;
 
 /// Up to so many runners every set of winners is looked at; with more, the worst are picked.
 const ENUMERATED: usize = 8;
+/// At this price a size equals its liability, as that of an order at the starting price does.
+pub const EVENS: u32 = 200;
+/// Stands for an order's place on the house's side of a fill.
+pub const HOUSE: usize = usize::MAX;
 
 #[derive(Clone, Debug)]
 pub struct Order {
@@ -33,6 +38,8 @@ pub struct Order {
     pub size: i64,
     pub persistence: Persistence,
     pub post_only: bool,
+    /// An order at the starting price is listed as open, but is not in the book.
+    pub sp: Option<SpTerms>,
     pub matched: i64,
     pub value: i128,
     pub cancelled: i64,
@@ -48,8 +55,13 @@ impl Order {
         self.size - self.matched - self.cancelled - self.lapsed
     }
 
-    pub fn cost(&self) -> i64 {
-        cost(self.side, self.remaining(), self.price)
+    /// Among the orders of one side, the lowest is matched first.
+    pub fn priority(&self) -> (u32, OrderId) {
+        (if self.side == Side::Back { self.price } else { u32::MAX - self.price }, self.id)
+    }
+
+    pub fn unmatched(&self) -> Unmatched {
+        (self.runner, self.side, self.remaining(), self.sp.map_or(self.price, |_| EVENS), self.persistence)
     }
 }
 
@@ -63,8 +75,8 @@ pub struct Fill {
     pub lay: usize,
 }
 
-/// Runner, side, size and price.
-pub type Unmatched = (RunnerId, Side, i64, u32);
+/// Runner, side, size, price and persistence.
+pub type Unmatched = (RunnerId, Side, i64, u32, Persistence);
 
 /// What an account has in the market.
 #[derive(Clone, Debug)]
@@ -119,6 +131,7 @@ pub struct Market {
     pub touched: Vec<usize>,
     /// Stake that was ever matched, and that is unmatched.
     pub volume: i64,
+    pub auctions: Auctions,
 
     pub version: u32,
     pub result: Option<MarketResult>,
@@ -126,6 +139,8 @@ pub struct Market {
     pub reached: Option<usize>,
     pub clearing: i64,
     pub rounding: i64,
+    /// The house's net in the latest settlement.
+    pub cross: i64,
     pub finalised: bool,
     /// The orders it had when it became final, if they stay.
     pub past: Vec<Order>,
@@ -156,11 +171,13 @@ impl Market {
             open: BTreeMap::new(),
             touched: vec![],
             volume: 0,
+            auctions: Auctions::default(),
             version: 0,
             result: None,
             reached: None,
             clearing: 0,
             rounding: 0,
+            cross: 0,
             finalised: false,
             past: vec![],
             held: BTreeMap::new(),
@@ -199,6 +216,12 @@ impl Market {
 
     pub fn place_of(&self, id: OrderId) -> Option<usize> {
         self.orders.binary_search_by_key(&id, |order| order.id).ok()
+    }
+
+    /// The customers of a fill, with 1 for the backer and -1 for the layer.
+    pub fn parties(&self, fill: &Fill) -> impl Iterator<Item = (AccountId, i64)> + use<> {
+        let party = |at: usize, sign| (at != HOUSE).then(|| (self.orders[at].account, sign));
+        party(fill.back, 1).into_iter().chain(party(fill.lay, -1))
     }
 
     /// What anybody may know of the market.
@@ -259,27 +282,25 @@ impl Market {
 
     // -- exposure --
 
-    /// What the account must have put up, with one unmatched order more, and one (by its place) left out.
-    pub fn exposure_with(&self, account: AccountId, more: Option<Unmatched>, without: Option<usize>) -> i64 {
+    /// What the account must have put up, with more unmatched orders, and one (by its place) left out.
+    pub fn exposure_with(&self, account: AccountId, more: &[Unmatched], without: Option<usize>) -> i64 {
         if self.non_runners == NonRunners::Covered {
             return self.reserve(account, more, without);
         }
         // Runner by runner: what it is worth if it wins, and if it loses, unmatched orders where they hurt.
         let mut worth: BTreeMap<RunnerId, (i64, i64)> = BTreeMap::new();
-        let mut hurt = |runner: RunnerId, side: Side, cost: i64| {
+        let mut hurt = |(runner, side, size, price, _): Unmatched| {
+            let cost = cost(side, size, price);
             let (win, lose) = worth.entry(runner).or_default();
             match side {
                 Side::Back => *lose -= cost,
                 Side::Lay => *win -= cost,
             }
         };
-        if let Some((runner, side, size, price)) = more {
-            hurt(runner, side, cost(side, size, price));
-        }
+        more.iter().copied().for_each(&mut hurt);
         if let Some(stake) = self.stake(account) {
             for at in stake.open.iter().filter(|at| Some(**at) != without) {
-                let order = &self.orders[*at];
-                hurt(order.runner, order.side, order.cost());
+                hurt(self.orders[*at].unmatched());
             }
             for (runner, (win, lose)) in &stake.positions {
                 let sum = worth.entry(*runner).or_default();
@@ -296,7 +317,7 @@ impl Market {
             None => true,
             Some(at) => self.version > 1 || self.version == 1 && self.reached.is_none_or(|reached| *at < reached),
         };
-        if paid { 0 } else { self.exposure_with(account, None, None) }
+        if paid { 0 } else { self.exposure_with(account, &[], None) }
     }
 }
 

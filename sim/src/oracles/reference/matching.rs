@@ -1,21 +1,15 @@
 //! Reference order validation and matching (exchange rules, section 2). It applies the rules in order and finds the
 //! next counterparty by a linear scan.
 
-use stakehold_actors::{
-    api::Trade,
-    domain::{
-        command::Replacement,
-        types::{
-            AccountId, MarketStatus, Minor, OrderId, OrderRequest, OrderView, Persistence, Reference, Refusal,
-            RunnerId, Side,
-        },
-    },
+use stakehold_actors::domain::{
+    command::Replacement,
+    types::{AccountId, MarketStatus, Minor, OrderId, OrderRequest, Persistence, Refusal, RunnerId, Side},
 };
 use stakehold_raft::machine::Stamp;
 
 use super::{
     cell::{NO_GAIN_BY_ROUNDING, NO_WAY_AROUND_ROUNDING},
-    market::{Fill, Market, Order},
+    market::{Fill, HOUSE, Market, Order},
     rules::{liability, on_ladder},
 };
 
@@ -27,19 +21,6 @@ const VOLUME_MAX: i64 = 9_000_000_000_000_000;
 pub enum No {
     Refused(Refusal),
     Short(i64),
-}
-
-/// What an order is to be, once it was checked.
-struct Wanted<'a> {
-    account: AccountId,
-    runner: RunnerId,
-    side: Side,
-    price: u32,
-    size: i64,
-    persistence: Persistence,
-    post_only: bool,
-    reference: &'a Reference,
-    index: u16,
 }
 
 /// What came with an order, beside it.
@@ -59,7 +40,7 @@ pub struct With {
 impl Market {
     // -- the rules an order must pass, in their order --
 
-    fn takes_orders(&self) -> Result<(), Refusal> {
+    pub fn takes_orders(&self) -> Result<(), Refusal> {
         match self.status {
             MarketStatus::Open => Ok(()),
             MarketStatus::Inactive => Err(Refusal::MarketNotOpen),
@@ -71,6 +52,7 @@ impl Market {
     pub fn allows(&self, persistence: Persistence) -> Result<(), Refusal> {
         match persistence {
             Persistence::Persist if !self.catalogue.flags.persistence => Err(Refusal::PersistenceNotAllowed),
+            Persistence::MarketOnClose if !self.offers_starting_price() => Err(Refusal::StartingPriceNotAvailable),
             _ => Ok(()),
         }
     }
@@ -81,11 +63,12 @@ impl Market {
     }
 
     /// Unmatched orders that one of this side and limit could meet.
-    fn met(&self, runner: RunnerId, side: Side, limit: u32) -> impl Iterator<Item = usize> {
+    pub fn met(&self, runner: RunnerId, side: Side, limit: u32) -> impl Iterator<Item = usize> {
         let open = self.open.get(&runner).into_iter().flatten().copied();
         open.filter(move |at| {
             let resting = &self.orders[*at];
             resting.side != side
+                && resting.sp.is_none()
                 && match side {
                     Side::Back => resting.price >= limit,
                     Side::Lay => resting.price <= limit,
@@ -93,14 +76,15 @@ impl Market {
         })
     }
 
-    fn check(&self, order: &OrderRequest) -> Result<(), Refusal> {
-        self.takes_orders()?;
-        if !self.definition.runners.iter().any(|runner| runner.id == order.runner) {
+    pub fn runs(&self, runner: RunnerId) -> Result<(), Refusal> {
+        if !self.definition.runners.iter().any(|defined| defined.id == runner) {
             return Err(Refusal::InvalidRunner);
         }
-        if !self.live.contains(&order.runner) {
-            return Err(Refusal::RunnerRemoved);
-        }
+        if self.live.contains(&runner) { Ok(()) } else { Err(Refusal::RunnerRemoved) }
+    }
+
+    pub fn check_terms(&self, order: &OrderRequest) -> Result<(), Refusal> {
+        self.runs(order.runner)?;
         if !on_ladder(order.price) {
             return Err(Refusal::InvalidOdds);
         }
@@ -119,14 +103,28 @@ impl Market {
         if order.post_only && order.fill_or_kill {
             return Err(Refusal::Conflict);
         }
-        if order.post_only && self.met(order.runner, order.side, order.price).next().is_some() {
+        Ok(())
+    }
+
+    /// The rules that depend on what the order would meet.
+    pub fn check_offers(&self, order: &OrderRequest, format: u16) -> Result<(), Refusal> {
+        let met = || self.met(order.runner, order.side, order.price).map(|at| &self.orders[at]);
+        let steps = self.cross_fills(order);
+        if order.post_only && (met().next().is_some() || !steps.is_empty()) {
             return Err(Refusal::WouldMatch);
         }
         if order.fill_or_kill {
-            let others = self.met(order.runner, order.side, order.price).map(|at| &self.orders[at]);
-            let on_offer: i64 = others.filter(|o| o.account != order.account).map(Order::remaining).sum();
-            if on_offer < order.min_fill.unwrap_or(order.size).0 {
+            let direct = met().filter(|other| other.account != order.account).map(Order::remaining);
+            if direct.chain(steps.iter().map(|fill| fill.stake)).sum::<i64>() < order.min_fill.unwrap_or(order.size).0 {
                 return Err(Refusal::NotFilled);
+            }
+        }
+        if order.side == Side::Lay && format >= NO_GAIN_BY_ROUNDING {
+            let backs = met().filter(|back| back.account != order.account || format < NO_WAY_AROUND_ROUNDING);
+            let prices =
+                [Some(order.price), backs.map(|back| back.price).min(), steps.iter().map(|fill| fill.price).min()];
+            if prices.into_iter().flatten().any(|price| self.pays_too_little(order.size.0, price)) {
+                return Err(Refusal::InvalidProfitRatio);
             }
         }
         Ok(())
@@ -137,7 +135,11 @@ impl Market {
         i64::from(self.stake(account).is_none())
     }
 
-    fn check_money(&self, account: AccountId, after: i64, with: With) -> Result<(), No> {
+    /// Checks the caps and the funds for `size` more stake and an exposure of `after`, and books the money.
+    pub fn take_money(&mut self, account: AccountId, size: i64, after: i64, with: With) -> Result<(), No> {
+        if self.volume + size > VOLUME_MAX {
+            return Err(No::Refused(Refusal::MarketCap));
+        }
         let margin = self.margin(account);
         let above = |cap: Option<Minor>, exposure: i64| cap.is_some_and(|cap| exposure > cap.0);
         if after > margin {
@@ -149,13 +151,20 @@ impl Market {
             }
         }
         let short = after.max(self.entrance(account)) - margin - with.money;
-        if short > 0 { Err(No::Short(short)) } else { Ok(()) }
+        if short > 0 {
+            return Err(No::Short(short));
+        }
+        self.stake_mut(account).margin += with.money;
+        Ok(())
     }
 
     /// The order's place, if it is the account's and something of it is unmatched.
     pub fn own_open(&self, account: AccountId, id: OrderId) -> Result<usize, Refusal> {
         let at = self.place_of(id).filter(|at| self.orders[*at].account == account).ok_or(Refusal::UnknownOrder)?;
-        if self.orders[at].remaining() == 0 { Err(Refusal::OrderDone) } else { Ok(at) }
+        if self.orders[at].remaining() == 0 {
+            return Err(Refusal::OrderDone);
+        }
+        if self.orders[at].sp.is_some() { Err(Refusal::StartingPriceBinding) } else { Ok(at) }
     }
 
     /// Whether a layer would pay a fifth less than he owes, or less than that; nothing at all where the smallest stakes
@@ -165,163 +174,151 @@ impl Market {
         if self.definition.min_stake == Minor(1) { pays == 0 } else { pays * 5 <= owes * 4 }
     }
 
-    /// Whether he would at his limit, or at the lowest price he meets, and that is forbidden.
-    fn rounds_away(&self, layer: AccountId, runner: RunnerId, limit: u32, size: i64, format: u16) -> bool {
-        let met = self.met(runner, Side::Lay, limit).map(|at| &self.orders[at]);
-        let lowest =
-            met.filter(|back| back.account != layer || format < NO_WAY_AROUND_ROUNDING).map(|back| back.price).min();
-        format >= NO_GAIN_BY_ROUNDING
-            && lowest.into_iter().chain([limit]).any(|price| self.pays_too_little(size, price))
-    }
-
     /// What the account must have put up once this order rests.
     pub fn after_placing(&self, order: &OrderRequest, format: u16) -> Result<i64, Refusal> {
-        self.check(order)?;
-        if order.side == Side::Lay && self.rounds_away(order.account, order.runner, order.price, order.size.0, format) {
-            return Err(Refusal::InvalidProfitRatio);
-        }
-        Ok(self.exposure_with(order.account, Some((order.runner, order.side, order.size.0, order.price)), None))
+        self.takes_orders()?;
+        self.check_terms(order)?;
+        self.check_offers(order, format)?;
+        let more = (order.runner, order.side, order.size.0, order.price, order.persistence);
+        Ok(self.exposure_with(order.account, &[more], None))
     }
 
-    /// The place of the order that is replaced, and what the account must have put up then.
-    pub fn after_replacing(&self, replacement: &Replacement, format: u16) -> Result<(usize, i64), Refusal> {
+    /// The place of the order that is replaced, its successor, and what the account must have put up then.
+    pub fn after_replacing(
+        &self,
+        replacement: &Replacement,
+        format: u16,
+    ) -> Result<(usize, OrderRequest, i64), Refusal> {
         self.takes_orders()?;
         let at = self.own_open(replacement.account, replacement.order)?;
-        let old = &self.orders[at];
-        let (size, price) = (old.remaining(), replacement.price);
+        let Order { account, runner, side, persistence, post_only, .. } = self.orders[at];
+        let (size, price) = (self.orders[at].remaining(), replacement.price);
         if !on_ladder(price) {
             return Err(Refusal::InvalidOdds);
         }
         if liability(size, price) == 0 {
             return Err(Refusal::InvalidProfitRatio);
         }
-        if old.post_only && self.met(old.runner, old.side, price).next().is_some() {
-            return Err(Refusal::WouldMatch);
-        }
-        if old.side == Side::Lay && self.rounds_away(old.account, old.runner, price, size, format) {
-            return Err(Refusal::InvalidProfitRatio);
-        }
-        Ok((at, self.exposure_with(old.account, Some((old.runner, old.side, size, price)), Some(at))))
+        let new = OrderRequest {
+            account,
+            market: self.id,
+            runner,
+            side,
+            price,
+            size: Minor(size),
+            persistence,
+            fill_or_kill: false,
+            min_fill: None,
+            post_only,
+            reference: replacement.reference.clone(),
+            index: 0,
+        };
+        self.check_offers(&new, format)?;
+        Ok((at, new, self.exposure_with(account, &[(runner, side, size, price, persistence)], Some(at))))
     }
 
     // -- what happens to orders --
 
-    /// The order as it is right after its own matching. `trades`: those it made.
-    pub fn place(&mut self, order: &OrderRequest, with: With, trades: &mut Vec<Trade>) -> Result<OrderView, No> {
+    pub fn place(&mut self, order: &OrderRequest, with: With) -> Result<(), No> {
         let after = self.after_placing(order, with.format).map_err(No::Refused)?;
-        if self.volume + order.size.0 > VOLUME_MAX {
-            return Err(No::Refused(Refusal::MarketCap));
-        }
-        self.check_money(order.account, after, with)?;
-        let wanted = Wanted {
-            account: order.account,
-            runner: order.runner,
-            side: order.side,
-            price: order.price,
-            size: order.size.0,
-            persistence: order.persistence,
-            post_only: order.post_only && with.stays_post_only,
-            reference: &order.reference,
-            index: order.index,
-        };
-        let at = self.take(&wanted, with, trades);
-        if order.fill_or_kill {
-            self.cancel(at, i64::MAX);
-        }
-        Ok(self.view(&self.orders[at]))
+        self.take_money(order.account, order.size.0, after, with)?;
+        let at = self.enter(order, with.id, with.stamp);
+        self.orders[at].post_only &= with.stays_post_only;
+        self.take(at, order.fill_or_kill);
+        Ok(())
     }
 
-    pub fn replace(&mut self, replacement: &Replacement, with: With, trades: &mut Vec<Trade>) -> Result<OrderView, No> {
-        let (at, after) = self.after_replacing(replacement, with.format).map_err(No::Refused)?;
-        let old = self.orders[at].clone();
-        self.check_money(old.account, after, with)?;
-        self.cancel(at, i64::MAX);
-        let wanted = Wanted {
-            account: old.account,
-            runner: old.runner,
-            side: old.side,
-            price: replacement.price,
-            size: old.remaining(),
-            persistence: old.persistence,
-            post_only: old.post_only,
-            reference: &replacement.reference,
-            index: 0,
-        };
-        let at = self.take(&wanted, with, trades);
-        Ok(self.view(&self.orders[at]))
+    pub fn replace(&mut self, replacement: &Replacement, index: u16, with: With) -> Result<(), No> {
+        let (old, new, after) = self.after_replacing(replacement, with.format).map_err(No::Refused)?;
+        self.take_money(new.account, 0, after, with)?;
+        self.cancel(old, i64::MAX);
+        let at = self.enter(&OrderRequest { index, ..new }, with.id, with.stamp);
+        self.take(at, false);
+        Ok(())
     }
 
-    fn take(&mut self, wanted: &Wanted<'_>, with: With, trades: &mut Vec<Trade>) -> usize {
+    /// Lists a new order as unmatched, and returns its place.
+    pub fn enter(&mut self, order: &OrderRequest, id: OrderId, placed: Stamp) -> usize {
+        let OrderRequest { account, runner, side, price, size: Minor(size), persistence, post_only, index, .. } =
+            *order;
         let at = self.orders.len();
         self.orders.push(Order {
-            id: with.id,
-            account: wanted.account,
-            runner: wanted.runner,
-            side: wanted.side,
-            price: wanted.price,
-            size: wanted.size,
-            persistence: wanted.persistence,
-            post_only: wanted.post_only,
+            id,
+            account,
+            runner,
+            side,
+            price,
+            size,
+            persistence,
+            post_only,
+            sp: None,
             matched: 0,
             value: 0,
             cancelled: 0,
             lapsed: 0,
             voided: false,
-            placed: with.stamp,
-            reference: wanted.reference.clone(),
-            index: wanted.index,
+            placed,
+            reference: order.reference.clone(),
+            index,
         });
-        self.volume += wanted.size;
-        self.stake_mut(wanted.account).margin += with.money;
-        while self.orders[at].remaining() > 0 {
-            let mut best: Option<usize> = None;
-            for other in self.met(wanted.runner, wanted.side, wanted.price) {
-                let better = |than: usize| match wanted.side {
-                    Side::Back => self.orders[other].price > self.orders[than].price,
-                    Side::Lay => self.orders[other].price < self.orders[than].price,
-                };
-                if best.is_none_or(better) {
-                    best = Some(other);
-                }
-            }
-            let Some(maker) = best else { break };
-            if self.orders[maker].account == wanted.account {
-                self.cancel(maker, i64::MAX);
-            } else {
-                trades.push(self.fill(at, maker));
-            }
-        }
-        if self.orders[at].remaining() > 0 {
-            self.stake_mut(wanted.account).open.push(at);
-            self.open.entry(wanted.runner).or_default().push(at);
-        }
+        self.volume += size;
+        self.stake_mut(account).open.push(at);
+        self.open.entry(runner).or_default().push(at);
         at
     }
 
-    fn fill(&mut self, taker: usize, maker: usize) -> Trade {
-        let Order { runner, price, .. } = self.orders[maker];
-        let stake = self.orders[taker].remaining().min(self.orders[maker].remaining());
-        for at in [taker, maker] {
+    /// Matches a new order.
+    pub fn take(&mut self, at: usize, fill_or_kill: bool) {
+        if self.catalogue.flags.cross_matching {
+            self.cross_match(at);
+        }
+        self.match_directly(at, self.orders[at].price);
+        if fill_or_kill {
+            self.cancel(at, i64::MAX);
+        }
+    }
+
+    pub fn match_directly(&mut self, at: usize, limit: u32) {
+        let Order { account, runner, side, .. } = self.orders[at];
+        while self.orders[at].remaining() > 0
+            && let Some(maker) = self.met(runner, side, limit).min_by_key(|other| self.orders[*other].priority())
+        {
+            let other = &self.orders[maker];
+            if other.account == account {
+                self.cancel(maker, i64::MAX);
+            } else {
+                self.trade(at, maker, self.orders[at].remaining().min(other.remaining()), other.price);
+            }
+        }
+    }
+
+    /// A public fill.
+    pub fn trade(&mut self, at: usize, other: usize, stake: i64, price: u32) {
+        let runner = self.orders[at].runner;
+        *self.traded.entry(runner).or_default().entry(price).or_default() += stake;
+        self.last.insert(runner, price);
+        self.fill(at, other, stake, price);
+    }
+
+    /// `other` may be the house.
+    pub fn fill(&mut self, at: usize, other: usize, stake: i64, price: u32) {
+        for at in [at, other].into_iter().filter(|at| *at != HOUSE) {
             let order = &mut self.orders[at];
             order.matched += stake;
             order.value += i128::from(stake) * i128::from(price);
+            self.tidy(at);
         }
-        let (back, lay) = if self.orders[taker].side == Side::Back { (taker, maker) } else { (maker, taker) };
-        let fill = Fill { runner, price, stake, back, lay };
+        let (back, lay) = if self.orders[at].side == Side::Back { (at, other) } else { (other, at) };
+        let fill = Fill { runner: self.orders[at].runner, price, stake, back, lay };
         self.fills.push(fill);
-        *self.traded.entry(runner).or_default().entry(price).or_default() += stake;
-        self.last.insert(runner, price);
         self.count(&fill, 1);
-        self.tidy(maker);
-        Trade { runner, price, size: Minor(stake) }
     }
 
     /// Adds what a fill is worth to its accounts, or takes it off.
     pub fn count(&mut self, fill: &Fill, times: i64) {
         let liability = liability(fill.stake, fill.price) * times;
         let stake = fill.stake * times;
-        let (backer, layer) = (self.orders[fill.back].account, self.orders[fill.lay].account);
-        for (account, sign) in [(backer, 1), (layer, -1)] {
+        for (account, sign) in self.parties(fill) {
             let (win, lose) = self.stake_mut(account).positions.entry(fill.runner).or_default();
             *win += sign * liability;
             *lose -= sign * stake;
@@ -366,7 +363,7 @@ impl Market {
         if self.stake(account).is_none() {
             return 0;
         }
-        let exposure = self.exposure_with(account, None, None);
+        let exposure = self.exposure_with(account, &[], None);
         let stake = self.stake_mut(account);
         let excess = (stake.margin - exposure).max(0);
         stake.margin -= excess;

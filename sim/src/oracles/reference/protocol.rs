@@ -4,22 +4,24 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::{
-    api::WhichOrder,
+    api::{Trade, WhichOrder},
     domain::{
         cell::views::Needed,
         command::{Action, Admission, CollectKind, CreditKind, Fund, Funded, Instruction, Message, OrderKey, Verdict},
-        types::{AccountId, MarketId, MarketStatus, Minor, OrderId, OrderView, Refusal},
+        types::{AccountId, MarketId, MarketStatus, Minor, OrderId, OrderView, Persistence, Refusal},
     },
 };
 use stakehold_raft::CellId;
 
 use super::{
+    batch::further_keys,
     cell::{
         ASKS_FOR_LESS, CANCELS_EVERYWHERE, Cell, Due, FUNDED_UNTIL_IT_FITS, FUNDING_OF_NOTHING, Outcome,
         STAYS_POST_ONLY, Sent, Told, WALLET_TELLS_ITS_MEANS,
     },
+    each_once,
     lifecycle::Moves,
-    market::{Held, Market},
+    market::{Fill, Held, Market},
     matching::{No, With},
     wallet::MAX_BALANCE,
 };
@@ -143,7 +145,8 @@ impl Cell {
         }
         let after = match instruction.action() {
             Action::Place(order) => market.after_placing(order, self.format),
-            Action::Replace(replacement) => market.after_replacing(replacement, self.format).map(|(_, after)| after),
+            Action::Replace(replacement) => market.after_replacing(replacement, self.format).map(|(.., after)| after),
+            Action::Batch(batch) => market.after_batch(batch, self.format).map_err(|refused| refused.refusal),
         };
         let least = market.entrance(key.account);
         Needed::Funds(Minor(after.map_or(0, |after| (after.max(least) - market.margin(key.account)).max(0))))
@@ -155,7 +158,7 @@ impl Cell {
         }
         if let Some(outcome) = self.known(instruction) {
             // A caller with another content is refused, and nobody else is told; nor is anybody of nothing.
-            if !matches!(outcome, Err(Refusal::ReferenceReused | Refusal::MarketFinal)) {
+            if self.verdicts.get(&instruction.key()).is_some_and(|(first, _)| first.as_ref() == Some(instruction)) {
                 self.told.push(Told::Decided(instruction.key(), outcome.clone()));
             }
             return outcome.map(Verdict::Accepted);
@@ -287,22 +290,39 @@ impl Cell {
             stays_post_only: self.format >= STAYS_POST_ONLY,
             format: self.format,
         };
-        let mut trades = vec![];
-        let market = self.market(id).map_err(No::Refused)?;
-        let fills = market.fills.len();
-        let view = match instruction.action() {
-            Action::Place(order) => market.place(order, with, &mut trades),
-            Action::Replace(replacement) => market.replace(replacement, with, &mut trades),
-        }?;
-        let makers = market.fills[fills..].iter().flat_map(|fill| [fill.back, fill.lay]);
-        let mut touched: Vec<AccountId> = makers.map(|at| market.orders[at].account).chain([account]).collect();
-        touched.sort_unstable();
-        touched.dedup();
+        self.carry_out(instruction, with)
+    }
+
+    /// Returns the instruction's first order, and stores the verdicts of any others.
+    fn carry_out(&mut self, instruction: &Instruction, with: With) -> Result<OrderView, No> {
+        let (key, mut culprit) = (instruction.key(), None);
+        let market = self.market(key.market).map_err(No::Refused)?;
+        let (fills, orders) = (market.fills.len(), market.orders.len());
+        let done = match instruction.action() {
+            Action::Place(order) => market.place(order, with),
+            Action::Replace(replacement) => market.replace(replacement, key.index, with),
+            Action::Batch(batch) => market.place_batch(batch, with, &mut culprit),
+        };
+        if let Err(no) = done {
+            self.culprits.extend(culprit.map(|index| (key, index)));
+            return Err(no);
+        }
+        let mut views: Vec<OrderView> = market.orders[orders..].iter().map(|order| market.view(order)).collect();
+        let mut fills = market.fills[fills..].to_vec();
+        fills.sort_by_key(|fill| market.live.iter().position(|runner| *runner == fill.runner));
+        let makers = fills.iter().flat_map(|fill| market.parties(fill)).map(|(account, _)| account);
+        let touched = each_once(makers.chain([key.account]));
         let moves = market.released(&touched);
-        self.placed += 1;
-        self.told.extend(trades.into_iter().map(|trade| Told::Trade(id, trade)));
-        self.moved(id, &moves, CreditKind::Release, CollectKind::NonRunner);
-        Ok(view)
+        self.placed += views.len() as u64;
+        for Fill { runner, price, stake, .. } in fills {
+            self.told.push(Told::Trade(key.market, Trade { runner, price, size: Minor(stake) }));
+        }
+        self.moved(key.market, &moves, CreditKind::Release, CollectKind::NonRunner);
+        for (key, view) in further_keys(instruction).zip(views.drain(1..)) {
+            self.note(&key);
+            self.verdicts.insert(key, (Some(instruction.clone()), Ok(view)));
+        }
+        Ok(views.remove(0))
     }
 
     pub(super) fn decide(&mut self, instruction: &Instruction, outcome: Outcome) {
@@ -323,6 +343,30 @@ impl Cell {
         self.give_back(key.market, key.account, held.held);
         self.decide(&held.instruction, Err(refusal));
         Some(held)
+    }
+
+    pub(super) fn set_persistence(
+        &mut self,
+        account: AccountId,
+        id: MarketId,
+        order: OrderId,
+        persistence: Persistence,
+    ) -> Result<Verdict, Refusal> {
+        let market = self.market(id)?;
+        if market.status == MarketStatus::Closed {
+            return Err(Refusal::MarketClosed);
+        }
+        let at = market.own_open(account, order)?;
+        market.allows(persistence)?;
+        let (runner, side, size, price, _) = market.orders[at].unmatched();
+        if market.exposure_with(account, &[(runner, side, size, price, persistence)], Some(at)) > market.margin(account)
+        {
+            return Err(Refusal::PersistenceNotAllowed);
+        }
+        market.orders[at].persistence = persistence;
+        let (view, moves) = (market.view(&market.orders[at]), market.released(&[account]));
+        self.moved(id, &moves, CreditKind::Release, CollectKind::NonRunner);
+        Ok(Verdict::Order(view))
     }
 
     // -- cancels --
@@ -371,6 +415,7 @@ impl Cell {
             let cancelled = match held.instruction.action() {
                 Action::Place(order) => order.size,
                 Action::Replace(_) => Minor::ZERO,
+                Action::Batch(batch) => batch.orders[0].order.size,
             };
             return Ok(Verdict::Cancelled { order: None, cancelled, released: Minor(held.held) });
         }

@@ -2,17 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use stakehold_actors::domain::types::{AccountId, RunnerId, Side};
+use stakehold_actors::domain::types::{AccountId, Persistence, RunnerId, Side};
 
-use super::market::{Market, Unmatched, worst};
+use super::market::{Market, Order, Unmatched, worst};
 
 impl Market {
     /// The arguments are those of [`Market::exposure_with`].
-    pub fn reserve(&self, account: AccountId, more: Option<Unmatched>, without: Option<usize>) -> i64 {
+    pub fn reserve(&self, account: AccountId, more: &[Unmatched], without: Option<usize>) -> i64 {
         let open = self.stake(account).into_iter().flat_map(|stake| &stake.open);
         let open = open.filter(|at| Some(**at) != without).map(|at| &self.orders[*at]);
-        let unmatched: Vec<Unmatched> =
-            open.map(|order| (order.runner, order.side, order.remaining(), order.price)).chain(more).collect();
+        let unmatched: Vec<Unmatched> = open.map(Order::unmatched).chain(more.iter().copied()).collect();
         let worth: Vec<_> = self.live.iter().map(|runner| self.sure_profits(account, *runner, &unmatched)).collect();
         -worst(&worth, usize::from(self.definition.winners), false)
     }
@@ -24,18 +23,22 @@ impl Market {
             if self.orders[fill.back].account == account {
                 stakes.push((fill.price, fill.stake / 100 * 100));
                 lose -= fill.stake;
-            } else if self.orders[fill.lay].account == account {
+            }
+            if self.orders[fill.lay].account == account {
                 stakes.push((fill.price, -fill.stake));
                 lose += fill.stake;
             }
         }
-        for &(_, side, size, price) in unmatched.iter().filter(|order| order.0 == runner) {
+        let (mut sum, mut below) = (0, 100);
+        for &(_, side, size, price, persistence) in unmatched.iter().filter(|order| order.0 == runner) {
             match side {
                 Side::Back => lose -= size,
+                Side::Lay if persistence == Persistence::MarketOnClose => {
+                    sum -= i128::from(size) * i128::from(price - 100)
+                }
                 Side::Lay => stakes.push((price, -size)),
             }
         }
-        let (mut sum, mut below) = (0, 100);
         for price in stakes.iter().map(|(price, _)| *price).collect::<BTreeSet<u32>>() {
             let net: i64 = stakes.iter().filter(|(at, _)| *at >= price).map(|(_, stake)| stake).sum();
             sum += i128::from(net.min(0)) * i128::from(price - below);

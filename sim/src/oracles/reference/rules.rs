@@ -24,6 +24,11 @@ pub fn on_ladder(price: u32) -> bool {
     LADDER.iter().any(|(from, to, step)| (*from..=*to).contains(&price) && (price - from).is_multiple_of(*step))
 }
 
+/// All prices of the ladder, lowest first.
+pub fn ticks() -> impl Iterator<Item = u32> {
+    LADDER.into_iter().flat_map(|(from, to, step)| (from..to).step_by(step as usize)).chain([100_000])
+}
+
 /// What a layer puts up for a backer's stake.
 pub fn liability(stake: i64, price: u32) -> i64 {
     stake * (i64::from(price) - 100) / 100

@@ -67,8 +67,8 @@ fn exposures_are_those_of_the_rules() {
             view
         };
         let (back, lay) = (view(number * 2, Side::Back), view(number * 2 + 1, Side::Lay));
-        pitch.enter(case.one, &back);
-        pitch.enter(case.two, &lay);
+        pitch.enter(case.one, &back, false);
+        pitch.enter(case.two, &lay, false);
         pitch.fill(lay.order, back.order, 1_000, 300);
     };
     fill(&mut pitch, 1, 1);

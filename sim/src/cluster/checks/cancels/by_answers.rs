@@ -8,6 +8,7 @@ use stakehold_actors::{
 };
 
 use crate::{
+    cluster::checks::answers::reports,
     oracles::Violation,
     plan::{Fault, Plan, Tuning},
 };
@@ -76,14 +77,10 @@ impl ByAnswers {
                 }
                 Ok(())
             }
-            (
-                Request::Place { account, market, reference, .. }
-                | Request::PlaceWith { account, market, reference, .. },
-                Ok(Response::Placed { reports, .. }),
-            ) => {
-                for report in reports.iter().filter(|report| report.outcome.is_ok()) {
-                    let (reference, index) = (reference.clone(), report.index);
-                    let key = OrderKey { account: *account, market: *market, reference, index };
+            _ => {
+                let Some(first) = request.first_order() else { return Ok(()) };
+                for (index, _) in reports(answer).into_iter().filter(|(_, outcome)| outcome.is_ok()) {
+                    let key = OrderKey { index, ..first.clone() };
                     let cancelled = self.cancelled.get(&key);
                     if let Some(cancelled) = cancelled.filter(|cancelled| **cancelled > at + arrives_us) {
                         let message = format!(
@@ -95,7 +92,6 @@ impl ByAnswers {
                 }
                 Ok(())
             }
-            _ => Ok(()),
         }
     }
 }
