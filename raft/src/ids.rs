@@ -112,6 +112,8 @@ pub mod kind {
     pub const ACCOUNT: u8 = 1;
     /// A market is placed by its event, so that an event's markets share a cell.
     pub const EVENT: u8 = 2;
+    /// A user name is placed by its hash.
+    pub const USER_NAME: u8 = 3;
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The state machine that one Raft group replicates. [`Cell`] describes how to drive it.
 //!
-//! - Wallet commands: `accounts`, `fund`, `heartbeat`.
+//! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`.
 //! - Market commands: `orders`, `batch`, `cancel`, `lifecycle`, `settle`, `archive`.
 //! - Events, searches and reports: `catalogue`, `order_details`, `cleared`.
 //! - All money movement: `apply_context`.
@@ -22,6 +22,7 @@ mod fund;
 mod heartbeat;
 mod journal;
 mod lifecycle;
+mod logins;
 mod markets;
 mod order_details;
 mod orders;
@@ -68,6 +69,7 @@ use super::{
     funding::Funding,
     interruptions::{Interruption, Interruptions},
     ledger::{self, Checkpoint, Posting, Totals},
+    login::Logins,
     market::{Changes, Market},
     options::{MarketOptions, NonRunners},
     order_locator::OrderLocator,
@@ -130,6 +132,7 @@ pub struct Cell {
     events: Buckets<EventId, Event>,
     results: Buckets<AccountId, Results>,
     locator: Arc<OrderLocator>,
+    logins: Logins,
     /// This and the next are empty before [`format::BETTING_PRODUCTS`].
     expiries: Buckets<AccountId, Expiry>,
     cross: CrossIncome,
@@ -211,6 +214,7 @@ impl Cell {
             events: Buckets::default(),
             results: Buckets::default(),
             locator: Arc::default(),
+            logins: Logins::default(),
             expiries: Buckets::default(),
             cross: CrossIncome::default(),
             verdicts: Verdicts::default(),
@@ -326,6 +330,7 @@ impl Cell {
                 self.require_catalogue()?;
                 self.begin_reconciliation(ctx, market, Market::reconcile)
             }
+            Command::Login(command) => self.change_login(ctx.stamp, *command),
             Command::Marker { audit } => {
                 self.start_audit(ctx, audit);
                 Ok(Verdict::Done)

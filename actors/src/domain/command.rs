@@ -13,6 +13,7 @@ use super::{
     content::content,
     events::Event,
     ledger::{Checkpoint, Posting, Totals},
+    login::{LoginCommand, LoginOutcome},
     options::{MarketOptions, NonRunners},
     order_details::OrderRefs,
     types::{
@@ -339,6 +340,8 @@ pub enum Command {
     Reconcile {
         market: MarketId,
     },
+    /// Before format 11, this gives `WRONG_STATE`.
+    Login(Box<LoginCommand>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -395,6 +398,7 @@ pub enum Verdict {
     Heartbeat {
         expired_at: Option<Stamp>,
     },
+    Login(LoginOutcome),
 }
 
 /// A message between cells. The receiver can always apply it, so no business rule blocks a stream.

@@ -80,5 +80,8 @@ pub const CATALOGUE: u16 = 11;
 /// [cross-matching](super::cross) and the [starting price](super::starting_price).
 pub const BETTING_PRODUCTS: u16 = 11;
 
+/// A cell keeps [logins](super::login).
+pub const LOGINS: u16 = 11;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 11;

@@ -3,7 +3,7 @@
 //! - Interface: [`types`], [`command`], [`views`], [`records`], [`options`], and [`format`](mod@format) for versioning.
 //! - Catalogue and reports: [`events`], [`catalogue`], [`order_details`], [`cleared`], [`market_data`], with
 //!   [`filters`], [`paging`] and [`validation`].
-//! - Entities: a [`cell`] holds each [`wallet`] and [`market`], and a [`ledger`].
+//! - Entities: a [`cell`] holds each [`wallet`], [`login`] and [`market`], and a [`ledger`].
 //! - Trading: [`ladder`], [`book`], [`position`], `reserve`, [`settlement`], [`batch`], [`cross`],
 //!   [`starting_price`] with its `auction`.
 //! - Orders in flight: [`funding`], [`deadlines`], `interruptions`.
@@ -38,6 +38,7 @@ mod index;
 mod interruptions;
 pub mod ladder;
 pub mod ledger;
+pub mod login;
 pub mod market;
 pub mod market_data;
 pub mod options;

@@ -36,6 +36,7 @@ use crate::{
     domain::{
         catalogue::MarketState,
         cell::Cell,
+        login::{LoginOutcome, LoginRequest},
         types::{MarketId, Refusal},
     },
 };
@@ -169,6 +170,14 @@ impl Exchange {
         self.journals.read(cell, read).await
     }
 
+    /// Reads or changes a login. Checks no rights: the gateway decides which client may cause which request.
+    ///
+    /// # Errors
+    /// See [`ApiError`].
+    pub async fn login(&self, request: LoginRequest) -> Result<LoginOutcome, ApiError> {
+        leader::logins::request(&self.leaders, &request).await.map_err(Failure::into_api)
+    }
+
     /// The default deadline of a call that begins now, in milliseconds since the Unix epoch.
     pub fn usual_deadline(&self) -> u64 {
         self.router.default_deadline()
@@ -191,6 +200,9 @@ impl Exchange {
             R::Audit { cell, audit, begin } => Box::pin(self.auditor.serve_part(cell, audit, begin)).await,
             R::WholeAudit { within_ms } => Box::pin(self.auditor.coordinate(within_ms)).await.map(PeerResponse::from),
             R::Journal { cell, read } => Box::pin(self.journals.serve(cell, read)).await.map(PeerResponse::Journal),
+            R::Login(ref request) => {
+                Box::pin(leader::logins::serve(&self.leaders, request)).await.map(PeerResponse::Login)
+            }
             R::Stats { from, to } => Ok(PeerResponse::Stats(self.stats.local(from..to))),
             R::Status => Ok(PeerResponse::Status(self.status.report())),
             R::Follow { cell, after } => Box::pin(self.feeds.serve_relay(cell, after)).await,

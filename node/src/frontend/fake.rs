@@ -57,6 +57,8 @@ pub struct Fake {
     next: Mutex<VecDeque<Option<Result<Response, ApiError>>>>,
     tokens: Mutex<BTreeMap<[u8; 32], Principal>>,
     pub lease: Mutex<Lease>,
+    /// `None` while their cell is down.
+    pub logins: Mutex<Option<Logins>>,
     accounts: Mutex<BTreeMap<AccountId, String>>,
     pub market: Mutex<MarketView>,
     pub book: Mutex<BookView>,
@@ -77,6 +79,7 @@ impl Fake {
             next: Mutex::default(),
             tokens: Mutex::new(tokens),
             lease: Mutex::new(Lease::Held),
+            logins: Mutex::new(Some(Logins::default())),
             accounts: Mutex::new(BTreeMap::from([(ADA, "Ada".into())])),
             market: Mutex::new(market_view()),
             book: Mutex::new(empty_book()),
@@ -223,6 +226,15 @@ impl Fake {
 }
 
 impl Backend for Fake {
+    fn login(&self, request: LoginRequest) -> BoxFuture<'_, Result<LoginOutcome, ApiError>> {
+        let outcome = self.logins.lock().unwrap().as_mut().map(|logins| match request {
+            LoginRequest::Change(command) => logins.apply(ManualClock::default().now_ms(), *command),
+            LoginRequest::Owner(name) => LoginOutcome::Owner(logins.owner(name)),
+            LoginRequest::View(account) => LoginOutcome::View(Box::new(logins.view(account))),
+        });
+        Box::pin(std::future::ready(outcome.ok_or(ApiError::Unavailable)))
+    }
+
     fn call(&self, call: Call) -> BoxFuture<'static, Result<Response, ApiError>> {
         self.calls.lock().unwrap().push(call.clone());
         let planned = self.next.lock().unwrap().pop_front().flatten();

@@ -17,6 +17,7 @@
 //! - [`founding`]: the cluster's initial parameters.
 //! - [`pki`]: the cluster's certificate authority and node certificates.
 
+pub(crate) mod client_certificate;
 pub mod founding;
 pub mod pki;
 

@@ -9,7 +9,10 @@ use stakehold_actors::{
         journal::{JournalError, JournalRead},
         stats::ClusterStats,
     },
-    domain::types::MarketId,
+    domain::{
+        login::{LoginOutcome, LoginRequest},
+        types::MarketId,
+    },
     shell::{Exchange, FeedEvent},
 };
 use stakehold_raft::{CellId, journal::Page};
@@ -66,6 +69,10 @@ impl Backend for Gateway {
 
     fn stats(&self, seconds: u64) -> BoxFuture<'_, Result<ClusterStats, ApiError>> {
         self.0.stats(seconds).map(Ok).boxed()
+    }
+
+    fn login(&self, request: LoginRequest) -> BoxFuture<'_, Result<LoginOutcome, ApiError>> {
+        self.0.login(request).boxed()
     }
 
     fn ticket_key(&self) -> Option<[u8; 32]> {

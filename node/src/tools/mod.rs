@@ -4,6 +4,7 @@
 //! - [`recording`]: reads and generates recorded market streams.
 //! - [`replay`]: plays recordings against a cluster and checks the books.
 //! - [`kafka`]: copies the event stream to a Kafka topic.
+//! - [`logins`]: sets up passwords and keys.
 //! - [`bots`]: the demo's traders.
 //! - [`demo`]: the events and markets of `dev`.
 //! - [`harness`]: a local cluster of real processes, for tools and integration tests.
@@ -13,6 +14,7 @@ pub mod bots;
 pub(crate) mod demo;
 pub mod harness;
 pub mod kafka;
+pub(crate) mod logins;
 pub mod recording;
 pub mod replay;
 

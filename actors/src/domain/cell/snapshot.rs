@@ -19,6 +19,7 @@
 //! wallets' refusals; journal                           format 11
 //! buckets of events, of results; order locator         format 11
 //! buckets of heartbeat expiries; cross income          format 11
+//! logins                                               format 11
 //! ```
 //!
 //! The parts are concatenated postcard values, except for verdicts. Before format 3 those are buckets. Since then they
@@ -36,6 +37,7 @@ use crate::domain::{
     filed_details::DetailTree,
     format,
     funding::Funding,
+    login::Logins,
     market::{Changes, Market},
     references::References,
     types::MarketId,
@@ -99,6 +101,7 @@ impl Cell {
         let products = (format >= format::BETTING_PRODUCTS)
             .then(|| self.expiries.chunks().chain(iter::once_with(|| bytes(&self.cross))));
         let tail = tail.chain(products.into_iter().flatten());
+        let tail = tail.chain((format >= format::LOGINS).then(|| self.logins.chunks()).into_iter().flatten());
         Box::new(parts.chain(tail).flat_map(split_chunk))
     }
 
@@ -204,6 +207,8 @@ impl Cell {
             expiries = Buckets::read(rest).map_err(|e| format!("the snapshot's heartbeats are unreadable: {e}"))?;
             cross = take(rest, "income from cross-matching")?;
         }
+        let logins = if format >= format::LOGINS { Logins::read(rest) } else { Ok(Logins::default()) };
+        let logins = logins.map_err(|e| format!("the snapshot's logins are unreadable: {e}"))?;
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));
         }
@@ -222,6 +227,7 @@ impl Cell {
             recorder,
             events,
             results,
+            logins,
             locator,
             expiries,
             cross,

@@ -22,7 +22,7 @@ use tokio::sync::{Mutex, Notify};
 use super::MostlyOne;
 use crate::{
     api::ApiError,
-    domain::command::Command,
+    domain::{command::Command, login::LoginAction},
     shell::{failure::BUSY, limits::Limits},
 };
 
@@ -35,6 +35,8 @@ pub const FUNDING_WAIT_MAX: Duration = Duration::from_secs(1);
 /// Decides how much of the capacity a call may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Priority {
+    /// Any client can cause these, so they are shed first.
+    Login,
     NewOrder,
     /// Holds capacity here for one commit, while its order holds capacity in the market's cell.
     Funding,
@@ -48,6 +50,17 @@ impl Priority {
         match command {
             Command::Execute { .. } => Self::NewOrder,
             Command::Fund(_) => Self::Funding,
+            Command::Login(login) => match login.action {
+                LoginAction::Disable | LoginAction::RemoveKey { .. } => Self::Operator,
+                // Shedding `Finish` would leave a correct password counted as a failure.
+                LoginAction::Finish { .. } | LoginAction::End { .. } => Self::Other,
+                LoginAction::Begin { .. }
+                | LoginAction::KeepAlive { .. }
+                | LoginAction::ClaimName(_)
+                | LoginAction::SetPassword { .. }
+                | LoginAction::SetProfile(_)
+                | LoginAction::AddKey { .. } => Self::Login,
+            },
             Command::Withdraw { .. }
             | Command::Heartbeat { .. }
             | Command::RenewHeartbeat { .. }
@@ -228,6 +241,7 @@ impl AdmissionControl {
     pub fn admit(&self, priority: Priority) -> Result<Permit, ApiError> {
         let capacity = &self.0;
         let limit = match priority {
+            Priority::Login => capacity.limit.div_ceil(4),
             Priority::NewOrder => capacity.orders.limit_for_new_calls(),
             Priority::Funding => capacity.fundings.limit_for_new_calls(),
             Priority::Other => capacity.limit,

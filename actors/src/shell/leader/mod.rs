@@ -18,6 +18,7 @@ mod formats;
 pub mod funding;
 mod in_flight;
 mod instructions;
+pub mod logins;
 pub mod maintenance;
 mod market;
 mod order;

@@ -12,6 +12,7 @@ use crate::{
     domain::{
         catalogue::MarketState,
         command::{AuditPart, Fund},
+        login::{LoginOutcome, LoginRequest},
     },
     shell::failure::Failure,
 };
@@ -42,6 +43,8 @@ pub enum PeerRequest {
     Journal { cell: CellId, read: JournalRead },
     /// The node's statistics from one Unix second up to, but excluding, another.
     Stats { from: u64, to: u64 },
+    /// For the leader of the request's cell.
+    Login(LoginRequest),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -62,6 +65,7 @@ pub enum PeerResponse {
     Stats(Vec<(u64, Counts)>),
     /// From format 11 on: a cell's part of an audit, and its income from cross-matching, which is not zero.
     AuditWith(AuditPart, i128),
+    Login(LoginOutcome),
 }
 
 impl From<(Response, Details)> for PeerResponse {

@@ -11,6 +11,7 @@
 //! - [`special`]: the few routes that are not a single call.
 //! - [`reads`]: those among them that combine or filter reads.
 //! - [`cluster`]: those for the status and for stopping nodes.
+//! - [`logins`]: those for passwords and keys.
 //! - [`console`]: the web console's files.
 //! - [`openapi`]: the document generated from the route table.
 //! - [`error_codes`]: the errors that each operation can return.
@@ -35,6 +36,7 @@ pub mod http3;
 mod idempotency;
 pub mod input;
 mod lifetime;
+mod logins;
 pub mod openapi;
 mod query;
 mod reads;

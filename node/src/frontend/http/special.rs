@@ -16,7 +16,7 @@ use super::{
     answer::{Reply, authenticated},
     call, cluster, idempotency,
     input::Input,
-    openapi, reads,
+    logins, openapi, reads,
     routes::{Answer, Special},
     streams::StreamRequest,
 };
@@ -116,6 +116,7 @@ impl Api {
             Special::DevNodes => cluster::control(self, &input, NodeCommand::List).await,
             Special::StopNode => cluster::control(self, &input, NodeCommand::Stop(input.number("node")?)).await,
             Special::StartNode => cluster::control(self, &input, NodeCommand::Start(input.number("node")?)).await,
+            Special::Login(route) => Box::pin(logins::serve(self, route, authenticated(context)?, &input)).await,
             Special::Live => Ok(health(if self.backend.live() {
                 Ok(())
             } else {

@@ -27,6 +27,7 @@ use super::{
     events::Events,
     feed::Feeds,
     limits::{Buckets, InFlight, Limits, Permit, Share, Shares},
+    login::Logins,
     metrics::Metrics,
     request_id::Ids,
     unread::Unread,
@@ -62,6 +63,7 @@ pub struct Api {
     pub unread: Unread,
     buckets: Buckets,
     pub(super) efforts: Efforts,
+    pub(super) logins: Logins,
     /// Ends feeds when the node drains.
     pub stop: CancellationToken,
     ids: Ids,
@@ -106,6 +108,7 @@ impl Api {
             unread: Unread::new(limits.unread_bytes_max),
             buckets: Buckets::new(limits.account_rate, limits.account_burst),
             efforts: Efforts::new(&limits),
+            logins: Logins::default(),
             ids: Ids::new(entropy.next_u64()),
             catalogue_seen: AtomicBool::new(false),
             cors_origins: OnceLock::new(),

@@ -32,15 +32,20 @@ impl std::fmt::Debug for TokenHash {
 
 /// Generates a token. In production, `entropy` must be the operating system's generator.
 pub fn new_token(principal: Principal, entropy: &dyn Entropy) -> String {
-    let mut secret = [0u8; 32];
-    for chunk in secret.chunks_exact_mut(8) {
-        chunk.copy_from_slice(&entropy.next_u64().to_le_bytes());
-    }
-    let secret = blake3::Hash::from_bytes(secret).to_hex();
+    let secret = new_secret(entropy);
     match principal {
         Principal::Operator => format!("sh_op_{secret}"),
         Principal::Account(account) => format!("sh_acct_{account}_{secret}"),
     }
+}
+
+/// 256 random bits in hex.
+pub(super) fn new_secret(entropy: &dyn Entropy) -> String {
+    let mut secret = [0u8; 32];
+    for chunk in secret.chunks_exact_mut(8) {
+        chunk.copy_from_slice(&entropy.next_u64().to_le_bytes());
+    }
+    blake3::Hash::from_bytes(secret).to_string()
 }
 
 /// The principal named in a well-formed token. The claim is unverified until the token's hash has been looked up.

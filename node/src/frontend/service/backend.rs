@@ -10,7 +10,11 @@ use stakehold_actors::{
         journal::{JournalError, JournalRead},
         stats::ClusterStats,
     },
-    domain::{catalogue::MarketState, types::MarketId},
+    domain::{
+        catalogue::MarketState,
+        login::{LoginOutcome, LoginRequest},
+        types::MarketId,
+    },
 };
 use stakehold_raft::{CellId, Cells, journal::Page};
 
@@ -67,6 +71,11 @@ pub trait Backend: Send + Sync + 'static {
     /// The cluster's activity in the last `seconds`.
     fn stats(&self, _seconds: u64) -> BoxFuture<'_, Result<ClusterStats, ApiError>> {
         Box::pin(async { Err(ApiError::Unavailable) })
+    }
+
+    /// Reads or changes a login, without checking rights.
+    fn login(&self, _request: LoginRequest) -> BoxFuture<'_, Result<LoginOutcome, ApiError>> {
+        Box::pin(async { Err(ApiError::Invalid("This node keeps no logins.".into())) })
     }
 
     /// The cluster's key for stream tickets, once one has been issued.

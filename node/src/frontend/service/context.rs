@@ -10,6 +10,7 @@ use super::{
     Api,
     api::ACCOUNT_STREAMS_MAX,
     limits::{Permit, Share},
+    login::{LoginError, sessions::Proof},
     ticket,
 };
 use crate::protocol::order_pages::Orders;
@@ -30,7 +31,7 @@ const EVENTS_COST: u32 = 16;
 /// [`admit`](Self::admit) or [`confirm_token`](Self::confirm_token) early. The context remembers those steps and does
 /// not repeat them. Dropping it releases the in-flight slot.
 pub(crate) struct RequestContext<'a> {
-    api: &'a Api,
+    pub(super) api: &'a Api,
     caller: Caller,
     request_id: u64,
     /// The part of the next operation's cost that has been charged already.
@@ -43,13 +44,31 @@ pub(crate) struct RequestContext<'a> {
 #[derive(Clone, Copy)]
 pub(crate) struct Caller {
     principal: Principal,
-    token_hash: [u8; 32],
+    credential: Credential,
+}
+
+#[derive(Clone, Copy)]
+enum Credential {
+    /// A bearer token's hash.
+    Token([u8; 32]),
+    Session(Proof),
 }
 
 impl Caller {
     /// Whether the token has not been revoked. Streams check this before they send anything.
     pub fn is_valid(&self, api: &Api) -> bool {
-        api.backend.principal(&self.token_hash) == Some(self.principal)
+        match &self.credential {
+            Credential::Token(hash) => api.backend.principal(hash) == Some(self.principal),
+            Credential::Session(proof) => api.is_leased(proof).is_ok(),
+        }
+    }
+
+    /// A session can issue neither tokens nor tickets.
+    fn token_hash(&self) -> Result<[u8; 32], ApiError> {
+        match self.credential {
+            Credential::Token(hash) => Ok(hash),
+            Credential::Session(_) => Err(ApiError::Forbidden),
+        }
     }
 
     pub fn principal(&self) -> Principal {
@@ -86,15 +105,27 @@ impl<'a> RequestContext<'a> {
     /// Starts a request that carries a bearer token.
     pub async fn authenticate(api: &'a Api, token: &str, request_id: u64) -> Result<Self, CallError> {
         let (principal, token_hash) = api.look_up_token(token).await?.ok_or(CallError::InvalidToken)?;
-        Ok(Self::new(api, Caller { principal, token_hash }, request_id))
+        Ok(Self::new(api, Caller { principal, credential: Credential::Token(token_hash) }, request_id))
+    }
+
+    /// Starts a request that carries a session's token. `app_key`, if given, must be one of the account's.
+    pub async fn from_session(
+        api: &'a Api,
+        app_key: Option<&str>,
+        session: &str,
+        request_id: u64,
+    ) -> Result<Self, LoginError> {
+        let proof = api.check_session(session, app_key).await?;
+        let caller = Caller { principal: Principal::Account(proof.account), credential: Credential::Session(proof) };
+        Ok(Self::new(api, caller, request_id))
     }
 
     /// Starts a request that carries a [ticket]. The front end must allow this for streams only.
     pub fn redeem(api: &'a Api, text: &str, request_id: u64) -> Result<Self, CallError> {
         let token_hash = api.backend.ticket_key().and_then(|key| ticket::verify(&key, text, api.clock.now_ms()));
-        match token_hash
-            .and_then(|token_hash| Some(Caller { principal: api.backend.principal(&token_hash)?, token_hash }))
-        {
+        match token_hash.and_then(|token_hash| {
+            Some(Caller { principal: api.backend.principal(&token_hash)?, credential: Credential::Token(token_hash) })
+        }) {
             Some(caller) => Ok(Self::new(api, caller, request_id)),
             None if api.backend.knows_tokens() => Err(CallError::InvalidTicket),
             None => Err(ApiError::Unavailable.into()),
@@ -197,30 +228,35 @@ impl<'a> RequestContext<'a> {
         self.charge(1)?;
         let key = self.api.backend.ensure_ticket_key().await?;
         let expires = self.api.clock.now_ms() + ticket::LIFETIME_MS;
-        Ok((ticket::sign(&key, &self.caller.token_hash, expires), expires))
+        Ok((ticket::sign(&key, &self.caller.token_hash()?, expires), expires))
     }
 
     /// Issues an additional token for the operator or an existing account.
     pub async fn issue_token(&mut self, owner: Principal) -> Result<String, CallError> {
         self.check_token_change().await?;
         self.require_existing(owner).await?;
-        Ok(self.api.issue_token(owner, self.caller.token_hash).await?)
+        Ok(self.api.issue_token(owner, self.caller.token_hash()?).await?)
     }
 
     /// Issues a token for an account that was just created, without reading it again.
     pub async fn issue_first_token(&mut self, created: &AccountView) -> Result<String, CallError> {
         self.check_token_change().await?;
-        Ok(self.api.issue_token(Principal::Account(created.account), self.caller.token_hash).await?)
+        Ok(self.api.issue_token(Principal::Account(created.account), self.caller.token_hash()?).await?)
     }
 
-    /// Revokes all of `owner`'s tokens except this request's, so that the operator cannot be locked out.
+    /// Revokes all of `owner`'s tokens except this request's, so that the operator cannot be locked out. An account
+    /// also loses its login.
     pub async fn revoke_tokens(&mut self, owner: Principal) -> Result<(), CallError> {
         self.check_token_change().await?;
         self.require_existing(owner).await?;
-        Ok(self.api.backend.revoke_tokens(owner, Some(self.caller.token_hash)).await?)
+        self.api.backend.revoke_tokens(owner, Some(self.caller.token_hash()?)).await?;
+        match owner {
+            Principal::Account(account) => self.disable_login(account).await,
+            Principal::Operator => Ok(()),
+        }
     }
 
-    async fn check_token_change(&mut self) -> Result<(), CallError> {
+    pub(super) async fn check_token_change(&mut self) -> Result<(), CallError> {
         self.charge(1)?;
         self.require_operator()?;
         self.admit()?;
@@ -251,7 +287,7 @@ impl<'a> RequestContext<'a> {
     }
 
     /// Charges the rest of an operation's cost, and uses up the prepayment.
-    fn charge(&mut self, cost: u32) -> Result<(), CallError> {
+    pub(super) fn charge(&mut self, cost: u32) -> Result<(), CallError> {
         self.prepay(cost)?;
         self.prepaid = 0;
         Ok(())
@@ -268,7 +304,10 @@ impl<'a> RequestContext<'a> {
     /// Checks the token under the lease; see [`Api::confirm_token`].
     pub async fn confirm_token(&mut self) -> Result<(), CallError> {
         if !self.token_confirmed {
-            self.api.confirm_token(self.caller.token_hash).await?;
+            match &self.caller.credential {
+                Credential::Token(hash) => self.api.confirm_token(*hash).await?,
+                Credential::Session(proof) => Box::pin(self.api.confirm_session(proof)).await?,
+            }
             self.token_confirmed = true;
         }
         Ok(())

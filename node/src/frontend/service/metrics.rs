@@ -1,6 +1,7 @@
 //! Collects and encodes the metrics of the front ends and the backend.
 
 mod format;
+mod logins;
 pub(super) mod streams;
 
 use std::{
@@ -59,6 +60,7 @@ struct Counts {
     native: [AtomicU64; 2],
     in_flight: AtomicU64,
     feeds: AtomicU64,
+    logins: logins::LoginMetrics,
     streams: Arc<StreamMetrics>,
     /// Certificate expiry in seconds since the Unix epoch; 0 until set.
     certificates_end: AtomicU64,
@@ -92,6 +94,7 @@ impl Metrics {
             native: Default::default(),
             in_flight: AtomicU64::new(0),
             feeds: AtomicU64::new(0),
+            logins: logins::LoginMetrics::default(),
             streams: Arc::default(),
             certificates_end: AtomicU64::new(0),
         });
@@ -115,6 +118,10 @@ impl Metrics {
     pub fn connection(&self) -> Connection<'_> {
         self.counts.connections.fetch_add(1, Ordering::Relaxed);
         Connection(&self.counts.connections)
+    }
+
+    pub(super) fn logins(&self) -> &logins::LoginMetrics {
+        &self.counts.logins
     }
 
     pub(super) fn streams(&self) -> Arc<StreamMetrics> {
@@ -216,6 +223,7 @@ impl Collector for Counts {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut to = Encoder(encoder);
         self.front(&mut to)?;
+        self.logins.encode(&mut to)?;
         self.streams.encode(&mut to)?;
         streams::journals(&mut to, &self.backend.journal_sizes())?;
         node(&mut to, &self.backend.gauges())?;

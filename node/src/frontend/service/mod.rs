@@ -4,6 +4,7 @@
 //! - [`Api`]: the shared state, and the individual steps.
 //! - [`backend`]: what the front ends need from the node.
 //! - [`auth`]: bearer tokens.
+//! - [`login`]: passwords, sessions and application keys.
 //! - [`limits`]: rate and concurrency limits.
 //! - [`effort`]: charges for calls whose cost is known only afterwards.
 //! - [`request_id`]: generates request ids.
@@ -26,6 +27,7 @@ pub(crate) mod events;
 pub mod feed;
 pub(crate) mod follow;
 pub mod limits;
+pub(crate) mod login;
 pub mod metrics;
 pub mod request_id;
 mod ticket;

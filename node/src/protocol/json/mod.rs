@@ -2,6 +2,7 @@
 //! the Unix epoch. Server and client share these types, and their doc comments become OpenAPI descriptions.
 //!
 //! - [`accounts`]: wallets, statements and tokens.
+//! - [`logins`]: passwords, keys and profiles.
 //! - [`markets`], [`new_market`]: definitions and results.
 //! - [`catalogue`]: sporting events, and updates of markets.
 //! - [`market_list`]: lists of markets.
@@ -35,6 +36,7 @@ pub mod cluster;
 pub mod dev;
 pub mod events;
 pub(crate) mod lenient;
+pub(crate) mod logins;
 pub mod market_data;
 mod market_list;
 pub mod markets;

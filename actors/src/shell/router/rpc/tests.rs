@@ -98,6 +98,7 @@ fn request_encoding_is_stable() {
             "call again": PeerRequest::CallAgain { .. } => PeerRequest::CallAgain { cell: CELL, call: call.clone(), first_sent: 300 },
             "journal": PeerRequest::Journal { .. } => PeerRequest::Journal { cell: CELL, read: JournalRead::After(POSITION) },
             "stats": PeerRequest::Stats { .. } => PeerRequest::Stats { from: 1, to: 2 },
+            "login": PeerRequest::Login(_) => PeerRequest::Login(LoginRequest::View(AccountId(7))),
         });
     });
 }
@@ -128,6 +129,7 @@ fn response_encoding_is_stable() {
             "journal": PeerResponse::Journal(_) => PeerResponse::Journal(Ok(Page::empty(POSITION))),
             "told with": PeerResponse::FeedBatchWith(..) => PeerResponse::FeedBatchWith(feed_batch(), Vec::new()),
             "stats": PeerResponse::Stats(_) => PeerResponse::Stats(vec![(9, Counts { calls: 1, errors: 2, bets: 3, refusals: 4, matched: 5, ..Counts::default() })]),
+            "login": PeerResponse::Login(_) => PeerResponse::Login(LoginOutcome::Key(3)),
         });
         variants!(lines, Failure {
             "error": Failure::Api(_) => Failure::Api(ApiError::Refused(Refusal::InsufficientFunds)),

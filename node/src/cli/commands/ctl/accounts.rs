@@ -6,7 +6,7 @@ use stakehold_actors::{
     domain::types::{AccountId, Minor, Reference},
 };
 
-use super::{Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, cleared, parse, show, unexpected};
+use super::{Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, cleared, logins, parse, show, unexpected};
 use crate::{
     client::{ClientError, target::renew_token},
     protocol::{bounds::ACCOUNTS_MAX, json::accounts::IssuedToken, rule_texts::DISCOUNT},
@@ -97,7 +97,7 @@ pub enum AccountsCommand {
         /// The account's number.
         #[arg(value_parser = parse::account)]
         account: AccountId,
-        /// Revoke all of the account's earlier tokens.
+        /// Revoke all of the account's earlier tokens, and remove its password and keys.
         #[arg(long)]
         only: bool,
     },
@@ -115,6 +115,8 @@ pub enum AccountsCommand {
         #[arg(long)]
         before: Option<u64>,
     },
+    #[command(flatten)]
+    Login(logins::LoginCommand),
 }
 
 pub async fn run(session: &Session<'_>, command: AccountsCommand) -> Result<Output, ClientError> {
@@ -143,6 +145,7 @@ pub async fn run(session: &Session<'_>, command: AccountsCommand) -> Result<Outp
             transfer(session, Request::Withdraw { account, amount, reference }, "Paid out").await
         }
         AccountsCommand::Cleared(args) => cleared::run(session, args).await,
+        AccountsCommand::Login(command) => logins::run(session, command).await,
         AccountsCommand::Token { account, only } => token(session, account, only).await,
         AccountsCommand::Statement { account, limit, before } => {
             let account = session.account(account, "stakehold ctl accounts statement ACCOUNT")?;

@@ -1,6 +1,6 @@
 //! `stakehold ctl`: the command-line client of a running cluster.
 //!
-//! - [`accounts`], [`markets`], [`orders`], [`cluster`], [`events`]: the commands.
+//! - [`accounts`], [`logins`], [`markets`], [`orders`], [`cluster`], [`events`]: the commands.
 //! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`], [`book`],
 //!   [`starting_price`]: further commands. [`hook`]: market operations for test harnesses.
 //! - [`parse`]: argument parsers. [`selection`]: shared filters. [`show`]: tables and JSON.
@@ -19,6 +19,7 @@ mod failure;
 mod hook;
 mod invocation;
 mod local_status;
+mod logins;
 mod market_catalogue;
 mod market_data;
 mod markets;

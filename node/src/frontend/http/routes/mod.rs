@@ -9,6 +9,7 @@ mod catalogue;
 mod cleared;
 mod cluster;
 mod dev;
+mod logins;
 mod market_data;
 mod markets;
 mod node;
@@ -20,6 +21,7 @@ use hyper::Method;
 use stakehold_actors::api::Request;
 use utoipa::ToSchema;
 
+pub use self::logins::LoginRoute;
 use super::{
     input::{Input, ME},
     openapi::Schemas,
@@ -99,6 +101,7 @@ pub enum Special {
     StopNode,
     StartNode,
     Book,
+    Login(LoginRoute),
 }
 
 /// Name and description of a query parameter.
@@ -223,6 +226,12 @@ pub static ROUTES: &[Route] = &[
     tokens::REVOKE_TOKENS,
     tokens::ISSUE_OPERATOR_TOKEN,
     tokens::REVOKE_OPERATOR_TOKENS,
+    logins::SET_PASSWORD,
+    logins::SET_PROFILE,
+    logins::ADD_KEY,
+    logins::SHOW,
+    logins::REVOKE_KEY,
+    logins::DISABLE,
     accounts::DEPOSIT,
     accounts::WITHDRAW,
     accounts::SET_CAP,

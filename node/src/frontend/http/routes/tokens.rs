@@ -20,7 +20,7 @@ pub(super) const REVOKE_TOKENS: Route = route(
     Method::DELETE,
     "/v1/accounts/{account}/tokens",
     "revoke_tokens",
-    "Revoke all tokens of an account",
+    "Revoke all tokens of an account, and disable its login",
     Act::Special(Special::RevokeTokens),
 )
 .operator();

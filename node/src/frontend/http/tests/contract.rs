@@ -130,6 +130,8 @@ pub(super) fn body(name: &str) -> Value {
         "remove_runner" => json!({"runner": 2, "factor": 20000}),
         "create_account" => json!({"name": "Bob"}),
         "deposit" | "withdraw" => json!({"amount": 1000, "reference": "d-1"}),
+        "set_password" => json!({"user": "bot", "password": "long enough"}),
+        "add_key" => json!({"name": "bot"}),
         "set_cap" => json!({"cap": 100_000}),
         "set_discount" => json!({"discount_bp": 2_500}),
         _ => json!({}),

@@ -50,6 +50,7 @@ pub(super) fn sample_path(route: &Route) -> String {
         .replace("{account}", "7")
         .replace("{event}", "1")
         .replace("{node}", "1")
+        .replace("{key}", "1")
 }
 
 pub(crate) async fn served() -> Served {

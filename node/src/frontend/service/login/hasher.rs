@@ -1,0 +1,94 @@
+//! Argon2id on one thread of low priority, so that a flood of logins cannot starve matching.
+
+use std::{
+    sync::{Arc, OnceLock, mpsc},
+    thread,
+};
+
+use argon2::{Algorithm, Argon2, Params, Version};
+use stakehold_actors::{
+    api::ApiError,
+    domain::login::{Digest, PasswordHash},
+};
+use subtle::ConstantTimeEq as _;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
+
+use super::BUSY;
+
+const MEMORY_KIB: u32 = 19 * 1024;
+const PASSES: u32 = 2;
+const QUEUE_MAX: usize = 32;
+
+type Job = Box<dyn FnOnce() + Send>;
+
+pub(super) struct Hasher {
+    places: Arc<Semaphore>,
+    /// The thread starts with the first login and ends with the node.
+    jobs: OnceLock<mpsc::Sender<Job>>,
+}
+
+/// The right to one hash. A queued job keeps its place even if its client has gone.
+pub(super) struct Place {
+    permit: OwnedSemaphorePermit,
+    jobs: mpsc::Sender<Job>,
+}
+
+impl Default for Hasher {
+    fn default() -> Self {
+        Self { places: Arc::new(Semaphore::new(QUEUE_MAX)), jobs: OnceLock::new() }
+    }
+}
+
+impl Hasher {
+    pub fn enter(&self) -> Result<Place, ApiError> {
+        let permit = self.places.clone().try_acquire_owned().map_err(|_| BUSY)?;
+        let jobs = match self.jobs.get() {
+            Some(jobs) => jobs,
+            None => start().map(|jobs| self.jobs.get_or_init(|| jobs)).map_err(|_| BUSY)?,
+        };
+        Ok(Place { permit, jobs: jobs.clone() })
+    }
+}
+
+fn start() -> std::io::Result<mpsc::Sender<Job>> {
+    let (sender, jobs) = mpsc::channel::<Job>();
+    thread::Builder::new().name("login".into()).spawn(move || {
+        // Elsewhere, the priority belongs to the whole process.
+        if cfg!(target_os = "linux")
+            && let Err(error) = rustix::process::nice(10)
+        {
+            tracing::warn!(%error, "password hashing runs at normal priority");
+        }
+        jobs.into_iter().for_each(|job| job());
+    })?;
+    Ok(sender)
+}
+
+impl Place {
+    pub async fn hash(self, password: &str, salt: [u8; 16]) -> Result<PasswordHash, ApiError> {
+        let like = PasswordHash { memory_kib: MEMORY_KIB, passes: PASSES, salt, output: Digest([0; 32]) };
+        Ok(PasswordHash { output: self.derive(password, like).await?, ..like })
+    }
+
+    pub async fn verify(self, password: &str, stored: PasswordHash) -> Result<bool, ApiError> {
+        Ok(self.derive(password, stored).await?.0.ct_eq(&stored.output.0).into())
+    }
+
+    async fn derive(self, password: &str, like: PasswordHash) -> Result<Digest, ApiError> {
+        let (Self { permit, jobs }, password) = (self, password.to_owned());
+        let (reply, result) = oneshot::channel();
+        let job = move || {
+            let _ = reply.send(argon2id(&password, &like));
+            drop(permit);
+        };
+        jobs.send(Box::new(job)).map_err(|_| BUSY)?;
+        result.await.ok().and_then(Result::ok).ok_or(BUSY)
+    }
+}
+
+fn argon2id(password: &str, like: &PasswordHash) -> argon2::Result<Digest> {
+    let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, Params::new(like.memory_kib, like.passes, 1, None)?);
+    let mut output = [0; 32];
+    argon2.hash_password_into(password.as_bytes(), &like.salt, &mut output)?;
+    Ok(Digest(output))
+}
