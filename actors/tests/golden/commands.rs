@@ -8,6 +8,7 @@ use stakehold_actors::{
     domain::{
         cell::Cell,
         command::{Command, Fund},
+        login::{LoginAction, LoginCommand},
         options::{MarketOptions, NonRunners},
         types::{EventId, MarketDefinition, MarketResult, Minor, Persistence, RunnerDefinition, RunnerId, WinFraction},
     },
@@ -130,6 +131,8 @@ fn command_encoding_is_stable() {
             "renew heartbeat": Command::RenewHeartbeat { .. } =>
                 Command::RenewHeartbeat { account: ACCOUNT, timeout_ms: 10_000, nonce: 9 },
             "reconcile": Command::Reconcile { .. } => Command::Reconcile { market: MARKET },
+            "login": Command::Login(_) =>
+                Command::Login(Box::new(LoginCommand { account: ACCOUNT, action: LoginAction::RemoveKey { id: 3 } })),
         });
     });
 }

@@ -9,6 +9,7 @@ import { table } from "../ui/table.js";
 import { balances, openTransfer, statement } from "../ui/wallet.js";
 import { openCap, openDiscount, openNewAccount } from "./account-forms.js";
 import { searchCard, tidy } from "./controls.js";
+import { loginCard } from "./login.js";
 
 const PAGE_ROWS = 50;
 const SCAN_ROWS = 1000;
@@ -101,5 +102,5 @@ export function accountDetailScreen(root, signal, [id]) {
       button("Set discount", () => openDiscount(account, done))),
     balances(account),
   ], POLL_MS);
-  root.append(view.element, card("Statement", lines.element, button("Refresh", done)));
+  root.append(view.element, loginCard(signal, id), card("Statement", lines.element, button("Refresh", done)));
 }

@@ -61,3 +61,10 @@ interface Audit extends Record<LedgerClass, number> {
 type AccountSummary = Pick<Account, "account" | "name" | "available" | "in_markets" | "owed">;
 type SportingEvent = { event: number; name: string; sport?: Category | null };
 type MarketResult = NonNullable<Market["result"]>;
+
+interface Login {
+  user: string | null;
+  sessions: number;
+  locked_until: number | null;
+  keys: { key: number; kind: string; name: string; created: number }[];
+}

@@ -58,3 +58,19 @@ def test_the_form_signs_in_until_the_token_is_revoked(cluster, new_page):
     cluster.call("DELETE", f"/accounts/{account.id}/tokens")
     expect(page.get_by_text("has been revoked")).to_be_visible()
     expect(page.locator("#balance")).to_have_count(0)
+
+
+def test_the_operator_sets_up_and_withdraws_a_login(cluster, visit):
+    account = cluster.new_account()
+    page = visit(cluster, f"/operator/accounts/{account.id}")
+    button(page, "Set password").click()
+    page.get_by_label("User name").fill("Bot-1")
+    page.get_by_label("New password").fill("long enough")
+    for name in "Confirm", "New key", "Confirm":
+        button(page, name).click()
+    expect(page.get_by_text("Shown only once")).to_contain_text("sh_app_")
+    login = cluster.get(f"/accounts/{account.id}/login")
+    assert (login["user"], len(login["keys"])) == ("bot-1", 1)
+    for name in "Revoke", "Confirm", "Disable", "Confirm":
+        button(page, name).click()
+    expect(page.get_by_text("No password")).to_be_visible()

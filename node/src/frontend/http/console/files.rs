@@ -32,6 +32,7 @@ pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
     "operator/controls.js",
     "operator/failover.js",
     "operator/health.js",
+    "operator/login.js",
     "operator/market.js",
     "operator/markets.js",
     "operator/money.js",

@@ -1,1 +1,96 @@
+use std::sync::Arc;
 
+use stakehold_actors::{api::Request, domain::login::SESSION_MS};
+use tokio_util::sync::CancellationToken;
+
+use super::*;
+use crate::frontend::{
+    fake::{ADA, Counting, Fake, ManualClock, OPERATOR_TOKEN},
+    service::{CallError, RequestContext, limits::Limits},
+};
+
+const ATTEMPT: Attempt<'_> = Attempt {
+    user: "bot",
+    password: "long enough",
+    certificate: None,
+    address: IpAddr::V4(std::net::Ipv4Addr::LOCALHOST),
+};
+
+/// Two nodes of one cluster, and a session that both have seen.
+struct Rig {
+    fake: Arc<Fake>,
+    clock: Arc<ManualClock>,
+    nodes: [Arc<Api>; 2],
+    session: String,
+}
+
+impl Rig {
+    async fn new() -> Self {
+        let (fake, clock, entropy) = (Fake::new(), Arc::new(ManualClock::default()), Arc::new(Counting::default()));
+        let node =
+            |()| Api::new(fake.clone(), clock.clone(), entropy.clone(), Limits::default(), CancellationToken::new());
+        let nodes = [(); 2].map(node);
+        let mut operator = RequestContext::authenticate(&nodes[0], OPERATOR_TOKEN, 0).await.unwrap();
+        operator.set_password(ADA, ATTEMPT.user, ATTEMPT.password).await.unwrap();
+        drop(operator);
+        let rig = Self { session: nodes[0].log_in(ATTEMPT).await.unwrap(), fake, clock, nodes };
+        assert!(rig.enter(0).await.is_ok() && rig.enter(1).await.is_ok());
+        rig
+    }
+
+    async fn enter(&self, node: usize) -> Result<RequestContext<'_>, LoginError> {
+        RequestContext::from_session(&self.nodes[node], None, &self.session, 0).await
+    }
+}
+
+#[tokio::test]
+async fn a_logout_reaches_another_node_within_a_lease() {
+    let rig = Rig::new().await;
+    rig.nodes[0].log_out(&rig.session).await.unwrap();
+    assert_eq!(rig.enter(0).await.err(), Some(LoginError::InvalidSession));
+    rig.clock.passed_ms.store(5_000, Relaxed);
+    assert_eq!(rig.enter(1).await.err(), Some(LoginError::InvalidSession));
+}
+
+#[tokio::test]
+async fn use_does_not_extend_a_session() {
+    let rig = Rig::new().await;
+    rig.clock.passed_ms.store(SESSION_MS - 1, Relaxed);
+    let caller = rig.enter(0).await.unwrap().caller();
+    rig.clock.passed_ms.store(SESSION_MS, Relaxed);
+    assert!(!caller.is_valid(&rig.nodes[0]));
+    assert_eq!(rig.enter(0).await.err(), Some(LoginError::InvalidSession));
+}
+
+#[tokio::test]
+async fn after_its_lease_a_session_can_cancel_but_not_write_while_its_cell_is_down() {
+    let rig = Rig::new().await;
+    let write = || Request::Heartbeat { account: ADA, timeout_ms: 0 };
+    rig.fake.logins.lock().unwrap().take();
+    rig.enter(1).await.unwrap().call(write()).await.unwrap();
+    rig.clock.passed_ms.store(5_000, Relaxed);
+    let mut context = rig.enter(1).await.unwrap();
+    context.call(Request::CancelAll { account: ADA, market: None }).await.unwrap();
+    assert!(matches!(context.call(write()).await, Err(CallError::Api(ApiError::Unavailable))));
+}
+
+#[tokio::test]
+async fn an_address_pays_only_for_failures() {
+    let rig = Rig::new().await;
+    let from =
+        |address: &str, user| rig.nodes[0].log_in(Attempt { address: address.parse().unwrap(), user, ..ATTEMPT });
+    from("2001:db8::1", "bot").await.unwrap();
+    let failures = futures::future::join_all((0..30).map(|_| from("2001:db8::1", ""))).await;
+    assert!(failures.iter().all(|outcome| *outcome == Err(LoginError::Denied)));
+    assert_eq!(from("2001:db8::2", "bot").await, Err(LoginError::TooManyAttempts));
+    from("2001:db8:1::1", "bot").await.unwrap();
+    rig.clock.passed_ms.store(6_000, Relaxed);
+    from("2001:db8::2", "bot").await.unwrap();
+}
+
+#[tokio::test]
+async fn simultaneous_logins_do_not_lock_their_account() {
+    let rig = Rig::new().await;
+    let outcomes = futures::future::join_all((0..8).map(|_| rig.nodes[0].log_in(ATTEMPT))).await;
+    assert!(outcomes.iter().all(Result::is_ok), "{outcomes:?}");
+}
