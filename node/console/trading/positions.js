@@ -4,6 +4,7 @@ import { get } from "../core/api.js";
 import { h, patch } from "../core/dom.js";
 import { dateTime, money, odds } from "../core/format.js";
 import { on, watch } from "../core/store.js";
+import { every } from "../core/tasks.js";
 import { button, empty, heading, link, statusBadge } from "../ui/parts.js";
 import { pagedResource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
@@ -14,6 +15,7 @@ import { nearSp, spAmount, spPrice } from "./starting-price.js";
 
 const PAGE_MARKETS = 10;
 const ROWS_MAX = 100;
+const NEAR_SP_POLL_MS = 3000;
 
 /** @typedef {{ market: Market, position: MarketPosition, orders: Order[], unmatched: Order[],
  *   prices: RunnerSp[] }} Holding */
@@ -24,6 +26,7 @@ export function positionsScreen(root, signal) {
   const list = pagedResource(signal, load, (rows) => rows.length ? rows.map(holdingCard) :
     h("div", "card", empty("No open bets. ", link("Find a market", "#/markets"), ".")));
   on(signal, ["connected", "order", "post", "cancelled"], list.refresh);
+  every(signal, NEAR_SP_POLL_MS, () => list.element.querySelector(".sp") && list.refresh());
   watch(signal, () => patch(pending, pendingBets()));
   root.append(
     heading("Positions", "Your bets in unsettled markets.", button("Cancel all unmatched", () => cancelAll())),
@@ -67,7 +70,7 @@ function holdingCard({ market, position, orders, unmatched, prices }) {
     ...fills.sort((a, b) => b.at - a.at),
   ];
   /** @param {Order} order */
-  const waiting = (order) => order.sp ? `Near SP ${nearSp(prices, order.runner)}` :
+  const waiting = (order) => order.sp ? h("span", "sp", `Near SP ${nearSp(prices, order.runner)}`) :
     [h("span", "muted wide", "Unmatched "), button("Cancel", () => cancel([order]))];
   return h("section", { class: "card", "data-key": market.market },
     h("header", "",

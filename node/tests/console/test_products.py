@@ -87,6 +87,7 @@ def test_bets_at_the_starting_price_wait_and_are_reconciled(cluster, visit):
     backing.get_by_label("Take SP").check()
     button(backing, "Place bet").click()
     expect(own_bets(backing, "Unmatched")).to_contain_text("Takes SP")
+    expect(row.last).to_have_text("Near SP 5.00")
     button(operator, "Reconcile").click()
     button(operator.get_by_role("dialog"), "Reconcile").click()
     expect(operator.get_by_label("Runners")).to_contain_text("SP 5.00")
