@@ -8,6 +8,7 @@ use stakehold_actors::{
     domain::{
         batch::BatchRefusal,
         ladder::Tick,
+        starting_price::LIABILITY_MIN,
         types::{Reference, Refusal},
     },
 };
@@ -205,7 +206,12 @@ impl From<ApiError> for Problem {
 
 impl From<BatchRefusal> for Problem {
     fn from(BatchRefusal { refusal, index }: BatchRefusal) -> Self {
-        Self { index, ..Self::refused(refusal) }
+        let mut problem = Self { index, ..Self::refused(refusal) };
+        if refusal == Refusal::InvalidSize {
+            let hint = format!(" A lay at the starting price needs a `liability` of at least {}.", LIABILITY_MIN.0);
+            problem.message.to_mut().push_str(&hint);
+        }
+        problem
     }
 }
 

@@ -6,7 +6,7 @@ use stakehold_actors::{
     domain::{
         batch::{Batch, BatchOrder},
         order_details::OrderRefs,
-        starting_price::SpTerms,
+        starting_price::{LIABILITY_MIN, SpTerms},
         types::{AccountId, MarketId, Minor, Reference, RunnerId, Side},
     },
 };
@@ -32,7 +32,7 @@ pub struct SpArgs {
     #[arg(long, group = "side", value_name = "STAKE", value_parser = parse::positive, allow_negative_numbers = true)]
     back: Option<Minor>,
     /// Bet against the runner, and lose at most this much if it wins: 10.00 or more.
-    #[arg(long, group = "side", value_name = "AMOUNT", value_parser = parse::positive, allow_negative_numbers = true)]
+    #[arg(long, group = "side", value_name = "AMOUNT", value_parser = liability, allow_negative_numbers = true)]
     lay_liability: Option<Minor>,
     /// The lowest price for a back, or the highest for a lay. Defaults to any.
     #[arg(long, value_name = "PRICE", value_parser = parse::price)]
@@ -40,6 +40,11 @@ pub struct SpArgs {
     /// Idempotency key: a retry with the same reference takes effect only once.
     #[arg(long, value_parser = parse::reference)]
     reference: Option<Reference>,
+}
+
+fn liability(text: &str) -> Result<Minor, String> {
+    let amount = parse::positive(text)?;
+    if amount < LIABILITY_MIN { Err(format!("it has to be at least {LIABILITY_MIN}")) } else { Ok(amount) }
 }
 
 pub async fn place(session: &Session<'_>, args: SpArgs) -> Result<Output, ClientError> {
