@@ -8,12 +8,14 @@
 //! - [`feed`]: a feed's image with definition and missed trades.
 //! - [`book`]: rebuilds a market's book from a feed.
 //! - [`order_pages`]: pages through an account's orders.
+//! - [`decimal`]: exact decimal numbers.
 //! - [`diagnosis`]: specific messages for refused market operations.
 //! - [`rule_texts`]: wording shared by the OpenAPI document and `ctl`.
 
 pub mod book;
 pub mod bounds;
 pub(crate) mod cursor;
+pub mod decimal;
 pub(crate) mod diagnosis;
 pub mod events;
 pub mod feed;

@@ -11,7 +11,7 @@ pub(super) fn metrics_format(accept: &str) -> Format {
 }
 
 /// The highest `q` that the header gives this media range.
-fn quality(accept: &str, range: &str) -> Option<f32> {
+pub(in crate::frontend) fn quality(accept: &str, range: &str) -> Option<f32> {
     let of_entry = |entry: &str| {
         let mut parts = entry.split(';').map(str::trim);
         let matches = parts.next()?.eq_ignore_ascii_case(range);

@@ -1,6 +1,9 @@
 //! Decides when the server ends a connection, for all HTTP versions.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::{
+    sync::atomic::{AtomicBool, Ordering},
+    time::Duration,
+};
 
 use futures::{FutureExt as _, future::BoxFuture, stream::FuturesUnordered};
 use tokio::sync::Semaphore;
@@ -13,6 +16,8 @@ use crate::frontend::service::Api;
 pub(super) struct Lifetime {
     active: AtomicBool,
     end: CancellationToken,
+    /// Replaces `header_time` as the time that a connection may be silent.
+    silence: Option<Duration>,
 }
 
 /// How the server ends a connection.
@@ -24,6 +29,10 @@ pub(super) enum Shutdown {
 }
 
 impl Lifetime {
+    pub fn with_silence(silence: Duration) -> Self {
+        Self { silence: Some(silence), ..Self::default() }
+    }
+
     /// Notes a request. Returns the token that ends the connection if the response is not read.
     pub fn begin_request(&self) -> CancellationToken {
         self.active.store(true, Ordering::Relaxed);
@@ -43,7 +52,7 @@ impl Lifetime {
     async fn idle(&self, api: &Api, slots: &Semaphore) -> Shutdown {
         let mut new = true;
         loop {
-            tokio::time::sleep(api.limits.header_time).await;
+            tokio::time::sleep(self.silence.unwrap_or(api.limits.header_time)).await;
             let scarce = slots.available_permits() < api.limits.connections_max / 4;
             if !self.active.swap(false, Ordering::Relaxed) && (new || scarce) {
                 return if new { Shutdown::Immediate("a connection asked for nothing") } else { Shutdown::Graceful };

@@ -24,7 +24,7 @@
 //! - [`body`]: response bodies.
 //! - [`unread`]: tracks a large response until the client has read it.
 
-mod accept;
+pub(super) mod accept;
 pub mod answer;
 pub mod body;
 mod call;
@@ -38,7 +38,7 @@ pub mod input;
 mod lifetime;
 mod logins;
 pub mod openapi;
-mod query;
+pub(super) mod query;
 mod reads;
 pub mod request_id;
 pub mod routes;
@@ -47,7 +47,7 @@ mod special;
 pub mod sse;
 mod streams;
 mod unread;
-mod upload;
+pub(super) mod upload;
 
 #[cfg(test)]
 pub(crate) mod tests;

@@ -191,6 +191,11 @@ fn misfit(name: &str, why: impl Display) -> Problem {
 
 /// Decodes `+` and percent escapes, and trims the result.
 fn decode(value: &str) -> Option<String> {
+    Some(unescape(value)?.trim().to_owned())
+}
+
+/// `None` if an escape is malformed or the result is not UTF-8.
+pub(in crate::frontend) fn unescape(value: &str) -> Option<String> {
     let (mut bytes, mut decoded) = (value.bytes(), Vec::with_capacity(value.len()));
     while let Some(byte) = bytes.next() {
         let mut digit = || char::from(bytes.next()?).to_digit(16);
@@ -200,7 +205,7 @@ fn decode(value: &str) -> Option<String> {
             _ => byte,
         });
     }
-    Some(str::from_utf8(&decoded).ok()?.trim().to_owned())
+    String::from_utf8(decoded).ok()
 }
 
 #[cfg(test)]

@@ -1,14 +1,14 @@
 //! The HTTP listener: accepts connections up to the limit, serves HTTP/1.1 and HTTP/2 with optional TLS, and drains.
 
 use std::{
-    convert::Infallible,
     io,
+    net::SocketAddr,
     sync::{Arc, LazyLock},
     time::Duration,
 };
 
-use futures::StreamExt as _;
-use hyper::service::service_fn;
+use futures::{FutureExt as _, StreamExt as _};
+use hyper::{Request, Response, body::Incoming, service::service_fn};
 use hyper_util::{
     rt::{TokioExecutor, TokioIo, TokioTimer},
     server::conn::auto,
@@ -18,10 +18,11 @@ use tokio::{
     net::{TcpListener, TcpStream},
     sync::{OwnedSemaphorePermit, Semaphore},
 };
-use tokio_rustls::TlsAcceptor;
-use tokio_util::task::TaskTracker;
+use tokio_rustls::{TlsAcceptor, server::TlsStream};
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use super::{
+    body::Body,
     lifetime::{Lifetime, Shutdown, grace_period},
     openapi,
 };
@@ -47,21 +48,7 @@ pub async fn serve(listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>
     let protocol = protocol(&api);
     let slots = Arc::new(Semaphore::new(api.limits.connections_max));
     let connections = TaskTracker::new();
-    loop {
-        let accepted = tokio::select! {
-            biased;
-            () = api.stop.cancelled() => break,
-            accepted = listener.accept() => accepted,
-        };
-        let stream = match accepted {
-            Ok((stream, _)) => stream,
-            Err(error) => {
-                // Probably out of file descriptors; back off until some are released.
-                tracing::warn!(%error, "cannot accept a connection");
-                tokio::time::sleep(Duration::from_millis(50)).await;
-                continue;
-            }
-        };
+    while let Some((stream, _)) = accept(&listener, &api).await {
         match Arc::clone(&slots).try_acquire_owned() {
             Ok(permit) => {
                 connections.spawn(connection(stream, tls.clone(), protocol.clone(), Arc::clone(&api), permit));
@@ -75,11 +62,33 @@ pub async fn serve(listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>
         }
     }
     drop(listener);
+    drain(&connections, &api).await;
+    Ok(())
+}
+
+/// The next connection, or `None` once the node drains.
+pub(in crate::frontend) async fn accept(listener: &TcpListener, api: &Api) -> Option<(TcpStream, SocketAddr)> {
+    loop {
+        match api.stop.run_until_cancelled(listener.accept()).await? {
+            Ok((stream, peer)) => {
+                // Responses are small and written whole, so Nagle's algorithm would only add latency.
+                let _ = stream.set_nodelay(true);
+                return Some((stream, peer));
+            }
+            Err(error) => {
+                // Probably out of file descriptors; back off until some are released.
+                tracing::warn!(%error, "cannot accept a connection");
+                tokio::time::sleep(Duration::from_millis(50)).await;
+            }
+        }
+    }
+}
+
+pub(in crate::frontend) async fn drain(connections: &TaskTracker, api: &Api) {
     connections.close();
     if tokio::time::timeout(api.limits.drain_time, connections.wait()).await.is_err() {
         tracing::warn!(left = connections.len(), "connections did not finish in time");
     }
-    Ok(())
 }
 
 /// Sends a 503. It fits in the empty socket buffer, so the accept loop does not stall.
@@ -92,7 +101,7 @@ async fn reject(mut stream: TcpStream) {
     let _ = tokio::time::timeout(Duration::from_millis(10), stream.write_all(answer.as_bytes())).await;
 }
 
-fn protocol(api: &Api) -> auto::Builder<TokioExecutor> {
+pub(in crate::frontend) fn protocol(api: &Api) -> auto::Builder<TokioExecutor> {
     let mut protocol = auto::Builder::new(TokioExecutor::new());
     protocol.http1().timer(TokioTimer::new()).header_read_timeout(api.limits.header_time).max_headers(64);
     protocol
@@ -112,29 +121,44 @@ async fn connection(
     api: Arc<Api>,
     slot: OwnedSemaphorePermit,
 ) {
-    // Responses are small and written whole, so Nagle's algorithm would only add latency.
-    let _ = stream.set_nodelay(true);
     let _open = api.metrics.connection();
-    let Some(tls) = tls else { return serve_stream(stream, protocol, &api, slot.semaphore()).await };
-    let handshake = tokio::time::timeout(api.limits.header_time, tls.accept(stream));
-    match api.stop.run_until_cancelled(handshake).await {
-        Some(Ok(Ok(stream))) => serve_stream(stream, protocol, &api, slot.semaphore()).await,
-        Some(Ok(Err(error))) => tracing::debug!(%error, "a TLS handshake failed"),
-        Some(Err(_)) => tracing::debug!("a TLS handshake took too long"),
-        // A drain does not wait for handshakes.
-        None => {}
+    let (slots, silence) = (slot.semaphore(), api.limits.header_time);
+    let answer = |request, end| Arc::clone(&api).answer(request, end);
+    let Some(tls) = tls else { return serve_stream(stream, &protocol, &api, slots, silence, answer).await };
+    if let Some(stream) = handshake(&tls, stream, &api, silence).await {
+        serve_stream(stream, &protocol, &api, slots, silence, answer).await;
     }
 }
 
-async fn serve_stream<S>(stream: S, protocol: auto::Builder<TokioExecutor>, api: &Arc<Api>, slots: &Semaphore)
-where
+/// `None` if it fails or takes longer than `time`. A drain does not wait for handshakes.
+pub(in crate::frontend) async fn handshake(
+    tls: &TlsAcceptor,
+    stream: TcpStream,
+    api: &Api,
+    time: Duration,
+) -> Option<TlsStream<TcpStream>> {
+    match api.stop.run_until_cancelled(tokio::time::timeout(time, tls.accept(stream))).await? {
+        Ok(Ok(stream)) => return Some(stream),
+        Ok(Err(error)) => tracing::debug!(%error, "a TLS handshake failed"),
+        Err(_) => tracing::debug!("a TLS handshake took too long"),
+    }
+    None
+}
+
+/// Serves one connection, whose first request must arrive within `silence`. `answer` is as [`Api::answer`].
+pub(in crate::frontend) async fn serve_stream<S, F>(
+    stream: S,
+    protocol: &auto::Builder<TokioExecutor>,
+    api: &Api,
+    slots: &Semaphore,
+    silence: Duration,
+    answer: impl Fn(Request<Incoming>, CancellationToken) -> F,
+) where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    F: Future<Output = Response<Body>> + Send + 'static,
 {
-    let lifetime = Lifetime::default();
-    let service = service_fn(|request| {
-        let (api, end) = (Arc::clone(api), lifetime.begin_request());
-        async move { Ok::<_, Infallible>(api.answer(request, end).await) }
-    });
+    let lifetime = Lifetime::with_silence(silence);
+    let service = service_fn(|request| answer(request, lifetime.begin_request()).never_error());
     let connection = protocol.serve_connection(TokioIo::new(stream), service);
     let mut connection = std::pin::pin!(connection);
     let mut shutdowns = lifetime.shutdowns(api, slots);

@@ -38,7 +38,7 @@ impl Unread {
     /// # Errors
     /// `Busy` if the budget is exhausted and the request only `reads`. A write has already taken effect, so its
     /// response is always sent.
-    pub(super) fn watch(
+    pub(in crate::frontend) fn watch(
         &self,
         mut reply: Reply,
         who: Principal,

@@ -17,13 +17,16 @@ use crate::{
 };
 
 /// A request body in any HTTP version.
-pub(super) trait RequestBody: Body<Data = Bytes, Error: Send> + Unpin + Send + 'static {}
+pub(in crate::frontend) trait RequestBody:
+    Body<Data = Bytes, Error: Send> + Unpin + Send + 'static
+{
+}
 
 impl<B: Body<Data = Bytes, Error: Send> + Unpin + Send + 'static> RequestBody for B {}
 
 /// A request body and its reservation in the [`Uploads`] budget.
 #[derive(Default)]
-pub(super) struct Upload<'a> {
+pub(in crate::frontend) struct Upload<'a> {
     /// The body of a single bet fits inline.
     pub bytes: SmallVec<[u8; 192]>,
     reservation: Option<(Permit<'a>, Option<Share>)>,
@@ -34,7 +37,11 @@ impl Uploads {
     ///
     /// # Errors
     /// The body is too large, too slow or truncated, or the memory budget is exhausted.
-    pub(super) async fn read(&self, who: Principal, body: &mut impl RequestBody) -> Result<Upload<'_>, Problem> {
+    pub(in crate::frontend) async fn read(
+        &self,
+        who: Principal,
+        body: &mut impl RequestBody,
+    ) -> Result<Upload<'_>, Problem> {
         let size = body.size_hint();
         if size.exact() == Some(0) {
             return Ok(Upload::default());
@@ -77,7 +84,7 @@ fn too_large(max: usize) -> Problem {
 const LINGER: Duration = Duration::from_secs(1);
 const LINGER_BYTES: usize = 128 << 20;
 
-pub(super) async fn discard(mut body: impl RequestBody) {
+pub(in crate::frontend) async fn discard(mut body: impl RequestBody) {
     let all = async {
         let mut left = LINGER_BYTES;
         while let Some(Ok(frame)) = body.frame().await {

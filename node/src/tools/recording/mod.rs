@@ -10,7 +10,6 @@
 //! Nothing here talks to a cluster; [`replay`](super::replay) does.
 
 pub mod book;
-pub mod decimal;
 mod decode;
 mod document;
 pub(crate) mod find;
@@ -27,3 +26,5 @@ pub(crate) fn printable(text: impl std::fmt::Display) -> String {
     // Quotes and backslashes are harmless. Restoring them also makes this idempotent.
     text.to_string().escape_debug().to_string().replace("\\\"", "\"").replace("\\'", "'").replace("\\\\", "\\")
 }
+
+pub use crate::protocol::decimal;

@@ -1,4 +1,4 @@
-//! Parses the decimal numbers of recordings without floating point.
+//! Parses decimal numbers without floating point.
 
 use std::fmt;
 
@@ -86,7 +86,7 @@ impl Micros {
 }
 
 /// The value of a JSON number, or of the same in quotes, if it is exactly an integer.
-pub(super) fn whole(text: &str) -> Option<i128> {
+pub(crate) fn whole(text: &str) -> Option<i128> {
     let bare = text.trim_matches('"').trim();
     if let Ok(number) = bare.parse() {
         return Some(number);
