@@ -93,7 +93,11 @@ const LAYERS: &[Layers] = &[
             &["sys"],
         ],
     },
-    Layers { within: "node/src", parent: "crate::frontend", rows: &[&["wiring"], &["http", "quic"], &["service"]] },
+    Layers {
+        within: "node/src",
+        parent: "crate::frontend",
+        rows: &[&["wiring"], &["exchange_api"], &["http", "quic"], &["service"]],
+    },
     Layers { within: "actors/src", parent: "crate", rows: &[&["shell"], &["api"], &["domain"]] },
     Layers {
         within: "actors/src",

@@ -16,13 +16,17 @@ use crate::{
 /// Corrects the paths in `config` that came from `overrides`, of which the last wins. Returns warnings.
 pub(crate) fn resolve(config: &mut Config, overrides: &[Override], working_dir: &Path) -> Result<Vec<String>, String> {
     let mut warnings = Vec::new();
-    for (key, path) in [
+    let optional =
+        [("tls.exchange_cert", &mut config.exchange_api.cert), ("tls.exchange_key", &mut config.exchange_api.key)];
+    let required = [
         ("data", &mut config.data),
         ("founding", &mut config.founding),
         ("tls.ca", &mut config.tls.ca),
         ("tls.cert", &mut config.tls.cert),
         ("tls.key", &mut config.tls.key),
-    ] {
+    ];
+    let given = optional.into_iter().filter_map(|(key, path)| Some((key, path.as_mut()?)));
+    for (key, path) in required.into_iter().chain(given) {
         let Some(Override { value, origin, .. }) = overrides.iter().rfind(|given| given.key == key) else { continue };
         if Path::new(value).is_absolute() {
             continue;

@@ -22,7 +22,7 @@ use self::commands::{
     ctl::{self, CtlArgs},
     dev::{self, DevArgs},
     health::{self, HealthArgs},
-    init::{self, InitArgs},
+    init::{self, InitCommand},
     replay::{self, ReplayArgs},
     serve::{self, ServeArgs},
     sink::{self, SinkCommand},
@@ -55,7 +55,7 @@ pub struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     Dev(DevArgs),
-    Init(InitArgs),
+    Init(InitCommand),
     Serve(Box<ServeArgs>),
     Ctl(Box<CtlArgs>),
     Health(HealthArgs),
@@ -81,7 +81,7 @@ pub fn run() -> ExitCode {
     };
     let done = match cli.command {
         Command::Dev(args) => dev::run(&args),
-        Command::Init(args) => init::run(&args),
+        Command::Init(InitCommand { args, exchange }) => init::run_with(&args, &exchange),
         Command::Serve(args) => serve::run(&args),
         Command::Ctl(args) => return on_runtime(ctl::run(*args, &SystemEntropy)),
         Command::Health(args) => on_runtime(health::run(&args)),

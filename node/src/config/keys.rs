@@ -58,10 +58,25 @@ pub const KEYS: &[Key] = &[
     key("founding", Kind::Path, "founding.json", "The founding record that `stakehold init` wrote"),
     key("listen.http", Kind::Text, "127.0.0.1:8081", "Address and port of the HTTP API"),
     key("listen.quic", Kind::Text, "127.0.0.1:9081", "Address and UDP port for other nodes, QUIC clients and HTTP/3"),
+    key("listen.exchange_api", Kind::Text, "", "Address and TLS port of the Betfair-compatible API; off if empty"),
+    key(
+        "listen.exchange_stream",
+        Kind::Text,
+        "",
+        "Address and TLS port of the Betfair-compatible stream; off if empty",
+    ),
     key("tls.ca", Kind::Path, "ca.pem", "The cluster's CA certificate"),
     key("tls.cert", Kind::Path, "node.pem", "This node's certificate"),
     key("tls.key", Kind::Path, "node.key", "This node's private key"),
     key("tls.http", Kind::Boolean, "false", "Serve the HTTP API with TLS (QUIC always has it)"),
+    key("tls.exchange_cert", Kind::Path, "", "Certificate chain of the Betfair-compatible ports; tls.cert if empty"),
+    key("tls.exchange_key", Kind::Path, "", "Private key of the Betfair-compatible ports; tls.key if empty"),
+    key(
+        "currency",
+        Kind::Text,
+        "GBP",
+        "Currency code that the Betfair-compatible API reports; keep it equal on all nodes",
+    ),
     key(
         "cors_origins",
         Kind::Origins,
@@ -70,7 +85,11 @@ pub const KEYS: &[Key] = &[
          allows all",
     ),
     bytes("limits.body_bytes", "1048576", "Maximum request body size; larger requests get 413"),
-    count("limits.connections", "8192", "Maximum client connections, for TCP, HTTP/3 and native QUIC each"),
+    count(
+        "limits.connections",
+        "8192",
+        "Maximum client connections, for TCP, HTTP/3, native QUIC and the Betfair-compatible API each",
+    ),
     count(
         "limits.in_flight",
         "16384",

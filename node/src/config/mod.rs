@@ -3,6 +3,7 @@
 //! [`keys`] lists all settings. Values that the whole cluster must agree on (members, cells, replicas) belong in the
 //! founding record instead.
 
+pub mod exchange_api;
 pub mod keys;
 pub mod mesh;
 pub mod origins;
@@ -20,6 +21,7 @@ use stakehold_raft::NodeId;
 use toml::{Table, Value};
 
 use self::{
+    exchange_api::ExchangeApi,
     keys::{KEYS, Key, Kind, PEERS, nearest, variable},
     origins::Origins,
 };
@@ -68,6 +70,7 @@ pub struct Config {
     pub tls_http: bool,
     /// Origins whose web pages may call the HTTP API.
     pub cors_origins: Origins,
+    pub exchange_api: ExchangeApi,
     /// Overrides of the peer addresses in the founding record.
     pub peers: BTreeMap<NodeId, String>,
     pub limits: Limits,
@@ -152,6 +155,7 @@ struct Raw {
     listen: RawListen,
     tls: RawTls,
     cors_origins: String,
+    currency: String,
     #[serde(default)]
     peers: BTreeMap<String, String>,
     limits: Limits,
@@ -172,6 +176,8 @@ struct Raw {
 struct RawListen {
     http: String,
     quic: String,
+    exchange_api: String,
+    exchange_stream: String,
 }
 
 #[derive(Deserialize)]
@@ -180,6 +186,8 @@ struct RawTls {
     cert: PathBuf,
     key: PathBuf,
     http: bool,
+    exchange_cert: String,
+    exchange_key: String,
 }
 
 #[derive(Deserialize)]
@@ -266,11 +274,7 @@ impl Config {
             value,
             expected: expected.into(),
         };
-        let address = |key: &str, text: &str| {
-            text.parse::<SocketAddr>().map_err(|_| {
-                wrong(key, text.into(), "an IP address and a port, such as 127.0.0.1:8080 or 0.0.0.0:8080")
-            })
-        };
+        let exchange_api = ExchangeApi::check(&raw, base)?;
         if raw.raft.election_min_ms <= 2 * raw.raft.heartbeat_ms {
             let value = raw.raft.election_min_ms.to_string();
             return Err(wrong("raft.election_min_ms", value, "more than twice raft.heartbeat_ms"));
@@ -307,6 +311,7 @@ impl Config {
             tls_http: raw.tls.http,
             cors_origins: Origins::parse(&raw.cors_origins)
                 .map_err(|(entry, expected)| wrong("cors_origins", format!("{entry:?}"), expected))?,
+            exchange_api,
             peers,
             limits: raw.limits,
             mesh: mesh::Limits {
@@ -328,6 +333,11 @@ impl Config {
             log: raw.log,
         })
     }
+}
+
+fn address(key: &str, text: &str) -> Result<SocketAddr, ConfigError> {
+    let expected = "an IP address and a port, such as 127.0.0.1:8080 or 0.0.0.0:8080".into();
+    text.parse().map_err(|_| ConfigError::Conflict { key: key.into(), value: text.into(), expected })
 }
 
 /// The process's environment as text. Only the value of a setting has to be valid UTF-8.
@@ -416,7 +426,7 @@ fn expected(kind: Kind) -> String {
 /// Checks a value's type and range.
 fn check_value(key: &Key, found: &Value, origin: &str) -> Result<Value, ConfigError> {
     let fits = match (key.kind, found) {
-        (Kind::Text | Kind::Path, Value::String(text)) => !text.is_empty(),
+        (Kind::Text | Kind::Path, Value::String(text)) => !text.is_empty() || key.default == Some(""),
         (Kind::Integer { min, max }, Value::Integer(n)) => (min..=max).contains(n),
         (Kind::Boolean, Value::Boolean(_)) | (Kind::Origins, Value::String(_)) => true,
         (Kind::Origins, Value::Array(entries)) if entries.iter().all(Value::is_str) => {

@@ -174,3 +174,12 @@ fn the_journal_is_kept_for_good_unless_days_are_set() {
     let days = |text: &str| parse(&format!("node = 1\n{text}"), &[]).unwrap().journal_keep_days;
     assert_eq!(["", "journal_keep_days = 0", "journal_keep_days = 7"].map(days), [None, None, Some(7)]);
 }
+
+#[test]
+fn the_exchange_api_has_a_checked_currency_and_an_empty_address_turns_it_off() {
+    let with = |key, value| parse("node = 1\nlisten.exchange_api = \"127.0.0.1:8441\"", &[(key, value)]);
+    assert_eq!(with("currency", "eur").unwrap().exchange_api.currency, "EUR");
+    assert!(with("currency", "€").unwrap_err().contains("three letters"));
+    assert!(!with("listen.exchange_api", "").unwrap().exchange_api.is_on());
+    assert!(with("listen.exchange_stream", "9441").unwrap_err().contains("an IP address and a port"));
+}

@@ -6,6 +6,7 @@ use stakehold_raft::seam::{Clock, Entropy};
 use tokio_util::sync::CancellationToken;
 
 use super::{
+    exchange_api,
     http::{console, routes::ROUTES},
     service::{Api, backend::Backend, limits::Limits, metrics::Metrics},
 };
@@ -26,8 +27,9 @@ impl Api {
 }
 
 impl Metrics {
-    /// Metrics with one series per HTTP route, and one for the console.
+    /// Metrics with one series per HTTP route, one for the console, and one per Betfair-compatible operation.
     pub fn new(backend: Arc<dyn Backend>) -> Self {
-        Self::with_routes(backend, ROUTES.iter().map(|route| route.name).chain([console::ROUTE_NAME]).collect())
+        let http = ROUTES.iter().map(|route| route.name).chain([console::ROUTE_NAME]);
+        Self::with_routes(backend, http.chain(exchange_api::route_names()).collect())
     }
 }

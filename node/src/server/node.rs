@@ -4,6 +4,7 @@
 //! Shutdown reverses start-up, so that no response is sent for data that is not durable.
 
 mod check;
+mod exchange_ports;
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
@@ -25,7 +26,7 @@ pub(crate) use self::check::check;
 use crate::{
     config::Config,
     frontend::{
-        http, quic,
+        exchange_api, http, quic,
         service::{Api, dev::NodeControl, limits},
     },
     identity::{
@@ -65,6 +66,12 @@ pub enum StartError {
     Host(#[from] HostError),
     #[error("TLS for HTTP cannot be set up: {0}.")]
     Tls(String),
+    #[error("The address {address} cannot be used ({error}); set `{setting}` to a free address of this machine.")]
+    ExchangeBind { setting: &'static str, address: SocketAddr, error: std::io::Error },
+    #[error(
+        "{cert} and {key} are not a PEM certificate and its key; check `tls.exchange_cert` and `tls.exchange_key`."
+    )]
+    ExchangeTls { cert: String, key: String },
 }
 
 /// A running node.
@@ -103,6 +110,7 @@ impl Node {
         let listener = listen(config.listen_http).await.map_err(|error| prefer_lock_error(&config, error))?;
         let http =
             listener.local_addr().map_err(|error| StartError::HttpBind { address: config.listen_http, error })?;
+        let exchange_ports = exchange_ports::open(&config).await.map_err(|error| prefer_lock_error(&config, error))?;
         let mesh_config = MeshConfig {
             node: config.node,
             cluster: founding.cluster,
@@ -155,15 +163,17 @@ impl Node {
         }
         tokio::spawn(stop.clone().run_until_cancelled_owned(warn_of_expiry(config.node, ends_ms, api.clock.clone())));
         let serving = api.clone();
-        let front = vec![
+        let mut front = vec![
             tokio::spawn(async move {
                 if let Err(error) = http::server::serve(listener, tls, serving).await {
                     tracing::error!(%error, "HTTP has ended");
                 }
             }),
             tokio::spawn(http::http3::serve(api.clone(), mesh.accept_http3())),
-            tokio::spawn(quic::serve(api, mesh.accept_clients())),
+            tokio::spawn(quic::serve(api.clone(), mesh.accept_clients())),
         ];
+        let currency = config.exchange_api.currency.clone();
+        front.extend(exchange_ports.map(|ports| tokio::spawn(exchange_api::serve(ports, api, currency))));
         tokio::spawn(settle(kernel.clone(), data, founding));
         tokio::spawn(stop.clone().run_until_cancelled_owned(log_when_ready(config.node, kernel.exchange.clone())));
         Ok(Self { config, kernel, mesh, http, stop, fate: reasons, front })
@@ -277,9 +287,11 @@ fn host_config(config: &Config, founding: &Founding, found: bool) -> HostConfig 
 }
 
 fn http_limits(config: &Config) -> limits::Limits {
+    // Each TCP front end has its own connection slots, and all of them need descriptors.
+    let pools = 1 + usize::from(config.exchange_api.is_on());
     limits::Limits {
         body_bytes_max: config.limits.body_bytes,
-        connections_max: descriptors::for_clients(config.limits.connections),
+        connections_max: descriptors::for_clients(config.limits.connections * pools) / pools,
         per_connection_max: config.limits.in_flight_per_connection,
         in_flight_max: config.limits.in_flight,
         account_rate: config.limits.account_rate,

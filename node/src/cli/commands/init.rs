@@ -10,6 +10,7 @@
 //! D/nK/data/          its data directory, with the one-time founding permit
 //! ```
 
+mod exchange_ports;
 mod renew;
 
 use std::{
@@ -26,6 +27,8 @@ use stakehold_raft::{
     seam::{Clock, Entropy},
 };
 
+use self::exchange_ports::ExchangePorts;
+pub(crate) use self::exchange_ports::InitCommand;
 use crate::{
     cli::{print, tell},
     config::annotated,
@@ -126,10 +129,14 @@ pub struct Made {
 /// # Errors
 /// If an argument is invalid, or reading, writing or printing fails.
 pub fn run(args: &InitArgs) -> Result<(), String> {
+    run_with(args, &ExchangePorts::default())
+}
+
+pub(crate) fn run_with(args: &InitArgs, exchange: &ExchangePorts) -> Result<(), String> {
     if args.renew {
         return print(renew::renew(&args.dir, SystemClock::default().now_ms())?);
     }
-    let made = make(args, SystemClock::default().now_ms(), &SystemEntropy)?;
+    let made = make_with(args, exchange, SystemClock::default().now_ms(), &SystemEntropy)?;
     if let Some(warning) = listen_warning(args) {
         logging::print_error(&warning);
     }
@@ -147,11 +154,17 @@ pub fn run(args: &InitArgs) -> Result<(), String> {
 /// # Errors
 /// If an argument is invalid or a write fails. Files already written are not removed.
 pub fn make(args: &InitArgs, now_ms: u64, entropy: &dyn Entropy) -> Result<Made, String> {
+    make_with(args, &ExchangePorts::default(), now_ms, entropy)
+}
+
+fn make_with(args: &InitArgs, exchange: &ExchangePorts, now_ms: u64, entropy: &dyn Entropy) -> Result<Made, String> {
     let dir = &args.dir;
     let failed = |path: &Path, error: std::io::Error| format!("{} cannot be written: {error}.", path.display());
     Cells::new(args.cells).map_err(|e| format!("--cells: {e}."))?;
     let last = if args.same_ports { 0 } else { args.nodes - 1 };
-    for (flag, port) in [("--http-port", args.http_port), ("--quic-port", args.quic_port)] {
+    exchange.check_apart(args.http_port, last)?;
+    let optional = exchange.given().map(|(flag, _, port)| (flag, port));
+    for (flag, port) in [("--http-port", args.http_port), ("--quic-port", args.quic_port)].into_iter().chain(optional) {
         if port == 0 || port.checked_add(last).is_none() {
             return Err(format!(
                 "{flag} {port}: choose one so that all {} nodes' ports are from 1 to 65535.",
@@ -208,7 +221,7 @@ pub fn make(args: &InitArgs, now_ms: u64, entropy: &dyn Entropy) -> Result<Made,
         write(&node.join("node.pem"), &certificate.cert_pem, files::PUBLIC)?;
         write(&node.join("node.key"), &certificate.key_pem, files::SECRET)?;
         write(&node.join("founding.json"), &record, files::PUBLIC)?;
-        write(&node.join("node.toml"), &annotated(&settings(args, n)), files::PUBLIC)?;
+        write(&node.join("node.toml"), &annotated(&settings(args, exchange, n)), files::PUBLIC)?;
         let data = node.join("data");
         grant_permit(&data, cluster, NodeId(n)).map_err(|error| failed(&data, error))?;
     }
@@ -279,7 +292,7 @@ fn hosts(args: &InitArgs, n: u16) -> Vec<String> {
     std::iter::once(&args.host).chain(&args.sans).map(|template| numbered(template, n)).collect()
 }
 
-fn settings(args: &InitArgs, n: u16) -> BTreeMap<&'static str, String> {
+fn settings(args: &InitArgs, exchange: &ExchangePorts, n: u16) -> BTreeMap<&'static str, String> {
     let (http, quic) = ports(args, n);
     let listen = bracketed(&args.listen.to_string());
     let mut settings = BTreeMap::from([
@@ -288,6 +301,8 @@ fn settings(args: &InitArgs, n: u16) -> BTreeMap<&'static str, String> {
         ("listen.http", format!("{listen}:{http}")),
         ("listen.quic", format!("{listen}:{quic}")),
     ]);
+    let step = http - args.http_port;
+    settings.extend(exchange.given().map(|(_, setting, first)| (setting, format!("{listen}:{}", first + step))));
     if args.tls {
         settings.insert("tls.http", "true".into());
     }

@@ -1,5 +1,6 @@
 //! Collects and encodes the metrics of the front ends and the backend.
 
+mod exchange_api;
 mod format;
 mod logins;
 pub(super) mod streams;
@@ -23,7 +24,7 @@ use prometheus_client::{
 };
 
 pub(crate) use self::format::Format;
-use self::streams::StreamMetrics;
+use self::{exchange_api::ExchangeApiMetrics, streams::StreamMetrics};
 use super::backend::{Backend, CellGauges, Distribution, Gauges};
 
 /// Upper bounds of the latency buckets, in seconds. They are densest around normal latencies.
@@ -62,6 +63,7 @@ struct Counts {
     feeds: AtomicU64,
     logins: logins::LoginMetrics,
     streams: Arc<StreamMetrics>,
+    exchange_api: ExchangeApiMetrics,
     /// Certificate expiry in seconds since the Unix epoch; 0 until set.
     certificates_end: AtomicU64,
 }
@@ -96,6 +98,7 @@ impl Metrics {
             feeds: AtomicU64::new(0),
             logins: logins::LoginMetrics::default(),
             streams: Arc::default(),
+            exchange_api: ExchangeApiMetrics::default(),
             certificates_end: AtomicU64::new(0),
         });
         let mut registry = Registry::with_prefix("stakehold");
@@ -126,6 +129,15 @@ impl Metrics {
 
     pub(super) fn streams(&self) -> Arc<StreamMetrics> {
         self.counts.streams.clone()
+    }
+
+    pub(crate) fn exchange_api(&self) -> &ExchangeApiMetrics {
+        &self.counts.exchange_api
+    }
+
+    /// The index of a route, for [`Metrics::answered`].
+    pub(crate) fn route(&self, name: &str) -> Option<usize> {
+        self.counts.routes.iter().position(|route| *route == name)
     }
 
     pub fn turned_away(&self) {
@@ -225,6 +237,7 @@ impl Collector for Counts {
         self.front(&mut to)?;
         self.logins.encode(&mut to)?;
         self.streams.encode(&mut to)?;
+        self.exchange_api.encode(&mut to)?;
         streams::journals(&mut to, &self.backend.journal_sizes())?;
         node(&mut to, &self.backend.gauges())?;
         to.family("actor_restarts", "Actors restarted after a panic", MetricType::Counter, None, &|encoder| {

@@ -1,6 +1,7 @@
 //! `serve --check`: the checks of a start that need no write to the disk and no contact with a peer.
 
 use std::{
+    io::ErrorKind,
     net::{SocketAddr, UdpSocket},
     path::Path,
 };
@@ -8,7 +9,7 @@ use std::{
 use rustix::fs::{Access, access};
 use stakehold_raft::{disk::RealDisk, seam::Clock};
 
-use super::{StartError, credentials, http_tls, listen};
+use super::{StartError, credentials, exchange_ports, http_tls, listen};
 use crate::{
     config::Config,
     identity::{self, IdentityError, Standing, founding::Founding, pki},
@@ -29,10 +30,13 @@ pub(crate) async fn check(config: &Config) -> Result<Vec<String>, StartError> {
     let holder = RealDisk::holder(&config.data);
     let quic =
         UdpSocket::bind(config.listen_quic).map_err(|error| MeshError::binding(config.listen_quic, error).into());
-    for bound in [listen(config.listen_http).await.map(drop), quic.map(drop)] {
+    let (http, exchange) = (listen(config.listen_http).await, exchange_ports::open(config).await);
+    for bound in [http.map(drop), quic.map(drop), exchange.map(drop)] {
         match bound {
             // A configuration is often checked before a restart, while the node still holds its ports.
             Err(StartError::HttpTaken { .. } | StartError::Mesh(MeshError::Taken { .. })) if holder.is_some() => {}
+            Err(StartError::ExchangeBind { error, .. }) if holder.is_some() && error.kind() == ErrorKind::AddrInUse => {
+            }
             bound => bound?,
         }
     }
@@ -58,6 +62,8 @@ pub(crate) async fn check(config: &Config) -> Result<Vec<String>, StartError> {
         format!("HTTP on {}, QUIC on {}, data in {}.", config.listen_http, config.listen_quic, config.data.display()),
         format!("When started, the node will {action}."),
     ];
+    report.extend(config.exchange_api.listen.map(|address| format!("Betfair-compatible API on {address}.")));
+    report.extend(config.exchange_api.listen_stream.map(|address| format!("Betfair-compatible stream on {address}.")));
     report.extend(holder.map(|pid| format!("Process {pid} is using the data directory now.")));
     Ok(report)
 }

@@ -226,3 +226,20 @@ fn a_fresh_volume_is_an_empty_directory() {
     files::make_dir(&volume.path().join("lost+found")).unwrap();
     make(&args(volume.path(), "--nodes 1"), NOW, &SystemEntropy).unwrap();
 }
+
+#[test]
+fn exchange_ports_are_off_unless_given_and_must_not_overlap() {
+    let second_node = |flags: &str| {
+        let home = tempfile::tempdir().unwrap();
+        let line = ["init", "--dir", home.path().to_str().unwrap()].into_iter().chain(flags.split_whitespace());
+        let matches = InitCommand::augment_args(clap::Command::new("init")).get_matches_from(line);
+        let InitCommand { args, exchange } = clap::FromArgMatches::from_arg_matches(&matches).unwrap();
+        make_with(&args, &exchange, NOW, &SystemEntropy)?;
+        let api = Config::load(&home.path().join("n2/node.toml"), std::iter::empty(), &[]).unwrap().0.exchange_api;
+        Ok::<_, String>([api.listen, api.listen_stream].map(|address| Some(address?.port())))
+    };
+    assert_eq!(second_node(""), Ok([None, None]));
+    assert_eq!(second_node("--exchange-api-port 8441 --exchange-stream-port 8444"), Ok([Some(8442), Some(8445)]));
+    assert!(second_node("--exchange-api-port 8441 --exchange-stream-port 8443").unwrap_err().contains("overlap"));
+    assert!(second_node("--exchange-stream-port 65535").unwrap_err().contains("from 1 to 65535"));
+}

@@ -1,0 +1,101 @@
+//! `placeOrders`: all instructions are accepted, or none.
+
+use std::{sync::Arc, time::Duration};
+
+use stakehold_actors::{
+    api::{Details, Request, Response},
+    domain::{
+        batch::{BATCH_MAX, Batch, BatchOrder, BatchRefusal},
+        types::OrderView,
+    },
+};
+
+use super::{
+    check_instructions, customer_ref,
+    instruction::{Instruction, PlaceReport},
+    reference,
+    report::{Failure, Flaw, Outcomes, Report, all_failed},
+};
+use crate::frontend::{
+    exchange_api::{
+        answers::Concern,
+        call::Call,
+        fault::Fault,
+        operations::common::{MarketVersion, check_handicap},
+        wire::MarketRef,
+    },
+    service::{CallError, RequestContext},
+};
+
+/// How long an asynchronous request waits for a refusal, of which the order stream would tell nothing. It is below the
+/// shortest bet delay.
+const REFUSAL_WAIT: Duration = Duration::from_millis(250);
+
+params! {
+    Params { market_id: MarketRef, instructions: Vec<Instruction> } optional {
+        customer_ref: Option<String>,
+        customer_strategy_ref: Option<String>,
+        market_version: Option<MarketVersion>,
+        r#async: Option<bool>,
+    }
+}
+
+type Placed = Outcomes<Option<OrderView>>;
+
+impl Params {
+    /// The orders, or the index and failure of the first instruction that is not one.
+    pub fn orders(&self) -> Result<Vec<BatchOrder>, (usize, Failure)> {
+        let orders =
+            self.instructions.iter().map(|instruction| instruction.order(self.customer_strategy_ref.as_deref()));
+        orders.enumerate().map(|(index, order)| order.map_err(|flaw| (index, flaw.into()))).collect()
+    }
+}
+
+pub async fn place(call: &mut Call<'_>, params: Params) -> Result<Report<PlaceReport>, Fault> {
+    let count = params.instructions.len();
+    check_instructions(count, BATCH_MAX)?;
+    params.instructions.iter().try_for_each(|instruction| check_handicap(instruction.handicap))?;
+    let customer_ref = customer_ref(params.customer_ref.as_deref())?;
+    let outcomes = match params.orders() {
+        Err((index, failure)) => one_failed(failure, index, count),
+        Ok(orders) => {
+            let (account, market, nonce) = (call.account, params.market_id.0, call.state.api.new_id());
+            let reference = reference(customer_ref.as_ref(), nonce);
+            let market_version = params.market_version.and_then(|market| market.version);
+            call.hold_updates(Concern::Placed(reference.clone()));
+            let batch = Batch { account, market, reference, nonce, market_version, orders };
+            let request = Request::PlaceBatch(Box::new(batch));
+            if params.r#async == Some(true) {
+                in_background(call, request, count).await?
+            } else {
+                outcomes(call.context.call(request).await, count)?
+            }
+        }
+    };
+    Ok(Report::new(Some(params.market_id), customer_ref, params.instructions, outcomes, PlaceReport::new))
+}
+
+/// The task takes an in-flight slot of its own, which bounds the number of such tasks.
+async fn in_background(call: &Call<'_>, request: Request, count: usize) -> Result<Placed, Fault> {
+    let (api, caller, id) = (Arc::clone(&call.state.api), call.context.caller(), call.request_id);
+    let task = call.state.tasks.spawn(async move { RequestContext::resume(&api, caller, id)?.call(request).await });
+    let Ok(finished) = tokio::time::timeout(REFUSAL_WAIT, task).await else { return Ok(vec![Ok(None); count]) };
+    let outcomes = outcomes(finished.map_err(|_| Fault::unexpected())?, count)?;
+    Ok(outcomes.into_iter().map(|outcome| outcome.map(|_| None)).collect())
+}
+
+fn outcomes(answer: Result<(Response, Details), CallError>, count: usize) -> Result<Placed, Fault> {
+    Ok(match answer.map(|(response, _)| response) {
+        Ok(Response::Batch(Ok(orders))) => orders.into_iter().map(|order| Ok(Some(order))).collect(),
+        Ok(Response::Batch(Err(BatchRefusal { refusal, index }))) => match index {
+            Some(index) => one_failed(refusal.into(), index.into(), count),
+            None => all_failed(refusal, count),
+        },
+        Ok(_) => return Err(Fault::unexpected()),
+        Err(error) => all_failed(Failure::of(error)?, count),
+    })
+}
+
+fn one_failed(failure: Failure, index: usize, count: usize) -> Placed {
+    (0..count).map(|at| Err(if at == index { failure } else { Flaw::RelatedActionFailed.into() })).collect()
+}

@@ -1,0 +1,92 @@
+//! Amounts, prices and percentages as JSON numbers. Digits are read and written exactly, never through a float.
+
+use std::io::Write as _;
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
+use serde_json::value::RawValue;
+use stakehold_actors::domain::types::Minor;
+
+use crate::protocol::decimal::Micros;
+
+/// An amount, written in units of the currency: `12.5`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Money(pub Minor);
+
+/// Odds in hundredths, written as decimal odds: `2.54`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Price(pub u32);
+
+/// Any other number, in millionths. Reading rounds to that unit, which removes the noise of a client's floating-point
+/// arithmetic: `2.3000000000000003` is 2.3.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Decimal(pub i64);
+
+impl Decimal {
+    pub const ZERO: Self = Self(0);
+    const HUNDREDTH: i64 = Micros::ONE / 100;
+
+    /// Also converts basis points to percent.
+    pub fn from_hundredths(hundredths: impl Into<i64>) -> Self {
+        Self(hundredths.into().saturating_mul(Self::HUNDREDTH))
+    }
+
+    /// Converts a reduction factor to percent.
+    pub fn from_thousandths(thousandths: u32) -> Self {
+        Self(i64::from(thousandths) * (Micros::ONE / 1_000))
+    }
+
+    /// The average price of fills whose sizes sum to `size`, and whose sizes × prices sum to `value`. Zero without any.
+    pub fn average_price(value: i128, size: Minor) -> Self {
+        let size = i128::from(size.0);
+        let rounded = (value * i128::from(Self::HUNDREDTH) + size / 2).checked_div(size);
+        Self(rounded.and_then(|price| price.try_into().ok()).unwrap_or(0))
+    }
+
+    /// `None` if it has a fraction of the minor unit.
+    pub fn money(self) -> Option<Minor> {
+        (self.0 % Self::HUNDREDTH == 0).then_some(Minor(self.0 / Self::HUNDREDTH))
+    }
+
+    /// The odds in hundredths, if that is exact.
+    pub fn price(self) -> Option<u32> {
+        self.money()?.0.try_into().ok()
+    }
+}
+
+impl Serialize for Money {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        write_scaled(self.0.0, 2, serializer)
+    }
+}
+
+impl Serialize for Price {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        write_scaled(self.0.into(), 2, serializer)
+    }
+}
+
+impl Serialize for Decimal {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        write_scaled(self.0, 6, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Decimal {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let text = <&RawValue>::deserialize(deserializer)?.get();
+        Micros::parse(text).map(|micros| Self(micros.0)).map_err(de::Error::custom)
+    }
+}
+
+/// Writes `value / 10^places` with as few decimal places as it needs, but at least one.
+fn write_scaled<S: Serializer>(value: i64, mut places: u32, serializer: S) -> Result<S::Ok, S::Error> {
+    let mut digits = value.unsigned_abs();
+    while places > 1 && digits.is_multiple_of(10) {
+        (digits, places) = (digits / 10, places - 1);
+    }
+    let (sign, unit, width) = (if value < 0 { "-" } else { "" }, 10_u64.pow(places), places as usize);
+    let mut text = std::io::Cursor::new([0; 24]);
+    write!(text, "{sign}{}.{:0width$}", digits / unit, digits % unit).map_err(ser::Error::custom)?;
+    let written = &text.get_ref()[..text.position() as usize];
+    serde_json::from_slice::<&RawValue>(written).map_err(ser::Error::custom)?.serialize(serializer)
+}
