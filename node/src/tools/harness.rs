@@ -29,6 +29,8 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(20);
 /// Prefix of the environment variables that override settings.
 const PREFIX: &str = "STAKEHOLD_";
+/// In the value of a setting, stands for each node's [spare address](Node::spare).
+pub(crate) const SPARE_ADDRESS: &str = "{spare}";
 
 #[derive(Debug, thiserror::Error)]
 pub enum HarnessError {
@@ -68,11 +70,16 @@ pub struct Node {
     pub http: SocketAddr,
     pub quic: SocketAddr,
     child: Option<Child>,
-    /// Reserves both addresses, even while the node is down.
-    _ports: Ports,
+    /// Reserves the addresses, even while the node is down.
+    ports: Ports,
 }
 
 impl Node {
+    /// A third reserved address.
+    pub(crate) fn spare(&self) -> SocketAddr {
+        self.ports.address(2)
+    }
+
     pub fn pid(&self) -> Option<u32> {
         self.child.as_ref().map(Child::id)
     }
@@ -161,7 +168,7 @@ impl Cluster {
                 http: ports.address(0),
                 quic: ports.address(1),
                 child: None,
-                _ports: ports,
+                ports,
             })
             .collect();
         let settings = settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
@@ -231,12 +238,13 @@ impl Cluster {
         let log = fs::OpenOptions::new().create(true).append(true).open(&node.log);
         let log = log.map_err(io_error(format!("{} cannot be written", node.log.display())))?;
         let errors = log.try_clone().map_err(io_error("a file handle could not be had"))?;
+        let expand = |value: &str| value.replace(SPARE_ADDRESS, &node.spare().to_string());
         command
             // An inherited value would give all nodes the same data directory.
             .env_remove(format!("{PREFIX}DATA"))
             .env(format!("{PREFIX}LISTEN_HTTP"), node.http.to_string())
             .env(format!("{PREFIX}LISTEN_QUIC"), node.quic.to_string())
-            .envs(self.settings.iter().map(|(name, value)| (format!("{PREFIX}{name}"), value)))
+            .envs(self.settings.iter().map(|(name, value)| (format!("{PREFIX}{name}"), expand(value))))
             .stdin(Stdio::null())
             .stdout(log)
             .stderr(errors);

@@ -1,21 +1,29 @@
 //! `stakehold bench`: measures throughput, latency and resource use per bet.
 
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
 use clap::{Args, ValueEnum};
 
-use super::replay::{FEW_CELLS, embedded, find_cluster, progress_bar, run_number, safeguards, until_asked_to_leave};
+use super::replay::{
+    FEW_CELLS, embedded_with, find_cluster, progress_bar, run_number, safeguards, until_asked_to_leave,
+};
 use crate::{
     cli::print,
-    client::{Target, cluster::Nodes},
+    client::{
+        Target,
+        cluster::Nodes,
+        target::{INFO_FILE, data_dir},
+    },
+    sys::files,
     tools::{
         bench::{
+            exchange_api::{self, Access},
             feed,
             report::Report,
-            run::{Mode, Options, Target as BenchTarget, run as measure},
+            run::{Mode, Options, Target as BenchTarget, run_with as measure},
             workload::WALLETS_SPAN,
         },
-        harness::{Cluster, Usage},
+        harness::{Cluster, Node, SPARE_ADDRESS, Usage},
         replay::play_money::{PlayMoney, Withdrawal},
     },
 };
@@ -28,6 +36,8 @@ pub enum ModeArg {
     Quic,
     /// Measure how fast one market's changes reach its followers over SSE.
     Feed,
+    /// As `http`, through the Betfair-compatible API, which always has TLS.
+    Api,
 }
 
 /// Measure a cluster's throughput, latency and resource use per bet.
@@ -39,6 +49,9 @@ acknowledged in time and a later retry of its reference through another node ret
 
 --mode feed places --rate bets a second in one market, whatever --clients, --batch, --wallets and --markets say. It \
 measures from the leader's stamp on a change, taken before the commit, until a follower has read it.
+
+--mode api needs --embedded or a `dev` cluster. It logs every wallet in, and verifies a bet by reading its order. \
+To compare it with --mode http, give both the same --wallets.
 
 At the end, also after an error or Ctrl-C, it voids its markets and withdraws its play money. The \
 closed markets and empty accounts stay in the cluster; use --embedded to leave nothing.
@@ -54,7 +67,8 @@ pub struct BenchArgs {
     /// Bets per request, all from one wallet in one market.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=200))]
     pub batch: u32,
-    /// Number of funded accounts that bet.
+    /// Number of funded accounts that bet. With --mode api the default is 200 and the maximum 10000.
+    #[arg(default_value_if("mode", "api", "200"))]
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(1..WALLETS_SPAN))]
     pub wallets: u64,
     /// Number of open markets to bet on.
@@ -125,22 +139,29 @@ fn nonzero_duration(text: &str) -> Result<Duration, String> {
 /// # Errors
 /// If the run fails, is interrupted or does not pass its final checks.
 pub async fn run(args: &BenchArgs) -> Result<(), String> {
+    let is_api = args.mode == ModeArg::Api;
+    if is_api && args.wallets > exchange_api::WALLETS_MAX {
+        return Err(format!("--mode api logs every wallet in; use at most {} --wallets.", exchange_api::WALLETS_MAX));
+    }
     if args.embedded {
         let work = async {
-            let cluster = Arc::new(embedded(args.cells).await?);
-            let target = cluster.target();
-            bench(args, &target, &bench_target(&target, args.mode, Some(cluster))?).await
+            let setting = is_api.then_some(("LISTEN_EXCHANGE_API", SPARE_ADDRESS));
+            let cluster = Arc::new(embedded_with(args.cells, setting.as_slice()).await?);
+            let (target, api_nodes) = (cluster.target(), cluster.nodes().iter().map(Node::spare).collect());
+            bench(args, &target, &bench_target(&target, args.mode, Some(cluster))?, api_nodes).await
         };
         return conclude(args, &until_asked_to_leave(work).await?, None);
     }
     let target = find_cluster(args.target.as_deref(), args.data.as_deref()).await.map_err(|error| error.to_string())?;
+    let needs_dev = "--mode api needs --embedded, or the --data of a running `dev` cluster.";
+    let api_nodes = if is_api { dev_api_nodes(args, &target).ok_or(needs_dev)? } else { Vec::new() };
     let mut measured = bench_target(&target, args.mode, None)?;
     if args.target.is_none() && args.data.is_none() {
         safeguards::confirm(&target, args.yes, false)?;
     }
     let money = PlayMoney::new(measured.exchange);
     measured.exchange = money.clone();
-    let report = until_asked_to_leave(bench(args, &target, &measured)).await;
+    let report = until_asked_to_leave(bench(args, &target, &measured, api_nodes)).await;
     let withdrawal = safeguards::withdraw(&money).await;
     conclude(args, &report?, Some(&withdrawal))
 }
@@ -152,7 +173,12 @@ enum Outcome {
     Feed(feed::Report),
 }
 
-async fn bench(args: &BenchArgs, target: &Target, measured: &BenchTarget) -> Result<Outcome, String> {
+async fn bench(
+    args: &BenchArgs,
+    target: &Target,
+    measured: &BenchTarget,
+    api_nodes: Vec<SocketAddr>,
+) -> Result<Outcome, String> {
     let BenchArgs { batch, wallets, markets, clients, followers, rate, duration, warm_up, seed, .. } = *args;
     // Account ids must stay below 2^53.
     let run = run_number() / 1000;
@@ -161,13 +187,16 @@ async fn bench(args: &BenchArgs, target: &Target, measured: &BenchTarget) -> Res
         bar.set_message(what.to_owned());
         bar.set_position(permille);
     };
-    let bets = async |mode| {
+    let bets = async |mode, api| {
         let options = Options { mode, batch, wallets, markets, clients, duration, warm_up, seed, run };
-        measure(measured, &options, &progress).await.map(|report| Outcome::Bets(Box::new(report)))
+        measure(measured, &options, api, &progress).await.map(|report| Outcome::Bets(Box::new(report)))
     };
     let outcome = match args.mode {
-        ModeArg::Http => bets(Mode::Http).await,
-        ModeArg::Quic => bets(Mode::Quic).await,
+        ModeArg::Http => bets(Mode::Http, None).await,
+        ModeArg::Quic => bets(Mode::Quic, None).await,
+        ModeArg::Api => {
+            bets(Mode::Quic, Some(Access::new(target, api_nodes).map_err(|error| error.to_string())?)).await
+        }
         ModeArg::Feed => {
             let options = feed::Options { followers, rate, duration, warm_up, seed, run };
             feed::run(target, &*measured.exchange, &options, &progress).await.map(Outcome::Feed)
@@ -215,11 +244,19 @@ fn bench_target(target: &Target, mode: ModeArg, cluster: Option<Arc<Cluster>>) -
         token,
         exchange: Nodes::new(target, native).map_err(|error| error.to_string())?,
         usage: Box::new(move || {
-            let usages: Option<Vec<Usage>> =
-                cluster.as_ref()?.nodes().iter().map(crate::tools::harness::Node::usage).collect();
+            let usages: Option<Vec<Usage>> = cluster.as_ref()?.nodes().iter().map(Node::usage).collect();
             usages
         }),
     })
+}
+
+/// The addresses of the Betfair-compatible API, if the target is a `dev` cluster.
+fn dev_api_nodes(args: &BenchArgs, target: &Target) -> Option<Vec<SocketAddr>> {
+    let file = args.data.clone().unwrap_or_else(data_dir).join(INFO_FILE);
+    let info: serde_json::Value = serde_json::from_slice(&files::read(&file).ok()??).ok()?;
+    let api = &info["exchange_api"];
+    let nodes = api["nodes"].as_array().filter(|nodes| !nodes.is_empty() && info["http"] == target.http)?;
+    nodes.iter().map(|node| format!("{}:{}", api["host"].as_str()?, node["port"]).parse().ok()).collect()
 }
 
 /// The `host:port` of each node, for `--mode http`.
@@ -243,7 +280,7 @@ mod tests {
     #[tokio::test]
     async fn an_invalid_cell_count_is_refused_before_start_up() {
         let says = "--cells: 3 cells: choose a power of two between 1 and 1024.";
-        assert_eq!(embedded(3).await.unwrap_err(), says);
+        assert_eq!(embedded_with(3, &[]).await.unwrap_err(), says);
     }
 
     #[tokio::test]

@@ -2,6 +2,7 @@
 //! and markets, runs bots that move the odds, and prints the command for a first bet.
 
 mod demo;
+mod exchange_api;
 mod nodes;
 mod supervisor;
 
@@ -13,6 +14,7 @@ use std::{
 
 use clap::Args;
 
+use self::exchange_api::Access;
 use crate::{
     cli::print,
     client::{
@@ -92,13 +94,27 @@ pub fn run(args: &DevArgs) -> Result<(), String> {
     })
 }
 
+/// The contents of the info file.
+#[derive(serde::Serialize)]
+struct Published {
+    #[serde(flatten)]
+    info: Info,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    exchange_api: Option<Access>,
+}
+
 /// Sets up the demo, publishes addresses and tokens, then runs the bots or the recording.
 async fn run_demo(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Running) -> Result<(), String> {
     let target = cluster.target(secrets, args)?;
     let client = Client::http(&target).map_err(|e| e.to_string())?;
     cluster.ready(&client, args).await?;
     let accounts = demo::accounts(&client, &args.data).await?;
-    let info = cluster.info(secrets, args, accounts.clone());
+    // A cluster that is held at an older format has no logins, and everything else works without them.
+    let exchange_api = Access::set_up(&client, &args.data, &cluster.exchange_ports)
+        .await
+        .inspect_err(|cause| logging::print_error(&format!("The Betfair-compatible API has no demo users. {cause}")))
+        .ok();
+    let info = Published { info: cluster.info(secrets, args, accounts.clone()), exchange_api };
     let text = serde_json::to_vec_pretty(&info).map_err(|e| e.to_string())?;
     let own = args.data.join(INFO_FILE);
     // Scripts take these files as the signal that they can bet.
@@ -125,7 +141,8 @@ async fn run_demo(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Run
 }
 
 /// The start-up banner: links that sign in, addresses, tokens and the command for a first bet.
-fn banner(args: &DevArgs, info: &Info, first: Option<(FirstBet, &KnownAccount)>) -> String {
+fn banner(args: &DevArgs, published: &Published, first: Option<(FirstBet, &KnownAccount)>) -> String {
+    let Published { info, exchange_api } = published;
     let bold = |text: &str| {
         if std::io::stdout().is_terminal() { format!("\x1b[1m{text}\x1b[0m") } else { text.to_owned() }
     };
@@ -143,6 +160,10 @@ fn banner(args: &DevArgs, info: &Info, first: Option<(FirstBet, &KnownAccount)>)
     lines.push(format!("  data      {}  (tokens in {})", args.data.display(), own.display()));
     lines.push(format!("  operator  {}", info.operator_token));
     lines.extend(info.accounts.iter().map(|account| format!("  account {}  {}", account.id, account.token)));
+    if let Some(access) = exchange_api {
+        let heading = bold("Connect a Betfair client, in Python after `pip install betfairlightweight`:");
+        lines.push(format!("\n{heading}\n\n{}", access.snippet()));
+    }
     if let Some((bet, account)) = first {
         let cacert =
             if args.tls { format!(" --cacert {}", args.data.join("cluster/ca.pem").display()) } else { String::new() };
@@ -163,7 +184,7 @@ fn banner(args: &DevArgs, info: &Info, first: Option<(FirstBet, &KnownAccount)>)
         lines.push(String::new());
         lines.push(format!("Then: {program} ctl orders list --account {account}{data}   (or --help for the rest)"));
     }
-    lines.push("Ctrl-C drains and stops; a second one ends at once.".into());
+    lines.push("\nCtrl-C drains and stops; a second one ends at once.".into());
     lines.join("\n")
 }
 

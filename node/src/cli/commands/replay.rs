@@ -338,9 +338,13 @@ pub async fn until_asked_to_leave<T>(work: impl Future<Output = Result<T, String
 /// # Errors
 /// If `cells` is invalid or the cluster does not start.
 pub async fn embedded(cells: u16) -> Result<Cluster, String> {
+    embedded_with(cells, &[]).await
+}
+
+pub(super) async fn embedded_with(cells: u16, settings: &[(&str, &str)]) -> Result<Cluster, String> {
     Cells::new(cells).map_err(|error| format!("--cells: {error}."))?;
     let program = std::env::current_exe().map_err(|error| format!("This program's own file is not known: {error}."))?;
-    Cluster::start_with_cells(&program, 3, Some(cells), &[]).await.map_err(|error| error.to_string())
+    Cluster::start_with_cells(&program, 3, Some(cells), settings).await.map_err(|error| error.to_string())
 }
 
 /// A run id below 2^42. It is random, so that concurrent runs do not share accounts.

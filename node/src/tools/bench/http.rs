@@ -11,7 +11,7 @@ use stakehold_actors::{
     domain::types::{Persistence, Side},
 };
 use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
 };
 
@@ -22,8 +22,8 @@ const ANSWER_BYTES_MAX: usize = 1 << 20;
 /// A node sends four or five; a proxy in front of it adds its own.
 const HEADERS_MAX: usize = 32;
 
-static CODE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(br#""code":""#));
-static ORDER: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(br#""order":"#));
+static KEYS: LazyLock<Keys> =
+    LazyLock::new(|| Keys { code: Finder::new(br#""code":""#), order: Finder::new(br#""order":"#) });
 
 /// The response to a place request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,7 +76,8 @@ impl Connection {
         let (bet, orders) = workload.orders(client, n, batch);
         self.write_request(workload, client, n, &bet, &orders);
         self.stream.write_all(self.request.as_bytes()).await?;
-        self.read_answer().await
+        let (status, body) = read_response(&mut self.stream, &mut self.answer).await?;
+        Ok(KEYS.answer(status, body))
     }
 
     fn write_request(&mut self, workload: &Workload, client: u32, n: u64, bet: &Bet, orders: &[NewOrder]) {
@@ -104,28 +105,32 @@ impl Connection {
         let [before, after] = &self.head;
         let _ = write!(self.request, "{before}{}{after}{}\r\n\r\n{body}", bet.market, body.len());
     }
+}
 
-    async fn read_answer(&mut self) -> io::Result<Answer> {
-        self.answer.clear();
-        let broken = |what: &str| io::Error::new(io::ErrorKind::InvalidData, what.to_owned());
-        let mut head = None;
-        loop {
-            if self.stream.read_buf(&mut self.answer).await? == 0 {
-                return Err(io::ErrorKind::UnexpectedEof.into());
+/// Reads one response into `buffer`, and returns its status and body.
+pub(super) async fn read_response<'a>(
+    stream: &mut (impl AsyncRead + Unpin),
+    buffer: &'a mut Vec<u8>,
+) -> io::Result<(u16, &'a [u8])> {
+    buffer.clear();
+    let broken = |what: &str| io::Error::new(io::ErrorKind::InvalidData, what.to_owned());
+    let mut head = None;
+    loop {
+        if stream.read_buf(buffer).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+        if head.is_none() {
+            head = Head::parse(buffer).map_err(broken)?;
+        }
+        if let Some(Head { status, body, length }) = head {
+            if length > ANSWER_BYTES_MAX {
+                return Err(broken("the answer is too long"));
             }
-            if head.is_none() {
-                head = Head::parse(&self.answer).map_err(broken)?;
+            if buffer.len() >= body + length {
+                return Ok((status, &buffer[body..body + length]));
             }
-            if let Some(Head { status, body, length }) = head {
-                if length > ANSWER_BYTES_MAX {
-                    return Err(broken("the answer is too long"));
-                }
-                if self.answer.len() >= body + length {
-                    return Ok(answer(status, &self.answer[body..body + length]));
-                }
-            } else if self.answer.len() > ANSWER_BYTES_MAX {
-                return Err(broken("the answer's head has no end"));
-            }
+        } else if buffer.len() > ANSWER_BYTES_MAX {
+            return Err(broken("the answer's head has no end"));
         }
     }
 }
@@ -164,19 +169,27 @@ impl Head {
     }
 }
 
-fn answer(status: u16, body: &[u8]) -> Answer {
-    // A batch returns 200 with a code in each refused order.
-    if let Some(code) = after(body, &CODE).next() {
-        let code = code.split(|&byte| byte == b'"').next().unwrap_or_default();
-        return Answer::Refused(String::from_utf8_lossy(code).into_owned());
-    }
-    if status != 200 {
-        return Answer::Refused(format!("HTTP_{status}"));
-    }
-    let mut orders = after(body, &ORDER).filter_map(number);
-    match orders.next() {
-        Some(first) => Answer::Taken { first, last: orders.last().unwrap_or(first) },
-        None => Answer::Refused("ANSWER_WITHOUT_ORDER".into()),
+/// What precedes an error's code and an order's id in a response.
+pub(super) struct Keys {
+    pub code: Finder<'static>,
+    pub order: Finder<'static>,
+}
+
+impl Keys {
+    pub fn answer(&self, status: u16, body: &[u8]) -> Answer {
+        // A batch returns 200 with a code in each refused order.
+        if let Some(code) = after(body, &self.code).next() {
+            let code = code.split(|&byte| byte == b'"').next().unwrap_or_default();
+            return Answer::Refused(String::from_utf8_lossy(code).into_owned());
+        }
+        if status != 200 {
+            return Answer::Refused(format!("HTTP_{status}"));
+        }
+        let mut orders = after(body, &self.order).filter_map(number);
+        match orders.next() {
+            Some(first) => Answer::Taken { first, last: orders.last().unwrap_or(first) },
+            None => Answer::Refused("ANSWER_WITHOUT_ORDER".into()),
+        }
     }
 }
 

@@ -7,29 +7,25 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use hdrhistogram::Histogram;
-use stakehold_actors::api::{ApiError, AuditView, Request, Response};
-use stakehold_actors::domain::types::Refusal;
+use stakehold_actors::api::{AuditView, Request, Response};
 use stakehold_raft::ids::{Cells, kind};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{
     counters::Counters,
-    http::{Answer, Connection},
+    exchange_api::Access,
+    http::Answer,
     report::Report,
     setup::{insist, set_up},
+    transport::{Transport, look_up},
     workload::Workload,
 };
 use crate::{
-    client::{
-        ClientError,
-        cluster::{Exchange, is_transient},
-    },
+    client::{ClientError, cluster::Exchange},
     tools::harness::Usage,
 };
 
-/// Timeout of one request, including connecting. Only a frozen node takes this long.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long verification retries a bet. Covers a leader election, or timeouts at two frozen nodes.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -88,102 +84,14 @@ struct Log {
     client: u32,
     acknowledged: Vec<Acknowledged>,
     refused: BTreeMap<String, u64>,
+    /// Whether a repeat of a request returns its orders. Otherwise they are verified by their ids.
+    is_repeatable: bool,
 }
 
 impl Log {
     fn new(client: u32) -> Self {
-        Self { client, acknowledged: Vec::new(), refused: BTreeMap::new() }
+        Self { client, acknowledged: Vec::new(), refused: BTreeMap::new(), is_repeatable: true }
     }
-}
-
-/// How a client's bets reach the cluster.
-enum Transport {
-    /// Sends to the first of `nodes`.
-    Http {
-        connection: Option<Connection>,
-        nodes: Vec<String>,
-        token: String,
-    },
-    Native(Arc<dyn Exchange>),
-}
-
-impl Transport {
-    /// A client bets through one node. With `again` it verifies through the others, if there are any.
-    fn new(target: &Target, mode: Mode, client: u32, again: bool) -> Transport {
-        match mode {
-            Mode::Http => {
-                let mut nodes = target.nodes.clone();
-                let own = client as usize % nodes.len();
-                nodes.rotate_left(own);
-                let others = nodes.split_off(1);
-                let nodes = if again && !others.is_empty() { others } else { nodes };
-                Transport::Http { connection: None, nodes, token: target.token.clone() }
-            }
-            Mode::Quic => Transport::Native(target.exchange.clone()),
-        }
-    }
-
-    /// Switches to the next node, if there is one.
-    fn next_node(&mut self) {
-        if let Transport::Http { connection, nodes, .. } = self
-            && nodes.len() > 1
-        {
-            *connection = None;
-            nodes.rotate_left(1);
-        }
-    }
-
-    /// Returns `None` if the connection broke and the outcome is unknown.
-    async fn place(&mut self, workload: &Workload, client: u32, n: u64, batch: u32) -> Option<Answer> {
-        match self {
-            Transport::Http { connection, nodes, token } => {
-                let whole = async {
-                    if connection.is_none() {
-                        *connection = Connection::open(&nodes[0], token).await.ok();
-                    }
-                    connection.as_mut()?.place(workload, client, n, batch).await.ok()
-                };
-                let answer = tokio::time::timeout(REQUEST_TIMEOUT, whole).await.ok().flatten();
-                if answer.is_none() {
-                    *connection = None;
-                }
-                answer
-            }
-            Transport::Native(exchange) => {
-                let (bet, orders) = workload.orders(client, n, batch);
-                let reference = workload.reference(client, n);
-                let place = Request::Place { account: bet.account, market: bet.market, reference, orders };
-                native_answer(exchange.call(place).await)
-            }
-        }
-    }
-}
-
-fn native_answer(answer: Result<Response, ClientError>) -> Option<Answer> {
-    match answer {
-        Ok(Response::Placed { reports, .. }) => {
-            let mut numbers = Vec::with_capacity(reports.len());
-            for report in reports {
-                match report.outcome {
-                    Ok(view) => numbers.push(view.order.0),
-                    Err(refusal) => return Some(Answer::Refused(code_of(&refusal))),
-                }
-            }
-            Some(Answer::Taken { first: *numbers.first()?, last: *numbers.last()? })
-        }
-        Ok(_) => Some(Answer::Refused("ANSWER_WITHOUT_ORDER".into())),
-        Err(ClientError::Api(ApiError::Refused(refusal))) => Some(Answer::Refused(code_of(&refusal))),
-        Err(ClientError::Api(ApiError::Busy { .. })) => Some(Answer::Refused("BUSY".into())),
-        Err(ClientError::Api(ApiError::DiskFull { .. })) => Some(Answer::Refused("DISK_FULL".into())),
-        Err(ClientError::Api(ApiError::Unavailable)) => Some(Answer::Refused("UNAVAILABLE".into())),
-        Err(error) if is_transient(&error) => None,
-        Err(error) => Some(Answer::Refused(error.to_string())),
-    }
-}
-
-/// The refusal's API code.
-fn code_of(refusal: &Refusal) -> String {
-    serde_json::to_value(refusal).ok().and_then(|value| value.as_str().map(str::to_owned)).unwrap_or_default()
 }
 
 /// Receives the current phase and its progress in thousandths.
@@ -194,17 +102,31 @@ pub type Progress<'a> = dyn Fn(&str, u64) + Sync + 'a;
 /// # Errors
 /// When the cluster cannot be set up, asked for its counters, or audited.
 pub async fn run(target: &Target, options: &Options, progress: &Progress<'_>) -> Result<Report, ClientError> {
+    run_with(target, options, None, progress).await
+}
+
+/// With `api`, the bets go through the Betfair-compatible API instead of `options.mode`.
+pub(crate) async fn run_with(
+    target: &Target,
+    options: &Options,
+    api: Option<Access>,
+    progress: &Progress<'_>,
+) -> Result<Report, ClientError> {
     let exchange = &*target.exchange;
     let set_up_progress = |done: u64, total: u64| progress("setting up", done * 1000 / total.max(1));
     let Options { run, seed, wallets, markets, .. } = *options;
     let workload = Arc::new(set_up(exchange, run, seed, wallets, markets, &set_up_progress).await?);
+    let api = match api {
+        Some(access) => Some(Arc::new(access.log_in_all(&workload, progress).await?)),
+        None => None,
+    };
 
     progress("warming up", 0);
-    load(target, options, &workload, 0, options.warm_up).await;
+    load(target, options, api.as_ref(), &workload, 0, options.warm_up).await;
     progress("measuring", 0);
     let before = Counters::take(target).await?;
     let started = Instant::now();
-    let logs = load(target, options, &workload, 1 << 31, options.duration).await;
+    let logs = load(target, options, api.as_ref(), &workload, 1 << 31, options.duration).await;
     let seconds = started.elapsed().min(options.duration).as_secs_f64();
     let after = Counters::take(target).await?;
 
@@ -217,17 +139,28 @@ pub async fn run(target: &Target, options: &Options, progress: &Progress<'_>) ->
     again.notes.extend(after.missing(&before));
     again.notes.extend(audit.problems.iter().map(|problem| format!("audit: {problem}")));
     let funded_across_cells = across_cells(&workload, &logs, after.cells());
-    Ok(report(options, &logs, seconds, again, &before, &after, &audit, funded_across_cells))
+    let report = report(options, &logs, seconds, again, &before, &after, &audit, funded_across_cells);
+    Ok(if api.is_some() { Report { mode: "api".into(), ..report } } else { report })
 }
 
 /// Runs all clients for `duration`. Bet numbers start at `from`, so that phases share no references.
-async fn load(target: &Target, options: &Options, workload: &Arc<Workload>, from: u64, duration: Duration) -> Vec<Log> {
+async fn load(
+    target: &Target,
+    options: &Options,
+    api: Option<&Arc<Access>>,
+    workload: &Arc<Workload>,
+    from: u64,
+    duration: Duration,
+) -> Vec<Log> {
     let end = Instant::now() + duration;
     let clients = (0..options.clients).map(|client| {
-        let mut path = Transport::new(target, options.mode, client, false);
+        let mut path = match api {
+            Some(access) => Transport::Api { connection: None, access: access.clone() },
+            None => Transport::new(target, options.mode, client, false),
+        };
         let (workload, batch) = (workload.clone(), options.batch);
         tokio::spawn(async move {
-            let mut log = Log::new(client);
+            let mut log = Log { is_repeatable: !matches!(path, Transport::Api { .. }), ..Log::new(client) };
             for n in from.. {
                 let sent = Instant::now();
                 if sent >= end {
@@ -283,12 +216,18 @@ async fn verify(
         .map(|log| {
             let mut path = Transport::new(target, options.mode, log.client, true);
             let (workload, batch, client) = (workload.clone(), options.batch, log.client);
-            let acknowledged = log.acknowledged.clone();
+            let (acknowledged, is_repeatable, exchange) =
+                (log.acknowledged.clone(), log.is_repeatable, target.exchange.clone());
             tokio::spawn(async move {
                 let (mut again, total) = (Verification::default(), acknowledged.len() as u64);
                 for (asked, Acknowledged { n, first, last, .. }) in (0..).zip(acknowledged) {
                     let expected = Answer::Taken { first, last };
-                    match resend(&mut path, &workload, client, n, batch).await {
+                    let answer = if is_repeatable {
+                        resend(&mut path, &workload, client, n, batch).await
+                    } else {
+                        look_up(&*exchange, &workload, client, n, [first, last]).await
+                    };
+                    match answer {
                         Some(answer) if answer == expected => again.found += 1,
                         // One example per client is enough for diagnosis.
                         Some(answer) if again.notes.is_empty() => {
@@ -418,7 +357,7 @@ fn report(
 
 #[cfg(test)]
 mod tests {
-    use stakehold_actors::domain::types::MarketId;
+    use stakehold_actors::{api::ApiError, domain::types::MarketId};
     use tokio::{
         io::{AsyncReadExt as _, AsyncWriteExt as _},
         net::TcpListener,
@@ -461,7 +400,7 @@ mod tests {
         let model = Arc::new(Model::default());
         let target = target(model.clone());
         let workload = Arc::new(set_up(&*model, 9, 1, 50, 3, &|_, _| {}).await.unwrap());
-        let logs = load(&target, &options(), &workload, 0, Duration::from_millis(50)).await;
+        let logs = load(&target, &options(), None, &workload, 0, Duration::from_millis(50)).await;
         let again = verify(&target, &options(), &workload, &logs, &|_, _| {}).await;
         assert_eq!((again.found, again.notes.len()), (logs.iter().map(|log| log.acknowledged.len() as u64).sum(), 0));
         model.forget();

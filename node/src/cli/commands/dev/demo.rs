@@ -25,7 +25,7 @@ use crate::{
 };
 
 /// The accounts whose tokens are printed, and their opening balance in minor units.
-const BETTORS: [(u64, &str); 3] = [(1001, "Alice"), (1002, "Bob"), (1003, "Carol")];
+pub const BETTORS: [(u64, &str); 3] = [(1001, "Alice"), (1002, "Bob"), (1003, "Carol")];
 const OPENING_BALANCE: Minor = Minor(100_000);
 
 #[derive(Serialize, Deserialize)]

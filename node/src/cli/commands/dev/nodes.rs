@@ -11,7 +11,7 @@ use stakehold_raft::{NodeId, disk::RealDisk, seam::Clock};
 use tokio::{task::JoinHandle, time::Instant};
 
 use super::{
-    DevArgs,
+    DevArgs, exchange_api,
     supervisor::{Supervisor, url},
 };
 use crate::{
@@ -33,7 +33,7 @@ use crate::{
     },
 };
 
-const NODES: u16 = 3;
+pub const NODES: u16 = 3;
 /// Time allowed for every cell to elect a leader.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a rejected operator token is retried. A node that has just started may not have applied a new token yet.
@@ -160,20 +160,22 @@ fn prefer_lock_error(args: &DevArgs, sentence: String) -> String {
 /// Handles to the running nodes.
 pub struct Running {
     nodes: Vec<NodeAddress>,
+    pub exchange_ports: exchange_api::Ports,
     supervisor: JoinHandle<Result<(), String>>,
 }
 
 impl Running {
     /// Starts all nodes. They drain when `leave` resolves.
     pub async fn start(args: &DevArgs, ports: &Ports, leave: &Leave) -> Result<Self, String> {
-        let configs = (1..=NODES).map(|n| config(args, n, ports)).collect::<Result<Vec<_>, _>>()?;
+        let exchange_ports = exchange_api::Ports::choose(args, ports)?;
+        let configs = (1..=NODES).map(|n| config(args, n, ports, &exchange_ports)).collect::<Result<Vec<_>, _>>()?;
         let address = |config: &Config| NodeAddress {
             id: config.node.0,
             http: url(config),
             quic: config.listen_quic.to_string(),
         };
         let nodes = configs.iter().map(address).collect();
-        Ok(Self { nodes, supervisor: tokio::spawn(Supervisor::start(configs, leave).await?.run()) })
+        Ok(Self { nodes, exchange_ports, supervisor: tokio::spawn(Supervisor::start(configs, leave).await?.run()) })
     }
 
     /// A target with the operator's credentials.
@@ -235,12 +237,15 @@ impl Running {
     }
 }
 
-fn config(args: &DevArgs, n: u16, ports: &Ports) -> Result<Config, String> {
+fn config(args: &DevArgs, n: u16, ports: &Ports, exchange: &exchange_api::Ports) -> Result<Config, String> {
     let set = |key: String, value: String| Override { key, value, origin: "`stakehold dev`".into() };
     let (http, quic) = ports[&n];
+    let exchange = exchange.nodes[usize::from(n - 1)];
     let mut overrides = vec![
         set("listen.http".into(), format!("127.0.0.1:{http}")),
         set("listen.quic".into(), format!("127.0.0.1:{quic}")),
+        set("listen.exchange_api".into(), format!("127.0.0.1:{}", exchange.port)),
+        set("listen.exchange_stream".into(), format!("127.0.0.1:{}", exchange.stream_port)),
         set("tls.http".into(), args.tls.to_string()),
     ];
     for (peer, (_, quic)) in ports.iter().filter(|(peer, _)| **peer != n) {
