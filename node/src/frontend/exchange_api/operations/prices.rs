@@ -35,7 +35,11 @@ params! {
 }
 
 object! {
-    ExchangePrices { available_to_back: Vec<PriceSize>, available_to_lay: Vec<PriceSize>, traded_volume: Vec<PriceSize> }
+    ExchangePrices {
+        available_to_back: Vec<PriceSize>,
+        available_to_lay: Vec<PriceSize>,
+        traded_volume: Vec<PriceSize>,
+    }
 }
 
 object! {
