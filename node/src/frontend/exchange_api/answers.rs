@@ -16,8 +16,10 @@ pub(crate) struct Answers(Arc<Mutex<Table>>);
 #[derive(Debug, Default)]
 struct Table {
     next: Ticket,
-    open: BTreeMap<(AccountId, Ticket), (Concern, Vec<Arc<Notify>>)>,
+    open: BTreeMap<(AccountId, Ticket), (Concern, Waiters)>,
 }
+
+type Waiters = Vec<Arc<Notify>>;
 
 /// Numbers requests in the order in which they began.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -135,6 +135,11 @@ impl Shares {
         self.by_account.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// The units that the account has left.
+    pub(crate) fn available(&self, account: AccountId) -> usize {
+        self.quota.saturating_sub(self.by_account().get(&account).copied().unwrap_or(0))
+    }
+
     /// Acquires `weight` units. Always succeeds if the account holds none, even for a weight above the quota.
     pub fn enter(self: &Arc<Self>, account: AccountId, weight: usize) -> Option<Share> {
         let mut accounts = self.by_account();

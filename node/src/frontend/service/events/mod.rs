@@ -76,25 +76,33 @@ impl EventStream {
     /// stream, possibly on another node, continues it or gives the cause.
     pub async fn next(&mut self) -> Option<Arc<Entry>> {
         loop {
-            let (cell, item) = self.cells.next().await?;
-            if let Some(position) = item.position() {
-                self.cursor.positions.insert(cell, position);
-                self.stalled.remove(&cell);
+            if let Some(entry) = self.step().await? {
+                return Some(entry);
             }
-            match item {
-                Item::Entry(entry) => {
-                    self.counted.sent();
-                    return Some(entry);
-                }
-                Item::Passed(_) => {}
-                Item::Failed(error) => {
-                    self.stalled.insert(cell);
-                    if error != JournalError::Unavailable || self.stalled.len() == self.cursor.positions.len() {
-                        self.cells.clear();
-                    }
+        }
+    }
+
+    /// As [`next`](Self::next), but returns `Some(None)` when only the cursor or the stalled cells may have changed.
+    pub async fn step(&mut self) -> Option<Option<Arc<Entry>>> {
+        let (cell, item) = self.cells.next().await?;
+        if let Some(position) = item.position() {
+            self.cursor.positions.insert(cell, position);
+            self.stalled.remove(&cell);
+        }
+        match item {
+            Item::Entry(entry) => {
+                self.counted.sent();
+                return Some(Some(entry));
+            }
+            Item::Passed(_) => {}
+            Item::Failed(error) => {
+                self.stalled.insert(cell);
+                if error != JournalError::Unavailable || self.stalled.len() == self.cursor.positions.len() {
+                    self.cells.clear();
                 }
             }
         }
+        Some(None)
     }
 }
 

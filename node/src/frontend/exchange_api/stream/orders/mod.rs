@@ -1,0 +1,265 @@
+//! An order subscription. It reads the account's orders at their leaders, and then follows the journal from a point
+//! before those reads.
+//!
+//! - [`order`]: one order, and how a record updates it.
+//! - [`blotter`]: the account's orders in one market, and which of them are unsent.
+//! - [`change`]: their published form.
+
+mod blotter;
+mod change;
+mod order;
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
+use stakehold_actors::{
+    api::ApiError,
+    domain::{
+        catalogue::MarketState,
+        order_details::OrderFacts,
+        records::Record,
+        types::{AccountId, MarketId, OrderView, Refusal},
+    },
+};
+use stakehold_raft::CellId;
+use tokio::{
+    sync::Notify,
+    time::{Instant, timeout},
+};
+
+use self::{
+    blotter::{Blotter, Seen},
+    order::Order,
+};
+use super::{
+    journal::Journal,
+    message::{Batch, Topic},
+    reads::{READS_MAX, Reader, is_settled},
+    request::OrderFilter,
+    status::{Code, Failure},
+    subscription::Source,
+};
+use crate::{
+    frontend::exchange_api::answers::Answers,
+    protocol::{
+        cursor::Cursor,
+        events::{Event, EventType},
+    },
+};
+
+/// Open and matched orders in unsettled markets.
+const ORDERS_MAX: usize = 200_000;
+/// Records between two messages. Further ones wait in the journal.
+const RECORDS_MAX: usize = 10_000;
+/// How long the first message of a resume waits for the replay. The rest follows as deltas.
+const REPLAY_WAIT: Duration = Duration::from_secs(3);
+/// A longer reload marks the messages as degraded.
+const RELOAD_TIME: Duration = Duration::from_secs(1);
+const TYPES: &[EventType] = &[EventType::Order, EventType::Fill, EventType::Market];
+
+pub struct Orders {
+    reader: Reader,
+    account: AccountId,
+    filter: OrderFilter,
+    answers: Answers,
+    answered: Arc<Notify>,
+    journal: Journal,
+    /// Covers the records whose effect is in `markets`.
+    applied: Cursor,
+    /// Where the replay of a resume ends.
+    replay_end: Cursor,
+    markets: BTreeMap<MarketId, Blotter>,
+    /// The journal waits meanwhile, so that the read is no older than any applied record.
+    reload: Option<Reload>,
+    /// Since the last `take`.
+    records: usize,
+}
+
+/// A read of a market's orders, for changes that records do not fully describe.
+struct Reload {
+    market: MarketId,
+    cell: CellId,
+    then_close: bool,
+    begun: Instant,
+    orders: BoxFuture<'static, Result<Vec<Order>, Failure>>,
+}
+
+impl Orders {
+    pub async fn open(
+        reader: Reader,
+        account: AccountId,
+        answers: Answers,
+        filter: OrderFilter,
+        resume: Option<Cursor>,
+    ) -> Result<Self, Failure> {
+        let is_resume = resume.is_some();
+        let journal = Journal::open(&reader, TYPES, resume).await?;
+        let (markets, applied) = (load_account(&reader, account).await?, journal.cursor().clone());
+        let replay_end =
+            if is_resume { Journal::open(&reader, TYPES, None).await?.cursor().clone() } else { applied.clone() };
+        let answered = Arc::default();
+        let mut orders = Self {
+            reader,
+            account,
+            filter,
+            answers,
+            answered,
+            journal,
+            applied,
+            replay_end,
+            markets,
+            reload: None,
+            records: 0,
+        };
+        timeout(REPLAY_WAIT, orders.replay()).await.unwrap_or(Ok(()))?;
+        Ok(orders)
+    }
+
+    async fn replay(&mut self) -> Result<(), Failure> {
+        while !self.is_full() && self.applied.positions.keys().any(|cell| self.is_replaying(*cell)) {
+            self.advance().await?;
+        }
+        Ok(())
+    }
+
+    fn is_replaying(&self, cell: CellId) -> bool {
+        self.applied.positions[&cell].sequence < self.replay_end.positions[&cell].sequence
+    }
+
+    fn seen(&self, cell: CellId) -> Seen {
+        Seen { after: self.applied.positions[&cell], ticket: self.answers.now() }
+    }
+
+    fn apply(&mut self, &Event { cell, position, ref record }: &Event) {
+        self.records += 1;
+        match record {
+            Record::Fill(fill) => self.markets.entry(fill.market).or_default().note_fill(*fill),
+            &Record::Order { ref order, ref refs, lapse_reason, sp, .. } => {
+                let facts = OrderFacts { refs: refs.clone(), lapse_reason, sp, ..OrderFacts::default() };
+                let seen = self.seen(cell);
+                if !self.markets.entry(order.market).or_default().update(order, facts, position.at, seen) {
+                    self.start_reload(order.market, cell, false);
+                }
+            }
+            Record::Market(state) if is_settled(state) && !state.view.finalised => self.close(state, cell),
+            _ => {}
+        }
+    }
+
+    fn close(&mut self, state: &MarketState, cell: CellId) {
+        let (market, seen) = (state.view.summary.market, self.seen(cell));
+        let is_correction = state.view.settlement > 1 && self.markets.contains_key(&market);
+        // The first read skips settled markets, but a resuming client may still show orders in them.
+        if is_correction || self.is_replaying(cell) {
+            self.start_reload(market, cell, true);
+        } else if let Some(blotter) = self.markets.get_mut(&market) {
+            blotter.close(seen);
+        }
+    }
+
+    fn start_reload(&mut self, market: MarketId, cell: CellId, then_close: bool) {
+        let orders = load_market(self.reader.clone(), self.account, market).boxed();
+        self.reload = Some(Reload { market, cell, then_close, begun: Instant::now(), orders });
+    }
+
+    fn finish_reload(&mut self, orders: Vec<Order>) {
+        let Some(Reload { market, cell, then_close, .. }) = self.reload.take() else { return };
+        if orders.is_empty() && !self.markets.contains_key(&market) {
+            return;
+        }
+        self.records += orders.len();
+        let seen = self.seen(cell);
+        let blotter = self.markets.entry(market).or_default();
+        blotter.merge(orders, seen);
+        if then_close {
+            blotter.close(seen);
+        }
+    }
+}
+
+impl Source for Orders {
+    const TOPIC: Topic = Topic::Orders;
+
+    async fn advance(&mut self) -> Result<(), Failure> {
+        if self.records == 0 {
+            check_count(self.markets.values().map(Blotter::len).sum())?;
+        }
+        if let Some(reload) = &mut self.reload {
+            let orders = (&mut reload.orders).await?;
+            self.finish_reload(orders);
+        } else {
+            tokio::select! {
+                () = self.answered.notified() => {}
+                entry = self.journal.step() => entry?.into_iter().for_each(|entry| self.apply(&entry.event)),
+            }
+        }
+        if self.reload.is_none() {
+            self.applied.clone_from(self.journal.cursor());
+        }
+        Ok(())
+    }
+
+    fn take(&mut self) -> (Batch, String) {
+        let (mut batch, mut clock) = (Batch::default(), self.applied.clone());
+        let is_held = |order: &OrderView, ticket| self.answers.holds(self.account, order, ticket, &self.answered);
+        self.markets.retain(|market, blotter| {
+            let change = blotter.take(*market, self.account, &self.filter, is_held);
+            if !change.is_empty() {
+                batch.push(&change, change.is_conflated);
+            }
+            if let Some((cell, after)) = market.cell().zip(blotter.unsent_after()) {
+                let position = clock.positions.entry(CellId(cell)).or_insert(after);
+                *position = std::cmp::min_by_key(*position, after, |position| position.sequence);
+            }
+            !change.closed
+        });
+        self.records = 0;
+        (batch, clock.to_string())
+    }
+
+    fn is_full(&self) -> bool {
+        self.records >= RECORDS_MAX
+    }
+
+    fn is_degraded(&self) -> bool {
+        self.journal.is_stalled() || self.reload.as_ref().is_some_and(|reload| reload.begun.elapsed() > RELOAD_TIME)
+    }
+}
+
+async fn load_account(reader: &Reader, account: AccountId) -> Result<BTreeMap<MarketId, Blotter>, Failure> {
+    let loads = stream::iter(reader.account(account).await?.markets).map(|market| async move {
+        match reader.state(market).await {
+            Ok(state) if !is_settled(&state) => Ok((market, load_market(reader.clone(), account, market).await?)),
+            Ok(_) | Err(ApiError::Refused(Refusal::UnknownMarket)) => Ok((market, Vec::new())),
+            Err(error) => Err(Failure::from(error)),
+        }
+    });
+    let (mut loads, mut markets, mut count) = (loads.buffered(READS_MAX), BTreeMap::new(), 0);
+    while let Some((market, orders)) = loads.try_next().await? {
+        count += orders.len();
+        check_count(count)?;
+        markets.extend((!orders.is_empty()).then(|| (market, Blotter::new(orders))));
+    }
+    Ok(markets)
+}
+
+async fn load_market(reader: Reader, account: AccountId, market: MarketId) -> Result<Vec<Order>, Failure> {
+    let (mut orders, mut after) = (Vec::new(), None);
+    loop {
+        let page = reader.orders(account, market, after).await?;
+        orders.extend(page.items.into_iter().map(Order::from).filter(Order::can_change));
+        check_count(orders.len())?;
+        after = page.next;
+        if after.is_none() {
+            return Ok(orders);
+        }
+    }
+}
+
+fn check_count(orders: usize) -> Result<(), Failure> {
+    if orders > ORDERS_MAX {
+        let message = format!("The account has more than {ORDERS_MAX} open and matched orders in unsettled markets.");
+        return Err(Code::SubscriptionLimitExceeded.because(message));
+    }
+    Ok(())
+}
