@@ -55,15 +55,47 @@ def place(client, market, side, price, size, runner=1, **options):
     return report["instructionReports"][0]["betId"]
 
 
+def check_book(cluster, market, cached):
+    """Asserts that a client's market book equals `/v1`'s."""
+
+    def ladder(rungs):
+        pairs = [(rung["price"], rung["size"]) if isinstance(rung, dict) else (rung.price, rung.size) for rung in rungs]
+        return [[round(price * 100), round(size * 100)] for price, size in pairs]
+
+    book, traded = (cluster.get(f"/v1/markets/{market}/{part}") for part in ("book", "traded"))
+    assert (cached.status, cached.inplay) == (book["status"], book["in_play"])
+    for runner, offers, trades in zip(cached.runners, book["runners"], traded["runners"], strict=True):
+        assert ladder(runner.ex.available_to_back) == offers["to_back"]
+        assert ladder(runner.ex.available_to_lay) == offers["to_lay"]
+        assert ladder(runner.ex.traded_volume) == trades["traded"]
+        assert runner.total_matched == trades["matched"] / 100
+        assert runner.last_price_traded == (trades["last_price"] and trades["last_price"] / 100)
+
+
+def check_orders(cluster, market, strategy, cached):
+    """Asserts that a client's orders equal `/v1`'s with this strategy reference, and returns those."""
+    page = cluster.get(f"/v1/markets/{market}/orders?limit=1000")
+    orders = {str(order["order"]): order for order in page["orders"] if order.get("strategy_ref") == strategy}
+    assert "next" not in page and {order.bet_id for order in cached} == set(orders)
+    for seen in cached:
+        order = orders[seen.bet_id]
+        assert (seen.selection_id, seen.side) == (order["runner"], order["side"])
+        assert abs(seen.average_price_matched - order["matched_value"] / max(order["matched"], 1) / 100) < 1e-6
+        for size in "matched", "remaining", "cancelled", "lapsed", "voided":
+            assert getattr(seen, f"size_{size}") == order[size] / 100, (size, order)
+    return orders
+
+
 class Betfair(ExitStack):
     """Makes clients and closes them. `user` and `node` index the lists of dev's info file."""
 
     def __init__(self, info, patch):
         super().__init__()
-        self.info, self.patch = info, patch
+        self.info = info
         patch.setenv("REQUESTS_CA_BUNDLE", info["ca"])
         patch.setenv("no_proxy", "*")
-        patch.setitem(BetfairStream.HOSTS, None, info["host"])
+        # Never restored, because a client's thread can outlive its test and reconnect.
+        BetfairStream.HOSTS[None] = loopback(info["host"])
         self.stream_from(0)
         # The clients default to Betfair's own host names. Neither a look-up nor a connection may leave the machine.
         resolve, connect = socket.getaddrinfo, socket.socket.connect
@@ -75,7 +107,7 @@ class Betfair(ExitStack):
 
     def stream_from(self, node):
         """Chooses the node for betfairlightweight's next streams."""
-        self.patch.setattr(BetfairStream, "_BetfairStream__port", self.info["nodes"][node]["stream_port"])
+        BetfairStream._BetfairStream__port = self.info["nodes"][node]["stream_port"]
 
     def client(self, user=0, node=0, login=True, **overrides):
         """A betfairlightweight client. `overrides` replace `username`, `password`, `app_key` or `cert_files`."""

@@ -14,7 +14,7 @@ import httpx
 import pytest
 from httpx_sse import connect_sse
 
-from betfair import Betfair
+from betfair import Betfair, eventually
 
 TIMEOUT_S = 300
 
@@ -42,6 +42,26 @@ class Cluster:
             time.sleep(0.2)
         assert response.is_success, response.text
         return response.json()
+
+    def get(self, path):
+        response = self.http.get(path)
+        assert response.is_success, response.text
+        return response.json()
+
+    @contextmanager
+    def without(self, *nodes):
+        """Stops the nodes with these ids as in a crash, and starts them again afterwards."""
+        try:
+            for node in nodes:
+                self.post(f"/v1/dev/nodes/{node}/stop")
+            yield
+        finally:
+            for node in nodes:
+                self.post(f"/v1/dev/nodes/{node}/start")
+            eventually(self.check_ready)
+
+    def check_ready(self):
+        assert all(self.http.get(f"{url}/readyz").is_success for url in self.urls)
 
     def new_account(self):
         """The id and token of an account with 1,000,000.00."""

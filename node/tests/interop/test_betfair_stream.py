@@ -1,0 +1,186 @@
+"""The Exchange Stream API over TLS, with betfairlightweight's caches and betfair_parser's schemas."""
+
+import json
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+import requests
+from betfair_parser.spec.streaming import stream_decode
+from betfairlightweight import StreamListener, filters
+
+from betfair import check_book, check_orders, eventually, place
+
+THREE_RUNNERS = [{"id": runner, "name": f"Runner {runner}"} for runner in (1, 2, 3)]
+
+
+class Follower(StreamListener):
+    """A betfairlightweight stream that is read in the test's own thread."""
+
+    def __init__(self, betfair, client, market, topic, **options):
+        super().__init__(max_latency=None)
+        self.betfair, self.client, self.market, self.topic, self.options = betfair, client, market, topic, options
+        self.connect(node=0)
+
+    def connect(self, node):
+        self.messages = []
+        self.betfair.stream_from(node)
+        self.connection = self.client.streaming.create_stream(unique_id=100, listener=self)
+        self.betfair.callback(self.connection.stop)
+        subscribe = getattr(self.connection, f"subscribe_to_{self.topic}")
+        subscribe(initial_clk=self.initial_clk, clk=self.clk, heartbeat_ms=500, **self.options)
+        while not any("initialClk" in message for message in self.messages):
+            self.read()
+
+    def on_data(self, raw_data):
+        stream_decode(raw_data)
+        self.messages.append(json.loads(raw_data))
+        return super().on_data(raw_data)
+
+    def read(self):
+        for line in self.connection._receive_all().splitlines():
+            self.connection._data(line)
+
+    def cached(self):
+        """Reads on, and returns the market from the client's cache."""
+        self.read()
+        found = self.snap([f"1.{self.market}"])
+        assert found
+        return found[0]
+
+    def until(self, holds):
+        def check():
+            cached = self.cached()
+            assert holds(cached), self.messages[-3:]
+            return cached
+
+        return eventually(check)
+
+
+def follow(betfair, client, market, fields=()):
+    """Followers of the market and of the client's orders."""
+    selection = {"market_filter": {"marketIds": [f"1.{market}"]}, "market_data_filter": {"fields": fields}}
+    return Follower(betfair, client, market, "markets", **selection), Follower(betfair, client, market, "orders")
+
+
+def test_caches_follow_a_market_through_a_non_runner_to_its_result(cluster, betfair):
+    market, backer, layer = cluster.new_market(runners=THREE_RUNNERS), betfair.client(0), betfair.client(1)
+    place(backer, market, "BACK", 5, 10, customer_strategy_ref="s")
+    book, orders = follow(betfair, backer, market)
+    place(backer, market, "BACK", 5, 10, runner=3, customer_strategy_ref="s")
+    for runner in 1, 3:
+        place(layer, market, "LAY", 5, 4, runner=runner)
+    steps = [("remove-runner", {"runner": 3, "factor": 20_000}), ("open", {}), ("settle", {"winners": [1]})]
+    for action, body in steps:
+        cluster.post(f"/v1/markets/{market}/{action}", **body)
+        eventually(lambda: check_book(cluster, market, book.cached()))
+        eventually(lambda: check_orders(cluster, market, "s", orders.cached().orders))
+    assert [runner.status for runner in book.cached().runners] == ["WINNER", "LOSER", "REMOVED"]
+    matches = orders.until(lambda cached: cached.streaming_update.get("closed"))._data["matches"]
+    assert [runner["matchedBacks"] for runner in matches] == [[{"price": 4, "size": 4}], []]
+
+
+def test_a_resume_on_another_node_brings_final_states(cluster, betfair):
+    market, backer, layer = cluster.new_market(), betfair.client(0), betfair.client(1)
+    place(backer, market, "BACK", 3, 10, customer_strategy_ref="s")
+    book, orders = follow(betfair, backer, market)
+    book.connection.stop()
+    orders.connection.stop()
+    place(layer, market, "LAY", 3, 10)
+    place(backer, market, "BACK", 4, 10, customer_strategy_ref="s")
+    backer.betting.cancel_orders(f"1.{market}")
+    for follower in book, orders:
+        follower.connect(node=2)
+        assert next(message["ct"] for message in follower.messages if "ct" in message) == "RESUB_DELTA"
+    check_book(cluster, market, book.cached())
+    assert len(eventually(lambda: check_orders(cluster, market, "s", orders.cached().orders))) == 2
+
+
+def test_displayed_offers_include_virtual_ones(cluster, betfair):
+    market, client = cluster.new_market(flags={"cross_matching": True}), betfair.client()
+    book, _ = follow(betfair, client, market, ["EX_BEST_OFFERS_DISP", "EX_MARKET_DEF"])
+    place(client, market, "BACK", 1.5, 20, runner=2)
+    cached = book.until(lambda cached: cached.runners[0].ex.available_to_back)
+    assert cached._data["runners"][0]["ex"]["availableToBack"] == [{"price": 3, "size": 10}]
+
+
+def test_starting_prices_are_projected_and_then_matched(cluster, betfair):
+    market, backer, layer = cluster.new_market(flags={"starting_price": True}), betfair.client(0), betfair.client(1)
+    book, orders = follow(betfair, backer, market)
+    for client, side, liability in (backer, "BACK", 10), (layer, "LAY", 60):
+        order = filters.place_instruction("MARKET_ON_CLOSE", 1, side, market_on_close_order={"liability": liability})
+        assert client.betting.place_orders(f"1.{market}", [order]).status == "SUCCESS"
+    pools = book.until(lambda cached: cached.runners[0].sp.near_price == 7)._data["runners"][0]["sp"]
+    assert (pools["backStakeTaken"][0]["size"], pools["layLiabilityTaken"][0]["size"]) == (10, 60)
+
+    def check_listed():
+        listed = backer.betting.list_current_orders(market_ids=[f"1.{market}"], lightweight=True)["currentOrders"][0]
+        streamed = orders.cached().orders[0]
+        assert (streamed.status, streamed.size_remaining) == (listed["status"], listed["sizeRemaining"])
+        assert (streamed.order_type, streamed.bsp_liability) == (listed["orderType"], listed["bspLiability"])
+        return streamed.average_price_matched
+
+    assert eventually(check_listed) == 0
+    cluster.post(f"/v1/markets/{market}/in-play", bet_delay_s=0)
+    assert book.until(lambda cached: cached.bsp_reconciled).runners[0].sp.actual_sp == 7
+    assert eventually(check_listed) == 7
+
+
+def test_a_wildcard_receives_later_markets(cluster, betfair):
+    connection = betfair.connect(betfair.client())
+    assert connection.ask("marketSubscription")["statusCode"] == "SUCCESS"
+    assert connection.read()["ct"] == "SUB_IMAGE"
+    name = f"1.{cluster.new_market()}"
+    message = connection.until(lambda message: any(change["id"] == name for change in message.get("mc", [])))
+    assert [change["img"] for change in message["mc"] if change["id"] == name] == [True]
+
+
+def test_an_update_waits_for_its_answer_but_another_orders_does_not(cluster, betfair):
+    """The batch's first order is accepted at once. Its answer waits for the second, which is in a bet delay."""
+    market, delayed, client = cluster.new_market(), cluster.new_market(), betfair.client()
+    cluster.post(f"/v1/markets/{delayed}/in-play", bet_delay_s=10)
+    book, orders = follow(betfair, client, market)
+    order = filters.place_instruction("LIMIT", 1, "BACK", limit_order=filters.limit_order(price=9, size=2))
+    call = {"jsonrpc": "2.0", "method": "SportsAPING/v1.0/placeOrders"}
+    batch = [call | {"id": n, "params": {"marketId": f"1.{n}", "instructions": [order]}} for n in (market, delayed)]
+    with ThreadPoolExecutor() as pool:
+        answer = pool.submit(requests.post, client.betting.url, json=batch, headers=client.request_headers, timeout=60)
+        book.until(lambda cached: cached.runners[0].ex.available_to_lay)
+        other = place(client, market, "BACK", 3, 2)
+        assert [order.bet_id for order in orders.until(lambda cached: cached.orders).orders] == [other]
+        assert [one["result"]["status"] for one in answer.result().json()] == ["SUCCESS"] * 2
+    orders.until(lambda cached: len(cached.orders) == 2)
+
+
+def test_streams_report_503_without_a_majority_and_then_continue(cluster, betfair):
+    market, client = cluster.new_market(), betfair.client()
+    place(client, market, "BACK", 3, 10, customer_strategy_ref="s")
+    book, orders = follow(betfair, client, market)
+    with cluster.without(2, 3):
+        book.until(lambda _: book.status == 503)
+        orders.until(lambda _: orders.status == 503)
+    cluster.bet(cluster.new_account()[0], market, "LAY", size=400)
+    book.until(lambda cached: cached.total_matched == 4 and book.status is None)
+    orders.until(lambda cached: cached.orders[0].size_matched == 4 and orders.status is None)
+
+
+@pytest.mark.parametrize(
+    ("data", "code"),
+    [
+        pytest.param(b'{"op":"' + b"x" * 10_000_000 + b'"}\r\n', "INVALID_INPUT", id="10 MB"),
+        pytest.param(bytes(range(256)), "INVALID_INPUT", id="binary"),
+        pytest.param(b'{"op":"authen', "TIMEOUT", id="half a line"),
+        pytest.param(b'{"op":"marketSubscription","id":1}\r\n', "NOT_AUTHORIZED", id="unauthenticated"),
+    ],
+)
+def test_the_error_for_bad_input_arrives_before_the_close(betfair, data, code):
+    connection = betfair.connect()
+    connection.socket.sendall(data)
+    assert (connection.status()["errorCode"], connection.read()) == (code, None)
+
+
+def test_a_logout_ends_a_stream_on_another_node(betfair):
+    client = betfair.client()
+    connection = betfair.connect(client, node=1)
+    assert connection.ask("orderSubscription")["statusCode"] == "SUCCESS"
+    client.logout()
+    assert (connection.status()["errorCode"], connection.read()) == ("INVALID_SESSION_INFORMATION", None)
