@@ -8,6 +8,8 @@ use super::types::{MarketId, Minor, RunnerId};
 pub const LIABILITY_MIN: Minor = Minor(1_000);
 /// A runner with this many orders waiting for its SP accepts no more. It bounds the work of one auction.
 pub const WAITING_MAX: usize = 20_000;
+/// The same for one account, so that it cannot shut the others out.
+pub const WAITING_PER_ACCOUNT_MAX: usize = 1_000;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]

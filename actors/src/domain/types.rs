@@ -340,7 +340,9 @@ impl Refusal {
             Refusal::NotFilled => "Not enough was on offer to fill the order at once.",
             Refusal::Conflict => "Fill-or-kill, post-only and the starting price exclude each other.",
             Refusal::AccountCap => "The order would exceed the account's exposure cap over all markets.",
-            Refusal::MarketCap => "The order would exceed the exposure cap in this market.",
+            Refusal::MarketCap => {
+                "The order would exceed the exposure cap in this market, or its limit on orders at the starting price."
+            }
             Refusal::EventCap => "The order would exceed the exposure cap in this event.",
             // Used for both orders and withdrawals.
             Refusal::InsufficientFunds => {

@@ -61,14 +61,18 @@ impl Rig {
         let mut rig = Self { replica, twin, has_twin: true, now: 1_000, effects: Vec::new(), references: 0.into() };
         rig.ok(Command::Raise { format });
         for account in [BACKER, LAYER] {
-            rig.ok(Command::CreateAccount { account, name: "u".into() });
-            rig.run(Command::Deposit { account, amount: Minor(10_000_000), reference: rig.reference() });
+            rig.add_account(account);
         }
         rig
     }
 
     pub fn snapshot(&self) -> Vec<u8> {
         self.twin.freeze().snapshot().flatten().collect()
+    }
+
+    pub fn add_account(&mut self, account: AccountId) {
+        self.ok(Command::CreateAccount { account, name: "u".into() });
+        self.run(Command::Deposit { account, amount: Minor(10_000_000), reference: self.reference() });
     }
 
     pub fn cell(&self) -> &Cell {

@@ -54,6 +54,7 @@ impl Cell {
     /// Notes which order caused a batch's refusal. The market is unchanged, so checking it again finds that order.
     pub(super) fn remember_culprit(&mut self, instruction: &Instruction, key: Key, refusal: Refusal) {
         if let Action::Batch(batch) = instruction.action()
+            && !matches!(refusal, Refusal::InsufficientFunds | Refusal::Expired | Refusal::MarketChanged)
             && batch.validate().is_ok()
             && let Some(Err(found)) = self.market(batch.market).map(|market| market.exposure_with_batch(batch))
             && found.refusal == refusal

@@ -69,7 +69,7 @@ impl Market {
         self.allows_changes()?;
         let number = self.own_resting(account, id)?;
         let &Order { runner, persistence: before, .. } = self.order_ref(number);
-        self.check_persistence(runner, persistence)?;
+        self.check_persistence(account, runner, persistence)?;
         if [before, persistence].contains(&Persistence::MarketOnClose) {
             self.switch_on_close(number, persistence, out)?;
         }

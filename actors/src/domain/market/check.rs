@@ -81,7 +81,7 @@ impl Market {
             return Err(Refusal::InvalidMinFill);
         }
         check_profit_ratio(order.size, tick)?;
-        self.check_persistence(runner, order.persistence)?;
+        self.check_persistence(order.account, runner, order.persistence)?;
         if order.post_only && order.fill_or_kill {
             return Err(Refusal::Conflict);
         }

@@ -9,7 +9,7 @@ use crate::domain::{
     catalogue::{Catalogue, MarketFlags, MarketRow, MarketState, MarketUpdate},
     events::Event,
     order_details::LapseReason,
-    types::{MarketStatus, Persistence, Refusal, RunnerId},
+    types::{AccountId, MarketStatus, Persistence, Refusal, RunnerId},
 };
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -94,11 +94,16 @@ impl Market {
         Ok(())
     }
 
-    pub(super) fn check_persistence(&self, runner: u16, persistence: Persistence) -> Result<(), Refusal> {
+    pub(super) fn check_persistence(
+        &self,
+        account: AccountId,
+        runner: u16,
+        persistence: Persistence,
+    ) -> Result<(), Refusal> {
         match persistence {
             Persistence::Persist if !self.flags().persistence => Err(Refusal::PersistenceNotAllowed),
             Persistence::Lapse | Persistence::Persist => Ok(()),
-            Persistence::MarketOnClose => self.accepts_sp(runner),
+            Persistence::MarketOnClose => self.accepts_sp(account, runner),
         }
     }
 

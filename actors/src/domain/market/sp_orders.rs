@@ -18,8 +18,10 @@ use crate::domain::{
     book::OrderNo,
     ladder::Tick,
     position::cost,
-    starting_price::{LIABILITY_MIN, OrderType, RunnerSp, SpTerms, StartingPrices, WAITING_MAX},
-    types::{Minor, OrderId, OrderRequest, Persistence, Refusal, Side},
+    starting_price::{
+        LIABILITY_MIN, OrderType, RunnerSp, SpTerms, StartingPrices, WAITING_MAX, WAITING_PER_ACCOUNT_MAX,
+    },
+    types::{AccountId, Minor, OrderId, OrderRequest, Persistence, Refusal, Side},
 };
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,6 +33,8 @@ pub(super) struct SpBook {
     pub matched: Minor,
     /// Both kinds of waiting order, by runner index.
     waiting: Vec<BTreeSet<OrderNo>>,
+    /// Their number by account and runner.
+    counts: BTreeMap<(u32, u16), usize>,
     /// The waiting SP orders, which are not among their accounts' resting orders.
     by_account: BTreeSet<(u32, OrderNo)>,
     /// Of every SP order, by ascending number.
@@ -45,6 +49,7 @@ impl SpBook {
     /// Drops what grows with the orders.
     pub fn finalise(&mut self) {
         self.liabilities = Chunks::default();
+        self.counts.clear();
         self.results.values_mut().for_each(|result| result.earlier_fills.clear());
     }
 }
@@ -151,15 +156,18 @@ impl Market {
         self.extension.sp.as_ref().map_or(Minor::ZERO, |sp| sp.matched)
     }
 
-    pub(super) fn accepts_sp(&self, runner: u16) -> Result<(), Refusal> {
+    pub(super) fn accepts_sp(&self, account: AccountId, runner: u16) -> Result<(), Refusal> {
         let sp = self.extension.sp.as_ref().filter(|sp| sp.phase == Phase::Pending);
-        let waiting = &sp.ok_or(Refusal::StartingPriceNotAvailable)?.waiting[usize::from(runner)];
-        if waiting.len() < WAITING_MAX { Ok(()) } else { Err(Refusal::MarketCap) }
+        let sp = sp.ok_or(Refusal::StartingPriceNotAvailable)?;
+        let own = self.account_number(account).and_then(|account| sp.counts.get(&(account, runner)));
+        let has_room =
+            sp.waiting[usize::from(runner)].len() < WAITING_MAX && own.is_none_or(|own| *own < WAITING_PER_ACCOUNT_MAX);
+        if has_room { Ok(()) } else { Err(Refusal::MarketCap) }
     }
 
     pub(super) fn check_sp_order(&self, order: &OrderRequest, order_type: OrderType) -> Result<Checked, Refusal> {
         let runner = self.live_runner(order.runner)?;
-        self.accepts_sp(runner)?;
+        self.accepts_sp(order.account, runner)?;
         let tick = Tick::of_price(order.price).ok_or(Refusal::InvalidOdds)?;
         let least = if order.side == Side::Back { self.definition.min_stake } else { LIABILITY_MIN };
         if !(least..=self.definition.max_stake.max(least)).contains(&order.size) {
@@ -182,11 +190,12 @@ impl Market {
     pub(super) fn index_waiting(&mut self, number: OrderNo, out: &mut Changes) {
         let (Some(sp), order) = (&mut self.extension.sp, &self.orders[number.0 as usize]) else { return };
         let waiting = &mut sp.waiting[usize::from(order.runner)];
+        let count = sp.counts.entry((order.account, order.runner)).or_default();
         if order.persistence == Persistence::MarketOnClose && order.remaining().is_positive() {
-            waiting.insert(number);
+            *count += usize::from(waiting.insert(number));
             sp.by_account.extend(order.is_sp().then_some((order.account, number)));
         } else {
-            waiting.remove(&number);
+            *count -= usize::from(waiting.remove(&number));
             sp.by_account.remove(&(order.account, number));
         }
         out.touched.starting_prices = true;

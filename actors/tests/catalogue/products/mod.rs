@@ -83,8 +83,7 @@ impl Table {
     fn of(definition: MarketDefinition, options: MarketOptions) -> Self {
         let mut rig = Rig::new(format::NEWEST);
         for account in [3, 4].map(AccountId) {
-            rig.ok(Command::CreateAccount { account, name: "u".into() });
-            rig.run(Command::Deposit { account, amount: Minor(FUNDS), reference: rig.reference() });
+            rig.add_account(account);
         }
         let Verdict::MarketCreated(id) = create(&mut rig, definition, options) else { panic!("no market") };
         rig.ok(Command::Open { market: id });

@@ -4,7 +4,7 @@ use stakehold_actors::{
     api::{ApiError, OrdersPage, Response, for_first_release},
     domain::{
         order_details::LapseReason,
-        starting_price::{Reconciliation, WAITING_MAX},
+        starting_price::{Reconciliation, WAITING_MAX, WAITING_PER_ACCOUNT_MAX},
         types::MarketStatus,
     },
 };
@@ -169,8 +169,12 @@ fn an_uncovered_removal_collects_for_an_sp_order_that_it_cannot_cancel() {
 fn a_full_runner_takes_no_more_and_is_reconciled() {
     let mut table = Table::new();
     table.rig.has_twin = false;
-    for (account, side) in [(1, Back), (2, Lay)].into_iter().cycle().take(WAITING_MAX / 200) {
-        table.place(account, &vec![sp(1, side, None, 1_000); 200]).unwrap();
+    for (id, side) in (10..).zip([Back, Lay].into_iter().cycle()).take(WAITING_MAX / WAITING_PER_ACCOUNT_MAX) {
+        table.rig.add_account(AccountId(id));
+        let cancelled = table.bet(id, on_close(limit(1, side, 200, 1_000)));
+        table.amend(id, cancelled, Amendment::Cancel { reduction: None }).unwrap();
+        let accepted = (0..).take_while(|_| table.place(id, &[sp(1, side, None, 1_000)]).is_ok()).count();
+        assert_eq!(accepted, WAITING_PER_ACCOUNT_MAX);
     }
     assert_eq!(table.place(3, &[sp(1, Back, None, 100)]), Err((Refusal::MarketCap, Some(0))));
     assert_eq!(table.market().starting_prices().runners[0].near, Some(200));
