@@ -19,9 +19,12 @@ use stakehold_actors::{
         Details, LedgerView, MarketDelta, MarketSummary, MarketView, NewOrder, NodeView, PlaceReport, Principal,
         ReplicaView, Request, Response, RunnerBook, RunnerView, StatementLine, WalletReceipt, stats::ClusterStats,
     },
-    domain::types::{
-        AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, OrderView, Persistence,
-        Reference, Refusal, RunnerDefinition, RunnerId, Side,
+    domain::{
+        login::{LoginOutcome, LoginRequest, Logins},
+        types::{
+            AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, OrderView, Persistence,
+            Reference, Refusal, RunnerDefinition, RunnerId, Side,
+        },
     },
 };
 use stakehold_raft::seam::{Clock, Entropy};
