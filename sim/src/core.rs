@@ -7,6 +7,7 @@
 
 mod catalogue;
 mod clients;
+mod logins;
 mod operator;
 mod products;
 mod records;
@@ -43,7 +44,7 @@ const ODD_EPISODES: u64 = 4;
 const ODD: u64 = 6;
 /// One episode in this many has the workload of [`catalogue`].
 const CATALOGUE_EPISODES: u64 = 5;
-/// One episode in this many has the workload of [`products`].
+/// One episode in this many has the workloads of [`products`] and [`logins`].
 const PRODUCT_EPISODES: u64 = 6;
 /// None of the first episodes has either: the museum finds most mutants in those.
 const PLAIN_EPISODES: u64 = 15;
@@ -126,6 +127,9 @@ fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {
         records::episode(seed).map_err(|violation| Failure { seed, step: 0, violation })?;
     }
     let run = Run::new(seed, watch);
+    if run.has_products && watch == Watch::All {
+        logins::episode(seed).map_err(|violation| Failure { seed, step: 0, violation })?;
+    }
     run.run(seed, steps)
 }
 

@@ -160,6 +160,7 @@ impl<'a> Facts<'a> {
             | Command::Marker { .. }
             | Command::PutEvent { .. }
             | Command::TrimJournal { .. }
+            | Command::Login(_)
             | Command::Raise { .. } => {}
         }
     }

@@ -237,4 +237,14 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A result may name more winners than the market has places." },
     Exhibit { name: "resettlement.after_final", layer: "settlement", level: Cluster, oracle: "Reference", also: &["I6"], needs: &[Resettlements],
         what: "A result that was final can be corrected." },
+
+    // -- batches, cross-matching, starting prices and logins --
+    Exhibit { name: "cross.no_guard", layer: "matching", level: Core, oracle: "I2", also: &[], needs: &[],
+        what: "A cross-match is made even if rounding lets the house lose." },
+    Exhibit { name: "auction.only_ticks", layer: "matching", level: Core, oracle: "Reference", also: &[], needs: &[],
+        what: "A starting price is always on the ladder, even if a price between two ticks matches more." },
+    Exhibit { name: "batch.takes_used_keys", layer: "matching", level: Core, oracle: "Reference", also: &["I4"], needs: &[],
+        what: "A batch is placed although a cancel or another order has the key of one of its later orders." },
+    Exhibit { name: "login.resets_both_counts", layer: "logins", level: Core, oracle: "Reference", also: &[], needs: &[],
+        what: "A login from a known network also lifts the lock-out of unknown networks." },
 ];

@@ -300,6 +300,7 @@ impl Cell {
                 Ok(Verdict::Done)
             }
             Command::Marker { .. } | Command::TrimJournal { .. } => Ok(Verdict::Done),
+            Command::Login(_) => unreachable!("logins have their own model at the core level"),
             Command::Raise { format } => {
                 self.format = self.format.max(*format);
                 let whole = self.format >= STATEMENTS_STAY;
