@@ -51,15 +51,14 @@ impl Priority {
             Command::Execute { .. } => Self::NewOrder,
             Command::Fund(_) => Self::Funding,
             Command::Login(login) => match login.action {
-                LoginAction::Disable | LoginAction::RemoveKey { .. } => Self::Operator,
-                // Shedding `Finish` would leave a correct password counted as a failure.
-                LoginAction::Finish { .. } | LoginAction::End { .. } => Self::Other,
-                LoginAction::Begin { .. }
-                | LoginAction::KeepAlive { .. }
-                | LoginAction::ClaimName(_)
+                LoginAction::ClaimName(_)
                 | LoginAction::SetPassword { .. }
                 | LoginAction::SetProfile(_)
-                | LoginAction::AddKey { .. } => Self::Login,
+                | LoginAction::Disable
+                | LoginAction::RemoveKey { .. } => Self::Operator,
+                // Shedding `Finish` would leave a correct password counted as a failure.
+                LoginAction::Finish { .. } | LoginAction::End { .. } => Self::Other,
+                LoginAction::Begin { .. } | LoginAction::KeepAlive { .. } | LoginAction::AddKey { .. } => Self::Login,
             },
             Command::Withdraw { .. }
             | Command::Heartbeat { .. }

@@ -4,6 +4,7 @@
 //! - [`credentials`]: sets passwords and keys.
 //! - [`hasher`]: Argon2id on a thread of its own.
 //! - [`addresses`]: limits the failures of each client address.
+//! - [`turns`]: queues by name, address or account.
 
 mod addresses;
 mod credentials;
@@ -11,6 +12,7 @@ mod hasher;
 pub(super) mod sessions;
 #[cfg(test)]
 mod tests;
+mod turns;
 
 use std::{net::IpAddr, sync::atomic::Ordering::Relaxed, time::Duration};
 
@@ -22,33 +24,28 @@ use stakehold_actors::{
         types::AccountId,
     },
 };
-use tokio::{sync::Mutex, time::Instant};
+use tokio::time::Instant;
 
-use self::{addresses::Addresses, hasher::Hasher, sessions::Sessions};
+use self::{addresses::Addresses, hasher::Hasher, sessions::Sessions, turns::Turns};
 use super::{Api, auth};
 
 /// A denial takes at least this long, so that its time does not tell whether the name exists.
 const DENIAL_TIME: Duration = Duration::from_millis(250);
 const PASSWORD_CHARS: std::ops::RangeInclusive<usize> = 8..=128;
-const NAME_LOCKS: usize = 256;
 /// Requests that a keep-alive counts as, since it is a commit.
 const KEEP_ALIVE_COST: u32 = 100;
 const BUSY: ApiError = ApiError::Busy { retry_after_ms: 500 };
 
 /// A node's volatile state for logins.
+#[derive(Default)]
 pub(super) struct Logins {
     hasher: Hasher,
     addresses: Addresses,
     sessions: Sessions,
     /// Each attempt counts as a failure until it finishes, so five at once would lock their own account.
-    name_locks: [Mutex<()>; NAME_LOCKS],
-}
-
-impl Default for Logins {
-    fn default() -> Self {
-        let (hasher, addresses, sessions) = Default::default();
-        Self { hasher, addresses, sessions, name_locks: std::array::from_fn(|_| Mutex::new(())) }
-    }
+    name_turns: Turns<1>,
+    /// One address cannot fill the hashing queue.
+    address_turns: Turns<4>,
 }
 
 #[derive(Clone, Copy)]
@@ -92,23 +89,24 @@ impl Api {
     }
 
     async fn admit_login(&self, attempt: Attempt<'_>) -> Result<String, LoginError> {
-        let place = self.logins.hasher.enter()?;
+        let _turn = self.logins.address_turns.wait(addresses::key(attempt.address)).await?;
         if !self.logins.addresses.charge(attempt.address, self.monotonic_ms()) {
             return Err(LoginError::TooManyAttempts);
         }
-        let outcome = self.check_login(attempt, place).await;
+        let outcome = self.check_login(attempt).await;
         if outcome != Err(LoginError::Denied) {
             self.logins.addresses.refund(attempt.address);
         }
         outcome
     }
 
-    async fn check_login(&self, given: Attempt<'_>, place: hasher::Place) -> Result<String, LoginError> {
+    async fn check_login(&self, given: Attempt<'_>) -> Result<String, LoginError> {
         let name = UserName::new(given.user).map_err(|_| LoginError::Denied)?.key();
         if given.password.chars().count() > *PASSWORD_CHARS.end() {
             return Err(LoginError::Denied);
         }
-        let _turn = self.logins.name_locks[name.prefix() as usize % NAME_LOCKS].lock().await;
+        let _turn = self.logins.name_turns.wait(name.prefix()).await?;
+        let place = self.logins.hasher.enter()?;
         let attempt = self.entropy.next_u64();
         let Some((account, LoginOutcome::Challenge { hash, certificates })) =
             self.begin_login(name, given.address, attempt).await?
@@ -158,6 +156,7 @@ impl Api {
     pub(crate) async fn log_out(&self, token: &str) -> Result<(), LoginError> {
         let proof = self.check_session(token, None).await?;
         self.change_login(proof.account, LoginAction::End { session: proof.session }).await?;
+        self.logins.sessions.forget(&proof);
         self.renew_lease(proof.account).await;
         Ok(())
     }

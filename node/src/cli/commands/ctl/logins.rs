@@ -8,7 +8,7 @@ use std::{
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use stakehold_actors::domain::types::AccountId;
+use stakehold_actors::{api::ApiError, domain::types::AccountId};
 
 use super::{Output, Session, parse, show};
 use crate::{
@@ -174,7 +174,11 @@ async fn issue_certificate(login: &LoginClient<'_>, name: &str, directory: &Path
         login.add_certificate(name, &issued.cert_pem).await
     };
     let outcome = outcome.await;
-    let id = outcome.inspect_err(|_| created.iter().for_each(|path| drop(files::remove(path))))?.key;
+    // After an unknown outcome, the certificate may be registered.
+    if !matches!(outcome, Ok(_) | Err(ClientError::Api(ApiError::Unknown))) {
+        created.iter().for_each(|path| drop(files::remove(path)));
+    }
+    let id = outcome?.key;
     let [certificate, key] = [certificate, key].map(|path| path.display().to_string());
     let text = format!("Wrote {certificate} and {key}, and registered the certificate as key {id}.");
     Ok(Output::with_body(text, &json!({"key": id, "certificate": certificate, "private_key": key})))

@@ -40,7 +40,7 @@ impl RequestContext<'_> {
         // A claim is permanent, so it must not be made for an unknown account.
         api.read_login(account).await?;
         let salt = (u128::from(api.entropy.next_u64()) << 64 | u128::from(api.entropy.next_u64())).to_le_bytes();
-        let hash = api.logins.hasher.enter()?.hash(password, salt).await?;
+        let hash = api.logins.hasher.wait().await?.hash(password, salt).await?;
         if api.change_login(account, LoginAction::ClaimName(user.key())).await? == LoginOutcome::Denied {
             return Err(invalid("`user` is the name of another account; choose a different one."));
         }

@@ -41,7 +41,15 @@ impl Default for Hasher {
 
 impl Hasher {
     pub fn enter(&self) -> Result<Place, ApiError> {
-        let permit = self.places.clone().try_acquire_owned().map_err(|_| BUSY)?;
+        self.place(self.places.clone().try_acquire_owned().map_err(|_| BUSY)?)
+    }
+
+    /// For the operator, who gets the next free place.
+    pub async fn wait(&self) -> Result<Place, ApiError> {
+        self.place(self.places.clone().acquire_owned().await.map_err(|_| BUSY)?)
+    }
+
+    fn place(&self, permit: OwnedSemaphorePermit) -> Result<Place, ApiError> {
         let jobs = match self.jobs.get() {
             Some(jobs) => jobs,
             None => start().map(|jobs| self.jobs.get_or_init(|| jobs)).map_err(|_| BUSY)?,

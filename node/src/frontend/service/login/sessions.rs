@@ -14,9 +14,8 @@ use stakehold_actors::{
         types::{AccountId, Refusal},
     },
 };
-use tokio::sync::Semaphore;
 
-use super::{Api, BUSY, LoginError};
+use super::{Api, LoginError, turns::Turns};
 
 /// A token is this, the account, `_` and 256 random bits in hex.
 pub(super) const PREFIX: &str = "sh_ses_";
@@ -26,12 +25,11 @@ const RENEW_MS: u64 = 2_000;
 /// How long a request waits for a renewal before it goes on with an expired copy.
 const RENEWAL_WAIT: Duration = Duration::from_secs(1);
 const ACCOUNTS_MAX: usize = 65_536;
-/// Concurrent reads for tokens that no copy knows. Any client can cause these.
-const LOOKUPS_MAX: usize = 256;
 
+#[derive(Default)]
 pub(super) struct Sessions {
     copies: Mutex<BTreeMap<AccountId, Leased>>,
-    lookups: Semaphore,
+    lookups: Turns<1>,
 }
 
 struct Leased {
@@ -40,6 +38,8 @@ struct Leased {
     /// The wall clock also counts, because the monotonic one stops while the machine is suspended.
     asked_at: u64,
     is_renewing: bool,
+    /// When a renewal last failed.
+    failed_ms: Option<u64>,
 }
 
 /// The hashes that a client has presented.
@@ -50,15 +50,20 @@ pub(in crate::frontend::service) struct Proof {
     pub app_key: Option<Digest>,
 }
 
-impl Default for Sessions {
-    fn default() -> Self {
-        Self { copies: Mutex::default(), lookups: Semaphore::new(LOOKUPS_MAX) }
-    }
-}
-
 impl Sessions {
     fn copies(&self) -> MutexGuard<'_, BTreeMap<AccountId, Leased>> {
         self.copies.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// If so, a cancel should not wait for another renewal.
+    fn has_just_failed(&self, account: AccountId, now_ms: u64) -> bool {
+        self.copies().get(&account).and_then(|copy| copy.failed_ms).is_some_and(|at| now_ms < at + LEASE_MS)
+    }
+
+    pub fn forget(&self, proof: &Proof) {
+        if let Some(copy) = self.copies().get_mut(&proof.account) {
+            copy.view.sessions.retain(|session| session.hash != proof.session);
+        }
     }
 
     /// Keeps the copy, unless a later request was answered first.
@@ -89,15 +94,13 @@ impl Api {
         let proof = Proof { account, session: Digest::of(token.as_bytes()), app_key };
         match self.is_leased(&proof) {
             Ok(true) => return Ok(proof),
-            Ok(false) => self.renew_lease(account).await,
+            Ok(false) if self.logins.sessions.has_just_failed(account, self.monotonic_ms()) => {}
+            Ok(false) => drop(tokio::time::timeout(RENEWAL_WAIT, self.look_up(account)).await),
             // The session or key may be newer than the copy.
-            Err(_) => {
-                let _permit = self.logins.sessions.lookups.try_acquire().map_err(|_| BUSY)?;
-                self.read_login(account).await.map_err(|error| match error {
-                    ApiError::Refused(Refusal::UnknownAccount) => LoginError::InvalidSession,
-                    error => error.into(),
-                })?;
-            }
+            Err(_) => self.look_up(account).await.map_err(|error| match error {
+                ApiError::Refused(Refusal::UnknownAccount) => LoginError::InvalidSession,
+                error => error.into(),
+            })?,
         }
         self.is_leased(&proof).map(|_| proof)
     }
@@ -129,11 +132,22 @@ impl Api {
             let (api, account) = (self.shared(), proof.account);
             tokio::spawn(async move {
                 if api.read_login(account).await.is_err() {
-                    api.logins.sessions.copies().entry(account).and_modify(|copy| copy.is_renewing = false);
+                    api.logins.sessions.copies().entry(account).and_modify(|copy| {
+                        copy.is_renewing = false;
+                        copy.failed_ms = Some(api.monotonic_ms());
+                    });
                 }
             });
         }
         Ok(age_ms < LEASE_MS)
+    }
+
+    /// Gets a copy that was requested after this call. Callers that wait together share one read.
+    async fn look_up(&self, account: AccountId) -> Result<(), ApiError> {
+        let (sessions, arrived_ns) = (&self.logins.sessions, self.clock.monotonic_ns());
+        let _turn = sessions.lookups.wait(account.0).await?;
+        let is_current = sessions.copies().get(&account).is_some_and(|copy| copy.asked_ns > arrived_ns);
+        if is_current { Ok(()) } else { self.read_login(account).await.map(drop) }
     }
 
     /// If this fails, the old copy stays.
@@ -147,7 +161,9 @@ impl Api {
         let LoginOutcome::View(view) = self.backend.login(LoginRequest::View(account)).await? else {
             return Err(ApiError::Unavailable);
         };
-        self.logins.sessions.store(account, Leased { view: (*view).clone(), asked_ns, asked_at, is_renewing: false });
+        self.logins
+            .sessions
+            .store(account, Leased { view: (*view).clone(), asked_ns, asked_at, is_renewing: false, failed_ms: None });
         Ok(*view)
     }
 }
