@@ -49,15 +49,13 @@ class Cluster:
         return response.json()
 
     @contextmanager
-    def without(self, *nodes):
-        """Stops the nodes with these ids as in a crash, and starts them again afterwards."""
+    def without(self, node):
+        """Stops the node with this id as in a crash, and starts it again afterwards."""
         try:
-            for node in nodes:
-                self.post(f"/v1/dev/nodes/{node}/stop")
+            self.post(f"/v1/dev/nodes/{node}/stop")
             yield
         finally:
-            for node in nodes:
-                self.post(f"/v1/dev/nodes/{node}/start")
+            self.post(f"/v1/dev/nodes/{node}/start")
             eventually(self.check_ready)
 
     def check_ready(self):

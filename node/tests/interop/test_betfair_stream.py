@@ -16,10 +16,10 @@ THREE_RUNNERS = [{"id": runner, "name": f"Runner {runner}"} for runner in (1, 2,
 class Follower(StreamListener):
     """A betfairlightweight stream that is read in the test's own thread."""
 
-    def __init__(self, betfair, client, market, topic, **options):
+    def __init__(self, betfair, client, market, topic, node, **options):
         super().__init__(max_latency=None)
         self.betfair, self.client, self.market, self.topic, self.options = betfair, client, market, topic, options
-        self.connect(node=0)
+        self.connect(node)
 
     def connect(self, node):
         self.messages = []
@@ -56,10 +56,11 @@ class Follower(StreamListener):
         return eventually(check)
 
 
-def follow(betfair, client, market, fields=()):
+def follow(betfair, client, market, fields=(), node=0):
     """Followers of the market and of the client's orders."""
     selection = {"market_filter": {"marketIds": [f"1.{market}"]}, "market_data_filter": {"fields": fields}}
-    return Follower(betfair, client, market, "markets", **selection), Follower(betfair, client, market, "orders")
+    book = Follower(betfair, client, market, "markets", node, **selection)
+    return book, Follower(betfair, client, market, "orders", node)
 
 
 def test_caches_follow_a_market_through_a_non_runner_to_its_result(cluster, betfair):
@@ -79,20 +80,19 @@ def test_caches_follow_a_market_through_a_non_runner_to_its_result(cluster, betf
     assert [runner["matchedBacks"] for runner in matches] == [[{"price": 4, "size": 4}], []]
 
 
-def test_a_resume_on_another_node_brings_final_states(cluster, betfair):
+def test_a_resume_after_the_crash_of_its_node_brings_final_states(cluster, betfair):
     market, backer, layer = cluster.new_market(), betfair.client(0), betfair.client(1)
     place(backer, market, "BACK", 3, 10, customer_strategy_ref="s")
-    book, orders = follow(betfair, backer, market)
-    book.connection.stop()
-    orders.connection.stop()
-    place(layer, market, "LAY", 3, 10)
-    place(backer, market, "BACK", 4, 10, customer_strategy_ref="s")
-    backer.betting.cancel_orders(f"1.{market}")
-    for follower in book, orders:
-        follower.connect(node=2)
-        assert next(message["ct"] for message in follower.messages if "ct" in message) == "RESUB_DELTA"
-    check_book(cluster, market, book.cached())
-    assert len(eventually(lambda: check_orders(cluster, market, "s", orders.cached().orders))) == 2
+    book, orders = follow(betfair, backer, market, node=1)
+    with cluster.without(2):
+        place(layer, market, "LAY", 3, 10)
+        place(backer, market, "BACK", 4, 10, customer_strategy_ref="s")
+        backer.betting.cancel_orders(f"1.{market}")
+        for follower in book, orders:
+            follower.connect(node=2)
+            assert next(message["ct"] for message in follower.messages if "ct" in message) == "RESUB_DELTA"
+        check_book(cluster, market, book.cached())
+        assert len(eventually(lambda: check_orders(cluster, market, "s", orders.cached().orders))) == 2
 
 
 def test_displayed_offers_include_virtual_ones(cluster, betfair):
@@ -149,18 +149,6 @@ def test_an_update_waits_for_its_answer_but_another_orders_does_not(cluster, bet
         assert [order.bet_id for order in orders.until(lambda cached: cached.orders).orders] == [other]
         assert [one["result"]["status"] for one in answer.result().json()] == ["SUCCESS"] * 2
     orders.until(lambda cached: len(cached.orders) == 2)
-
-
-def test_streams_report_503_without_a_majority_and_then_continue(cluster, betfair):
-    market, client = cluster.new_market(), betfair.client()
-    place(client, market, "BACK", 3, 10, customer_strategy_ref="s")
-    book, orders = follow(betfair, client, market)
-    with cluster.without(2, 3):
-        book.until(lambda _: book.status == 503)
-        orders.until(lambda _: orders.status == 503)
-    cluster.bet(cluster.new_account()[0], market, "LAY", size=400)
-    book.until(lambda cached: cached.total_matched == 4 and book.status is None)
-    orders.until(lambda cached: cached.orders[0].size_matched == 4 and orders.status is None)
 
 
 @pytest.mark.parametrize(

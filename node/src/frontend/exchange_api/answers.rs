@@ -30,22 +30,22 @@ pub(crate) struct Ticket(u64);
 pub(crate) enum Concern {
     /// The new orders of a place or replace request with this reference.
     Placed(Reference),
-    /// Orders to cancel, replace or update.
+    /// Orders to cancel or update.
     Orders(Vec<OrderId>),
+    /// Orders to replace, once they are cancelled. Their fills during the bet delay are not held back.
+    Replaced(Vec<OrderId>),
     /// The orders that end as cancelled, in one market or in all.
     CancelAll(Option<MarketId>),
 }
 
 impl Concern {
     fn covers(&self, order: &OrderView) -> bool {
+        let is_cancelled = order.cancelled.is_positive() && !order.remaining.is_positive();
         match self {
             Self::Placed(reference) => order.reference == *reference,
             Self::Orders(ids) => ids.contains(&order.order),
-            Self::CancelAll(market) => {
-                market.is_none_or(|market| market == order.market)
-                    && order.cancelled.is_positive()
-                    && !order.remaining.is_positive()
-            }
+            Self::Replaced(ids) => is_cancelled && ids.contains(&order.order),
+            Self::CancelAll(market) => is_cancelled && market.is_none_or(|market| market == order.market),
         }
     }
 }

@@ -26,7 +26,7 @@ use super::{
 use crate::frontend::{
     exchange_api::state::State,
     service::{
-        Api, RequestContext,
+        Api, CallError, RequestContext,
         limits::{Buckets, Share, Shares},
         login::LoginError,
     },
@@ -186,7 +186,13 @@ impl Session<'_> {
 }
 
 async fn account_of(api: &Api, Credentials { app_key, session }: &Credentials) -> Result<AccountId, LoginError> {
-    match RequestContext::from_session(api, Some(app_key), session, api.new_id()).await?.principal() {
+    let mut context = RequestContext::from_session(api, Some(app_key), session, api.new_id()).await?;
+    // Without the lease, a node that is cut off would never learn of a logout.
+    context.confirm_token().await.map_err(|error| match error {
+        CallError::Api(error) if error != ApiError::Forbidden => LoginError::Api(error),
+        _ => LoginError::InvalidSession,
+    })?;
+    match context.principal() {
         Principal::Account(account) => Ok(account),
         Principal::Operator => Err(LoginError::InvalidSession),
     }

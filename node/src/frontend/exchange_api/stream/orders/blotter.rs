@@ -39,9 +39,14 @@ pub struct Seen {
 }
 
 impl Blotter {
-    pub fn new(orders: Vec<Order>) -> Self {
+    /// Orders that are held back follow the image as updates.
+    pub fn new(orders: Vec<Order>, seen: Seen, is_held: impl Fn(&OrderView, Ticket) -> bool) -> Self {
         let mut blotter = Self::default();
         for order in orders {
+            if is_held(&order.view, seen.ticket) {
+                blotter.queue(order, seen);
+                continue;
+            }
             rungs(&order).for_each(|(rung, size)| *blotter.ladders.entry(rung).or_default() += size);
             blotter.sent.insert(order.view.order, order);
         }

@@ -94,10 +94,10 @@ impl Orders {
     ) -> Result<Self, Failure> {
         let is_resume = resume.is_some();
         let journal = Journal::open(&reader, TYPES, resume).await?;
-        let (markets, applied) = (load_account(&reader, account).await?, journal.cursor().clone());
+        let (loaded, applied) = (load_account(&reader, account).await?, journal.cursor().clone());
         let replay_end =
             if is_resume { Journal::open(&reader, TYPES, None).await?.cursor().clone() } else { applied.clone() };
-        let answered = Arc::default();
+        let (answered, markets) = Default::default();
         let mut orders = Self {
             reader,
             account,
@@ -111,8 +111,14 @@ impl Orders {
             reload: None,
             records: 0,
         };
+        loaded.into_iter().for_each(|(market, loaded)| orders.add_market(market, loaded));
         timeout(REPLAY_WAIT, orders.replay()).await.unwrap_or(Ok(()))?;
         Ok(orders)
+    }
+
+    fn add_market(&mut self, market: MarketId, orders: Vec<Order>) {
+        let is_held = |order: &OrderView, ticket| self.answers.holds(self.account, order, ticket, &self.answered);
+        self.markets.insert(market, Blotter::new(orders, self.seen(cell_of(market)), is_held));
     }
 
     async fn replay(&mut self) -> Result<(), Failure> {
@@ -207,8 +213,8 @@ impl Source for Orders {
             if !change.is_empty() {
                 batch.push(&change, change.is_conflated);
             }
-            if let Some((cell, after)) = market.cell().zip(blotter.unsent_after()) {
-                let position = clock.positions.entry(CellId(cell)).or_insert(after);
+            if let Some(after) = blotter.unsent_after() {
+                let position = clock.positions.entry(cell_of(*market)).or_insert(after);
                 *position = std::cmp::min_by_key(*position, after, |position| position.sequence);
             }
             !change.closed
@@ -226,7 +232,7 @@ impl Source for Orders {
     }
 }
 
-async fn load_account(reader: &Reader, account: AccountId) -> Result<BTreeMap<MarketId, Blotter>, Failure> {
+async fn load_account(reader: &Reader, account: AccountId) -> Result<BTreeMap<MarketId, Vec<Order>>, Failure> {
     let loads = stream::iter(reader.account(account).await?.markets).map(|market| async move {
         match reader.state(market).await {
             Ok(state) if !is_settled(&state) => Ok((market, load_market(reader.clone(), account, market).await?)),
@@ -238,7 +244,7 @@ async fn load_account(reader: &Reader, account: AccountId) -> Result<BTreeMap<Ma
     while let Some((market, orders)) = loads.try_next().await? {
         count += orders.len();
         check_count(count)?;
-        markets.extend((!orders.is_empty()).then(|| (market, Blotter::new(orders))));
+        markets.extend((!orders.is_empty()).then_some((market, orders)));
     }
     Ok(markets)
 }
@@ -254,6 +260,10 @@ async fn load_market(reader: Reader, account: AccountId, market: MarketId) -> Re
             return Ok(orders);
         }
     }
+}
+
+fn cell_of(market: MarketId) -> CellId {
+    CellId(market.cell().expect("an existing market's id names its cell"))
 }
 
 fn check_count(orders: usize) -> Result<(), Failure> {

@@ -96,6 +96,16 @@ async fn a_stream_ends_with_its_node_or_its_session() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_stream_ends_when_its_session_cannot_be_checked_for_a_minute() {
+    let exchange = Exchange::new();
+    let mut client = Client::subscribe(&exchange.node(), json!({"op": "orderSubscription"})).await;
+    exchange.set_down(true);
+    exchange.clock.passed_ms.store(SESSION_MS / 2, Relaxed);
+    client.read_for(55_000).await;
+    assert_eq!(client.failure().await, "UNEXPECTED_ERROR");
+}
+
+#[tokio::test(start_paused = true)]
 async fn connections_and_requests_are_limited() {
     let (node, mut clients) = (Exchange::new().node(), Vec::new());
     for left in (0..32).rev() {

@@ -29,10 +29,14 @@ async fn an_unanswered_request_holds_back_only_its_own_orders() {
 
     let placing = node.answers.begin(OWN, Concern::Placed(reference.clone()));
     let cancelling = node.answers.begin(OWN, Concern::CancelAll(None));
+    let _replacing = node.answers.begin(OWN, Concern::Replaced(vec![exchange.own_orders(market)[0].order.order]));
     exchange.place(OWN, market, reference, limit(Side::Back, 300, 100));
     exchange.bet(market, Side::Lay, 200, 100);
     assert_eq!(updates(&mut client).await, json!([[2.0, "EC"]]));
+    let mut late = Client::subscribe(&node, json!({"op": "orderSubscription"})).await;
+    assert_eq!(updates(&mut late).await, json!([]));
     drop(placing);
+    assert_eq!(updates(&mut late).await, json!([[3.0, "E"]]));
     assert_eq!(updates(&mut client).await, json!([[3.0, "E"]]));
 
     exchange.run(Command::CancelAll { account: OWN, market });
