@@ -121,7 +121,7 @@ def test_offers_are_rolled_up_and_virtualised(cluster, ada):
 
 
 def test_matches_are_rolled_up_and_partitioned(cluster, ada, ben, post):
-    market = cluster.new_market()
+    market = cluster.new_market(commission_bp=500)
     for price, size, strategy in (2, 2, "a"), (2, 4, "b"), (5, 2, "b"):
         match(ada, ben, market, price, size, customer_strategy_ref=strategy)
 
@@ -156,7 +156,7 @@ def test_current_orders_are_paged_and_sorted(cluster, ada, ben):
 
 def test_cleared_orders_and_the_statement_agree_with_the_balance(cluster, ada, ben):
     event = next(cluster.ids)
-    won, lost = (cluster.new_market(event=event, runners=THREE) for _ in range(2))
+    won, lost = (cluster.new_market(event=event, runners=THREE, commission_bp=500) for _ in range(2))
     first = match(ada, ben, won, 3, 10, customer_strategy_ref="s")
     match(ada, ben, won, 5, 10)
     match(ada, ben, lost, 2, 4, runner=2)
@@ -183,12 +183,14 @@ def test_cleared_orders_and_the_statement_agree_with_the_balance(cluster, ada, b
         assert cleared("bet_id", "size_cancelled", bet_status="LAPSED") == [(lapsed, 2)]
         assert cleared(side="LAY") == cleared(event_type_ids=[7]) == []
         assert cleared(settled_date_range={"from": "2090-01-01"}) == []
-    cluster.post(f"/v1/accounts/{ada.username.removeprefix('user')}/withdraw", amount=100, reference="out")
+    wallet = f"/v1/accounts/{ada.username.removeprefix('user')}"
+    cluster.post(f"{wallet}/withdraw", amount=100, reference="out")
     # More wallet lines than one page holds, none of which is an item.
     busy = f"1.{cluster.new_market()}"
     for _ in range(17):
         bets = ada.betting.place_orders(busy, [limit()] * 61).place_instruction_reports
         ada.betting.cancel_orders(busy, [{"betId": bet.bet_id} for bet in bets[1:]])
+    assert cluster.http.get(f"{wallet}/statement").json()["lines"][0]["number"] > 1000
 
     def statement(**options):
         items = ada.account.get_account_statement(**options).account_statement
@@ -210,6 +212,7 @@ def test_targets_fill_or_kill_and_asynchronous_orders(cluster, ada, ben):
     assert placed(size=4, timeInForce="FILL_OR_KILL").order_status == "EXPIRED"
     assert placed(size=4, timeInForce="FILL_OR_KILL", minFillSize=3).size_matched == 3.67
     hook(cluster, "turn-inplay", market, betDelay=1)
+    assert placed(async_=True, runner=9).error_code == "INVALID_RUNNER"
     pending = placed(async_=True, price=7)
     assert (pending.status, pending.order_status, pending.bet_id) == ("SUCCESS", "PENDING", None)
 
@@ -280,6 +283,7 @@ def test_bad_input_changes_nothing(cluster, ada, post):
         ("placeOrders", {"marketId": market, "instructions": [limit()] * 201}, "ANGX-0002"),
         ("placeOrders", {"marketId": market, "instructions": [limit() | {"handicap": 0.5}]}, "ANGX-0002"),
         ("placeOrders", {"marketId": market, "instructions": [limit(size="2,50")]}, "DSC-0018"),
+        ("placeOrders", {"marketId": market, "instructions": [limit() | {"minFillSize": 2}]}, "DSC-0018"),
         ("cancelOrders", {"betId": "1"}, "DSC-0018"),
         ("cancelOrders?marketId=1.1", b"", "DSC-0008"),
         ("cancelOrders", b'{"marketId":', "DSC-0008"),

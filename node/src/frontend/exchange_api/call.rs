@@ -31,11 +31,11 @@ use super::{
     fault::{Code, Fault},
     state::{SCANS_MAX, State},
 };
-use crate::frontend::service::{CallError, RequestContext, limits::Share};
+use crate::frontend::service::{CallError, RequestContext, limits::Share, unread::Room};
 
 /// Reads of the service for one HTTP request.
 const READS_MAX: usize = 5_000;
-/// Orders, fills and catalogue rows that those reads may return.
+/// Orders, fills and catalogue rows that it may keep from those reads.
 const RECORDS_MAX: usize = 100_000;
 pub(super) const READS_AT_ONCE: usize = 16;
 
@@ -65,7 +65,14 @@ pub(super) struct Call<'a> {
     started: Instant,
     reads: AtomicUsize,
     records: AtomicUsize,
-    guards: Vec<Unanswered>,
+    pub held: Held,
+}
+
+/// What a request keeps until its response is written.
+#[derive(Default)]
+pub(super) struct Held {
+    pub updates: Vec<Unanswered>,
+    results: Vec<Room>,
 }
 
 /// Reads a response of the given pattern: `Ok(None)` if the market or order does not exist.
@@ -88,8 +95,8 @@ impl<'a> Call<'a> {
         let Principal::Account(account) = context.principal() else { return Err(Fault::unexpected()) };
         context.prepay(1)?;
         context.admit()?;
-        let (has_app_key, (reads, records, guards)) = (given.app_key.is_some(), Default::default());
-        Ok(Self { state, context, account, request_id, has_app_key, started: Instant::now(), reads, records, guards })
+        let (has_app_key, (reads, records, held)) = (given.app_key.is_some(), Default::default());
+        Ok(Self { state, context, account, request_id, has_app_key, started: Instant::now(), reads, records, held })
     }
 
     /// Checks the session and the limits again, for the next call of a batch.
@@ -105,11 +112,18 @@ impl<'a> Call<'a> {
 
     /// Holds back the stream's updates of these orders until the response is written.
     pub fn hold_updates(&mut self, concern: Concern) {
-        self.guards.push(self.state.answers.begin(self.account, concern));
+        self.held.updates.push(self.state.answers.begin(self.account, concern));
     }
 
-    pub fn into_guards(self) -> Vec<Unanswered> {
-        self.guards
+    /// Charges a read's result to the budget for unread responses.
+    pub fn reserve_result(&mut self, bytes: usize) -> Result<(), Fault> {
+        self.held.results.extend(self.state.api.unread.room(self.context.principal(), bytes)?);
+        Ok(())
+    }
+
+    /// Counts records that the operation keeps in memory.
+    pub fn keep(&self, records: usize) -> Result<(), Fault> {
+        spend(&self.records, records, RECORDS_MAX, "records")
     }
 
     /// Takes one of the account's slots for operations that hold many records in memory.
@@ -124,10 +138,7 @@ impl<'a> Call<'a> {
         spend(&self.reads, 1, READS_MAX, "reads")?;
         loop {
             match Box::pin(self.fork()?.call(request.clone())).await {
-                Ok(answer) => {
-                    spend(&self.records, records(&answer.0), RECORDS_MAX, "records")?;
-                    return Ok(Some(answer));
-                }
+                Ok(answer) => return Ok(Some(answer)),
                 Err(CallError::Api(ApiError::Refused(Refusal::UnknownMarket | Refusal::UnknownOrder))) => {
                     return Ok(None);
                 }
@@ -181,8 +192,13 @@ impl<'a> Call<'a> {
         read!(self, Request::GetOrder { account: Some(self.account), order }, Response::OrderDetail(order) => *order)
     }
 
-    /// The account's orders in a market, by ascending id.
-    pub async fn orders(&self, market: MarketId, which: Orders) -> Result<Vec<OrderDetail>, Fault> {
+    /// The account's orders in a market that are `wanted`, by ascending id.
+    pub async fn orders(
+        &self,
+        market: MarketId,
+        which: Orders,
+        wanted: impl Fn(&OrderDetail) -> bool,
+    ) -> Result<Vec<OrderDetail>, Fault> {
         let (account, mut all) = (self.account, Vec::new());
         let mut page = OrdersPage { open: which == Orders::Open, after: None, limit: PAGE_MAX };
         loop {
@@ -190,22 +206,23 @@ impl<'a> Call<'a> {
                 Orders::Open | Orders::All => Request::PageOrders { account, market: Some(market), page },
                 Orders::WithFills => Request::MarketOrders { account: Some(account), market, page },
             };
-            page.after = match self.read(request).await? {
-                Some((Response::OrderDetails(found), _)) => {
-                    all.extend(found.items);
-                    found.next
-                }
+            let Paged { mut items, next } = match self.read(request).await? {
+                Some((Response::OrderDetails(found), _)) => found,
                 Some((Response::Orders(views), mut details)) => {
                     let next = views.get(PAGE_MAX as usize - 1).map(|last| last.order);
-                    all.extend(views.into_iter().map(|view| {
+                    let items = views.into_iter().map(|view| {
                         let facts = details.orders.remove(&view.order).unwrap_or_default();
                         OrderDetail { facts, ..OrderDetail::bare(account, view) }
-                    }));
-                    next
+                    });
+                    Paged { items: items.collect(), next }
                 }
                 Some(_) => return Err(Fault::unexpected()),
-                None => None,
+                None => return Ok(all),
             };
+            items.retain(&wanted);
+            self.keep(items.iter().map(|order| 1 + order.fills.len()).sum())?;
+            all.extend(items);
+            page.after = next;
             if page.after.is_none() {
                 return Ok(all);
             }
@@ -227,15 +244,6 @@ fn spend(used: &AtomicUsize, amount: usize, max: usize, unit: &str) -> Result<()
         return Err(Fault::new(Code::TooMuchData, format!("The request needs more than {max} {unit}; {advice}.")));
     }
     Ok(())
-}
-
-fn records(response: &Response) -> usize {
-    match response {
-        Response::Orders(orders) => orders.len(),
-        Response::OrderDetails(page) => page.items.iter().map(|order| 1 + order.fills.len()).sum(),
-        Response::MarketRows(page) => page.items.len(),
-        _ => 0,
-    }
 }
 
 /// Runs [`READS_AT_ONCE`] reads at a time, and returns their results in order. The concrete type keeps the caller's

@@ -14,8 +14,7 @@ use stakehold_actors::{api::Principal, domain::types::AccountId};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    answers::Unanswered,
-    call::{Call, Credentials},
+    call::{Call, Credentials, Held},
     fault::{Code, Fault, Service},
     gzip,
     identity::{Action, Peer},
@@ -30,6 +29,8 @@ use crate::{
 
 /// Requests that were not admitted share one part of the memory budgets. No account can have this number.
 const REJECTED: Principal = Principal::Account(AccountId(u64::MAX - 2));
+/// The largest body of such a request that is parsed for its id.
+const REJECTED_BYTES_MAX: usize = 64 << 10;
 const JSON: &str = "application/json";
 
 pub(super) async fn answer(
@@ -102,7 +103,11 @@ impl Endpoint {
         let who = call.as_ref().map_or(REJECTED, |call| Principal::Account(call.account));
         // Even a rejected call is read, because its response must repeat its id.
         let upload = api.uploads.read(who, body).await?;
-        let plain = gzip::decompress(&upload.bytes, api.limits.body_bytes_max)?;
+        let plain = match &call {
+            Ok(_) => gzip::decompress(&upload.bytes, api.limits.body_bytes_max)?,
+            Err(fault) if upload.bytes.len() > REJECTED_BYTES_MAX => return Err(fault.clone()),
+            Err(fault) => gzip::decompress(&upload.bytes, REJECTED_BYTES_MAX).map_err(|_| fault.clone())?,
+        };
         let expanded = plain.len().checked_sub(upload.bytes.len()).filter(|bytes| *bytes > 0);
         let busy = || Fault::new(Code::ServiceBusy, "Too many request bodies are in memory; try again shortly.");
         let _expanded = expanded.map(|bytes| api.uploads.reserve(who, bytes).ok_or_else(busy)).transpose()?;
@@ -117,9 +122,13 @@ impl Endpoint {
         };
         let compressed = gzip::compress(&head.headers, &bytes);
         let encoding = compressed.is_some().then_some((header::CONTENT_ENCODING, HeaderValue::from_static("gzip")));
-        let guards = call.map(Call::into_guards).unwrap_or_default();
-        let only_reads = guards.is_empty();
-        let body = Bytes::from_owner(Guarded { bytes: compressed.unwrap_or(bytes), _guards: guards });
+        let mut held = call.map(|call| call.held).unwrap_or_default();
+        let only_reads = held.updates.is_empty();
+        if only_reads {
+            // `watch` charges the whole response instead.
+            held = Held::default();
+        }
+        let body = Bytes::from_owner(Guarded { bytes: compressed.unwrap_or(bytes), _held: held });
         let mut response = finish(api.unread.watch(Reply::text(StatusCode::OK, JSON, body), who, only_reads, end)?);
         response.headers_mut().extend(encoding);
         Ok(response)
@@ -148,7 +157,7 @@ impl Endpoint {
 /// A response's bytes. The transport drops them once they are written, which releases the updates of their orders.
 struct Guarded {
     bytes: Vec<u8>,
-    _guards: Vec<Unanswered>,
+    _held: Held,
 }
 
 impl AsRef<[u8]> for Guarded {

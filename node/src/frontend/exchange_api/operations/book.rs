@@ -117,10 +117,10 @@ async fn book(call: &Call<'_>, id: MarketId, params: &Params) -> Result<Option<M
     let starting =
         if flags.starting_price && prices.has_starting_prices() { call.starting_prices(id).await? } else { Vec::new() };
     let orders = match params.orders_needed() {
-        Some(which) => call.orders(id, which).await?,
+        Some(which) => call.orders(id, which, |detail| params.selects(detail)).await?,
         None => Vec::new(),
     };
-    let orders = group(&orders, |detail| params.selects(detail).then_some(detail.order.runner));
+    let orders = group(&orders, |detail| Some(detail.order.runner));
     let sources = Sources { params, state: &state, depth, starting, orders };
     let runners = view.runners.iter().filter(|runner| params.selection_id.is_none_or(|id| id == runner.runner.0));
     Ok(Some(MarketBook {
@@ -156,6 +156,7 @@ impl Params {
 
     fn selects(&self, OrderDetail { order, facts, .. }: &OrderDetail) -> bool {
         allows(&self.bet_ids, &Id(order.order.0))
+            && (order.matched.is_positive() || self.order_projection.is_some_and(|wanted| wanted.includes(order)))
             && (order.remaining.is_positive() || facts.matched_at.map(Time) >= self.matched_since)
     }
 }

@@ -151,11 +151,13 @@ impl Search<'_> {
 
     async fn bets(&self, (id, result): &Candidate) -> Result<Vec<Bet>, Fault> {
         let (call, params) = (self.call, self.params);
+        let has_status =
+            |detail: &OrderDetail| params.bet_status.size(detail).is_positive() && params.may_be_in_range(detail);
         let mut orders = match self.named.get(id) {
             Some(orders) => orders.clone(),
-            None => call.orders(*id, Orders::All).await?,
+            None => call.orders(*id, Orders::All, has_status).await?,
         };
-        orders.retain(|detail| params.bet_status.size(detail).is_positive());
+        orders.retain(has_status);
         let unfiltered = orders.len();
         orders.retain(|detail| params.selects(detail));
         let state = if orders.is_empty() { None } else { call.market(*id).await? };
@@ -183,6 +185,12 @@ impl Params {
         allows(&self.market_ids, &MarketRef(*id))
             && result.iter().all(|result| allows(&self.event_ids, &Id(result.event.0)))
             && (is_in_range || self.bet_status != BetStatus::Settled)
+    }
+
+    /// Cancelled orders can be very many, and their time needs nothing but the order.
+    fn may_be_in_range(&self, detail: &OrderDetail) -> bool {
+        let at = detail.facts.cancelled_at.filter(|_| self.bet_status == BetStatus::Cancelled);
+        at.is_none_or(|at| self.settled_date_range.contains(at))
     }
 
     fn selects(&self, OrderDetail { order, facts, .. }: &OrderDetail) -> bool {

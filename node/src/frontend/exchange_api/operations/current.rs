@@ -118,12 +118,13 @@ async fn in_market(
     id: MarketId,
     named: Option<Vec<OrderDetail>>,
 ) -> Result<Vec<(Rank, Order)>, Fault> {
+    let wanted = |detail: &OrderDetail| params.selects(detail);
     let mut orders = match (named, params.order_projection) {
         (Some(orders), _) => orders,
-        (None, Some(OrderProjection::Executable)) => call.orders(id, Orders::Open).await?,
-        (None, _) => call.orders(id, Orders::All).await?,
+        (None, Some(OrderProjection::Executable)) => call.orders(id, Orders::Open, wanted).await?,
+        (None, _) => call.orders(id, Orders::All, wanted).await?,
     };
-    orders.retain(|detail| params.selects(detail));
+    orders.retain(wanted);
     let state = if orders.is_empty() { None } else { call.market(id).await? };
     let Some(state) = state.filter(|state| state.view.summary.status != MarketStatus::Closed) else {
         return Ok(Vec::new());
@@ -139,6 +140,12 @@ impl Params {
             && allows_ref(&self.customer_order_refs, facts.refs.order_ref.as_ref())
             && allows_ref(&self.customer_strategy_refs, facts.refs.strategy_ref.as_ref())
             && self.placed_date_range.contains(order.placed)
+            && match self.order_by {
+                None | Some(OrderBy::ByBet | OrderBy::ByMarket | OrderBy::ByPlaceTime) => {
+                    self.date_range.contains(order.placed)
+                }
+                Some(_) => (order.matched + order.voided).is_positive(),
+            }
     }
 
     /// `None` if the order lacks the time that `orderBy` names, or that time is outside `dateRange`.

@@ -109,7 +109,7 @@ impl Operation {
                 Err(Fault::new(Code::BadParameter, "The parameters are missing; send `{}` to cancel everything."))
             }
             // A client gets its first key from the two operations on keys.
-            Ok(call) if call.has_app_key || self.name.ends_with("AppKeys") => (self.handler)(call, params).await,
+            Ok(call) if call.has_app_key || self.name.ends_with("AppKeys") => self.run_admitted(call, params).await,
             Ok(_) => Err(Fault::new(Code::NoAppKey, "Send the header X-Application.")),
             Err(fault) => Err(fault.clone()),
         };
@@ -117,5 +117,15 @@ impl Operation {
         let took = Duration::from_nanos(api.clock.monotonic_ns().saturating_sub(started));
         api.metrics.answered(api.metrics.route(self.route), status, took);
         outcome
+    }
+
+    /// The result of a change of orders is always sent. Any other needs memory, even in a batch with such a change.
+    async fn run_admitted(&self, call: &mut Call<'_>, params: &str) -> Outcome {
+        let changes = call.held.updates.len();
+        let result = (self.handler)(call, params).await?;
+        if call.held.updates.len() == changes {
+            call.reserve_result(result.get().len())?;
+        }
+        Ok(result)
     }
 }

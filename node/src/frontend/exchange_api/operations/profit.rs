@@ -68,7 +68,7 @@ async fn in_market(
 /// Counts the bets that wait for the starting price as matched at the near price, if their limits allow it.
 async fn add_waiting_bets(call: &Call<'_>, market: MarketId, runners: &mut [RunnerPosition]) -> Result<(), Fault> {
     let prices = call.starting_prices(market).await?;
-    for detail in call.orders(market, Orders::Open).await? {
+    for detail in call.orders(market, Orders::Open, |detail| detail.facts.sp.is_some()).await? {
         let (Some(SpTerms { liability, .. }), order) = (detail.facts.sp, detail.order) else { continue };
         let near = prices.iter().find(|prices| prices.runner == order.runner).and_then(|prices| prices.near);
         let position = runners.iter_mut().find(|position| position.runner == order.runner);

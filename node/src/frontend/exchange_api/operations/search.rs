@@ -8,6 +8,7 @@ use stakehold_actors::{
     domain::{
         catalogue::MarketRow,
         filters::{self, FILTER_VALUES_MAX},
+        order_details::OrderDetail,
         paging::ROWS_MAX,
         types::{EventId, MarketStatus},
         validation::NAME_CHARS_MAX,
@@ -73,6 +74,7 @@ impl MarketFilter {
         loop {
             let request = Request::FindMarkets { filter: filter.clone(), after, limit: ROWS_MAX };
             let page = read!(call, request, Response::MarketRows(page) => page)?.ok_or_else(Fault::unexpected)?;
+            call.keep(page.items.len())?;
             rows.extend(page.items.into_iter().filter(|row| self.matches(row)));
             after = page.next;
             if after.is_none() {
@@ -160,10 +162,9 @@ impl MarketFilter {
         let entered = BTreeSet::from_iter(call.wallet().await?.markets);
         rows.retain(|row| entered.contains(&row.summary.market));
         let which = if self.with_orders.contains(&OrderStatus::ExecutionComplete) { Orders::All } else { Orders::Open };
-        let orders = gather(rows.iter().map(|row| call.orders(row.summary.market, which))).await?;
-        let wanted =
-            orders.iter().flatten().filter(|detail| self.with_orders.contains(&OrderStatus::of(&detail.order)));
-        let markets: BTreeSet<_> = wanted.map(|detail| detail.order.market).collect();
+        let wanted = |detail: &OrderDetail| self.with_orders.contains(&OrderStatus::of(&detail.order));
+        let orders = gather(rows.iter().map(|row| call.orders(row.summary.market, which, wanted))).await?;
+        let markets: BTreeSet<_> = orders.iter().flatten().map(|detail| detail.order.market).collect();
         rows.retain(|row| markets.contains(&row.summary.market));
         Ok(rows)
     }

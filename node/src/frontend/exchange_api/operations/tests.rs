@@ -2,7 +2,10 @@
 
 use proptest::{prelude::*, sample::Index, test_runner::RngSeed};
 use serde_json::{Value, json};
-use stakehold_actors::domain::types::{MarketId, Minor};
+use stakehold_actors::domain::{
+    ladder::{TICKS, Tick},
+    types::{MarketId, Minor},
+};
 
 use super::{book, catalogue, cleared, orders::placing, prices::PriceProjection, search::MarketFilter};
 use crate::frontend::exchange_api::{
@@ -66,7 +69,8 @@ proptest! {
     })]
 
     #[test]
-    fn every_spelling_gives_the_same_order(price in 101..=100_000_u32, size in 1..10_000_000_000_i64, choices: u64) {
+    fn every_spelling_gives_the_same_order(tick in 0..TICKS, size in 1..10_000_000_000_i64, choices: u64) {
+        let price = Tick::new(tick).unwrap().price();
         let clean: placing::Params = parse(&place(price, size).to_string()).unwrap();
         let order = clean.orders().unwrap().remove(0).order;
         prop_assert_eq!((order.price, order.size), (price, Minor(size)));

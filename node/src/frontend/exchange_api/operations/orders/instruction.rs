@@ -1,7 +1,9 @@
 //! A place instruction, its translation into an order, and its report.
 
+use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use stakehold_actors::domain::{
     batch::{BatchOrder, NewOrder},
+    ladder::Tick,
     order_details::{ORDER_REF_MAX, OrderRefs, STRATEGY_REF_MAX},
     starting_price::{OrderType, SpTerms},
     types::{Minor, OrderView, Persistence, Reference, RunnerId, Side},
@@ -23,6 +25,18 @@ echoed! {
         limit_on_close_order: LimitOnClose,
         market_on_close_order: MarketOnClose,
         customer_order_ref: String,
+        #[serde(rename = "timeInForce", alias = "minFillSize", alias = "persistenceType")]
+        misplaced: Misplaced,
+    }
+}
+
+/// A field of `limitOrder` that stands beside it. If it were ignored, a fill-or-kill order would rest.
+#[derive(Debug, PartialEq, Serialize)]
+pub enum Misplaced {}
+
+impl<'de> Deserialize<'de> for Misplaced {
+    fn deserialize<D: Deserializer<'de>>(_: D) -> Result<Self, D::Error> {
+        Err(D::Error::custom("this field belongs inside `limitOrder`"))
     }
 }
 
@@ -42,7 +56,7 @@ echoed! { LimitOnClose { liability: Decimal, price: Decimal } }
 echoed! { MarketOnClose { liability: Decimal } }
 
 impl Instruction {
-    /// Checks only what the order's type cannot express. The market checks the rest.
+    /// Checks what needs no state. The market checks the rest.
     pub fn order(&self, strategy: Option<&str>) -> Result<BatchOrder, Flaw> {
         let (runner, side) = (RunnerId(self.selection_id), self.side);
         let refs = OrderRefs {
@@ -99,7 +113,7 @@ impl LimitOrder {
 }
 
 fn odds(price: Decimal) -> Result<u32, Flaw> {
-    price.price().filter(|price| *price > 100).ok_or(Flaw::InvalidOdds)
+    price.price().filter(|price| Tick::of_price(*price).is_some()).ok_or(Flaw::InvalidOdds)
 }
 
 fn amount(size: Decimal) -> Result<Minor, Flaw> {

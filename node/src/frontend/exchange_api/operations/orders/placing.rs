@@ -6,7 +6,7 @@ use stakehold_actors::{
     api::{Details, Request, Response},
     domain::{
         batch::{BATCH_MAX, Batch, BatchOrder, BatchRefusal},
-        types::OrderView,
+        types::{MarketStatus, OrderView},
     },
 };
 
@@ -64,8 +64,9 @@ pub async fn place(call: &mut Call<'_>, params: Params) -> Result<Report<PlaceRe
             let market_version = params.market_version.and_then(|market| market.version);
             call.hold_updates(Concern::Placed(reference.clone()));
             let batch = Batch { account, market, reference, nonce, market_version, orders };
+            let is_async = params.r#async == Some(true) && Box::pin(looks_acceptable(call, &batch)).await?;
             let request = Request::PlaceBatch(Box::new(batch));
-            if params.r#async == Some(true) {
+            if is_async {
                 in_background(call, request, count).await?
             } else {
                 outcomes(call.context.call(request).await, count)?
@@ -73,6 +74,20 @@ pub async fn place(call: &mut Call<'_>, params: Params) -> Result<Report<PlaceRe
         }
     };
     Ok(Report::new(Some(params.market_id), customer_ref, params.instructions, outcomes, PlaceReport::new))
+}
+
+/// In play, a market refuses orders only after the bet delay. A request that it would probably refuse therefore waits
+/// for its verdict, even if it is asynchronous.
+async fn looks_acceptable(call: &Call<'_>, batch: &Batch) -> Result<bool, Fault> {
+    let Some(state) = call.market(batch.market).await? else { return Ok(false) };
+    let view = &state.view;
+    let fits = |BatchOrder { order, .. }: &BatchOrder| {
+        (view.definition.min_stake..=view.definition.max_stake).contains(&order.size)
+            && view.runners.iter().any(|runner| runner.runner == order.runner && runner.removed.is_none())
+    };
+    Ok(view.summary.status == MarketStatus::Open
+        && batch.market_version.is_none_or(|version| version == state.version)
+        && batch.orders.iter().all(fits))
 }
 
 /// The task takes an in-flight slot of its own, which bounds the number of such tasks.

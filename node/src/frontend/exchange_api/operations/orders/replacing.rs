@@ -78,7 +78,7 @@ async fn execute(
     let (account, market, nonce) = (call.account, params.market_id.0, call.state.api.new_id());
     let reference = reference(customer_ref, nonce);
     let market_version = params.market_version.as_ref().and_then(|market| market.version);
-    call.hold_updates(Concern::Orders(ids));
+    call.hold_updates(Concern::Replaced(ids));
     call.hold_updates(Concern::Placed(reference.clone()));
     match call.context.call(Request::ReplaceAll { account, market, reference, nonce, orders, market_version }).await {
         Ok((Response::Placed { reports, .. }, details)) => {
@@ -122,6 +122,7 @@ async fn halves(
         }),
         limit_on_close_order: None,
         market_on_close_order: None,
+        misplaced: None,
         customer_order_ref: refs.and_then(|refs| Some(refs.order_ref?.to_string())),
     };
     (Cancel { bet_id: replace.bet_id, size_reduction: None }, place)
