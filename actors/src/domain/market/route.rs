@@ -11,7 +11,7 @@ use crate::domain::{
 
 /// Resting orders that one order sees on each other runner. This and the next limit bound the work of a plan.
 const MAKERS_MAX: usize = 256;
-/// Virtual prices that one order tries, counting repeats.
+/// Virtual prices that one order tries.
 const TRIES_MAX: usize = 64;
 /// Stakes tried at a price, from the largest down, for one at which rounding costs the house nothing.
 const STAKES_MAX: usize = 32;
@@ -98,7 +98,7 @@ impl Market {
             let seen = book.against(house, Tick::any_price(house)).take(MAKERS_MAX);
             Queue::new(seen.filter(|maker| Some(self.order_ref(maker.order).account) != account).collect())
         });
-        Some(OtherRunners { side, queues: queues.collect(), tries_left: TRIES_MAX })
+        Some(OtherRunners { side, queues: queues.collect(), tries_left: TRIES_MAX, last_tried: None })
     }
 }
 
@@ -107,17 +107,22 @@ struct OtherRunners {
     side: Side,
     queues: Vec<Queue>,
     tries_left: usize,
+    last_tried: Option<Tick>,
 }
 
 impl OtherRunners {
-    /// The best virtual price that can be matched, and the stake.
+    /// The best virtual price that can be matched, and the stake. Each price is tried once.
     fn find(&mut self, wanted: Minor, is_acceptable: impl Fn(Tick) -> bool) -> Option<(Tick, Minor)> {
         let ladder = rungs(self.side, self.queues.iter().map(|queue| queue.levels.iter().rev().copied()));
         // What could not be matched at a better price is still on offer at the next.
         let mut offered = 0;
-        for (tick, pot) in ladder.take(self.tries_left).take_while(|(tick, _)| is_acceptable(*tick)) {
-            self.tries_left -= 1;
+        for (tick, pot) in ladder.take_while(|(tick, _)| is_acceptable(*tick)) {
             offered += pot;
+            // A remainder that is too small to be matched would hold the order at its price, a minor unit at a step.
+            if self.last_tried.is_some_and(|last| accepts(self.side, last, tick)) {
+                continue;
+            }
+            (self.tries_left, self.last_tried) = (self.tries_left.checked_sub(1)?, Some(tick));
             let mut stakes = (1..=stake_for(offered, tick).min(wanted).0).rev().take(STAKES_MAX).map(Minor);
             if let Some(stake) = stakes.find(|stake| self.is_safe(tick, *stake)) {
                 return Some((tick, stake));

@@ -75,6 +75,14 @@ fn own_orders_are_cancelled_only_if_a_step_passes_them() {
 }
 
 #[test]
+fn a_remainder_too_small_to_match_does_not_hide_the_offers_behind_it() {
+    let mut table = Table::crossed(3);
+    table.place(2, &[limit(2, Back, 500, 1), limit(2, Back, 600, 10_000), limit(3, Back, 240, 10_000)]).unwrap();
+    let taker = table.bet(1, limit(1, Back, 200, 1_001));
+    assert_eq!(table.fills(taker), [(260, 1), (240, 1_000)]);
+}
+
+#[test]
 fn an_order_sees_256_orders_on_each_other_runner() {
     let mut table = Table::crossed(2);
     for account in [2, 3] {

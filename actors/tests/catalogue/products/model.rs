@@ -171,7 +171,7 @@ impl Model {
 
     fn execute(&mut self, taker: usize) {
         let Bet { account, runner, side, price: limit, .. } = self.bets[taker];
-        let mut tries = if self.crosses { 64 } else { 0 };
+        let mut tried = Vec::new();
         while self.bets[taker].left > 0 {
             let offers = |model: &Self, limit: i64| {
                 model.queue(runner, if side == Back { Lay } else { Back }, |bet| {
@@ -183,7 +183,7 @@ impl Model {
                 .map(|at| &self.bets[*at])
                 .find(|bet| bet.account != account)
                 .map(|bet| bet.price);
-            if tries > 0 && self.cross(taker, direct.map_or(limit, |price| price + sign(side)), &mut tries) {
+            if self.crosses && self.cross(taker, direct.map_or(limit, |price| price + sign(side)), &mut tried) {
                 continue;
             }
             for maker in offers(self, direct.unwrap_or(limit)) {
@@ -201,16 +201,19 @@ impl Model {
     }
 
     /// Makes one step at `limit` or better, if there is one.
-    fn cross(&mut self, taker: usize, limit: i64, tries: &mut usize) -> bool {
+    fn cross(&mut self, taker: usize, limit: i64, tried: &mut Vec<i64>) -> bool {
         let Bet { account, runner, side, left, .. } = self.bets[taker];
         let others = (1..=self.runners).filter(|other| *other != runner);
         let queues: Vec<_> = others
             .map(|other| self.queue(other, side, |bet| bet.kind == OrderType::Limit && bet.account != account))
             .collect();
         for (price, offered) in
-            self.ladder(side, &queues).into_iter().filter(|(price, _)| sign(side) * (price - limit) >= 0).take(*tries)
+            self.ladder(side, &queues).into_iter().filter(|(price, _)| sign(side) * (price - limit) >= 0)
         {
-            *tries -= 1;
+            if tried.len() == 64 || tried.iter().any(|earlier| sign(side) * (price - earlier) >= 0) {
+                continue;
+            }
+            tried.push(price);
             for stake in (1..=left.min(offered * 100 / price)).rev().take(32) {
                 let legs: Option<Vec<_>> =
                     queues.iter().map(|queue| self.walk(side, queue, pot(stake, price))).collect();

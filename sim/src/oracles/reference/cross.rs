@@ -61,14 +61,17 @@ impl Market {
             others.map(|other| self.queue(*other, side).into_iter().take(SEEN).collect()).collect();
         let beats = |price: u32, other: u32| if side == Side::Back { price > other } else { price < other };
         let mut tries = 0..TRIES;
+        let mut last_tried = None;
         while self.orders[at].remaining() > 0 {
             let offers = self.met(runner, side, limit).map(|other| &self.orders[other]);
             let direct = offers.filter(|other| other.account != account).min_by_key(|other| other.priority());
             let direct = direct.map(|other| other.price);
             let is_wanted = |price| !beats(limit, price) && direct.is_none_or(|direct| beats(price, direct));
-            let rungs = self.rungs(at, &seen).into_iter();
+            let is_new = move |price| last_tried.is_none_or(|last| beats(last, price));
+            let rungs = self.rungs(at, &seen).into_iter().filter(|(price, _)| is_new(*price));
             let step = rungs
                 .take_while(|(price, _)| is_wanted(*price) && tries.next().is_some())
+                .inspect(|(price, _)| last_tried = Some(*price))
                 .find_map(|(price, pots)| Some((price, self.step(at, &seen, price, pots)?)));
             match (step, direct) {
                 (Some((price, (stake, legs))), _) => {
