@@ -564,9 +564,11 @@ fn journal(rng: &mut Rng) -> Profile {
 }
 
 fn products(rng: &mut Rng) -> Profile {
-    let profile = Profile { products: true, markets: 3, accounts: 12, rate: 100, surge: 1, ..swarm(rng) };
-    let upgrade = Some(if rng.percent(25) { Upgrade::Somewhen } else { Upgrade::Over });
-    Profile { cells: profile.cells.min(4), deposits: &[20_000, 200_000, 2_000_000], upgrade, ..profile }
+    let mut profile = Profile { products: true, markets: 3, accounts: 12, rate: 70, surge: 1, ..swarm(rng) };
+    // Its markets wait for the newest format, which needs all nodes, and must outlast that wait.
+    (profile.upgrade, profile.short_handed) = (Some(Upgrade::Over), 0);
+    (profile.market_ms, profile.until_ms) = (12_000, 30_000);
+    Profile { cells: profile.cells.min(4), deposits: &[20_000, 200_000, 2_000_000], ..profile }
 }
 
 fn catching_up(rng: &mut Rng) -> Profile {
