@@ -28,14 +28,12 @@ pub struct Problem {
     pub retry_after_ms: Option<u64>,
     /// The `Allow` header of a 405.
     pub allow: Option<String>,
-    /// The order for which a batch was refused.
-    pub index: Option<u16>,
 }
 
 impl Problem {
     pub fn new(status: StatusCode, code: &'static str, message: impl Into<Cow<'static, str>>) -> Self {
         let (code, message) = (Cow::Borrowed(code), message.into());
-        Self { status, code, message, reference: None, retry_after_ms: None, allow: None, index: None }
+        Self { status, code, message, reference: None, retry_after_ms: None, allow: None }
     }
 
     /// 400: the request is malformed.
@@ -144,6 +142,11 @@ impl Problem {
         self
     }
 
+    /// The body for a batch that was refused for the order at `index`.
+    pub(crate) fn body_at(&self, index: Option<u16>, request_id: &str) -> ErrorBody {
+        ErrorBody { error: ErrorDetail { index, ..self.body(request_id).error } }
+    }
+
     pub fn body(&self, request_id: &str) -> ErrorBody {
         ErrorBody {
             error: ErrorDetail {
@@ -152,7 +155,7 @@ impl Problem {
                 request_id: request_id.into(),
                 reference: self.reference.as_ref().map(|r| r.as_str().into()),
                 retry_after_ms: self.retry_after_ms,
-                index: self.index,
+                index: None,
             },
         }
     }
@@ -205,8 +208,8 @@ impl From<ApiError> for Problem {
 }
 
 impl From<BatchRefusal> for Problem {
-    fn from(BatchRefusal { refusal, index }: BatchRefusal) -> Self {
-        let mut problem = Self { index, ..Self::refused(refusal) };
+    fn from(BatchRefusal { refusal, .. }: BatchRefusal) -> Self {
+        let mut problem = Self::refused(refusal);
         if refusal == Refusal::InvalidSize {
             let hint = format!(" A lay at the starting price needs a `liability` of at least {}.", LIABILITY_MIN.0);
             problem.message.to_mut().push_str(&hint);

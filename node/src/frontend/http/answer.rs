@@ -153,7 +153,8 @@ impl Api {
             Act::Call(read) => {
                 let mut request = read(&mut input)?;
                 idempotency::apply(headers, &input, &mut request)?;
-                call::reply(authenticated(context.as_mut())?, route.answer, request, input.single).await?
+                call::reply(authenticated(context.as_mut())?, route.answer, request, input.single, identity.as_str())
+                    .await?
             }
             Act::Special(special) => {
                 // Without the lease, a write fails before any of its preparatory reads.

@@ -18,6 +18,7 @@ pub(super) async fn reply(
     answer: Answer,
     request: api::Request,
     single: bool,
+    request_id: &str,
 ) -> Result<Reply, Problem> {
     let status = if let Answer::Json(status, _) = answer { status } else { 200 };
     let reference = request.spec().reference.cloned();
@@ -38,7 +39,11 @@ pub(super) async fn reply(
         (response, details) = context.call(read).await.map_err(fail)?;
     }
     if let api::Response::Batch(Err(refused)) = response {
-        return Err(Problem::from(refused).with_price(price).with_reference(reference));
+        let problem = Problem::from(refused).with_price(price).with_reference(reference);
+        return match refused.index {
+            None => Err(problem),
+            index => Ok(Reply::json(problem.status.as_u16(), &problem.body_at(index, request_id))),
+        };
     }
     if single && let Some(refusal) = refusal_of_one(&response) {
         return Err(Problem::refused(refusal).with_price(price).with_reference(reference));

@@ -89,7 +89,7 @@ impl Api {
                     _ => api::Request::Resettle { market, result, reference },
                 };
                 idempotency::apply(headers, &input, &mut request)?;
-                call::reply(context, answer, request, false).await
+                call::reply(context, answer, request, false, request_id).await
             }
             Special::TurnInPlay => {
                 let (context, market) = (authenticated(context)?, input.market()?);
@@ -98,7 +98,7 @@ impl Api {
                     None => call::read_market(context, market).await?.definition.bet_delay_s,
                 };
                 let request = api::Request::TurnInPlay { market, bet_delay_s };
-                call::reply(context, answer, request, false).await
+                call::reply(context, answer, request, false, request_id).await
             }
             Special::Feed => stream(authenticated(context)?).feed(input.market()?).await,
             Special::Events => stream(authenticated(context)?).events().await,

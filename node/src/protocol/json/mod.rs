@@ -203,7 +203,7 @@ pub fn encode_detailed(response: Response, mut details: Details) -> Vec<u8> {
         R::Depth(view) => bytes(&market_data::BookDepth::from(*view)),
         R::PriceHistory(runners) => bytes(&market_data::Prices { runners: all(runners) }),
         R::Trades(page) => bytes(&market_data::Trades::from(page)),
-        R::Batch(Err(refused)) => bytes(&Problem::from(refused).body("")),
+        R::Batch(Err(refused)) => bytes(&Problem::from(refused).body_at(refused.index, "")),
         R::Heartbeat { expired_at } => bytes(&accounts::HeartbeatReport { expired_at }),
         R::Funds { account, complete } => bytes(&accounts::Funds { account: account.into(), complete }),
         R::StartingPrices(prices) => bytes(&starting_prices::StartingPrices::from(prices)),

@@ -103,7 +103,7 @@ async fn a_refused_order_reports_the_violated_limit() {
         (Refusal::InvalidOdds, "--back 5 --price 3.51", "Next to it are 3.50 and 3.55."),
         (Refusal::InvalidSize, "--back 0.50 --price 3.50", "A stake of 0.50 is below this market's minimum of 1.00."),
         (Refusal::EventCap, "--back 5 --price 3.50", "The cap is 0.05 for each account."),
-        (Refusal::MarketCap, "--back 5 --price 3.50", "in this market."),
+        (Refusal::MarketCap, "--back 5 --price 3.50", "in this market, or its limit on orders at the starting price."),
         (Refusal::InsufficientFunds, "--back 500 --price 3.50", "Account 7 has 100.00 available."),
     ] {
         let reference = Reference::new("r-1").unwrap();
