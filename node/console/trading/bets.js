@@ -64,12 +64,14 @@ export function placeSp(book, runner, side, terms, reference) {
 }
 
 /**
- * Moves an order's unmatched part.
- * @param {Book} book @param {Order} order @param {number} price
+ * Moves the unmatched parts of orders on one runner and side.
+ * @param {Book} book @param {Order[]} orders @param {number} price
  */
-export function move(book, order, price) {
+export function move(book, orders, price) {
+  const [order] = orders;
   const label = `Move ${order.side.toLowerCase()} on ${book.runnerName(order.runner)} to ${odds(price)}`;
-  return submit(book.market, label, `orders/${order.order}/replace`, { price, reference: newReference() });
+  const body = { orders: orders.map(({ order }) => ({ order, price })), reference: newReference() };
+  return submit(book.market, label, "orders/replace", body);
 }
 
 /** @param {Market} market @param {string} label @param {string} route @param {Bet["body"]} body */
@@ -102,10 +104,14 @@ async function decide(bet) {
   const countdown = setInterval(changed, 250);
   try {
     const onRetry = () => (bet.state = "checking");
-    const answer = await write("POST", bet.path, bet.body, { since: bet.sentAt, onRetry });
-    toast(`${bet.label}: ${outcome(answer.orders?.[0] ?? answer)}`);
+    /** @type {{ orders: (Order & { message?: string })[] }} */
+    const { orders } = await write("POST", bet.path, bet.body, { since: bet.sentAt, onRetry });
+    const outcomes = orders.map((order) => order.message ?? outcome(order));
+    toast(`${bet.label}: ${outcomes.join(" ")}`, orders.some(({ message }) => message) ? "bad" : "good");
   } catch (error) {
-    if (isUndecided(error) || (error instanceof ApiError && error.status === 401)) {
+    // These say nothing about an earlier attempt.
+    const codes = ["UNAUTHORIZED", ...(bet.state === "checking" ? ["FORBIDDEN", "MARKET_FINAL"] : [])];
+    if (isUndecided(error) || (error instanceof ApiError && codes.includes(error.code))) {
       bet.state = "unknown";
       toast(`${bet.label}: the outcome is unknown. ${messageOf(error)}`, "warn");
     } else {

@@ -31,7 +31,7 @@ export function ladderView(root, signal, state, slip) {
       if (!oneClick.checked) slip?.open(runner, side, price, stake.value);
       else place(state.book, { runner, side, price, size: parseMoney(stake.value, "stake"), persistence: "LAPSE" });
     }),
-    move: (orders, price) => reportErrors(() => orders.forEach((order) => move(state.book, order, price))),
+    move: (orders, price) => reportErrors(() => move(state.book, orders, price)),
   };
 
   /**

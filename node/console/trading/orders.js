@@ -48,7 +48,7 @@ function openEditor(state, order) {
     body: field("New price", input, "The unmatched part loses its place in the queue."),
     submit() {
       const price = parsePrice(input.value);
-      if (price !== order.price) move(state.book, order, price);
+      if (price !== order.price) move(state.book, [order], price);
     },
   });
 }
