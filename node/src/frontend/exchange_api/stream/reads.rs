@@ -71,6 +71,10 @@ impl Reader {
         read!(self, Request::FindMarkets { filter, after, limit: ROWS_MAX } => MarketRows)
     }
 
+    pub async fn order(&self, account: AccountId, order: OrderId) -> Result<Box<OrderDetail>, ApiError> {
+        read!(self, Request::GetOrder { account: Some(account), order } => OrderDetail)
+    }
+
     pub async fn orders(
         &self,
         account: AccountId,

@@ -17,8 +17,11 @@ use tokio::{
 
 use super::snapshot::Snapshot;
 use crate::frontend::{
-    exchange_api::stream::reads::{RETRY_PAUSE, Reader},
-    service::{Api, feed::Event},
+    exchange_api::stream::reads::{RETRY_PAUSE, Reader, is_settled},
+    service::{
+        Api,
+        feed::{Change, Event},
+    },
 };
 
 /// The least time between two reads of a market's starting prices. Each runs its auctions.
@@ -103,12 +106,7 @@ impl Keeper {
             let is_applied = match event {
                 // A feed's image lacks the traded volume.
                 Event::Image(_) => false,
-                Event::Delta(change) => self.update(|snapshot| {
-                    if snapshot.awaits_starting_prices() {
-                        self.reprice.notify_one();
-                    }
-                    snapshot.apply(&change.delta, change.definition.as_ref()).is_ok()
-                }),
+                Event::Delta(change) => self.apply(&change).await?,
             };
             if !is_applied {
                 self.mark_stale();
@@ -117,6 +115,20 @@ impl Keeper {
             }
         }
         Ok(())
+    }
+
+    /// Returns false if the change is out of sequence.
+    async fn apply(&self, Change { delta, definition, .. }: &Change) -> Result<bool, ApiError> {
+        // Subscribers leave a settled market at once, so its last starting prices cannot follow later.
+        if definition.as_ref().is_some_and(|state| is_settled(state) && state.catalogue.flags.starting_price) {
+            self.read_starting_prices().await?;
+        }
+        Ok(self.update(|snapshot| {
+            if snapshot.awaits_starting_prices() {
+                self.reprice.notify_one();
+            }
+            snapshot.apply(delta, definition.as_ref()).is_ok()
+        }))
     }
 
     async fn load(&self) -> Result<Snapshot, ApiError> {
@@ -135,12 +147,17 @@ impl Keeper {
     async fn keep_starting_prices(&self) {
         loop {
             self.reprice.notified().await;
-            match self.reader.starting_prices(self.market).await {
-                Ok(prices) => _ = self.update(|snapshot| snapshot.set_starting_prices(prices)),
-                Err(_) => self.reprice.notify_one(),
+            if self.read_starting_prices().await.is_err() {
+                self.reprice.notify_one();
             }
             sleep(PROJECTION_INTERVAL).await;
         }
+    }
+
+    async fn read_starting_prices(&self) -> Result<(), ApiError> {
+        let prices = self.reader.starting_prices(self.market).await?;
+        self.update(|snapshot| snapshot.set_starting_prices(prices));
+        Ok(())
     }
 
     /// Wakes the subscribers if `change` returns true.

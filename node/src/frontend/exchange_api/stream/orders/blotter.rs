@@ -75,7 +75,7 @@ impl Blotter {
 
     pub fn merge(&mut self, orders: Vec<Order>, seen: Seen) {
         for order in orders {
-            if self.latest(order.view.order).is_none_or(|known| known.view != order.view) {
+            if self.latest(order.view.order).is_none_or(|known| *known != order) {
                 self.queue(order, seen);
             }
         }
@@ -83,6 +83,18 @@ impl Blotter {
 
     pub fn close(&mut self, seen: Seen) {
         self.closed.get_or_insert(seen.after);
+    }
+
+    /// A correction of the result has begun, and will close the market again.
+    pub fn reopen(&mut self) {
+        self.closed = None;
+    }
+
+    /// Whether the record is of an unknown order that was reduced earlier, at a time that only a read can tell.
+    pub fn lacks_history(&self, view: &OrderView) -> bool {
+        view.cancelled.is_positive()
+            && (view.remaining + view.lapsed).is_positive()
+            && self.latest(view.order).is_none()
     }
 
     /// The journal position before the oldest update that is held back.

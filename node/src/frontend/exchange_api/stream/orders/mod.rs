@@ -18,7 +18,7 @@ use stakehold_actors::{
         catalogue::MarketState,
         order_details::OrderFacts,
         records::Record,
-        types::{AccountId, MarketId, OrderView, Refusal},
+        types::{AccountId, MarketId, OrderId, OrderView, Refusal},
     },
 };
 use stakehold_raft::CellId;
@@ -75,10 +75,9 @@ pub struct Orders {
     records: usize,
 }
 
-/// A read of a market's orders, for changes that records do not fully describe.
+/// A read of orders in one market, for changes that records do not fully describe.
 struct Reload {
     market: MarketId,
-    cell: CellId,
     then_close: bool,
     begun: Instant,
     orders: BoxFuture<'static, Result<Vec<Order>, Failure>>,
@@ -143,11 +142,17 @@ impl Orders {
             &Record::Order { ref order, ref refs, lapse_reason, sp, .. } => {
                 let facts = OrderFacts { refs: refs.clone(), lapse_reason, sp, ..OrderFacts::default() };
                 let seen = self.seen(cell);
-                if !self.markets.entry(order.market).or_default().update(order, facts, position.at, seen) {
-                    self.start_reload(order.market, cell, false);
+                let blotter = self.markets.entry(order.market).or_default();
+                if blotter.lacks_history(order) {
+                    self.reload_order(order.market, order.order);
+                } else if !blotter.update(order, facts, position.at, seen) {
+                    self.reload_market(order.market, false);
                 }
             }
-            Record::Market(state) if is_settled(state) && !state.view.finalised => self.close(state, cell),
+            Record::Market(state) if !is_settled(state) => {
+                self.markets.entry(state.view.summary.market).and_modify(Blotter::reopen);
+            }
+            Record::Market(state) if !state.view.finalised => self.close(state, cell),
             _ => {}
         }
     }
@@ -157,24 +162,30 @@ impl Orders {
         let is_correction = state.view.settlement > 1 && self.markets.contains_key(&market);
         // The first read skips settled markets, but a resuming client may still show orders in them.
         if is_correction || self.is_replaying(cell) {
-            self.start_reload(market, cell, true);
+            self.reload_market(market, true);
         } else if let Some(blotter) = self.markets.get_mut(&market) {
             blotter.close(seen);
         }
     }
 
-    fn start_reload(&mut self, market: MarketId, cell: CellId, then_close: bool) {
+    fn reload_order(&mut self, market: MarketId, order: OrderId) {
+        let (reader, account) = (self.reader.clone(), self.account);
+        let orders = async move { Ok(vec![Order::from(*reader.order(account, order).await?)]) }.boxed();
+        self.reload = Some(Reload { market, then_close: false, begun: Instant::now(), orders });
+    }
+
+    fn reload_market(&mut self, market: MarketId, then_close: bool) {
         let orders = load_market(self.reader.clone(), self.account, market).boxed();
-        self.reload = Some(Reload { market, cell, then_close, begun: Instant::now(), orders });
+        self.reload = Some(Reload { market, then_close, begun: Instant::now(), orders });
     }
 
     fn finish_reload(&mut self, orders: Vec<Order>) {
-        let Some(Reload { market, cell, then_close, .. }) = self.reload.take() else { return };
+        let Some(Reload { market, then_close, .. }) = self.reload.take() else { return };
         if orders.is_empty() && !self.markets.contains_key(&market) {
             return;
         }
         self.records += orders.len();
-        let seen = self.seen(cell);
+        let seen = self.seen(cell_of(market));
         let blotter = self.markets.entry(market).or_default();
         blotter.merge(orders, seen);
         if then_close {

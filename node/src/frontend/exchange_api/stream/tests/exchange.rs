@@ -147,7 +147,7 @@ impl Exchange {
 
     pub fn submit(&self, instruction: Instruction) {
         let admission =
-            self.cell(|cell| cell.admission(instruction.account(), instruction.market(), self.clock.now_ms()));
+            self.cell(|cell| cell.admission(instruction.account(), instruction.market(), self.clock.now_ms() + 1));
         self.run(Command::Fund(Fund {
             instruction,
             admission: admission.unwrap(),
@@ -213,6 +213,11 @@ fn answer(cell: &Cell, request: Request) -> Option<Response> {
         Request::Depth { market, depth, traded } => Response::Depth(cell.market(market)?.depth(depth, traded).into()),
         Request::StartingPrices { market } => Response::StartingPrices(cell.market(market)?.starting_prices()),
         Request::FindMarkets { filter, after, limit } => Response::MarketRows(cell.find_markets(&filter, after, limit)),
+        Request::GetOrder { account, order } => {
+            let mut all =
+                cell.market_ids().flat_map(|market| orders(cell, account.unwrap(), market, OrdersPage::ALL).items);
+            Response::OrderDetail(all.find(|detail| detail.order.order == order)?.into())
+        }
         // Short pages, between which the orders can change.
         Request::MarketOrders { account, market, page } => {
             Response::OrderDetails(orders(cell, account?, market, OrdersPage { limit: 20, ..page }))
