@@ -73,7 +73,8 @@ async fn a_delta_has_only_selected_members_that_changed() {
 
 #[tokio::test(start_paused = true)]
 async fn a_slow_or_conflating_reader_gets_the_latest_state_in_few_messages() {
-    for (conflate_ms, messages_max) in [(0, 6), (4_000, 2)] {
+    // The connection's buffer takes the first few of the 600 changes.
+    for (conflate_ms, messages_max) in [(0, 12), (4_000, 2)] {
         let exchange = Exchange::new();
         let (market, request) = (exchange.market(), json!({"op": "marketSubscription", "conflateMs": conflate_ms}));
         let mut client = Client::subscribe(&exchange.node(), request).await;
