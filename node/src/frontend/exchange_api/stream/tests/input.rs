@@ -140,7 +140,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
-    fn spellings_agree_and_numbers_are_bounded(id: i32, market: u32, number in prop_oneof![-9..9_000_i32, any::<i32>()]) {
+    fn spellings_agree_and_are_clamped(id: i32, market: u32, number in prop_oneof![-9..9_000_i32, any::<i32>()]) {
         let text = i32::to_string(&number);
         let loose = json!({
             "Op": "MarketSubscription", "id": id, "heartbeat_ms": text, "conflateMs": f64::from(number),
