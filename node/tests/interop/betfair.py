@@ -55,12 +55,16 @@ def place(client, market, side, price, size, runner=1, **options):
     return report["instructionReports"][0]["betId"]
 
 
+def levels(rungs):
+    """Pairs of price and size. Importing flumine makes betfairlightweight return dictionaries instead of objects."""
+    return [(rung["price"], rung["size"]) if isinstance(rung, dict) else (rung.price, rung.size) for rung in rungs]
+
+
 def check_book(cluster, market, cached):
     """Asserts that a client's market book equals `/v1`'s."""
 
     def ladder(rungs):
-        pairs = [(rung["price"], rung["size"]) if isinstance(rung, dict) else (rung.price, rung.size) for rung in rungs]
-        return [[round(price * 100), round(size * 100)] for price, size in pairs]
+        return [[round(price * 100), round(size * 100)] for price, size in levels(rungs)]
 
     book, traded = (cluster.get(f"/v1/markets/{market}/{part}") for part in ("book", "traded"))
     assert (cached.status, cached.inplay) == (book["status"], book["in_play"])

@@ -94,7 +94,7 @@ class Cluster:
         return [self.program, *words, "--data", self.data]
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     program = Path(os.environ["STAKEHOLD_BIN"]).resolve()
     directory = tmp_path_factory.mktemp("cluster")

@@ -12,7 +12,7 @@ import requests
 from betfair_parser.spec.navigation import Navigation, flatten_nav_tree
 from betfairlightweight.exceptions import APIError
 
-from betfair import eventually, place
+from betfair import eventually, levels, place
 
 RPC, REST = "/exchange/betting/json-rpc/v1", "/exchange/betting/rest/v1.0/"
 THREE = [{"id": n, "name": f"Runner {n}"} for n in (1, 2, 3)]
@@ -62,10 +62,6 @@ def match(backer, layer, market, price, size, runner=1, **options):
 
 def runner_book(client, market, runner=1, **options):
     return client.betting.list_runner_book(f"1.{market}", runner, **options)[0].runners[0]
-
-
-def levels(ladder):
-    return [(level.price, level.size) for level in ladder]
 
 
 def codes(report):

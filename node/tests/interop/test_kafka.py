@@ -18,6 +18,13 @@ TOPIC = "stakehold.events"
 BETS_MAX = 1000
 
 
+@pytest.fixture(scope="module", autouse=True)
+def idle_demo(cluster):
+    """On a slow machine, the demo's bots would fill the mock's retention."""
+    for market in cluster.get("/v1/markets?statuses=open")["markets"]:
+        cluster.post(f"/v1/markets/{market['market']}/suspend")
+
+
 @pytest.fixture
 def kafka():
     with closing(MockKafka()) as mock:
