@@ -12,7 +12,7 @@
 //! - `consensus`: the openraft integration.
 //! - `mesh`: RPCs to peers, batched into frames.
 //! - `outbox`: delivery of messages between cells.
-//! - [`placement`] assigns cells to nodes, and [`meta`] records the assignment.
+//! - [`grouping`] assigns cells to Raft groups, [`placement`] assigns those to nodes, and [`meta`] records the result.
 //! - [`timer`]: sleeps and timeouts.
 //! - [`points`]: hooks for the simulator.
 //! - [`plain`]: serialisation that rejects trailing bytes.
@@ -23,6 +23,7 @@
 mod archive;
 mod consensus;
 pub mod disk;
+pub mod grouping;
 pub mod history;
 pub mod host;
 pub mod ids;
@@ -44,6 +45,7 @@ pub mod wal;
 #[path = "../tests/golden/lines.rs"]
 mod lines;
 
+pub use grouping::Grouping;
 pub use host::{Group, Host, HostConfig};
 pub use ids::{CellId, Cells, NodeId, RaftId};
 pub use machine::{Machine, Out};

@@ -247,6 +247,10 @@ mod simulated {
         }
         fn applying(&self, witness: Witness<'_>);
         fn applied(&self, witness: Witness<'_>);
+        /// Replaces [`applied`](Self::applied) in a group of several cells. `entry` names the group, and its `batch`
+        /// is a list of cells and their batches. `steps` has every batch that a cell applied, in order: first those
+        /// of the entry, then the deliveries and acknowledgements within the group.
+        fn applied_in_group(&self, _entry: Witness<'_>, _steps: &[Witness<'_>]) {}
         fn kept(&self, replica: (CellId, RaftId), kept: Kept);
         /// See [`taken_in!`](crate::taken_in).
         fn taken_in(&self, _request: u64) {}

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::{
+    grouping::Grouping,
     ids::{CellId, Cells, NodeId},
     placement::{Member, Placement, place},
     replica::CONGESTED_AT,
@@ -13,6 +14,8 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct HostConfig {
     pub cells: Cells,
+    /// Number of Raft groups that the cells share, fixed at founding. `None` gives each cell its own.
+    pub groups: Option<u16>,
     /// Groups in addition to `cells`, such as [`CellId::META`]. They have a replica on every member.
     pub extra: Vec<CellId>,
     pub members: Vec<Member>,
@@ -89,6 +92,7 @@ impl HostConfig {
     pub fn new(cells: Cells, members: impl IntoIterator<Item = NodeId>) -> Self {
         Self {
             cells,
+            groups: None,
             extra: Vec::new(),
             members: members.into_iter().map(Member::from).collect(),
             replicas: 3,
@@ -128,6 +132,7 @@ impl HostConfig {
         if !self.members.iter().any(|member| member.node == node) {
             return Err(format!("{node} is not among the members"));
         }
+        self.groups.map(|groups| Grouping::new(self.cells, groups)).transpose()?;
         Self::check_timers(self.heartbeat, self.election)?;
         if self.max_in_flight == 0 || self.max_round == 0 || self.max_run == 0 || self.max_runs == 0 {
             return Err("max_in_flight, max_round, max_run and max_runs must be at least 1".into());
@@ -154,9 +159,18 @@ impl HostConfig {
         }
     }
 
-    /// The placement of all cells under these settings.
+    /// # Panics
+    /// Panics if [`groups`](Self::groups) does not pass [`check`](Self::check).
+    pub fn grouping(&self) -> Grouping {
+        Grouping::new(self.cells, self.groups.unwrap_or(self.cells.count())).expect("the settings were checked")
+    }
+
+    /// The placement of all cells under these settings. The cells of a group have the same replicas.
     pub fn placement(&self) -> Placement {
-        let mut placement = place(self.cells.all(), &self.members, self.replicas);
+        let grouping = self.grouping();
+        let groups = place(grouping.all(), &self.members, self.replicas);
+        let mut placement: Placement =
+            self.cells.all().map(|cell| (cell, groups[&grouping.group_of(cell)].clone())).collect();
         placement.extend(place(self.extra.iter().copied(), &self.members, self.members.len()));
         placement
     }
