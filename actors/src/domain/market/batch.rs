@@ -5,7 +5,10 @@
 
 use smallvec::SmallVec;
 
-use super::{Changes, Market, PlaceError, check::Checked, matching::WithdrawReason, orders::Flags, place::NewOrder};
+use super::{
+    Changes, Market, PlaceError, check::Checked, matching::WithdrawReason, orders::Flags, place::NewOrder,
+    route::Offers,
+};
 use crate::domain::{
     batch::{Batch, BatchRefusal},
     book::OrderNo,
@@ -84,22 +87,25 @@ impl Market {
         if order_type != OrderType::Limit {
             return self.check_sp_order(order, order_type);
         }
-        let mut checked = self.check_limit_order(order)?;
+        // A refused batch costs its sender nothing, so checking it plans only the first order's route.
+        let offers = if order.index == 0 { Offers::All } else { Offers::Direct };
+        let mut checked = self.check_limit_order(order, offers)?;
         if order.post_only {
             checked.flags.set(Flags::POST_ONLY);
         }
-        if self.gains_by_rounding(order, checked) { Err(Refusal::InvalidProfitRatio) } else { Ok(checked) }
+        if self.gains_by_rounding(order, checked, offers) { Err(Refusal::InvalidProfitRatio) } else { Ok(checked) }
     }
 
     /// The conditions that depend on the book, which the batch's earlier orders may have changed.
     fn is_killed(&self, order: &OrderRequest, checked: Checked) -> bool {
         let would_take = || order.post_only && self.would_match(self.taker(order, checked));
         self.lacks_offers(order, checked)
-            || (order.index > 0 && (would_take() || self.gains_by_rounding(order, checked)))
+            || (order.index > 0 && (would_take() || self.gains_by_rounding(order, checked, Offers::All)))
     }
 
-    fn gains_by_rounding(&self, order: &OrderRequest, Checked { runner, tick, .. }: Checked) -> bool {
-        order.side == Side::Lay && self.rounds_away(order.account, runner, tick, order.size, format::BETTING_PRODUCTS)
+    fn gains_by_rounding(&self, order: &OrderRequest, Checked { runner, tick, .. }: Checked, offers: Offers) -> bool {
+        order.side == Side::Lay
+            && self.rounds_away(order.account, runner, tick, order.size, offers, format::BETTING_PRODUCTS)
     }
 
     fn exposure_if_all_open(&self, account: Option<u32>, orders: &[(OrderRequest, Checked)]) -> Minor {

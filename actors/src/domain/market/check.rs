@@ -6,7 +6,7 @@ use super::{
     limits::{FIRST_FUNDING_MIN, SMALL_STAKE_RETURN_MIN, VOLUME_MAX},
     margin::Resize,
     orders::{Flags, Order},
-    route::Taker,
+    route::{Offers, Taker},
 };
 use crate::domain::{
     book::OrderNo,
@@ -59,7 +59,7 @@ impl Market {
 
     pub(super) fn check(&self, order: &OrderRequest) -> Result<Checked, Refusal> {
         self.accepts_orders()?;
-        let checked = self.check_limit_order(order)?;
+        let checked = self.check_limit_order(order, Offers::All)?;
         if self.lacks_offers(order, checked) { Err(Refusal::NotFilled) } else { Ok(checked) }
     }
 
@@ -69,7 +69,7 @@ impl Market {
     }
 
     /// The checks from the runner to post-only.
-    pub(super) fn check_limit_order(&self, order: &OrderRequest) -> Result<Checked, Refusal> {
+    pub(super) fn check_limit_order(&self, order: &OrderRequest, offers: Offers) -> Result<Checked, Refusal> {
         let runner = self.live_runner(order.runner)?;
         let tick = Tick::of_price(order.price).ok_or(Refusal::InvalidOdds)?;
         if !self.is_size_of_new_order(order.size, tick) {
@@ -86,7 +86,7 @@ impl Market {
             return Err(Refusal::Conflict);
         }
         let checked = Checked { runner, tick, persistence: order.persistence, flags: Flags::default() };
-        if order.post_only && self.would_match(self.taker(order, checked)) {
+        if order.post_only && self.would_match(Taker { offers, ..self.taker(order, checked) }) {
             return Err(Refusal::WouldMatch);
         }
         Ok(checked)

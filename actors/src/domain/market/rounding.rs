@@ -3,7 +3,11 @@
 //! Each fill's liability is rounded down, so repeating a tiny lay could win stakes at almost no risk. The cell runs
 //! these checks before it places, replaces or reduces an order, and passes its [format](mod@format).
 
-use super::{Market, ReplaceRequest, limits::ROUNDING_LOSS_DIVISOR, route::Taker};
+use super::{
+    Market, ReplaceRequest,
+    limits::ROUNDING_LOSS_DIVISOR,
+    route::{Offers, Taker},
+};
 use crate::domain::{
     format,
     ladder::Tick,
@@ -19,7 +23,7 @@ impl Market {
         match (order.side, self.runner_number(order.runner), Tick::of_price(order.price)) {
             (Side::Lay, Some(runner), Some(tick))
                 if self.is_size_of_new_order(order.size, tick)
-                    && self.rounds_away(order.account, runner, tick, order.size, format) =>
+                    && self.rounds_away(order.account, runner, tick, order.size, Offers::All, format) =>
             {
                 self.check(order)?;
                 Err(Refusal::InvalidProfitRatio)
@@ -37,7 +41,7 @@ impl Market {
         match (old, Tick::of_price(request.price)) {
             (Ok(old), Some(tick))
                 if old.side == Side::Lay
-                    && self.rounds_away(request.account, old.runner, tick, old.remaining(), format) =>
+                    && self.rounds_away(request.account, old.runner, tick, old.remaining(), Offers::All, format) =>
             {
                 self.check_replacement(request)?;
                 Err(Refusal::InvalidProfitRatio)
@@ -70,7 +74,15 @@ impl Market {
         }
     }
 
-    pub(super) fn rounds_away(&self, layer: AccountId, runner: u16, limit: Tick, size: Minor, format: u16) -> bool {
+    pub(super) fn rounds_away(
+        &self,
+        layer: AccountId,
+        runner: u16,
+        limit: Tick,
+        size: Minor,
+        offers: Offers,
+        format: u16,
+    ) -> bool {
         // A lay this large passes even at 1.01, so the book need not be read.
         let is_large = i128::from(size.0) >= 100 * ROUNDING_LOSS_DIVISOR;
         if is_large || format < format::NO_GAIN_BY_ROUNDING {
@@ -79,7 +91,7 @@ impl Market {
         let passes_own = format >= format::NO_WAY_AROUND_ROUNDING;
         let own = self.account_number(layer).filter(|_| passes_own);
         let lowest = self.offered_to(own, runner, Side::Lay, limit).next();
-        let route = self.route(Taker { account: own, runner, side: Side::Lay, limit, size });
+        let route = self.route(Taker { account: own, runner, side: Side::Lay, limit, size, offers });
         let lowest_virtual = route.and_then(|route| route.virtual_prices().min());
         self.rounding_gains_too_much(size, limit)
             || lowest.is_some_and(|(tick, _)| self.rounding_gains_too_much(size, tick))

@@ -16,6 +16,13 @@ const TRIES_MAX: usize = 64;
 /// Stakes tried at a price, from the largest down, for one at which rounding costs the house nothing.
 const STAKES_MAX: usize = 32;
 
+/// The offers that an order is checked against.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Offers {
+    Direct,
+    All,
+}
+
 /// An incoming order.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Taker {
@@ -24,12 +31,13 @@ pub(super) struct Taker {
     pub side: Side,
     pub limit: Tick,
     pub size: Minor,
+    pub offers: Offers,
 }
 
 impl From<&Order> for Taker {
     fn from(order: &Order) -> Self {
         let &Order { account, runner, side, tick, .. } = order;
-        Self { account: Some(account), runner, side, limit: tick, size: order.remaining() }
+        Self { account: Some(account), runner, side, limit: tick, size: order.remaining(), offers: Offers::All }
     }
 }
 
@@ -55,7 +63,8 @@ impl Route {
 
 impl Market {
     pub(super) fn taker(&self, order: &OrderRequest, Checked { runner, tick, .. }: Checked) -> Taker {
-        Taker { account: self.account_number(order.account), runner, side: order.side, limit: tick, size: order.size }
+        let account = self.account_number(order.account);
+        Taker { account, runner, side: order.side, limit: tick, size: order.size, offers: Offers::All }
     }
 
     /// Whether the order would reach a resting order on its runner, or take a virtual offer.
@@ -66,8 +75,8 @@ impl Market {
 
     /// `None` if no virtual price is within the limit, as in a market without cross-matching.
     pub(super) fn route(&self, taker: Taker) -> Option<Route> {
-        self.extension.house.as_ref()?;
-        let Taker { account, runner, side, limit, size } = taker;
+        self.extension.house.as_ref().filter(|_| taker.offers == Offers::All)?;
+        let Taker { account, runner, side, limit, size, .. } = taker;
         let mut others = self.other_runners(taker)?;
         let mut direct = self.offered_to(account, runner, side, limit).peekable();
         let mut route = Route::default();

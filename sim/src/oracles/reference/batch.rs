@@ -43,6 +43,9 @@ impl Market {
             let resting = OrderRequest { fill_or_kill: false, ..order.clone() };
             let checked = match sp {
                 Some(_) => self.check_sp_order(&order),
+                None if order.index > 0 => {
+                    self.check_terms(&order).and_then(|()| self.check_offers_with(&resting, &[], format))
+                }
                 None => self.check_terms(&order).and_then(|()| self.check_offers(&resting, format)),
             };
             checked.map_err(|refusal| BatchRefusal { refusal, index: Some(order.index) })?;

@@ -108,8 +108,12 @@ impl Market {
 
     /// The rules that depend on what the order would meet.
     pub fn check_offers(&self, order: &OrderRequest, format: u16) -> Result<(), Refusal> {
+        self.check_offers_with(order, &self.cross_fills(order), format)
+    }
+
+    /// `steps` are the order's fills from virtual offers.
+    pub fn check_offers_with(&self, order: &OrderRequest, steps: &[Fill], format: u16) -> Result<(), Refusal> {
         let met = || self.met(order.runner, order.side, order.price).map(|at| &self.orders[at]);
-        let steps = self.cross_fills(order);
         if order.post_only && (met().next().is_some() || !steps.is_empty()) {
             return Err(Refusal::WouldMatch);
         }
