@@ -194,6 +194,11 @@ impl Exchange {
             R::Fund { cell, ref fund, request_id } => {
                 leader::funding::serve(&self.leaders, cell, fund, request_id).await.map(|()| PeerResponse::Funding)
             }
+            R::FundAll { cell, ref funds, request_id } => {
+                Box::pin(leader::funding::serve_all(&self.leaders, cell, funds, request_id))
+                    .await
+                    .map(PeerResponse::Fundings)
+            }
             R::Meta(_) | R::Revoke { .. } | R::MetaIndex => {
                 Box::pin(self.auth.serve_meta(request)).await.map(PeerResponse::Meta)
             }

@@ -7,7 +7,8 @@ use crate::domain::options::NonRunners;
 pub struct Limits {
     /// Calls in flight per cell on its leader. New orders may use half, fundings three quarters and other calls all, so
     /// a cancel is admitted when an order no longer is. Fundings rank above orders because cells full of orders would
-    /// otherwise deadlock waiting for each other's money. Operator calls get an eighth more.
+    /// otherwise deadlock waiting for each other's money. Operator calls get an eighth more. All cells
+    /// together admit about as many single bets without a delay as one cell does.
     pub calls_per_cell: usize,
     /// Milliseconds after which an idle actor is passivated; it stops if it stays unused for as long again. Kept short
     /// because an idle actor costs 7 KB. Under load, idle actors are reused sooner.

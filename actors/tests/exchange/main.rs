@@ -5,6 +5,7 @@ mod all_markets;
 mod archive;
 mod audits;
 mod bet_delay;
+mod calls;
 mod capacity;
 mod catalogue;
 mod exact_funds;

@@ -70,6 +70,8 @@ struct Wires {
     largest: Option<usize>,
     /// Report all peers as connected, even across a partition.
     oblivious: bool,
+    /// All frames sent since recording began.
+    recording: Option<Vec<u8>>,
 }
 
 impl Wires {
@@ -95,6 +97,9 @@ impl Transport for Port {
         let mut wires = self.1.wires();
         if !wires.up(self.0, to) || wires.largest.is_some_and(|largest| frame.len() > largest) {
             return false;
+        }
+        if let Some(recording) = &mut wires.recording {
+            recording.extend_from_slice(&frame);
         }
         let cuts = wires.cuts;
         let (board, from) = (self.1.clone(), self.0);
@@ -150,7 +155,13 @@ impl Cluster {
     /// Starts `nodes` nodes. They snapshot every 50 entries, so that even short tests exercise snapshots and log
     /// compaction.
     pub async fn of(nodes: u16, cells: u16) -> Self {
+        Self::grouped(nodes, cells, None).await
+    }
+
+    /// As [`Self::of`], with this many Raft groups.
+    pub async fn grouped(nodes: u16, cells: u16, groups: Option<u16>) -> Self {
         let mut config = HostConfig::new(Cells::new(cells).unwrap(), (1..=nodes).map(NodeId));
+        config.groups = groups;
         config.extra = vec![CellId::META];
         config.format = format::NEWEST;
         config.snapshot_every = 50;
@@ -260,6 +271,13 @@ impl Cluster {
     /// Makes partitioned peers appear connected.
     pub fn hide_cut_links(&self) {
         self.board.wires().oblivious = true;
+    }
+
+    /// Also returns the bytes that the nodes sent to each other during `work`.
+    pub async fn record_traffic<T>(&self, work: impl Future<Output = T>) -> (T, Vec<u8>) {
+        self.board.wires().recording = Some(Vec::new());
+        let output = work.await;
+        (output, self.board.wires().recording.take().unwrap())
     }
 
     /// Limits the size of frames between nodes.

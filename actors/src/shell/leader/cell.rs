@@ -3,7 +3,13 @@
 //! It outlives a term. When the node is deposed, its actors finish the orders that they have accepted, so a hand-over
 //! does not restart a bet delay. Those orders keep their permits if the node is elected again.
 
-use std::sync::{Arc, Mutex};
+use std::{
+    slice,
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicBool, Ordering},
+    },
+};
 
 use stakehold_raft::{reached, seldom};
 use tokio::sync::oneshot;
@@ -13,8 +19,7 @@ use super::{
     admission::{AdmissionControl, Permit, Priority},
     arrival::ArrivalOrder,
     command::CommandMessage,
-    in_flight::Decision,
-    lock,
+    decisions, formats, lock,
     market::{MarketActor, MarketMessage},
     orphans::Orphans,
     rejected_fundings::RejectedFundings,
@@ -46,6 +51,8 @@ pub struct CellLeader {
     pub rejected_fundings: Arc<Mutex<RejectedFundings>>,
     wallet_arrivals: Mutex<ArrivalOrder>,
     orphans: Arc<Orphans>,
+    /// Whether decisions are passed on by entry instead of one by one. Changes only between entries.
+    combines_decisions: AtomicBool,
 }
 
 impl CellLeader {
@@ -69,6 +76,7 @@ impl CellLeader {
             rejected_fundings,
             wallet_arrivals: Mutex::default(),
             orphans,
+            combines_decisions: AtomicBool::new(false),
         }
     }
 
@@ -81,7 +89,7 @@ impl CellLeader {
     /// Admits a command and has the wallet's actor propose it.
     pub async fn wallet_command(&self, account: AccountId, command: Command) -> Result<Verdict, Failure> {
         let permit = self.admission.admit(Priority::of(&command))?;
-        self.ask_wallet(account, command, permit).await
+        self.ask_wallet(account, [(command, permit)]).remove(0).await
     }
 
     pub fn ask_market(
@@ -89,18 +97,21 @@ impl CellLeader {
         market: MarketId,
         commands: impl IntoIterator<Item = (Command, Permit)>,
     ) -> MostlyOne<Receiver<Verdict>> {
-        let (commands, verdicts) =
-            commands.into_iter().map(|(command, permit)| CommandMessage::new(command, permit)).unzip();
+        let (commands, verdicts) = commands.into_iter().map(CommandMessage::new).unzip();
         self.markets.send(market, MarketMessage::Commands(commands));
         verdicts
     }
 
-    pub fn ask_wallet(&self, account: AccountId, command: Command, permit: Permit) -> Receiver<Verdict> {
-        let (message, verdict) = CommandMessage::new(command, permit);
+    pub fn ask_wallet(
+        &self,
+        account: AccountId,
+        commands: impl IntoIterator<Item = (Command, Permit)>,
+    ) -> MostlyOne<Receiver<Verdict>> {
+        let (commands, verdicts) = commands.into_iter().map(CommandMessage::new).unzip();
         // Locked until the message is sent: a mailbox with places out of order would deadlock.
         let mut arrivals = lock(&self.wallet_arrivals);
-        self.wallets.send(account, (arrivals.join(), message));
-        verdict
+        self.wallets.send(account, (arrivals.join(), commands));
+        verdicts
     }
 
     /// The longest bet delay among the in-flight orders of the call that begins with `first`.
@@ -137,26 +148,20 @@ impl CellLeader {
         self.orphans.expire();
         lock(&self.rejected_fundings).expire(self.replica.monotonic_ms());
     }
-
-    fn decide(&self, key: &OrderKey, content: u64, decision: impl FnOnce() -> Decision) {
-        self.markets.notify(&key.market, || MarketMessage::Decision {
-            key: key.clone(),
-            content,
-            decision: decision(),
-        });
-    }
 }
 
 impl EffectObserver for CellLeader {
     fn effect(&self, effect: &Effect) {
-        match effect {
-            Effect::OrderDecided { key, content, outcome } => {
-                self.decide(key, *content, || Decision::Decided(outcome.clone()))
-            }
-            Effect::OrderPending { key, content, short, attempt } => {
-                self.decide(key, *content, || Decision::Pending { short: *short, attempt: *attempt });
-            }
-            _ => {}
+        if !self.combines_decisions.load(Ordering::Relaxed) {
+            decisions::notify(&self.markets, slice::from_ref(effect));
+        }
+    }
+
+    fn entry_applied(&self, _index: u64, effects: &[Effect]) {
+        if self.combines_decisions.load(Ordering::Relaxed) {
+            decisions::notify(&self.markets, effects);
+        } else {
+            self.combines_decisions.store(formats::combines_orders(&self.replica), Ordering::Relaxed);
         }
     }
 

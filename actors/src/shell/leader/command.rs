@@ -14,7 +14,7 @@ pub struct CommandMessage {
 }
 
 impl CommandMessage {
-    pub fn new(command: Command, permit: Permit) -> (Self, Receiver<Verdict>) {
+    pub fn new((command, permit): (Command, Permit)) -> (Self, Receiver<Verdict>) {
         let (reply, verdict) = reply::channel();
         (Self { command, permit, reply }, verdict)
     }

@@ -2,7 +2,7 @@
 
 use crate::{
     api::{ApiError, Request},
-    domain::{cell::Cell, types::Persistence::MarketOnClose},
+    domain::{cell::Cell, format::CATALOGUE, types::Persistence::MarketOnClose},
     shell::{failure::Failure, replica::CellReplica},
 };
 
@@ -22,6 +22,11 @@ pub fn newer_feature(request: &Request) -> Option<&'static str> {
         }
         _ => None,
     }
+}
+
+/// Whether the cell's leader handles the orders of a call together. Every node then knows the peer messages for that.
+pub fn combines_orders(replica: &CellReplica) -> bool {
+    replica.read(Cell::format) >= CATALOGUE
 }
 
 /// The cell's format. One below `needed` is confirmed by a quorum first.

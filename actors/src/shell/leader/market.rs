@@ -6,7 +6,7 @@ use std::{
     task::{Context, Poll, ready},
 };
 
-use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
+use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use tokio::sync::oneshot;
 
 use super::{
@@ -14,6 +14,8 @@ use super::{
     actor::Entity,
     admission::Permit,
     command::CommandMessage,
+    formats,
+    funding_batch::FundingBatch,
     in_flight::{Decision, InFlightOrder, InFlightOrders, OrderResult, OrderVerdict},
     order::{CallContext, OrderTask},
     orphans::Orphans,
@@ -46,8 +48,8 @@ pub enum MarketMessage {
     Orders { leaders: Arc<Leaders>, context: CallContext, orders: MostlyOne<AdmittedOrder> },
     /// The commands of one call. They wait for neither a bet delay nor money.
     Commands(MostlyOne<CommandMessage>),
-    /// The cell has applied a funded order with this content hash.
-    Decision { key: OrderKey, content: u64, decision: Decision },
+    /// The cell has applied these funded orders.
+    Decisions(MostlyOne<OrderDecision>),
     /// Decisions may be missed, because the node was deposed or skipped entries.
     DecisionsInterrupted,
     /// Asks for [`InFlightOrders::longest_delay_ms`].
@@ -60,6 +62,13 @@ pub struct AdmittedOrder {
     pub reply: Reply<OrderVerdict>,
 }
 
+pub struct OrderDecision {
+    pub key: OrderKey,
+    /// The order's content hash.
+    pub content: u64,
+    pub decision: Decision,
+}
+
 impl Entity for MarketActor {
     type Message = MarketMessage;
     const KIND: &'static str = "market";
@@ -68,7 +77,11 @@ impl Entity for MarketActor {
         match message {
             MarketMessage::Orders { leaders, context, orders } => self.accept_orders(&leaders, context, orders),
             MarketMessage::Commands(commands) => commands.into_iter().for_each(|command| self.propose(command)),
-            MarketMessage::Decision { key, content, decision } => self.in_flight.decide(&key, content, decision),
+            MarketMessage::Decisions(decisions) => {
+                for OrderDecision { key, content, decision } in decisions {
+                    self.in_flight.decide(&key, content, decision);
+                }
+            }
             MarketMessage::DecisionsInterrupted => self.in_flight.interrupt_waiters(),
             MarketMessage::LongestDelay { first, reply } => {
                 let _ = reply.send(self.in_flight.longest_delay_ms(first));
@@ -102,6 +115,8 @@ impl MarketActor {
             }
             return;
         }
+        let (fundings, sender) =
+            self.funds_together(&orders).then(|| FundingBatch::new(leaders.clone(), context.request_id)).unzip();
         let sequencers = BatchSequencer::chain(orders.len());
         for (AdmittedOrder { instruction, permit, reply }, sequencer) in orders.into_iter().zip(sequencers) {
             let mut task = Box::new(OrderTask::new(
@@ -111,6 +126,7 @@ impl MarketActor {
                 instruction,
                 sequencer,
                 permit,
+                fundings.clone(),
             ));
             if self.in_flight.register(&task.order, reply.accept()) {
                 self.tasks.push(Box::pin(async move {
@@ -119,6 +135,17 @@ impl MarketActor {
                 }));
             }
         }
+        if let Some(sender) = sender {
+            self.tasks.push(Box::pin(sender.map(|()| None)));
+        }
+    }
+
+    /// After a bet delay, orders retry rejected fundings. They stay in sequence only if each rejection is reported at
+    /// once, whereas a combined response waits for the commit of the other fundings.
+    fn funds_together(&self, orders: &[AdmittedOrder]) -> bool {
+        orders.len() > 1
+            && formats::combines_orders(&self.replica)
+            && self.replica.bet_delay_ms(orders[0].instruction.market()) == 0
     }
 
     /// Whether another call has the reference of these replacements. They are then refused together, because those

@@ -9,13 +9,16 @@
 mod actor;
 mod admission;
 mod arrival;
+mod backlog;
 mod cancel;
 pub mod cell;
 mod command;
 mod creation;
 pub mod deadline;
+mod decisions;
 mod formats;
 pub mod funding;
+mod funding_batch;
 mod in_flight;
 mod instructions;
 pub mod logins;
@@ -39,7 +42,7 @@ use std::{
 use smallvec::SmallVec;
 use stakehold_raft::reached;
 
-use self::{actor::Entity, cell::CellLeader, market::MarketActor, wallet::WalletActor};
+use self::{actor::Entity, backlog::Backlog, cell::CellLeader, market::MarketActor, wallet::WalletActor};
 use super::{
     failure::Failure,
     limits::Limits,
@@ -57,13 +60,15 @@ type MostlyOne<T> = SmallVec<[T; 1]>;
 pub struct Leaders {
     router: Arc<Router>,
     pub local: LocalCells<CellLeader>,
+    backlog: Backlog,
     release_wait: Duration,
 }
 
 impl Leaders {
     pub fn new(router: Arc<Router>, replicas: &LocalCells, limits: &Limits) -> Self {
         let local = replicas.map(|replica| Arc::new(CellLeader::new(replica.clone(), limits.clone())));
-        Self { router, local, release_wait: Duration::from_millis(limits.cancel_wait_ms) }
+        let backlog = Backlog::new(limits, router.cells);
+        Self { router, local, backlog, release_wait: Duration::from_millis(limits.cancel_wait_ms) }
     }
 
     pub fn actor_restarts(&self) -> [(&'static str, u64); 2] {

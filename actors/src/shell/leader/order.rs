@@ -5,6 +5,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use futures::FutureExt;
 use stakehold_raft::{machine::Stamp, reached, taken_in, timer};
 use tokio::{sync::oneshot, time::Instant};
 
@@ -12,6 +13,7 @@ use super::{
     Leaders,
     admission::{FUNDING_WAIT_MAX, Permit},
     funding,
+    funding_batch::FundingBatch,
     in_flight::{Decision, InFlightOrder, OrderResult},
     orphans::VERDICT_GRACE_MS,
     sequencer::BatchSequencer,
@@ -52,6 +54,8 @@ pub struct OrderTask {
     admission: Admission,
     permit: Permit,
     pub sequencer: BatchSequencer,
+    /// `None` if the order is funded by itself.
+    fundings: Option<FundingBatch>,
     /// The market holds money for the order, but not enough.
     is_short: bool,
 }
@@ -65,6 +69,7 @@ impl OrderTask {
         instruction: Instruction,
         sequencer: BatchSequencer,
         permit: Permit,
+        fundings: Option<FundingBatch>,
     ) -> Self {
         let CallContext { request_id, first_sent, good_until } = context;
         taken_in!(request_id);
@@ -81,7 +86,7 @@ impl OrderTask {
             (admission.unwrap_or(unseen), delay_ms)
         });
         let order = InFlightOrder::new(instruction, delay_ms, admission.good_until);
-        Self { leaders, replica, request_id, order, key, admission, permit, sequencer, is_short: false }
+        Self { leaders, replica, request_id, order, key, admission, permit, sequencer, fundings, is_short: false }
     }
 
     pub async fn run(&mut self) -> OrderResult {
@@ -125,7 +130,10 @@ impl OrderTask {
             reached!("order.bet_delay_served");
             self.sequencer.queue(&mut self.permit).await;
         }
-        self.sequencer.until_sent().await;
+        // Awaiting a signal wakes this task even if the signal was already given, and makes the actor yield.
+        if self.fundings.is_none() || self.sequencer.until_sent().now_or_never().is_none() {
+            self.sequencer.until_sent().await;
+        }
         // The state can have changed only if the task has waited.
         if self.order.delay_ms > 0 || self.sequencer.has_predecessor() {
             needed = self.needed();
@@ -243,7 +251,7 @@ impl OrderTask {
             let fund = Fund { instruction: self.order.instruction.clone(), admission: self.admission, attempt, amount };
             // The funding is on its way before the successor is polled.
             self.sequencer.sent();
-            match funding::request(&self.leaders, &fund, self.request_id).await {
+            match funding::request(&self.leaders, self.fundings.as_ref(), &fund, self.request_id).await {
                 Ok(()) => {
                     self.sequencer.record_effect();
                     tracing::debug!(request_id = %RequestId(self.request_id), cell = %self.replica.id, attempt, "funded");

@@ -7,6 +7,7 @@ use stakehold_raft::{machine::Stamp, timer};
 use super::{
     Leaders, MostlyOne,
     admission::{self, Permit, Priority},
+    backlog::BacklogPermit,
     cancel,
     cell::CellLeader,
     creation, formats,
@@ -31,6 +32,8 @@ use crate::{
 /// A market has no id until it is created, so creations and events go through the actor with this key.
 const NEW_MARKET: MarketId = MarketId(0);
 
+type Replies = MostlyOne<reply::Receiver<OrderVerdict>>;
+
 pub async fn serve(
     leaders: &Arc<Leaders>,
     leader: &CellLeader,
@@ -45,7 +48,7 @@ pub async fn serve(
         Request::Place { market, ref reference, .. }
         | Request::PlaceWith { market, ref reference, .. }
         | Request::ReplaceAll { market, ref reference, .. } => {
-            let replies = submit(leaders, leader, market, instructions::of(&call.request), context)?;
+            let (replies, _backlog) = submit(leaders, leader, market, instructions::of(&call.request), context)?;
             let mut results = Vec::with_capacity(replies.len());
             for (reply, index) in replies.into_iter().zip(0..) {
                 results.push(reply.await.map(|outcome| PlaceReport { index, outcome }));
@@ -58,13 +61,14 @@ pub async fn serve(
             Ok(Response::Placed { market, reference: reference.clone(), reports: verdicts::all_or_unknown(results)? })
         }
         Request::Replace { market, .. } | Request::ReplaceWith { market, .. } => {
-            let reply = submit(leaders, leader, market, instructions::of(&call.request), context)?.remove(0);
-            Ok(Response::Order(reply.await??))
+            let (mut replies, _backlog) = submit(leaders, leader, market, instructions::of(&call.request), context)?;
+            Ok(Response::Order(replies.remove(0).await??))
         }
         Request::PlaceBatch(ref batch) => {
             let _permits = admit_later_orders(leader, batch)?;
-            let reply = submit(leaders, leader, batch.market, instructions::of(&call.request), context)?.remove(0);
-            verdicts::of_batch(reply.await?, &leader.replica, batch)
+            let (mut replies, _backlog) =
+                submit(leaders, leader, batch.market, instructions::of(&call.request), context)?;
+            verdicts::of_batch(replies.remove(0).await?, &leader.replica, batch)
         }
         // Boxed: this rare branch would enlarge the future of every order.
         ref request => Box::pin(serve_command(leaders, leader, request.clone())).await,
@@ -72,13 +76,13 @@ pub async fn serve(
 }
 
 /// Admits all orders of a call or none, and hands them to the market's actor.
-fn submit(
-    leaders: &Arc<Leaders>,
+fn submit<'a>(
+    leaders: &'a Arc<Leaders>,
     leader: &CellLeader,
     market: MarketId,
     instructions: MostlyOne<Instruction>,
     context: CallContext,
-) -> Result<MostlyOne<reply::Receiver<OrderVerdict>>, Failure> {
+) -> Result<(Replies, Option<BacklogPermit<'a>>), Failure> {
     // An order's first commit may be in the wallet's cell. Without a quorum here, each attempt would strand that money
     // until the quorum returns. A deposed leader would also stamp the order with stale epochs and a stale bet delay.
     let replica = &leader.replica;
@@ -86,9 +90,19 @@ fn submit(
         return Err(Failure::not_leader(leaders.router.host.leader_of(replica.id)));
     }
     leaders.check_disk_space()?;
-    if !leader.admission.may_delay(instructions.len()) && replica.bet_delay_ms(market) > 0 {
+    let is_delayed = replica.bet_delay_ms(market) > 0;
+    if !leader.admission.may_delay(instructions.len()) && is_delayed {
         return Err(admission::busy().into());
     }
+    // A delayed call would hold its part of the backlog for seconds without causing work.
+    let backlog = if is_delayed || !formats::combines_orders(replica) {
+        None
+    } else {
+        let orders: usize = instructions.iter().map(Instruction::order_count).sum();
+        // The later orders of an atomic batch already have their permits.
+        let others = (leader.admission.in_flight() + instructions.len()).saturating_sub(orders);
+        Some(leaders.backlog.admit(orders, others)?)
+    };
     let permits = leader.admission.admit_all(Priority::NewOrder, instructions.len())?;
     let admitted = instructions.into_iter().zip(permits).map(|(instruction, permit)| {
         let (reply, verdict) = reply::channel();
@@ -96,7 +110,7 @@ fn submit(
     });
     let (orders, verdicts) = admitted.unzip();
     leader.markets.send(market, MarketMessage::Orders { leaders: leaders.clone(), context, orders });
-    Ok(verdicts)
+    Ok((verdicts, backlog))
 }
 
 /// A batch is one instruction, but takes the capacity of all its orders.

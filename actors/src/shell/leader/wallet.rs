@@ -8,6 +8,7 @@ use std::{
 };
 
 use super::{
+    MostlyOne,
     actor::Entity,
     admission::Permit,
     arrival::Place,
@@ -28,7 +29,7 @@ pub struct WalletActor {
     replica: Arc<CellReplica>,
     rejected_fundings: Arc<Mutex<RejectedFundings>>,
     /// Commands that wait for another wallet to propose an earlier one.
-    queued: VecDeque<(Place, CommandMessage)>,
+    queued: VecDeque<(Place, MostlyOne<CommandMessage>)>,
     /// In arrival order, which is also the order of the log and of the verdicts.
     pending: VecDeque<PendingProposal>,
 }
@@ -40,7 +41,7 @@ struct PendingProposal {
 }
 
 impl Entity for WalletActor {
-    type Message = (Place, CommandMessage);
+    type Message = (Place, MostlyOne<CommandMessage>);
     const KIND: &'static str = "wallet";
 
     fn handle(&mut self, message: Self::Message) {
@@ -48,8 +49,8 @@ impl Entity for WalletActor {
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        while let Some((place, message)) = self.queued.pop_front_if(|(place, _)| place.poll_turn(cx).is_ready()) {
-            self.propose(message);
+        while let Some((place, commands)) = self.queued.pop_front_if(|(place, _)| place.poll_turn(cx).is_ready()) {
+            commands.into_iter().for_each(|command| self.propose(command));
             drop(place);
         }
         while let Some(oldest) = self.pending.front_mut() {

@@ -48,7 +48,8 @@ pub struct Router {
 
 impl Router {
     pub fn new(world: World, host: Arc<ExchangeHost>, cells: Cells, default_timeout_ms: u64) -> Self {
-        Self { world, host, cells, default_timeout_ms, outages: Outages::new(cells) }
+        let outages = Outages::new(host.config().grouping());
+        Self { world, host, cells, default_timeout_ms, outages }
     }
 
     pub fn cell_of(&self, key: RoutingKey) -> Result<CellId, ApiError> {

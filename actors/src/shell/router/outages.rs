@@ -1,4 +1,4 @@
-//! Tracks cells for which this node keeps failing to find a leader.
+//! Tracks Raft groups for which this node keeps failing to find a leader.
 //!
 //! A call waits through an election. A cell without a quorum, however, stays leaderless until an operator acts, and
 //! calls waiting for it hold capacity at the gateway and in every market where its accounts bet. So the time that
@@ -6,7 +6,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use stakehold_raft::{CellId, Cells};
+use stakehold_raft::{CellId, grouping::Grouping};
 
 /// A run of failed attempts, in nanoseconds of the monotonic clock. A race between calls only changes how long they
 /// wait.
@@ -33,17 +33,18 @@ impl Outage {
 
 #[derive(Debug)]
 pub struct Outages {
-    cells: Vec<Outage>,
+    grouping: Grouping,
+    groups: Vec<Outage>,
     meta: Outage,
 }
 
 impl Outages {
-    pub fn new(cells: Cells) -> Self {
-        Self { cells: cells.all().map(|_| Outage::default()).collect(), meta: Outage::default() }
+    pub fn new(grouping: Grouping) -> Self {
+        Self { grouping, groups: grouping.all().map(|_| Outage::default()).collect(), meta: Outage::default() }
     }
 
     pub fn of(&self, cell: CellId) -> &Outage {
-        self.cells.get(usize::from(cell.0)).unwrap_or(&self.meta)
+        self.groups.get(usize::from(self.grouping.group_of(cell).0)).unwrap_or(&self.meta)
     }
 }
 

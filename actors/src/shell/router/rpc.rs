@@ -45,6 +45,8 @@ pub enum PeerRequest {
     Stats { from: u64, to: u64 },
     /// For the leader of the request's cell.
     Login(LoginRequest),
+    /// From format 11 on: the fundings of one call, in order.
+    FundAll { cell: CellId, funds: Vec<Fund>, request_id: u64 },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -66,6 +68,8 @@ pub enum PeerResponse {
     /// From format 11 on: a cell's part of an audit, and its income from cross-matching, which is not zero.
     AuditWith(AuditPart, i128),
     Login(LoginOutcome),
+    /// One result for each funding of a [`PeerRequest::FundAll`].
+    Fundings(Vec<Result<(), Failure>>),
 }
 
 impl From<(Response, Details)> for PeerResponse {

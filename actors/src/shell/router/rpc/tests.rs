@@ -99,6 +99,7 @@ fn request_encoding_is_stable() {
             "journal": PeerRequest::Journal { .. } => PeerRequest::Journal { cell: CELL, read: JournalRead::After(POSITION) },
             "stats": PeerRequest::Stats { .. } => PeerRequest::Stats { from: 1, to: 2 },
             "login": PeerRequest::Login(_) => PeerRequest::Login(LoginRequest::View(AccountId(7))),
+            "fund all": PeerRequest::FundAll { .. } => PeerRequest::FundAll { cell: CELL, funds: vec![fund()], request_id: 5 },
         });
     });
 }
@@ -130,6 +131,7 @@ fn response_encoding_is_stable() {
             "told with": PeerResponse::FeedBatchWith(..) => PeerResponse::FeedBatchWith(feed_batch(), Vec::new()),
             "stats": PeerResponse::Stats(_) => PeerResponse::Stats(vec![(9, Counts { calls: 1, errors: 2, bets: 3, refusals: 4, matched: 5, ..Counts::default() })]),
             "login": PeerResponse::Login(_) => PeerResponse::Login(LoginOutcome::Key(3)),
+            "fundings": PeerResponse::Fundings(_) => PeerResponse::Fundings(vec![Ok(()), Err(Failure::WalletDown)]),
         });
         variants!(lines, Failure {
             "error": Failure::Api(_) => Failure::Api(ApiError::Refused(Refusal::InsufficientFunds)),
