@@ -3,7 +3,9 @@
 use std::{fmt, pin::pin, sync::Arc};
 
 use futures::future::BoxFuture;
-use stakehold_raft::{CellId, Cells, host::Host, journal::Page, machine::Stamp, meta::MetaCommand, seam::World};
+use stakehold_raft::{
+    CellId, Cells, Grouping, host::Host, journal::Page, machine::Stamp, meta::MetaCommand, seam::World,
+};
 
 use super::{
     audit::Auditor,
@@ -209,7 +211,7 @@ impl Exchange {
                 Box::pin(leader::logins::serve(&self.leaders, request)).await.map(PeerResponse::Login)
             }
             R::Stats { from, to } => Ok(PeerResponse::Stats(self.stats.local(from..to))),
-            R::Status => Ok(PeerResponse::Status(self.status.report())),
+            R::Status => Ok(PeerResponse::Status(Box::pin(self.status.report()).await)),
             R::Follow { cell, after } => Box::pin(self.feeds.serve_relay(cell, after)).await,
         }
     }
@@ -380,6 +382,10 @@ impl Exchange {
     /// The cluster's id and its cells, once this node has the founding record.
     pub fn cluster(&self) -> Option<(String, Cells)> {
         Some((self.status.cluster_name(), self.router.cells)).filter(|(id, _)| !id.is_empty())
+    }
+
+    pub fn grouping(&self) -> Grouping {
+        self.router.host.config().grouping()
     }
 
     /// The numbers of records and of retained closed volumes in each local cell's journal.

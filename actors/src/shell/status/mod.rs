@@ -7,9 +7,10 @@ pub mod troubles;
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use futures::lock::Mutex;
 use stakehold_raft::{CellId, NodeId};
 
-use self::digest::DigestCache;
+use self::digest::{Digests, Pacer};
 use super::{
     replica::LocalCells,
     router::{
@@ -25,16 +26,20 @@ const REPORT_TIMEOUT_MS: u64 = 500;
 pub struct Status {
     router: Arc<Router>,
     replicas: LocalCells,
-    digests: LocalCells<DigestCache>,
+    /// Locked while hashing, so that concurrent reports share the work.
+    digests: Mutex<Digests>,
 }
 
 impl Status {
     pub fn new(router: Arc<Router>, replicas: LocalCells) -> Self {
-        Self { router, digests: replicas.map(|_| Arc::default()), replicas }
+        Self { router, digests: Mutex::default(), replicas }
     }
 
     /// This node's part of the cluster's status.
-    pub fn report(&self) -> NodeReport {
+    pub async fn report(&self) -> NodeReport {
+        let pacer = Pacer::new(&*self.router.world.clock);
+        let mut digests = self.digests.lock().await;
+        digests.refresh(&self.router.host, &self.replicas, pacer).await;
         let status = self.router.host.status();
         let cells: Vec<CellReport> = status
             .cells
@@ -47,7 +52,7 @@ impl Status {
                     node: self.router.world.node.0,
                     applied: here.applied,
                     committed: here.committed,
-                    digest: self.digest(*cell, here.applied),
+                    digest: digests.at(*cell, here.applied),
                     halted: here.halted.as_ref().map(|h| format!("at {} of term {}: {}", h.index, h.term, h.message)),
                 },
                 outbox: here.outbox.iter().map(|(to, waiting)| (*to, *waiting as u64)).collect(),
@@ -67,20 +72,13 @@ impl Status {
         NodeReport { node, cells }
     }
 
-    fn digest(&self, cell: CellId, applied: u64) -> String {
-        match self.digests.get(cell).zip(self.replicas.get(cell)) {
-            Some((cache, replica)) => cache.of_cell(replica, applied),
-            None => self.router.host.cell(cell).map(|meta| digest::of_meta(meta)).unwrap_or_default(),
-        }
-    }
-
     /// Collects and merges the reports of all nodes.
     pub async fn cluster(&self) -> ClusterStatus {
         let nodes: Vec<NodeId> = self.router.host.config().members.iter().map(|member| member.node).collect();
         let deadline = self.router.now_ms() + REPORT_TIMEOUT_MS;
         let reports = futures::future::join_all(nodes.iter().map(|node| async move {
             if *node == self.router.world.node {
-                return Some(self.report());
+                return Some(self.report().await);
             }
             match self.router.request(*node, &PeerRequest::Status, deadline).await {
                 Ok(PeerResponse::Status(report)) => Some(report),
