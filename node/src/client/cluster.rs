@@ -10,9 +10,7 @@ use std::{
     time::Duration,
 };
 
-use bytes::Bytes;
 use futures::future::BoxFuture;
-use hyper::Method;
 use stakehold_actors::{
     api::{ApiError, ClusterStatus, Request, Response},
     domain::types::MarketId,
@@ -20,7 +18,10 @@ use stakehold_actors::{
 use stakehold_raft::CellId;
 use tokio::time::Instant;
 
-use crate::client::{Client, ClientError, Feed, Target};
+use crate::{
+    client::{Client, ClientError, Feed, Target, leaders::cells_led_by},
+    protocol::cell_name,
+};
 
 pub trait Exchange: Send + Sync {
     /// Sends a request as the operator, which can act for any account.
@@ -113,19 +114,13 @@ impl NodeClient {
     async fn leads(&self, cell: Option<u16>, leader: Option<u16>) -> bool {
         match (&self.client, cell) {
             (Client::Http(client), Some(cell)) if self.id.is_none() && !self.in_backoff() => {
-                let metrics = client.exchange(Method::GET, "/metrics", Bytes::new()).await;
-                self.record_outcome(&metrics);
-                metrics.is_ok_and(|metrics| reports_leadership(&metrics, CellId(cell)))
+                let led = cells_led_by(client).await;
+                self.record_outcome(&led);
+                led.is_ok_and(|led| led.contains(&CellId(cell)))
             }
             _ => self.id.is_some() && self.id == leader,
         }
     }
-}
-
-/// Whether a node's `/metrics` output shows it leading `cell`.
-fn reports_leadership(metrics: &[u8], cell: CellId) -> bool {
-    let line = format!("stakehold_leader{{cell=\"{cell}\"}} 1");
-    metrics.split(|byte| *byte == b'\n').any(|sample| sample == line.as_bytes())
 }
 
 impl Nodes {
@@ -134,7 +129,13 @@ impl Nodes {
     /// # Errors
     /// When an address, the token or the CA is not usable.
     pub fn new(target: &Target, native: bool) -> Result<Arc<Self>, ClientError> {
-        let client = |target: &Target| if native { Client::quic(target) } else { Client::http(target) };
+        Self::with_clients(target, if native { Client::quic } else { Client::http })
+    }
+
+    pub(super) fn with_clients(
+        target: &Target,
+        client: impl Fn(&Target) -> Result<Client, ClientError>,
+    ) -> Result<Arc<Self>, ClientError> {
         let mut nodes = Vec::new();
         for node in &target.nodes {
             let node_target = Target { http: node.http.clone(), quic: Some(node.quic.clone()), ..target.clone() };
@@ -163,17 +164,31 @@ impl Nodes {
 
     /// The nodes in round-robin order, with those in back-off last.
     fn round_robin(&self) -> Vec<&NodeClient> {
-        let first = self.next.fetch_add(1, Ordering::Relaxed);
-        let mut order: Vec<&NodeClient> =
-            (0..self.nodes.len()).map(|n| &self.nodes[(first + n) % self.nodes.len()]).collect();
-        order.sort_by_key(|node| node.in_backoff());
-        order
+        self.ranked(|_| 0)
+    }
+
+    /// As [`Self::round_robin`], but prefers the nodes whose index has a lower `rank`.
+    fn ranked<R: Ord>(&self, rank: impl Fn(usize) -> R) -> Vec<&NodeClient> {
+        let (first, count) = (self.next.fetch_add(1, Ordering::Relaxed), self.nodes.len());
+        let mut order: Vec<usize> = (0..count).map(|n| (first + n) % count).collect();
+        // Other threads can change a key during the sort.
+        order.sort_by_cached_key(|at| (self.nodes[*at].in_backoff(), rank(*at)));
+        order.into_iter().map(|at| &self.nodes[at]).collect()
     }
 
     async fn call_any(&self, request: Request) -> Result<Response, ClientError> {
+        self.send(|_| 0, |client| client.call(request.clone())).await
+    }
+
+    /// Makes a call on the first reachable node in the order of [`Self::ranked`].
+    pub(super) async fn send<'a, T, R: Ord, F: Future<Output = Result<T, ClientError>>>(
+        &'a self,
+        rank: impl Fn(usize) -> R,
+        call: impl Fn(&'a Client) -> F,
+    ) -> Result<T, ClientError> {
         let mut failed = None;
-        for node in self.round_robin() {
-            let answer = node.client.call(request.clone()).await;
+        for node in self.ranked(rank) {
+            let answer = call(&node.client).await;
             node.record_outcome(&answer);
             match answer {
                 // The request was not sent, so it is safe to try the next node.
@@ -228,7 +243,7 @@ impl Nodes {
     fn update_leaders(&self, status: &ClusterStatus) {
         let mut leaders = self.leaders();
         for cell in &status.cells {
-            let number = cell.cell.strip_prefix('c').and_then(|digits| digits.parse().ok());
+            let number = cell_name::parse(&cell.cell).map(|id| id.0);
             if let (Some(number), Some(leader)) = (number.filter(|n| *n != CellId::META.0), cell.leader) {
                 leaders.insert(number, leader);
             }
@@ -274,15 +289,6 @@ mod tests {
         assert!(!node.in_backoff());
         node.record_outcome::<()>(&Err(ClientError::Api(ApiError::Unavailable)));
         assert!(!node.in_backoff(), "it answered");
-    }
-
-    #[test]
-    fn metrics_show_which_cells_a_node_leads() {
-        let metrics = br#"stakehold_leader{cell="c1"} 1
-stakehold_leader{cell="c2"} 0
-stakehold_owed{cell="c2"} 1
-"#;
-        assert_eq!([1, 2, 3, 11].map(|cell| reports_leadership(metrics, CellId(cell))), [true, false, false, false]);
     }
 
     #[tokio::test]

@@ -33,7 +33,7 @@ use super::{
     target::{checked_token, trim},
     tls,
 };
-use crate::protocol::json::{Empty, accounts, books};
+use crate::protocol::json::{Empty, accounts, books, cluster};
 
 /// Longer than a node's longest response time, including a bet delay.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(95);
@@ -203,6 +203,14 @@ impl HttpClient {
             None => "/v1/operator/tokens".into(),
         };
         self.exchange(Method::DELETE, &path, Bytes::new()).await.map(drop)
+    }
+
+    /// The cluster's status with the fields that only HTTP has, such as each cell's Raft group. Operator only.
+    ///
+    /// # Errors
+    /// As for [`HttpClient::call`].
+    pub async fn cluster_status(&self) -> Result<cluster::Status, ClientError> {
+        rest::read(&self.exchange(Method::GET, "/v1/cluster", Bytes::new()).await?)
     }
 
     /// Sends a raw API request and returns the body of a successful response.

@@ -7,12 +7,15 @@
 //! - [`events`]: follows the event stream across nodes. `sse` parses server-sent events.
 //! - [`tls`]: the trust configuration.
 //! - [`cluster`]: operator requests and feeds across all nodes, for the tools.
+//! - [`LeaderClient`]: sends each call to its market's leader, which [`Leaders`] tracks.
 //!
 //! The clients never retry a request that was sent. A caller that retries must reuse the reference.
 
 pub mod cluster;
 pub mod events;
 pub mod http;
+mod leader_client;
+mod leaders;
 pub mod quic;
 pub mod rest;
 pub(crate) mod sse;
@@ -27,7 +30,7 @@ use stakehold_actors::{
     domain::types::{AccountId, MarketId},
 };
 
-pub use self::{http::HttpClient, quic::QuicClient, target::Target};
+pub use self::{http::HttpClient, leader_client::LeaderClient, leaders::Leaders, quic::QuicClient, target::Target};
 
 /// Time allowed to establish a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);

@@ -9,11 +9,13 @@
 //! - [`book`]: rebuilds a market's book from a feed.
 //! - [`order_pages`]: pages through an account's orders.
 //! - [`decimal`]: exact decimal numbers.
+//! - [`cell_name`]: the names of cells in the status and the metrics.
 //! - [`diagnosis`]: specific messages for refused market operations.
 //! - [`rule_texts`]: wording shared by the OpenAPI document and `ctl`.
 
 pub mod book;
 pub mod bounds;
+pub(crate) mod cell_name;
 pub(crate) mod cursor;
 pub mod decimal;
 pub(crate) mod diagnosis;
