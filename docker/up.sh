@@ -11,6 +11,7 @@
 #   STAKEHOLD_HOME       where the program and cluster/ are kept             this directory
 #   STAKEHOLD_HTTP_PORT  loopback port of the first node, the others follow  8081
 #   STAKEHOLD_QUIC_PORT  the same, UDP                                       9081
+#   STAKEHOLD_GROUPS     Raft groups of a new cluster, from 1 to 16          one per node
 #   STAKEHOLD_PROFILE    Cargo's profile                                     dist
 #   STAKEHOLD_PROGRAM    a statically linked program to use, not built
 #   STAKEHOLD_START      how: `docker compose`, `docker-compose` or plain `docker`; the first there is
@@ -110,7 +111,7 @@ if [ ! -e "$cluster" ]; then
     # Under another name until it is whole: what broke off is begun anew.
     rm -rf "$cluster.new"
     found=$("$home/stakehold" init --dir "$cluster.new" --nodes 3 --host 'n{node}' --same-ports --listen 0.0.0.0 \
-        --http-port 8080 --quic-port 9080 --json)
+        --http-port 8080 --quic-port 9080 --json ${STAKEHOLD_GROUPS:+--groups "$STAKEHOLD_GROUPS"})
     (umask 077 && printf '%s\n' "$found" | sed 's/.*"operator_token":"\([^"]*\)".*/\1/' >"$cluster.new/operator.token")
     if [ "$(id -u)" = 0 ]; then chown -R "$STAKEHOLD_UID:$STAKEHOLD_GID" "$cluster.new"/n?; fi
     mv "$cluster.new" "$cluster"

@@ -17,7 +17,7 @@ use std::{
 
 use stakehold::{
     client::{Client, ClientError, Target},
-    tools::harness::Cluster,
+    tools::harness::{Cluster, Layout},
 };
 use stakehold_actors::{
     api::{ApiError, ClusterStatus, Request, Response},
@@ -35,8 +35,14 @@ fn program() -> &'static Path {
 }
 
 async fn cluster(nodes: usize) -> Cluster {
+    with_groups(nodes, None).await
+}
+
+async fn with_groups(nodes: usize, groups: Option<u16>) -> Cluster {
     let settings = [("LOG_LEVEL", "info"), ("WAL_SEGMENT_BYTES", "4194304")];
-    Cluster::start(program(), nodes, &settings).await.unwrap_or_else(|error| panic!("{error}"))
+    Cluster::start_with_layout(program(), Layout { nodes, cells: None, groups }, &settings)
+        .await
+        .unwrap_or_else(|error| panic!("{error}"))
 }
 
 fn client(cluster: &Cluster, node: usize) -> Client {
@@ -170,7 +176,7 @@ async fn write_unreplicated(cluster: &mut Cluster, round: usize) -> Vec<String> 
     loop {
         until(&first, "all agree and each leads its share", |status| {
             let led = |node| status.cells.iter().filter(|cell| cell.leader == Some(node)).count();
-            status.agrees(3) && (1..=3).all(|node| (5..=6).contains(&led(node)))
+            status.agrees(3) && (1..=3).all(|node| led(node) >= 5)
         })
         .await;
         let held = hold(&data);
@@ -270,8 +276,10 @@ async fn a_follower_that_lost_acknowledged_entries_halts_no_replica() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_corrupt_byte_is_reported_and_its_replica_loses_its_vote() {
     // Corrupt the header of a middle batch, its body, or the last batch.
-    for (what, middle, offset) in [("header", true, 20), ("body", true, 90), ("last batch", false, 85)] {
-        let mut cluster = cluster(3).await;
+    for (what, middle, offset, groups) in
+        [("header", true, 20, 3), ("body", true, 90, 16), ("last batch", false, 85, 1)]
+    {
+        let mut cluster = with_groups(3, Some(groups)).await;
         let first = client(&cluster, 0);
         fill(&first).await;
         until(&first, "all agree", |status| status.agrees(3)).await;
@@ -453,11 +461,18 @@ async fn foreign_data_and_taken_ports_are_refused_without_changes() {
     assert!(contents(&ours.data(0)) == before, "another cluster's data was touched");
     let identity = ours.data(0).join("identity.json");
     let text = fs::read_to_string(&identity).expect("it is there");
-    fs::write(&identity, text.replace("\"format\": 1", "\"format\": 99")).expect("it can be written");
+    fs::write(&identity, text.replace("\"format\": 2", "\"format\": 99")).expect("it can be written");
     let said = refusal(&config(&ours), &ANY_PORTS).await;
     assert!(said.contains("newer version") && said.contains("99"), "{said}");
-    // With the original identity file, the node starts.
     fs::write(&identity, text).expect("it can be written");
+    // A founding record with other groups.
+    let founding = ours.founded().join("n1/founding.json");
+    let text = fs::read_to_string(&founding).expect("it is there");
+    fs::write(&founding, text.replace("\"groups\": 1", "\"groups\": 2")).expect("it can be written");
+    let said = refusal(&config(&ours), &ANY_PORTS).await;
+    assert!(said.contains("was made for 1 Raft group, and the founding record has 2 Raft groups"), "{said}");
+    // With the original files, the node starts.
+    fs::write(&founding, text).expect("it can be written");
     assert!(contents(&ours.data(0)) == before, "refused data was touched");
     ours.launch(0).expect("it can be started");
     assert_eq!(available(&client(&ours, 0), 7).await, Minor(100));

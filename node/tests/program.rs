@@ -5,10 +5,16 @@
 mod catalogue;
 #[path = "program/dev.rs"]
 mod dev;
+#[path = "program/groups.rs"]
+mod groups;
 #[path = "program/hook.rs"]
 mod hook;
+#[path = "program/leader_client.rs"]
+mod leader_client;
 #[path = "program/markets.rs"]
 mod markets;
+#[path = "support/metrics.rs"]
+mod metrics;
 #[path = "program/operation.rs"]
 mod operation;
 #[path = "program/pages.rs"]

@@ -55,6 +55,7 @@ function matrix({ nodes, cells }) {
     columns: [
       ["Cell", (cell) => [h("b", "", cell.cell), " ", !hasLeader(cell) && badge("No leader", "bad")]],
       ...replicas,
+      ["Group", ({ cell, group }) => group ?? cell, "wide"],
       ["Term", ({ term }) => term, "num wide"],
       ["Committed", (cell) => count(committed(cell)), "num wide"],
       ["Outbox", outbox, "num"],
@@ -71,7 +72,10 @@ function changeLog() {
   return (/** @type {Cluster} */ { nodes, cells }) => {
     const facts = [
       ...nodes.map(({ node, reachable }) => `n${node} ${reachable ? "is back" : "stopped answering"}`),
-      ...cells.map((cell) => (hasLeader(cell) ? `n${cell.leader} leads ${cell.cell}` : `${cell.cell} has no leader`)),
+      ...new Set(cells.map((cell) => {
+        const name = `group ${cell.group ?? cell.cell}`;
+        return hasLeader(cell) ? `n${cell.leader} leads ${name}` : `No leader in ${name}`;
+      })),
     ];
     const added = facts.filter((text) => known && !known.has(text)).map((text) => ({ at: Date.now(), text }));
     [rows, known] = [[...added, ...rows].slice(0, CHANGES_MAX), new Set(facts)];
@@ -91,6 +95,7 @@ export function nodesScreen(root, signal) {
       card("Cells", matrix(cluster), h("small", "muted", "Lag counts committed entries that are not yet applied")),
       h("div", "stack", card("Nodes", nodeTable(cluster.nodes)), card("Recent changes", changes(cluster)))),
   ], POLL_MS);
-  const about = "A cell holds a share of the markets and wallets, and works while most of its replicas do.";
+  const about = "A cell holds a share of the markets and wallets, and works while most of its replicas do. "
+    + "The cells of a group share one log and one leader.";
   root.append(heading("Nodes and cells", about), failoverPanel(signal), status.element);
 }

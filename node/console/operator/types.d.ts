@@ -11,6 +11,7 @@ interface ClusterNode {
 
 interface ClusterCell {
   cell: string;
+  group?: string;
   leader: number | null;
   term: number;
   replicas: { node: number; applied: number; committed: number; halted: string | null }[];

@@ -20,7 +20,7 @@ use self::commands::{
     bench::{self, BenchArgs},
     completions::{self, CompletionsArgs},
     ctl::{self, CtlArgs},
-    dev::{self, DevArgs},
+    dev::{self, DevCommand},
     health::{self, HealthArgs},
     init::{self, InitCommand},
     replay::{self, ReplayArgs},
@@ -54,7 +54,7 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    Dev(DevArgs),
+    Dev(DevCommand),
     Init(InitCommand),
     Serve(Box<ServeArgs>),
     Ctl(Box<CtlArgs>),
@@ -80,8 +80,8 @@ pub fn run() -> ExitCode {
         Err(error) => error.exit(),
     };
     let done = match cli.command {
-        Command::Dev(args) => dev::run(&args),
-        Command::Init(InitCommand { args, exchange }) => init::run_with(&args, &exchange),
+        Command::Dev(DevCommand { args, groups }) => dev::run_with(&args, groups),
+        Command::Init(InitCommand { args, options }) => init::run_with(&args, &options),
         Command::Serve(args) => serve::run(&args),
         Command::Ctl(args) => return on_runtime(ctl::run(*args, &SystemEntropy)),
         Command::Health(args) => on_runtime(health::run(&args)),

@@ -127,7 +127,7 @@ pub const KEYS: &[Key] = &[
         "snapshot.every_entries",
         Kind::Integer { min: 10, max: 100_000_000 },
         "50000",
-        "Maximum log entries of a cell between snapshots. A snapshot is taken sooner once the log is as large as all \
+        "Maximum log entries of a group between snapshots. A snapshot is taken sooner once the log is as large as all \
          snapshots",
     ),
     key(

@@ -4,9 +4,9 @@
 use std::{collections::BTreeMap, path::Path};
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::{Cells, NodeId};
+use stakehold_raft::{Cells, Grouping, NodeId};
 
-use super::{ClusterId, FORMAT};
+use super::{ClusterId, FORMAT_SHARED};
 use crate::{config::is_host_port, sys::files};
 
 /// An unusable founding record.
@@ -15,7 +15,7 @@ pub enum FoundingError {
     #[error("The founding record {path} cannot be read ({error}); `stakehold init` writes one for each node.")]
     Read { path: String, error: String },
     #[error(
-        "The founding record {path} is of a newer version (format {found}, this program knows {FORMAT}); use the newer program."
+        "The founding record {path} is of a newer version (format {found}, this program knows {FORMAT_SHARED}); use the newer program."
     )]
     Newer { path: String, found: u32 },
     #[error("The founding record {path} is not valid: {error}.")]
@@ -35,6 +35,9 @@ pub struct Founding {
     pub founded_at: u64,
     /// A power of two, fixed for the life of the cluster.
     pub cells: Cells,
+    /// Number of Raft groups that the cells share, also fixed. Absent if each cell has its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub groups: Option<u16>,
     /// Replicas of each cell.
     pub replicas: u16,
     pub members: Vec<Member>,
@@ -61,6 +64,15 @@ pub fn token_hash(token: &str) -> String {
     blake3::hash(token.as_bytes()).to_hex().to_string()
 }
 
+/// [`Founding::groups`] in words.
+pub(crate) fn describe_groups(groups: Option<u16>) -> String {
+    match groups {
+        None => "one Raft group per cell".into(),
+        Some(1) => "1 Raft group".into(),
+        Some(count) => format!("{count} Raft groups"),
+    }
+}
+
 impl Founding {
     /// Reads and validates the record.
     ///
@@ -74,7 +86,7 @@ impl Founding {
         let invalid = |error: String| FoundingError::Invalid { path: shown(), error };
         let value: serde_json::Value = serde_json::from_slice(&bytes).map_err(|e| invalid(e.to_string()))?;
         if let Some(found) = value.get("format").and_then(serde_json::Value::as_u64)
-            && found > u64::from(FORMAT)
+            && found > u64::from(FORMAT_SHARED)
         {
             return Err(FoundingError::Newer { path: shown(), found: found.try_into().unwrap_or(u32::MAX) });
         }
@@ -87,12 +99,13 @@ impl Founding {
         Ok(founding)
     }
 
-    /// Validates the cell count, replica count and members.
+    /// Validates the numbers of cells, groups and replicas, and the members.
     ///
     /// # Errors
     /// Describes the first invalid value.
     pub fn check(&self) -> Result<(), String> {
         Cells::new(self.cells.count())?;
+        Grouping::new(self.cells, self.group_count())?;
         if self.members.is_empty() {
             return Err("it names no members".into());
         }
@@ -110,6 +123,18 @@ impl Founding {
             }
         }
         Ok(())
+    }
+
+    /// The number of Raft groups, without that of the meta cell.
+    pub fn group_count(&self) -> u16 {
+        self.groups.unwrap_or(self.cells.count())
+    }
+
+    /// Identifies the cluster's logs. It includes the groups, because they decide how an entry is read.
+    pub(crate) fn fingerprint(&self) -> [u8; 32] {
+        let mut bytes = self.cluster.bytes();
+        bytes[16..18].copy_from_slice(&self.groups.unwrap_or(0).to_le_bytes());
+        bytes
     }
 
     pub fn member(&self, node: NodeId) -> Option<&Member> {

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! data/
-//!   identity.json   format, cluster, node; written on founding or joining; cluster and node never change
+//!   identity.json   format, cluster, node and groups, which never change; written on founding or joining
 //!   permit.json     one-time founding permit; written by `init`, consumed by founding
 //!   LOCK            `RealDisk`'s lock, with the pid of its holder
 //!   wal/ …          log and snapshots, owned by `raft/`
@@ -33,10 +33,18 @@ use stakehold_raft::{
     disk::{OpenError, RealDisk},
 };
 
+use self::founding::{Founding, describe_groups};
 use crate::sys::files;
 
-/// The data directory format that this program writes, and the newest that it reads.
+/// The format of the data directory and founding record if each cell has its own Raft group.
 pub const FORMAT: u32 = 1;
+/// The format if cells share groups, and the newest that this program reads. Older programs refuse it.
+pub const FORMAT_SHARED: u32 = 2;
+
+/// The oldest format that can express [`Founding::groups`].
+pub(crate) fn format_for(groups: Option<u16>) -> u32 {
+    if groups.is_some() { FORMAT_SHARED } else { FORMAT }
+}
 
 pub const IDENTITY: &str = "identity.json";
 const PERMIT: &str = "permit.json";
@@ -99,7 +107,7 @@ pub enum IdentityError {
     )]
     OtherNode { path: String, found: NodeId, expected: NodeId },
     #[error(
-        "The data directory {path} was written by a newer version (format {found}, this program knows {FORMAT}); start the newer version on it."
+        "The data directory {path} was written by a newer version (format {found}, this program knows {FORMAT_SHARED}); start the newer version on it."
     )]
     Newer { path: String, found: u32 },
     #[error(
@@ -120,12 +128,20 @@ pub enum IdentityError {
     LatePermit { path: String },
     #[error("The data directory {path} cannot be used: {error}.")]
     Io { path: String, error: io::Error },
+    #[error(
+        "The data directory {path} was made for {}, and the founding record has {}; the groups cannot be changed, so restore the record that `init` wrote.",
+        describe_groups(*.found),
+        describe_groups(*.expected)
+    )]
+    OtherGroups { path: String, found: Option<u16>, expected: Option<u16> },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Record {
     cluster: ClusterId,
     node: NodeId,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    groups: Option<u16>,
     /// Founding began and may not have finished.
     founding: bool,
     /// The node started without data and may not have rejoined yet.
@@ -190,17 +206,31 @@ impl DataDir {
     /// # Errors
     /// If it is foreign, damaged, locked or inaccessible.
     pub fn open(path: &Path, cluster: ClusterId, node: NodeId) -> Result<Self, IdentityError> {
+        // `inspect` reports an unreadable record.
+        let stored = [IDENTITY, PERMIT].into_iter().find_map(|name| read(&path.join(name)).ok().flatten());
+        Self::open_with(path, cluster, node, stored.and_then(|record| record.groups))
+    }
+
+    /// As [`open`](Self::open), and checks that the directory was made for the record's groups.
+    ///
+    /// # Errors
+    /// As [`open`](Self::open), or if the groups differ.
+    pub fn open_for(path: &Path, founding: &Founding, node: NodeId) -> Result<Self, IdentityError> {
+        Self::open_with(path, founding.cluster, node, founding.groups)
+    }
+
+    fn open_with(path: &Path, cluster: ClusterId, node: NodeId, groups: Option<u16>) -> Result<Self, IdentityError> {
         let shown = || path.display().to_string();
         let io = |error| IdentityError::Io { path: shown(), error };
         // Inspect before modifying anything, and again under the lock.
-        inspect(path, cluster, node)?;
+        inspect(path, cluster, node, groups)?;
         files::make_dir(path).map_err(io)?;
         let disk = RealDisk::open(path.into()).map_err(|error| match error {
             OpenError::Held { root: path, pid } => IdentityError::Locked { path, pid },
             OpenError::Io { root: path, source: error } => IdentityError::Io { path, error },
         })?;
-        let standing = inspect(path, cluster, node)?;
-        let record = Record { cluster, node, founding: standing == Standing::Founding, rejoining: false };
+        let standing = inspect(path, cluster, node, groups)?;
+        let record = Record { cluster, node, groups, founding: standing == Standing::Founding, rejoining: false };
         let dir = Self { path: path.into(), record, standing, disk };
         if matches!(standing, Standing::Founding | Standing::Member) {
             // A crash in `begin_founding` can leave a spent permit behind.
@@ -264,7 +294,7 @@ impl DataDir {
     }
 
     fn store(&self) -> Result<(), IdentityError> {
-        let stored = Stored { format: FORMAT, record: &self.record };
+        let stored = Stored { format: format_for(self.record.groups), record: &self.record };
         let text = serde_json::to_vec_pretty(&stored).map_err(|e| self.io(e.into()))?;
         files::replace(&self.path.join(IDENTITY), &text, files::PUBLIC).map_err(|error| self.io(error))
     }
@@ -274,14 +304,18 @@ impl DataDir {
     }
 }
 
-/// Writes the founding permit into a new data directory. Only for `init` and `dev`.
+/// Writes the founding permit into a new data directory, for a cluster with one Raft group per cell.
 ///
 /// # Errors
 /// If the permit exists or cannot be written.
 pub fn grant_permit(data: &Path, cluster: ClusterId, node: NodeId) -> io::Result<()> {
+    grant_permit_with(data, cluster, node, None)
+}
+
+pub(crate) fn grant_permit_with(data: &Path, cluster: ClusterId, node: NodeId, groups: Option<u16>) -> io::Result<()> {
     files::make_dir(data)?;
-    let record = Record { cluster, node, founding: false, rejoining: false };
-    let text = serde_json::to_vec_pretty(&Stored { format: FORMAT, record: &record })?;
+    let record = Record { cluster, node, groups, founding: false, rejoining: false };
+    let text = serde_json::to_vec_pretty(&Stored { format: format_for(groups), record: &record })?;
     files::create(&data.join(PERMIT), &text, files::SECRET)
 }
 
@@ -294,7 +328,12 @@ pub(crate) fn holds_node_data(path: &Path) -> bool {
 }
 
 /// Determines the directory's standing without modifying it.
-pub(crate) fn inspect(path: &Path, cluster: ClusterId, node: NodeId) -> Result<Standing, IdentityError> {
+pub(crate) fn inspect(
+    path: &Path,
+    cluster: ClusterId,
+    node: NodeId,
+    groups: Option<u16>,
+) -> Result<Standing, IdentityError> {
     let shown = || path.display().to_string();
     let names = files::list(path).map_err(|error| IdentityError::Io { path: shown(), error })?.unwrap_or_default();
     let check = |name: &str| -> Result<Option<Record>, IdentityError> {
@@ -304,6 +343,9 @@ pub(crate) fn inspect(path: &Path, cluster: ClusterId, node: NodeId) -> Result<S
         }
         if record.node != node {
             return Err(IdentityError::OtherNode { path: shown(), found: record.node, expected: node });
+        }
+        if record.groups != groups {
+            return Err(IdentityError::OtherGroups { path: shown(), found: record.groups, expected: groups });
         }
         Ok(Some(record))
     };
@@ -342,7 +384,7 @@ fn read(path: &Path) -> Result<Option<Record>, IdentityError> {
     let damaged = |e: serde_json::Error| IdentityError::Damaged { path: shown(), error: e.to_string() };
     // Read the version first: a newer format may differ in every other field.
     let Versioned { format } = serde_json::from_slice(&bytes).map_err(damaged)?;
-    if format > FORMAT {
+    if format > FORMAT_SHARED {
         let path = path.parent().unwrap_or(path).display().to_string();
         return Err(IdentityError::Newer { path, found: format });
     }

@@ -117,7 +117,7 @@ fn a_foreign_directory_is_refused_and_left_untouched() {
 
     let identity = path.join(IDENTITY);
     for (text, says) in [
-        ("{\"format\": 2, \"shape\": \"unknown\"}", "was written by a newer version (format 2, this program knows 1)"),
+        ("{\"format\": 3, \"shape\": \"unknown\"}", "was written by a newer version (format 3, this program knows 2)"),
         ("{\"format\": 1}", "identity.json is damaged (missing field `cluster`"),
         ("{\"format\": 1, \"clu", "identity.json is damaged (EOF"),
         ("", "identity.json is damaged (EOF"),
@@ -164,6 +164,7 @@ mod founding_record {
             cluster: OURS,
             founded_at: 1_790_000_000_000,
             cells: Cells::new(16).unwrap(),
+            groups: None,
             replicas: 3,
             members: (1..=3).map(member).collect(),
             operator_token_hash: token_hash("secret"),
@@ -189,6 +190,30 @@ mod founding_record {
             peers.into_iter().collect::<Vec<_>>(),
             [(N1, "10.0.0.1:9080".into()), (NodeId(3), "elsewhere:1".into())]
         );
+    }
+
+    #[test]
+    fn only_shared_groups_change_the_fingerprint() {
+        let [own, one, three] = [None, Some(1), Some(3)].map(|groups| Founding { groups, ..founding() }.fingerprint());
+        assert_eq!(own, OURS.bytes());
+        assert!(own != one && one != three && three != own);
+    }
+
+    #[test]
+    fn a_directory_made_for_other_groups_is_refused_and_left_untouched() {
+        for (made, other, format) in [(None, Some(3), 1), (Some(3), None, 2), (Some(3), Some(1), 2)] {
+            let dir = tempfile::tempdir().unwrap();
+            let open = |groups| DataDir::open_for(dir.path(), &Founding { groups, ..founding() }, N1);
+            grant_permit_with(dir.path(), OURS, N1, made).unwrap();
+            for file in [PERMIT, IDENTITY] {
+                let before = contents(dir.path());
+                assert_eq!(serde_json::from_slice::<Versioned>(&before[file]).unwrap().format, format);
+                assert!(matches!(open(other), Err(IdentityError::OtherGroups { .. })), "{file}");
+                assert_eq!(contents(dir.path()), before);
+                open(made).unwrap();
+                DataDir::open(dir.path(), OURS, N1).unwrap().begin_founding().unwrap();
+            }
+        }
     }
 
     #[test]
@@ -223,7 +248,7 @@ mod founding_record {
             (
                 "/format",
                 7.into(),
-                "The founding record F is of a newer version (format 7, this program knows 1); use the newer program.",
+                "The founding record F is of a newer version (format 7, this program knows 2); use the newer program.",
             ),
         ];
         for (at, value, says) in cases {
@@ -233,6 +258,9 @@ mod founding_record {
             load(|_| {}, 4).unwrap_err(),
             "The configuration says this is n4, which is not among the members n1, n2, n3 of the founding record F."
         );
+        for groups in [0, 17] {
+            assert!(load(|v| v["groups"] = groups.into(), 1).unwrap_err().contains("groups: choose between 1 and"));
+        }
         let unknown = load(|v| v["colour"] = "red".into(), 1).unwrap_err();
         assert!(unknown.contains("unknown field `colour`"), "{unknown}");
         let missing = Founding::load(Path::new("/nowhere/f.json"), N1).unwrap_err().to_string();
@@ -245,10 +273,10 @@ fn a_fresh_volume_counts_as_empty_and_a_used_one_does_not() {
     for volume in SUBDIRECTORIES {
         let dir = tempfile::tempdir().unwrap();
         files::make_dir(&dir.path().join(volume).join("lost+found")).unwrap();
-        assert_eq!(inspect(dir.path(), OURS, N1).unwrap(), Standing::RejoinOnly);
+        assert_eq!(inspect(dir.path(), OURS, N1, None).unwrap(), Standing::RejoinOnly);
         grant_permit(dir.path(), OURS, N1).unwrap();
-        assert_eq!(inspect(dir.path(), OURS, N1).unwrap(), Standing::MayFound);
+        assert_eq!(inspect(dir.path(), OURS, N1, None).unwrap(), Standing::MayFound);
         files::create(&dir.path().join(volume).join("old"), b"", files::PUBLIC).unwrap();
-        assert!(matches!(inspect(dir.path(), OURS, N1), Err(IdentityError::Foreign { .. })), "{volume}");
+        assert!(matches!(inspect(dir.path(), OURS, N1, None), Err(IdentityError::Foreign { .. })), "{volume}");
     }
 }

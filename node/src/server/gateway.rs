@@ -15,7 +15,7 @@ use stakehold_actors::{
     },
     shell::{Exchange, FeedEvent},
 };
-use stakehold_raft::{CellId, journal::Page};
+use stakehold_raft::{CellId, Grouping, journal::Page};
 
 use crate::frontend::service::backend::{
     Backend, CellGauges, ClusterInfo, DetailedFeed, Distribution, Gauges, JournalSource, Lagged, MarketFeed,
@@ -65,6 +65,10 @@ impl Backend for Gateway {
 
     fn journal_sizes(&self) -> Vec<(CellId, u64, u64)> {
         self.0.journal_sizes()
+    }
+
+    fn grouping(&self) -> Option<Grouping> {
+        Some(self.0.grouping())
     }
 
     fn stats(&self, seconds: u64) -> BoxFuture<'_, Result<ClusterStats, ApiError>> {

@@ -123,7 +123,7 @@ impl Node {
         let mesh =
             Mesh::bind(mesh_config, credentials, now).map_err(|error| prefer_lock_error(&config, error.into()))?;
         let quic = mesh.local_addr().map_err(|error| MeshError::binding(config.listen_quic, error))?;
-        let mut data = DataDir::open(&config.data, founding.cluster, config.node)?;
+        let mut data = DataDir::open_for(&config.data, &founding, config.node)?;
         tracing::info!(node = %config.node, data = %config.data.display(), "{}", data.standing().sentence());
         match data.standing() {
             Standing::MayFound => data.begin_founding()?,
@@ -149,7 +149,7 @@ impl Node {
         };
         let cell = |id, cells| Cell::new(id, cells).for_clients();
         let (kernel, inbound) = Kernel::start(world, host_config(&config, &founding, found), limits, cell).await?;
-        mesh.start(founding.peers(config.node, &config.peers), inbound)?;
+        mesh.start_with_groups(founding.peers(config.node, &config.peers), founding.groups, inbound)?;
 
         let stop = CancellationToken::new();
         let limits = http_limits(&config);
@@ -267,6 +267,7 @@ async fn warn_of_expiry(node: NodeId, ends_ms: u64, clock: Arc<dyn Clock>) {
 fn host_config(config: &Config, founding: &Founding, found: bool) -> HostConfig {
     let mut host = HostConfig::new(founding.cells, []);
     host.members = founding.members.iter().map(|member| Member::from(member.id)).collect();
+    host.groups = founding.groups;
     host.extra = vec![CellId::META];
     host.replicas = usize::from(founding.replicas);
     host.found = found;
@@ -274,7 +275,7 @@ fn host_config(config: &Config, founding: &Founding, found: bool) -> HostConfig 
     host.found_in_newest_format = true;
     // Keep rollback possible: for every format, some older version cannot read carried-forward log entries.
     host.carry_forward = !config.format_held;
-    host.identity = founding.cluster.bytes();
+    host.identity = founding.fingerprint();
     host.segment_bytes = config.wal.segment_bytes;
     host.reserve_bytes = config.wal.reserve_bytes;
     host.scrub_every = config.scrub_every;

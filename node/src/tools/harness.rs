@@ -54,12 +54,25 @@ fn io_error(what: impl Into<String>) -> impl FnOnce(io::Error) -> HarnessError {
 struct InitOutput {
     operator_token: String,
     ca: PathBuf,
+    /// Programs without shared groups report neither number.
+    #[serde(default)]
+    cells: u16,
+    #[serde(default)]
+    groups: u16,
     nodes: Vec<InitNode>,
 }
 
 #[derive(serde::Deserialize)]
 struct InitNode {
     config: PathBuf,
+}
+
+/// The shape of a new cluster. `None` selects the default of `init`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Layout {
+    pub nodes: usize,
+    pub cells: Option<u16>,
+    pub groups: Option<u16>,
 }
 
 /// One node's process and addresses.
@@ -108,6 +121,8 @@ pub struct Cluster {
     /// Further settings for every node: `(NAME_WITHOUT_PREFIX, value)`.
     settings: Vec<(String, String)>,
     nodes: Vec<Node>,
+    cells: u16,
+    groups: u16,
     token: String,
     ca_pem: String,
     // Declared last, so that the nodes are dropped before their files.
@@ -134,6 +149,18 @@ impl Cluster {
         cells: Option<u16>,
         settings: &[(&str, &str)],
     ) -> Result<Cluster, HarnessError> {
+        Self::start_with_layout(program, Layout { nodes, cells, groups: None }, settings).await
+    }
+
+    /// Like [`start`](Self::start), but can override the numbers of cells and Raft groups.
+    ///
+    /// # Errors
+    /// As [`start`](Self::start).
+    pub async fn start_with_layout(
+        program: &Path,
+        Layout { nodes, cells, groups }: Layout,
+        settings: &[(&str, &str)],
+    ) -> Result<Cluster, HarnessError> {
         let directory = tempfile::Builder::new()
             .prefix("stakehold-")
             .tempdir()
@@ -145,6 +172,9 @@ impl Cluster {
         init.args(["init", "--json", "--dir"]).arg(&founded).arg("--nodes").arg(nodes.to_string());
         if let Some(cells) = cells {
             init.arg("--cells").arg(cells.to_string());
+        }
+        if let Some(groups) = groups {
+            init.arg("--groups").arg(groups.to_string());
         }
         let output = init.output().map_err(io_error(format!("{} cannot be run", program.display())))?;
         if !output.status.success() {
@@ -173,8 +203,9 @@ impl Cluster {
             .collect();
         let settings = settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
         let ca_pem = fs::read_to_string(&made.ca).map_err(io_error(format!("{} cannot be read", made.ca.display())))?;
-        let token = made.operator_token;
-        let mut cluster = Cluster { program: program.to_owned(), settings, nodes, token, ca_pem, directory };
+        let InitOutput { operator_token: token, cells, groups, .. } = made;
+        let mut cluster =
+            Cluster { program: program.to_owned(), settings, nodes, cells, groups, token, ca_pem, directory };
         cluster.launch_all().await?;
         Ok(cluster)
     }
@@ -187,6 +218,16 @@ impl Cluster {
 
     pub fn nodes(&self) -> &[Node] {
         &self.nodes
+    }
+
+    /// The number of cells, or 0 if the program is too old to report it.
+    pub fn cells(&self) -> u16 {
+        self.cells
+    }
+
+    /// The number of Raft groups, or 0 if the program is too old to report it.
+    pub fn groups(&self) -> u16 {
+        self.groups
     }
 
     /// The cluster's addresses, with the operator's token.

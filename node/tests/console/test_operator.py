@@ -170,13 +170,14 @@ def test_the_matrix_names_troubles_among_many_cells(cluster, visit):
     replicas = [{"node": node, "applied": 5000, "committed": 5000, "halted": None} for node in (1, 2, 3)]
     cells = [{"cell": f"c{n}", "leader": 1, "term": 1, "replicas": replicas, "outbox": []} for n in range(256)]
     cells[7]["leader"] = None
+    cells[9]["group"] = "c0"
     cells[8]["outbox"] = [{"to": "c7", "waiting": 4, "age_ms": 31_000}]
     cells[9]["replicas"] = [replicas[0], replicas[1] | {"halted": "at 9"}, replicas[2] | {"applied": 1}]
     page = visit(cluster, "/operator/nodes")
     page.route("**/v1/cluster", lambda route: route.fulfill(json=status | {"cells": cells}))
     troubles = ["No leader in c7.", "over 30 s in c8.", "n2 has halted in c9.", "1,000 entries behind in c9."]
     expect(page.locator(".health li")).to_contain_text(troubles)
-    expect(page.locator('[data-key="c9"] td')).to_contain_text(["Leader", "Halted", "lag 4,999"])
+    expect(page.locator('[data-key="c9"] td')).to_contain_text(["Leader", "Halted", "lag 4,999", "c0"])
     expect(button(page, "Stop n2")).to_have_count(0)
 
 

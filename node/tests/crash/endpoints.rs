@@ -1,6 +1,7 @@
 //! The clients' connections to the cluster: HTTP and QUIC to each of three nodes, any of which may be down.
 
 use std::{
+    ffi::OsString,
     fs::File,
     io::{BufWriter, Write},
     sync::Mutex,
@@ -51,14 +52,14 @@ pub struct Endpoints {
 }
 
 impl Endpoints {
-    pub fn new(cluster: &Cluster) -> Self {
+    pub fn new(cluster: &Cluster, history: Option<OsString>) -> Self {
         let known = cluster.target();
         let clients = known.nodes.iter().map(|node| {
             let target = Target { http: node.http.clone(), quic: Some(node.quic.clone()), ..known.clone() };
             let http = Client::http(&target).expect("a valid address");
             NodeClients { http, quic: Client::quic(&target).expect("a valid address") }
         });
-        let history = std::env::var_os("CRASH_HISTORY").map(|path| {
+        let history = history.map(|path| {
             let file = File::create(&path).unwrap_or_else(|error| panic!("{path:?} cannot be written: {error}"));
             Mutex::new(BufWriter::new(file))
         });

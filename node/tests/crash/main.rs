@@ -18,13 +18,15 @@ mod rng;
 mod workload;
 
 use std::{
+    ffi::OsString,
     path::Path,
     str::FromStr,
     sync::Arc,
     time::{Duration, SystemTime},
 };
 
-use stakehold::tools::harness::Cluster;
+use stakehold::tools::harness::{Cluster, Layout};
+use tokio::sync::Mutex;
 
 use self::{endpoints::Endpoints, oracle::Oracle, rng::Rng, workload::Workload};
 
@@ -38,6 +40,7 @@ struct Parameters {
     seconds: u64,
     /// A client's longest pause between two requests.
     pause_ms: u64,
+    history: Option<OsString>,
 }
 
 impl Parameters {
@@ -49,6 +52,7 @@ impl Parameters {
             clients: number("CRASH_CLIENTS", 64),
             seconds: number("CRASH_SECONDS", 60),
             pause_ms: number("CRASH_PAUSE_MS", 60),
+            history: std::env::var_os("CRASH_HISTORY"),
         }
     }
 }
@@ -71,14 +75,29 @@ const SETTINGS: &[(&str, &str)] = &[
     ("LIMITS_ACCOUNT_BURST", "100000"),
 ];
 
+static ONE_AT_A_TIME: Mutex<()> = Mutex::const_new(());
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_acknowledged_is_lost_when_nodes_die() {
-    let parameters = Parameters::from_environment();
-    let Parameters { seed, kills, clients, seconds, pause_ms } = parameters;
+    run(Layout { nodes: 3, cells: None, groups: None }, Parameters::from_environment()).await;
+}
+
+/// The layout of clusters from before shared groups, with a quarter of the kills.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nothing_acknowledged_is_lost_with_one_group_per_cell() {
+    let full = Parameters::from_environment();
+    let short = Parameters { kills: full.kills.div_ceil(4), seconds: full.seconds / 4, history: None, ..full };
+    run(Layout { nodes: 3, cells: Some(16), groups: Some(16) }, short).await;
+}
+
+async fn run(layout: Layout, parameters: Parameters) {
+    let _alone = ONE_AT_A_TIME.lock().await;
+    let Parameters { seed, kills, clients, seconds, pause_ms, history } = parameters;
     println!("CRASH_SEED={seed} CRASH_KILLS={kills} CRASH_CLIENTS={clients} CRASH_SECONDS={seconds}");
     let program = Path::new(env!("CARGO_BIN_EXE_stakehold"));
-    let mut cluster = Cluster::start(program, 3, SETTINGS).await.unwrap_or_else(|error| panic!("{error}"));
-    let endpoints = Arc::new(Endpoints::new(&cluster));
+    let mut cluster =
+        Cluster::start_with_layout(program, layout, SETTINGS).await.unwrap_or_else(|error| panic!("{error}"));
+    let endpoints = Arc::new(Endpoints::new(&cluster, history));
     let oracle = Arc::new(Oracle::default());
     let mut rng = Rng::new(seed);
 

@@ -42,11 +42,11 @@ pub fn ctl(cluster: &Cluster, line: &str) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-fn reference(text: &str) -> Reference {
+pub fn reference(text: &str) -> Reference {
     Reference::new(text).unwrap()
 }
 
-async fn create(client: &Client, non_runners: Option<NonRunners>) -> Result<(MarketId, NonRunners), ClientError> {
+pub async fn create(client: &Client, non_runners: Option<NonRunners>) -> Result<(MarketId, NonRunners), ClientError> {
     let definition = MarketDefinition::win(EventId(1), "race", (1..=3).map(|n| (n, n.to_string())));
     let request = Request::create_market(
         definition,
@@ -57,7 +57,7 @@ async fn create(client: &Client, non_runners: Option<NonRunners>) -> Result<(Mar
     Ok((view.summary.market, details.non_runners))
 }
 
-async fn account(client: &Client, number: u64) -> AccountId {
+pub async fn account(client: &Client, number: u64) -> AccountId {
     let account = AccountId(number);
     client.call(Request::CreateAccount { account, name: "bettor".into() }).await.unwrap();
     client.call(Request::Deposit { account, amount: Minor(10_000), reference: reference("in") }).await.unwrap();

@@ -35,7 +35,7 @@ async fn cluster(nodes: usize) -> Cluster {
 }
 
 /// Waits until a node logs `text` beyond the first `offset` bytes of its log.
-async fn logged(log: &Path, offset: usize, text: &str) {
+pub async fn logged(log: &Path, offset: usize, text: &str) {
     let since = Instant::now();
     while !fs::read_to_string(log).unwrap()[offset..].contains(text) {
         assert!(since.elapsed() < LONG, "no {text:?} in {}", fs::read_to_string(log).unwrap());

@@ -65,11 +65,25 @@ pub struct DevArgs {
     pub log_level: String,
 }
 
+// Not a doc comment, which clap would show instead of that of `DevArgs`.
+#[derive(Debug, Args)]
+pub(crate) struct DevCommand {
+    #[command(flatten)]
+    pub args: DevArgs,
+    /// Raft groups of a new cluster. The default is one per node, and the limit one per cell.
+    #[arg(long, value_name = "N")]
+    pub groups: Option<u16>,
+}
+
 /// Runs until Ctrl-C.
 ///
 /// # Errors
 /// If start-up fails or a node stops on a fatal error.
 pub fn run(args: &DevArgs) -> Result<(), String> {
+    run_with(args, None)
+}
+
+pub(crate) fn run_with(args: &DevArgs, groups: Option<u16>) -> Result<(), String> {
     logging::start(&crate::config::Log { format: crate::config::LogFormat::Text, level: args.log_level.clone() })
         .map_err(|e| e.to_string())?;
     logging::queue_panics();
@@ -80,7 +94,7 @@ pub fn run(args: &DevArgs) -> Result<(), String> {
             super::replay::check(recording)?;
         }
         let ports = nodes::choose_ports(args)?;
-        let secrets = nodes::found_once(args)?;
+        let secrets = nodes::found_once(args, groups)?;
         let cluster = nodes::Running::start(args, &ports, &leave).await?;
         let played = tokio::select! {
             biased;

@@ -23,20 +23,19 @@ use clap::Args;
 use serde_json::json;
 use stakehold_actors::api::Principal;
 use stakehold_raft::{
-    Cells, NodeId,
+    Cells, Grouping, NodeId,
     seam::{Clock, Entropy},
 };
 
 use self::exchange_ports::ExchangePorts;
-pub(crate) use self::exchange_ports::InitCommand;
 use crate::{
     cli::{print, tell},
     config::annotated,
     frontend::service::auth::new_token,
     identity::{
-        ClusterId, FORMAT,
-        founding::{Founding, Member, token_hash},
-        grant_permit,
+        ClusterId, format_for,
+        founding::{Founding, Member, describe_groups, token_hash},
+        grant_permit_with,
         pki::Authority,
     },
     server::{logging, mesh::supports_family},
@@ -96,8 +95,7 @@ pub struct InitArgs {
     /// Further names or addresses that certificates are valid for; {node} is the node's number.
     #[arg(long = "san", value_name = "NAME")]
     pub sans: Vec<String>,
-    /// Number of cells (shards): a power of two, fixed for the life of the cluster. More cells use more nodes and
-    /// cores; fewer give larger batches. On two cores, 16 cells cost twice as much CPU per bet as 4.
+    /// Number of cells (shards): a power of two, fixed for the life of the cluster.
     #[arg(long, default_value_t = 16)]
     pub cells: u16,
     /// Serve the HTTP API with TLS.
@@ -106,6 +104,26 @@ pub struct InitArgs {
     /// Print the result as JSON, including the operator's token.
     #[arg(long)]
     pub json: bool,
+}
+
+// Not doc comments, which clap would show instead of that of `InitArgs`.
+#[derive(Debug, Args)]
+pub(crate) struct InitCommand {
+    #[command(flatten)]
+    pub args: InitArgs,
+    #[command(flatten)]
+    pub options: InitOptions,
+}
+
+// Further flags. `InitArgs` is public and cannot gain fields.
+#[derive(Debug, Default, Args)]
+pub(crate) struct InitOptions {
+    /// Number of Raft groups that the cells share, fixed for the life of the cluster. The default is one per node, and
+    /// the limit one per cell. Fewer groups cost less CPU per bet; with more, an election pauses fewer markets.
+    #[arg(long, value_name = "N", conflicts_with = "renew")]
+    pub groups: Option<u16>,
+    #[command(flatten)]
+    pub exchange: ExchangePorts,
 }
 
 fn nodes(text: &str) -> Result<u16, String> {
@@ -129,14 +147,14 @@ pub struct Made {
 /// # Errors
 /// If an argument is invalid, or reading, writing or printing fails.
 pub fn run(args: &InitArgs) -> Result<(), String> {
-    run_with(args, &ExchangePorts::default())
+    run_with(args, &InitOptions::default())
 }
 
-pub(crate) fn run_with(args: &InitArgs, exchange: &ExchangePorts) -> Result<(), String> {
+pub(crate) fn run_with(args: &InitArgs, options: &InitOptions) -> Result<(), String> {
     if args.renew {
         return print(renew::renew(&args.dir, SystemClock::default().now_ms())?);
     }
-    let made = make_with(args, exchange, SystemClock::default().now_ms(), &SystemEntropy)?;
+    let made = make_with(args, options, SystemClock::default().now_ms(), &SystemEntropy)?;
     if let Some(warning) = listen_warning(args) {
         logging::print_error(&warning);
     }
@@ -154,13 +172,20 @@ pub(crate) fn run_with(args: &InitArgs, exchange: &ExchangePorts) -> Result<(), 
 /// # Errors
 /// If an argument is invalid or a write fails. Files already written are not removed.
 pub fn make(args: &InitArgs, now_ms: u64, entropy: &dyn Entropy) -> Result<Made, String> {
-    make_with(args, &ExchangePorts::default(), now_ms, entropy)
+    make_with(args, &InitOptions::default(), now_ms, entropy)
 }
 
-fn make_with(args: &InitArgs, exchange: &ExchangePorts, now_ms: u64, entropy: &dyn Entropy) -> Result<Made, String> {
-    let dir = &args.dir;
+pub(super) fn make_with(
+    args: &InitArgs,
+    options: &InitOptions,
+    now_ms: u64,
+    entropy: &dyn Entropy,
+) -> Result<Made, String> {
+    let (dir, exchange) = (&args.dir, &options.exchange);
     let failed = |path: &Path, error: std::io::Error| format!("{} cannot be written: {error}.", path.display());
-    Cells::new(args.cells).map_err(|e| format!("--cells: {e}."))?;
+    let cells = Cells::new(args.cells).map_err(|e| format!("--cells: {e}."))?;
+    let groups = options.groups.unwrap_or(args.nodes.min(args.cells));
+    let groups = Grouping::new(cells, groups).map_err(|e| format!("--groups: {e}."))?.is_shared().then_some(groups);
     let last = if args.same_ports { 0 } else { args.nodes - 1 };
     exchange.check_apart(args.http_port, last)?;
     let optional = exchange.given().map(|(flag, _, port)| (flag, port));
@@ -193,10 +218,11 @@ fn make_with(args: &InitArgs, exchange: &ExchangePorts, now_ms: u64, entropy: &d
     let operator_token = new_token(Principal::Operator, entropy);
     let members: Vec<Member> = (1..=args.nodes).map(|n| member(args, n)).collect();
     let founding = Founding {
-        format: FORMAT,
+        format: format_for(groups),
         cluster,
         founded_at: now_ms,
-        cells: Cells::new(args.cells).map_err(|e| format!("--cells: {e}."))?,
+        cells,
+        groups,
         replicas: if args.nodes >= REPLICAS { REPLICAS } else { 1 },
         members,
         operator_token_hash: token_hash(&operator_token),
@@ -223,7 +249,7 @@ fn make_with(args: &InitArgs, exchange: &ExchangePorts, now_ms: u64, entropy: &d
         write(&node.join("founding.json"), &record, files::PUBLIC)?;
         write(&node.join("node.toml"), &annotated(&settings(args, exchange, n)), files::PUBLIC)?;
         let data = node.join("data");
-        grant_permit(&data, cluster, NodeId(n)).map_err(|error| failed(&data, error))?;
+        grant_permit_with(&data, cluster, NodeId(n), groups).map_err(|error| failed(&data, error))?;
     }
     Ok(Made { founding, operator_token })
 }
@@ -318,6 +344,8 @@ fn as_json(args: &InitArgs, made: &Made) -> String {
         .collect();
     let all = json!({
         "cluster": made.founding.cluster,
+        "cells": made.founding.cells.count(),
+        "groups": made.founding.group_count(),
         "operator_token": made.operator_token,
         "ca": args.dir.join("ca.pem"),
         "nodes": nodes,
@@ -328,11 +356,12 @@ fn as_json(args: &InitArgs, made: &Made) -> String {
 fn as_text(args: &InitArgs, made: &Made) -> String {
     let dir = args.dir.display();
     let mut text = format!(
-        "Cluster {} is ready to start: {} nodes, {} cells, {} replicas of each.\n\n\
+        "Cluster {} is ready to start: {} nodes, {} cells, {}, {} replicas of each.\n\n\
          Operator token (shown only now; keep it safe):\n  {}\n\nStart each node:\n",
         made.founding.cluster,
         made.founding.members.len(),
         made.founding.cells.count(),
+        describe_groups(made.founding.groups),
         made.founding.replicas,
         made.operator_token,
     );

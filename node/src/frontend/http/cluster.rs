@@ -2,11 +2,13 @@
 
 use hyper::StatusCode;
 use stakehold_actors::api::{Request, Response};
+use stakehold_raft::Grouping;
 
 use super::{answer::Reply, call, input::Input};
 use crate::{
     frontend::service::{Api, RequestContext, dev::NodeCommand},
     protocol::{
+        cell_name,
         json::{Empty, cluster::Status},
         problem::Problem,
     },
@@ -20,7 +22,10 @@ pub(super) async fn status(api: &Api, context: &mut RequestContext<'_>) -> Resul
     };
     status.dev = api.node_control.get().map(|_| true);
     let local = api.backend.gauges().cells;
+    let grouping = api.backend.grouping();
+    status.groups = grouping.map(Grouping::count);
     for cell in &mut status.cells {
+        cell.group = grouping.zip(cell_name::parse(&cell.cell)).map(|(groups, id)| groups.group_of(id).to_string());
         let age_ms = local.iter().find(|here| here.cell == cell.cell && !here.halted).map(|here| here.outbox_age_ms);
         cell.outbox.iter_mut().filter(|outbox| outbox.waiting > 0).for_each(|outbox| outbox.age_ms = age_ms);
     }

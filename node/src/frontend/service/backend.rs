@@ -16,7 +16,7 @@ use stakehold_actors::{
         types::MarketId,
     },
 };
-use stakehold_raft::{CellId, Cells, journal::Page};
+use stakehold_raft::{CellId, Cells, Grouping, journal::Page};
 
 /// A node as its front ends see it. Many tasks call it concurrently, so methods must be cheap and must not block.
 pub trait Backend: Send + Sync + 'static {
@@ -66,6 +66,11 @@ pub trait Backend: Send + Sync + 'static {
     /// The numbers of records and of retained closed volumes in each local cell's journal.
     fn journal_sizes(&self) -> Vec<(CellId, u64, u64)> {
         Vec::new()
+    }
+
+    /// The division of the cells into Raft groups, if this backend replicates them.
+    fn grouping(&self) -> Option<Grouping> {
+        None
     }
 
     /// The cluster's activity in the last `seconds`.

@@ -22,6 +22,7 @@ use prometheus_client::{
     metrics::MetricType,
     registry::{Registry, Unit},
 };
+use stakehold_raft::Grouping;
 
 pub(crate) use self::format::Format;
 use self::{exchange_api::ExchangeApiMetrics, streams::StreamMetrics};
@@ -240,6 +241,9 @@ impl Collector for Counts {
         self.exchange_api.encode(&mut to)?;
         streams::journals(&mut to, &self.backend.journal_sizes())?;
         node(&mut to, &self.backend.gauges())?;
+        if let Some(grouping) = self.backend.grouping() {
+            groups(&mut to, grouping)?;
+        }
         to.family("actor_restarts", "Actors restarted after a panic", MetricType::Counter, None, &|encoder| {
             for (actor, count) in self.backend.actor_restarts() {
                 encoder.encode_family(&[("actor", actor)])?.encode_counter::<NoLabelSet, _, u64>(&count, None)?;
@@ -299,6 +303,19 @@ impl Counts {
     }
 }
 
+fn groups(to: &mut Encoder<'_>, grouping: Grouping) -> fmt::Result {
+    to.gauge("raft_groups", "Raft groups of the cluster, without that of the meta cell", grouping.count().into())?;
+    to.family("cell_group", "1 for each cell, labelled with its Raft group", MetricType::Gauge, None, &|encoder| {
+        for group in grouping.all() {
+            for cell in grouping.cells_of(group) {
+                let labels = [("cell", cell.to_string()), ("group", group.to_string())];
+                encoder.encode_family(&labels)?.encode_gauge(&1_i64)?;
+            }
+        }
+        Ok(())
+    })
+}
+
 fn node(to: &mut Encoder<'_>, gauges: &Gauges) -> fmt::Result {
     let help = "From proposal to commit on cells this node leads";
     to.family("commit", help, MetricType::Histogram, Some(&Unit::Seconds), &|encoder| {
@@ -316,7 +333,9 @@ fn node(to: &mut Encoder<'_>, gauges: &Gauges) -> fmt::Result {
         gauges.disk_damage,
     )?;
     to.by_cell("leader", "1 if this node leads the cell, with a quorum", gauges, |cell| i64::from(cell.leads))?;
-    to.by_cell("apply_lag", "Entries committed and not applied", gauges, |cell| signed(cell.apply_lag))?;
+    to.by_cell("apply_lag", "Entries committed and not applied in the cell's group", gauges, |cell| {
+        signed(cell.apply_lag)
+    })?;
     to.by_cell("outbox_depth", "Messages to other cells that wait", gauges, |cell| signed(cell.outbox_depth))?;
     let help = "Age of the oldest message that waits for another cell";
     to.family("outbox_age", help, MetricType::Gauge, Some(&Unit::Seconds), &|encoder| {

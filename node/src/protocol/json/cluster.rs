@@ -26,8 +26,7 @@ mirror! {
         node: u16,
         applied: u64,
         committed: u64,
-        /// The state hash at `applied`, in hex. Empty if the state is too large to hash on demand, or has changed since
-        /// a recent hash.
+        /// The state hash at `applied`, in hex. Empty if the state is too large to hash on demand, or is changing.
         digest: String,
         /// The reason, if the replica has halted.
         halted: Option<String>,
@@ -48,6 +47,10 @@ pub struct Outbox {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Cell {
     pub cell: String,
+    /// The cell's Raft group, named after its lowest cell. The cells of a group repeat its leader, term and log
+    /// indexes, so a sum of entries must count each group once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
     pub leader: Option<u16>,
     pub term: u64,
     pub replicas: Vec<Replica>,
@@ -59,6 +62,9 @@ pub struct Status {
     pub cluster: String,
     pub nodes: Vec<Node>,
     pub cells: Vec<Cell>,
+    /// Number of Raft groups, without that of the meta cell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub groups: Option<u16>,
     /// True under `stakehold dev`, whose nodes can be stopped and started. Otherwise absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dev: Option<bool>,
@@ -68,6 +74,7 @@ impl From<ClusterStatus> for Status {
     fn from(status: ClusterStatus) -> Self {
         let cell = |cell: CellView| Cell {
             cell: cell.cell,
+            group: None,
             leader: cell.leader,
             term: cell.term,
             replicas: cell.replicas.into_iter().map(Into::into).collect(),
@@ -77,6 +84,7 @@ impl From<ClusterStatus> for Status {
             cluster: status.cluster,
             nodes: status.nodes.into_iter().map(Into::into).collect(),
             cells: status.cells.into_iter().map(cell).collect(),
+            groups: None,
             dev: None,
         }
     }

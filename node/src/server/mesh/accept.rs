@@ -101,7 +101,7 @@ async fn peer(mesh: &Mesh, connection: Connection, kind: LaneKind, inbound: &Arc
     }
     let Some(lane) = mesh.lane(peer, kind) else { return };
     connection.set_receive_window(VarInt::from_u32(tls::PEER_WINDOW));
-    match greet(connection.clone(), kind, mesh.config.life).await {
+    match greet(connection.clone(), kind, mesh.config.life, lane.groups).await {
         Ok(greeted) => lane.run(greeted, inbound).await,
         Err(error) if error.is_shutdown() => debug!(%address, %peer, %error, "a connection closed during its greeting"),
         Err(error) => {

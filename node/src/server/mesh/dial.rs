@@ -78,7 +78,7 @@ impl Dialler {
         loop {
             let started = Instant::now();
             match self.dial(&mut resolver).await {
-                Ok(connection) => match greet(connection, self.lane.kind, self.life).await {
+                Ok(connection) => match greet(connection, self.lane.kind, self.life, self.lane.groups).await {
                     Ok(greeted) => {
                         let up = Instant::now();
                         self.lane.run(greeted, &self.inbound).await;

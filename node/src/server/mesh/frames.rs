@@ -1,12 +1,13 @@
 //! The wire format of a stream between nodes.
 //!
 //! ```text
-//! hello   "SHM1"  class u8  zero [3]  life u64          once, at the start of a stream
-//! frame   length u32  body                              repeated
+//! hello   "SHM1"  class u8  zero u8  groups u16  life u64    once, at the start of a stream
+//! frame   length u32  body                                   repeated
 //! ```
 //!
 //! Integers are little-endian. `life` is the start time of the sender's process: if two processes claim the same node
-//! id, the newer one wins. Bodies are opaque here; `raft/` and the gateway interpret them.
+//! id, the newer one wins. `groups` is the number of shared Raft groups, or 0 for one per cell, which is the only value
+//! that programs without shared groups accept. Bodies are opaque here; `raft/` and the gateway interpret them.
 
 use bytes::{Buf, Bytes, BytesMut};
 use stakehold_raft::seam::Class;
@@ -21,6 +22,7 @@ const MAGIC: [u8; 4] = *b"SHM1";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Hello {
     pub class: Class,
+    pub groups: Option<u16>,
     pub life: u64,
 }
 
@@ -38,6 +40,7 @@ impl Hello {
         let mut bytes = [0; HELLO_BYTES];
         bytes[..4].copy_from_slice(&MAGIC);
         bytes[4] = self.class as u8;
+        bytes[6..8].copy_from_slice(&self.groups.unwrap_or(0).to_le_bytes());
         bytes[8..].copy_from_slice(&self.life.to_le_bytes());
         bytes
     }
@@ -47,8 +50,9 @@ impl Hello {
     pub fn decode(bytes: [u8; HELLO_BYTES]) -> Result<Self, FrameError> {
         let class = Class::ALL.into_iter().find(|c| *c as u8 == bytes[4]);
         match class {
-            Some(class) if bytes[..4] == MAGIC && bytes[5..8] == [0; 3] => {
-                Ok(Self { class, life: u64::from_le_bytes(std::array::from_fn(|i| bytes[8 + i])) })
+            Some(class) if bytes[..4] == MAGIC && bytes[5] == 0 => {
+                let groups = Some(u16::from_le_bytes([bytes[6], bytes[7]])).filter(|groups| *groups > 0);
+                Ok(Self { class, groups, life: u64::from_le_bytes(std::array::from_fn(|i| bytes[8 + i])) })
             }
             _ => Err(FrameError::Hello),
         }
@@ -161,9 +165,10 @@ mod tests {
 
     #[test]
     fn a_corrupt_hello_is_refused() {
-        let hello = Hello { class: Class::Bulk, life: 1_700_000_000_000 };
+        let hello = Hello { class: Class::Bulk, groups: Some(300), life: 1_700_000_000_000 };
         assert_eq!(Hello::decode(hello.encode()), Ok(hello));
-        for at in [0, 3, 4, 5, 7] {
+        assert_eq!(Hello { groups: None, ..hello }.encode()[5..8], [0; 3], "as older programs expect");
+        for at in [0, 3, 4, 5] {
             let mut bytes = hello.encode();
             bytes[at] = 9;
             assert_eq!(Hello::decode(bytes), Err(FrameError::Hello), "byte {at}");

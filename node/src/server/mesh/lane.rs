@@ -31,6 +31,7 @@ use super::{
     frames::{Deframer, FrameError, HELLO_BYTES, Hello},
     queue::SendQueue,
 };
+use crate::identity::founding::describe_groups;
 
 /// Time allowed for the peer's hello on all streams.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(2);
@@ -89,6 +90,7 @@ impl LaneKind {
 pub(super) struct Greeted {
     connection: Connection,
     life: u64,
+    groups: Option<u16>,
     send: Vec<(Class, SendStream)>,
     receive: Vec<(Class, RecvStream)>,
 }
@@ -138,7 +140,12 @@ impl LaneError {
 }
 
 /// Opens the lane's streams and waits for the peer's.
-pub(super) async fn greet(connection: Connection, kind: LaneKind, life: u64) -> Result<Greeted, LaneError> {
+pub(super) async fn greet(
+    connection: Connection,
+    kind: LaneKind,
+    life: u64,
+    groups: Option<u16>,
+) -> Result<Greeted, LaneError> {
     let classes = kind.classes();
     let greeting = async {
         let mut send = Vec::with_capacity(classes.len());
@@ -147,36 +154,38 @@ pub(super) async fn greet(connection: Connection, kind: LaneKind, life: u64) -> 
             // Raft traffic takes priority over requests under congestion.
             let priority = i32::from(*class == Class::Raft);
             stream.set_priority(priority).map_err(|_| LaneError::Stream)?;
-            stream.write_all(&Hello { class: *class, life }.encode()).await?;
+            stream.write_all(&Hello { class: *class, groups, life }.encode()).await?;
             send.push((*class, stream));
         }
         let mut receive: Vec<(Class, RecvStream)> = Vec::with_capacity(classes.len());
-        let mut peer_life = None;
+        let mut peer = None;
         while receive.len() < classes.len() {
             let mut stream = connection.accept_uni().await?;
             let mut bytes = [0; HELLO_BYTES];
             stream.read_exact(&mut bytes).await?;
             let hello = Hello::decode(bytes)?;
             let known = receive.iter().any(|(c, _)| *c == hello.class);
-            if known || !classes.contains(&hello.class) || peer_life.is_some_and(|l| l != hello.life) {
+            if known || !classes.contains(&hello.class) || peer.is_some_and(|peer| peer != (hello.life, hello.groups)) {
                 return Err(LaneError::Stream);
             }
-            peer_life = Some(hello.life);
+            peer = Some((hello.life, hello.groups));
             receive.push((hello.class, stream));
         }
-        Ok((send, receive, peer_life.unwrap_or_default()))
+        Ok((send, receive, peer.unwrap_or_default()))
     };
-    let (send, receive, life) = match timeout(HELLO_TIMEOUT, greeting).await {
+    let (send, receive, (life, groups)) = match timeout(HELLO_TIMEOUT, greeting).await {
         Ok(greeted) => greeted?,
         Err(_) => return Err(LaneError::Slow),
     };
-    Ok(Greeted { connection, life, send, receive })
+    Ok(Greeted { connection, life, groups, send, receive })
 }
 
 /// The send queues and current session of a lane. It outlives its connections.
 pub(super) struct Lane {
     pub peer: NodeId,
     pub kind: LaneKind,
+    /// From this node's founding record. The peer must have the same.
+    pub groups: Option<u16>,
     frame_max: usize,
     queues: Vec<(Class, Arc<SendQueue>)>,
     /// Incremented for each session. Frames from earlier generations are discarded.
@@ -204,11 +213,12 @@ struct Session {
 }
 
 impl Lane {
-    pub fn new(peer: NodeId, kind: LaneKind, limits: &Limits) -> Self {
+    pub fn new(peer: NodeId, kind: LaneKind, groups: Option<u16>, limits: &Limits) -> Self {
         let queue = |class: &Class| (*class, Arc::new(SendQueue::new(limits.queue_bytes(*class), limits.frame_bytes)));
         Self {
             peer,
             kind,
+            groups,
             frame_max: limits.frame_bytes,
             queues: kind.classes().iter().map(queue).collect(),
             generation: AtomicU64::new(0),
@@ -257,14 +267,25 @@ impl Lane {
     /// Starts a session, replacing the current one, and waits until it ends.
     pub async fn run(self: &Arc<Self>, greeted: Greeted, inbound: &Arc<dyn Inbound>) {
         let connection = greeted.connection.clone();
-        if self.start(greeted, inbound) {
+        if greeted.groups != self.groups {
+            if self.kind == LaneKind::Main {
+                let (theirs, ours) = (describe_groups(greeted.groups), describe_groups(self.groups));
+                warn!(
+                    peer = %self.peer,
+                    "refused a peer that has {theirs}, while this node has {ours}; all nodes need the same founding record"
+                );
+            }
+            // The connection stays open and unused. Closing it could discard this node's hello, from which the peer
+            // learns the reason, and every redial would repeat the warning.
+            connection.closed().await;
+        } else if self.start(greeted, inbound) {
             connection.closed().await;
         }
     }
 
     /// Returns false if the current session belongs to a newer process of the peer.
     fn start(self: &Arc<Self>, greeted: Greeted, inbound: &Arc<dyn Inbound>) -> bool {
-        let Greeted { connection, life, send, receive } = greeted;
+        let Greeted { connection, life, send, receive, .. } = greeted;
         let mut slot = self.session.lock().unwrap_or_else(PoisonError::into_inner);
         if slot.as_ref().is_some_and(|old| old.life > life && old.connection.close_reason().is_none()) {
             warn!(

@@ -172,10 +172,20 @@ impl Mesh {
         peers: BTreeMap<NodeId, String>,
         inbound: Arc<dyn Inbound>,
     ) -> Result<(), MeshError> {
+        self.start_with_groups(peers, None, inbound)
+    }
+
+    /// As [`start`](Self::start). No frame is exchanged with a peer whose founding record has other `groups`.
+    pub(crate) fn start_with_groups(
+        self: &Arc<Self>,
+        peers: BTreeMap<NodeId, String>,
+        groups: Option<u16>,
+        inbound: Arc<dyn Inbound>,
+    ) -> Result<(), MeshError> {
         let mut lanes = BTreeMap::new();
         for peer in peers.keys() {
             for kind in [LaneKind::Main, LaneKind::Bulk] {
-                lanes.insert((*peer, kind), Arc::new(Lane::new(*peer, kind, &self.config.limits)));
+                lanes.insert((*peer, kind), Arc::new(Lane::new(*peer, kind, groups, &self.config.limits)));
             }
         }
         let main = tls::dialler(&self.credentials, ALPN_MESH)?;

@@ -255,7 +255,7 @@ async fn losing_the_bulk_lane_keeps_the_main_lane() {
     let config = tls::dialler(&credentials[0], ALPN_BULK).unwrap();
     let name = crate::identity::pki::node_name(NodeId(2), CLUSTER);
     let connection = one.endpoint.connect_with(config, two.local_addr().unwrap(), &name).unwrap().await.unwrap();
-    let _held = lane::greet(connection, LaneKind::Bulk, NOW).await.unwrap();
+    let _held = lane::greet(connection, LaneKind::Bulk, NOW, None).await.unwrap();
     assert_eq!(next(&mut at_two).await, Event::Disconnected(NodeId(1), vec![Bulk]));
     assert_eq!(next(&mut at_one).await, Event::Disconnected(NodeId(2), vec![Bulk]));
     assert!(one.connected(NodeId(2)) && two.connected(NodeId(1)));
@@ -273,7 +273,7 @@ async fn the_dialler_skips_addresses_of_other_nodes() {
         name: crate::identity::pki::node_name(NodeId(2), CLUSTER),
         address: "n2:7000".into(),
         life: NOW,
-        lane: Arc::new(Lane::new(NodeId(2), LaneKind::Main, &Limits::default())),
+        lane: Arc::new(Lane::new(NodeId(2), LaneKind::Main, None, &Limits::default())),
         inbound: Arc::new(Recorder(unbounded_channel().0)),
     };
     // The peer has moved, and its old address now belongs to another node.

@@ -25,7 +25,7 @@ pub(crate) async fn check(config: &Config) -> Result<Vec<String>, StartError> {
     if config.tls_http {
         http_tls(&credentials)?;
     }
-    let standing = identity::inspect(&config.data, founding.cluster, config.node)?;
+    let standing = identity::inspect(&config.data, founding.cluster, config.node, founding.groups)?;
     check_writable(&config.data)?;
     let holder = RealDisk::holder(&config.data);
     let quic =

@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 use comfy_table::{Cell, Color};
-use stakehold_actors::api::{ApiError, AuditView, CellView, ClusterStatus, LedgerView, Request, Response};
+use stakehold_actors::api::{ApiError, AuditView, LedgerView, Request, Response};
 
 use super::{Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, dev_nodes, local_status, show, unexpected};
 use crate::{
@@ -10,13 +10,16 @@ use crate::{
         ClientError,
         target::{TOKEN_VARIABLE, renew_token},
     },
-    protocol::json::{accounts::OperatorToken, cluster::debt_warning},
+    protocol::json::{
+        accounts::OperatorToken,
+        cluster::{Cell as CellStatus, Outbox, Status, debt_warning},
+    },
 };
 
 #[derive(Debug, Subcommand)]
 pub enum ClusterCommand {
-    /// Show nodes, cells, leaders, lag and outboxes. Before the first quorum, show the node's own state and exit with
-    /// 1.
+    /// Show nodes, cells, groups, leaders, lag and outboxes. Before the first quorum, show the node's own state and
+    /// exit with 1.
     Status,
     /// Issue another operator token. The token is shown only once.
     #[command(after_help = "Example, to replace a leaked token:\n  stakehold ctl cluster token --only")]
@@ -89,9 +92,8 @@ async fn token(session: &Session<'_>, only: bool) -> Result<Output, ClientError>
 }
 
 async fn status(session: &Session<'_>) -> Result<Output, ClientError> {
-    match session.call(Request::Status).await {
-        Ok(Response::Status(status)) => Ok(Output::new(cluster(&status), Response::Status(status))),
-        Ok(other) => Err(unexpected(&other)),
+    match session.client.cluster_status().await {
+        Ok(status) => Ok(Output::with_body(cluster(&status), &status)),
         Err(error @ ClientError::Api(ApiError::Unavailable)) => local_status::read(session).await.ok_or(error),
         Err(error) => Err(error),
     }
@@ -110,7 +112,7 @@ pub async fn audit(session: &Session<'_>, LedgerCommand::Audit: LedgerCommand) -
     }
 }
 
-fn cluster(status: &ClusterStatus) -> String {
+fn cluster(status: &Status) -> String {
     let header = ["Node", "Incarnation", "State", "Leads", "Fsyncs", "Log bytes", "Version", "Note"];
     let mut nodes = show::table(&header, &["Incarnation", "Leads", "Fsyncs", "Log bytes"]);
     for node in &status.nodes {
@@ -127,15 +129,17 @@ fn cluster(status: &ClusterStatus) -> String {
             node.note.clone().unwrap_or_default().into(),
         ]);
     }
-    let mut cells =
-        show::table(&["Cell", "Leader", "Term", "Committed", "Lag", "Outbox", "State"], &["Term", "Committed", "Lag"]);
+    let mut cells = show::table(
+        &["Cell", "Leader", "Term", "Committed", "Lag", "Outbox", "State", "Group"],
+        &["Term", "Committed", "Lag"],
+    );
     for cell in &status.cells {
         cells.add_row(row(cell));
     }
     format!("Cluster {}\n\n{nodes}\n\n{cells}", status.cluster)
 }
 
-fn row(cell: &CellView) -> Vec<Cell> {
+fn row(cell: &CellStatus) -> Vec<Cell> {
     let committed = cell.replicas.iter().map(|replica| replica.committed).max().unwrap_or(0);
     let lag =
         cell.replicas.iter().map(|replica| format!("n{} {}", replica.node, committed.saturating_sub(replica.applied)));
@@ -162,18 +166,19 @@ fn row(cell: &CellView) -> Vec<Cell> {
         join(lag.collect()).into(),
         join(outbox(&cell.outbox)).into(),
         state,
+        cell.group.as_ref().unwrap_or(&cell.cell).into(),
     ]
 }
 
 /// Maximum number of destination cells listed for an outbox. Above it, only the total is shown.
 const OUTBOX_LISTED_MAX: usize = 3;
 
-fn outbox(messages: &[(String, u64)]) -> Vec<String> {
-    let waiting: Vec<_> = messages.iter().filter(|(_, count)| *count > 0).collect();
+fn outbox(messages: &[Outbox]) -> Vec<String> {
+    let waiting: Vec<_> = messages.iter().filter(|queue| queue.waiting > 0).collect();
     if waiting.len() <= OUTBOX_LISTED_MAX {
-        return waiting.iter().map(|(to, count)| format!("→{to}: {count}")).collect();
+        return waiting.iter().map(|queue| format!("→{}: {}", queue.to, queue.waiting)).collect();
     }
-    let all: u64 = waiting.iter().map(|(_, count)| count).sum();
+    let all: u64 = waiting.iter().map(|queue| queue.waiting).sum();
     vec![format!("{all} to {} cells", waiting.len())]
 }
 
@@ -218,11 +223,13 @@ fn units(minor: i128) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::outbox;
+    use super::{Outbox, outbox};
 
     #[test]
     fn an_outbox_to_many_cells_is_summed_up() {
-        let waiting = |cells: u64| -> Vec<_> { (0..=cells).map(|cell| (format!("c{cell}"), cell.min(2))).collect() };
+        let waiting = |cells: u64| -> Vec<_> {
+            (0..=cells).map(|cell| Outbox { to: format!("c{cell}"), waiting: cell.min(2), age_ms: None }).collect()
+        };
         assert!(outbox(&waiting(0)).is_empty());
         assert_eq!(outbox(&waiting(3)), ["→c1: 1", "→c2: 2", "→c3: 2"]);
         assert_eq!(outbox(&waiting(15)), ["29 to 15 cells"]);

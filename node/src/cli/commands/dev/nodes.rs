@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     cli::commands::{
-        init::{self, InitArgs},
+        init::{self, InitArgs, InitOptions},
         replay::FEW_CELLS,
     },
     client::{
@@ -46,11 +46,11 @@ pub struct Secrets {
 }
 
 /// Creates keys and configurations on the first start. Returns the stored secrets.
-pub fn found_once(args: &DevArgs) -> Result<Secrets, String> {
+pub fn found_once(args: &DevArgs, groups: Option<u16>) -> Result<Secrets, String> {
     let path = args.data.join(SECRETS_FILE);
     let failed = |error: std::io::Error| format!("{} cannot be used: {error}.", path.display());
     if let Some(text) = files::read(&path).map_err(failed)? {
-        if let Some(sentence) = cell_count_warning(args) {
+        for sentence in ignored_flags(args, groups) {
             logging::print_error(&sentence);
         }
         return serde_json::from_slice(&text).map_err(|e| {
@@ -71,7 +71,6 @@ pub fn found_once(args: &DevArgs) -> Result<Secrets, String> {
             args.data.display()
         ));
     }
-    files::make_dir(&args.data).map_err(failed)?;
     let init = InitArgs {
         dir,
         renew: false,
@@ -86,20 +85,28 @@ pub fn found_once(args: &DevArgs) -> Result<Secrets, String> {
         tls: args.tls,
         json: false,
     };
-    let made = init::make(&init, SystemClock::default().now_ms(), &SystemEntropy)?;
+    let options = InitOptions { groups, ..InitOptions::default() };
+    let made = init::make_with(&init, &options, SystemClock::default().now_ms(), &SystemEntropy)?;
+    // `init` has created it, but not synced its parent.
+    files::make_dir(&args.data).map_err(failed)?;
     let secrets = Secrets { operator_token: made.operator_token };
     let text = serde_json::to_vec_pretty(&secrets).map_err(|e| e.to_string())?;
     files::create(&path, &text, files::SECRET).map_err(failed)?;
     Ok(secrets)
 }
 
-/// A warning if `--cells` differs from the existing cluster's cell count.
-fn cell_count_warning(args: &DevArgs) -> Option<String> {
-    let asked = args.cells?;
+/// A warning for each of `--cells` and `--groups` that differs from the existing cluster.
+fn ignored_flags(args: &DevArgs, groups: Option<u16>) -> Vec<String> {
     // The nodes report an invalid record when they start.
-    let founding = Founding::load(&args.data.join("cluster/n1/founding.json"), NodeId(1)).ok()?;
-    let (data, cells) = (args.data.display(), founding.cells.count());
-    (cells != asked).then(|| format!("{data} has {cells} cells, and that is fixed; --cells {asked} is ignored."))
+    let Ok(founding) = Founding::load(&args.data.join("cluster/n1/founding.json"), NodeId(1)) else {
+        return Vec::new();
+    };
+    let warning = |name: &str, asked: Option<u16>, count: u16| {
+        let (data, asked) = (args.data.display(), asked.filter(|asked| *asked != count)?);
+        Some(format!("{data} has {count} {name}, and that is fixed; --{name} {asked} is ignored."))
+    };
+    let cells = warning("cells", args.cells, founding.cells.count());
+    cells.into_iter().chain(warning("groups", groups, founding.group_count())).collect()
 }
 
 fn port_or(port: u16, otherwise: u16) -> u16 {
@@ -275,17 +282,23 @@ mod tests {
     }
 
     #[test]
-    fn a_different_cell_count_is_ignored_with_a_warning() {
+    fn other_cells_and_groups_are_ignored_with_a_warning() {
         let home = tempfile::tempdir().unwrap();
         let data = home.path().join("data").display().to_string();
         let asked = |flags: &str| {
             let line = ["dev", "--data", data.as_str()].into_iter().chain(flags.split_whitespace());
             Line::parse_from(line).dev
         };
-        found_once(&asked("--cells 4")).unwrap();
-        assert_eq!((cell_count_warning(&asked("--tls")), cell_count_warning(&asked("--cells 4"))), (None, None));
-        let says = format!("{data} has 4 cells, and that is fixed; --cells 8 is ignored.");
-        assert_eq!(cell_count_warning(&asked("--cells 8")), Some(says));
+        assert!(found_once(&asked("--cells 4"), Some(5)).unwrap_err().starts_with("--groups: 5 groups"));
+        assert!(files::is_unused(home.path()).unwrap());
+        found_once(&asked("--cells 4"), Some(2)).unwrap();
+        assert!(ignored_flags(&asked("--tls"), None).is_empty());
+        assert!(ignored_flags(&asked("--cells 4"), Some(2)).is_empty());
+        let says = [
+            format!("{data} has 4 cells, and that is fixed; --cells 8 is ignored."),
+            format!("{data} has 2 groups, and that is fixed; --groups 3 is ignored."),
+        ];
+        assert_eq!(ignored_flags(&asked("--cells 8"), Some(3)), says);
     }
 
     #[test]
@@ -293,7 +306,7 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         std::fs::write(home.path().join(IDENTITY), "{}").unwrap();
         let line = Line::parse_from(["dev", "--data", home.path().to_str().unwrap()]);
-        let says = found_once(&line.dev).unwrap_err();
+        let says = found_once(&line.dev, None).unwrap_err();
         assert!(says.contains("is the data directory of a node"), "{says}");
         assert_eq!(files::list(home.path()).unwrap().unwrap(), [IDENTITY]);
     }

@@ -2,17 +2,6 @@
 
 use clap::Args;
 
-use super::InitArgs;
-
-// Not a doc comment, which clap would show instead of that of `InitArgs`.
-#[derive(Debug, Args)]
-pub(crate) struct InitCommand {
-    #[command(flatten)]
-    pub args: InitArgs,
-    #[command(flatten)]
-    pub exchange: ExchangePorts,
-}
-
 #[derive(Debug, Default, Args)]
 pub(crate) struct ExchangePorts {
     /// Serve the Betfair-compatible API on this TLS port of the first node, such as 8441; the others use the next

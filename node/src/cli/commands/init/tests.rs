@@ -23,6 +23,13 @@ fn args(dir: &Path, flags: &str) -> InitArgs {
     Line::try_parse_from(line).unwrap().init
 }
 
+fn make_from(dir: &Path, flags: &str) -> Result<Made, String> {
+    let line = ["init", "--dir", dir.to_str().unwrap()].into_iter().chain(flags.split_whitespace());
+    let matches = InitCommand::augment_args(clap::Command::new("init")).get_matches_from(line);
+    let InitCommand { args, options } = clap::FromArgMatches::from_arg_matches(&matches).unwrap();
+    make_with(&args, &options, NOW, &SystemEntropy)
+}
+
 fn text(path: &Path) -> Vec<u8> {
     files::read(path).unwrap().expect("written")
 }
@@ -231,10 +238,7 @@ fn a_fresh_volume_is_an_empty_directory() {
 fn exchange_ports_are_off_unless_given_and_must_not_overlap() {
     let second_node = |flags: &str| {
         let home = tempfile::tempdir().unwrap();
-        let line = ["init", "--dir", home.path().to_str().unwrap()].into_iter().chain(flags.split_whitespace());
-        let matches = InitCommand::augment_args(clap::Command::new("init")).get_matches_from(line);
-        let InitCommand { args, exchange } = clap::FromArgMatches::from_arg_matches(&matches).unwrap();
-        make_with(&args, &exchange, NOW, &SystemEntropy)?;
+        make_from(home.path(), flags)?;
         let api = Config::load(&home.path().join("n2/node.toml"), std::iter::empty(), &[]).unwrap().0.exchange_api;
         Ok::<_, String>([api.listen, api.listen_stream].map(|address| Some(address?.port())))
     };
@@ -242,4 +246,33 @@ fn exchange_ports_are_off_unless_given_and_must_not_overlap() {
     assert_eq!(second_node("--exchange-api-port 8441 --exchange-stream-port 8444"), Ok([Some(8442), Some(8445)]));
     assert!(second_node("--exchange-api-port 8441 --exchange-stream-port 8443").unwrap_err().contains("overlap"));
     assert!(second_node("--exchange-stream-port 65535").unwrap_err().contains("from 1 to 65535"));
+}
+
+#[test]
+fn groups_default_to_one_per_node_and_are_recorded_only_if_shared() {
+    for (flags, format, groups) in [
+        ("", 2, Some(3)),
+        ("--nodes 1", 2, Some(1)),
+        ("--groups 15", 2, Some(15)),
+        ("--groups 16", 1, None),
+        ("--cells 2", 1, None),
+    ] {
+        let home = tempfile::tempdir().unwrap();
+        make_from(home.path(), flags).unwrap();
+        for file in ["n1/founding.json", "n1/data/permit.json"] {
+            let stored: serde_json::Value = serde_json::from_slice(&text(&home.path().join(file))).unwrap();
+            assert_eq!(stored["format"], format, "{flags}: {file}");
+            assert_eq!(stored.get("groups").cloned(), groups.map(|count| json!(count)), "{flags}: {file}");
+        }
+    }
+}
+
+#[test]
+fn an_impossible_number_of_groups_writes_nothing() {
+    let home = tempfile::tempdir().unwrap();
+    for groups in [0, 17] {
+        let says = format!("--groups: {groups} groups: choose between 1 and the number of cells, 16.");
+        assert_eq!(make_from(home.path(), &format!("--groups {groups}")).unwrap_err(), says);
+    }
+    assert!(tree(home.path()).is_empty());
 }
