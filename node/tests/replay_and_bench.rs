@@ -178,3 +178,60 @@ async fn a_flag_or_the_token_of_dev_silences_the_warning_and_its_address_does_no
         assert_eq!(said.starts_with(WARNING), warns, "{said}");
     }
 }
+
+/// Runs a tiny embedded benchmark, which must pass its own checks, and returns its JSON report.
+async fn embedded(line: &str, directory: &Path) -> Value {
+    let line = format!("bench --embedded --json --cells 4 --wallets 20 --markets 4 {line}");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_stakehold"));
+    let output = command.args(line.split(' ')).current_dir(directory).output().await.unwrap();
+    assert!(output.status.success(), "{output:?}");
+    serde_json::from_slice(&output.stdout).unwrap()
+}
+
+/// A count summed over the phases of a report.
+fn total(report: &Value, field: &str) -> u64 {
+    ["before", "during", "after"].iter().map(|phase| report[phase][field].as_u64().unwrap()).sum()
+}
+
+#[tokio::test]
+async fn each_rate_is_offered_in_full_and_plotted() {
+    let directory = tempfile::tempdir().unwrap();
+    let line = "--groups 1 --to-leader --rate 40,80 --batch 2 --warm-up 0 --duration 500ms --plot plot.svg";
+    let report = embedded(line, directory.path()).await;
+    assert!(report["groups"] == 1 && report["tokens"] == "account", "{report}");
+    for (run, calls) in [(&report["runs"][0], 10), (&report["runs"][1], 20)] {
+        assert!(run["calls"] == calls && run["found"] == 2 * calls, "{report}");
+    }
+    assert_eq!(std::fs::read_to_string(directory.path().join("plot.svg")).unwrap().matches("<circle").count(), 4);
+}
+
+#[tokio::test]
+async fn a_surge_has_twenty_times_the_calls_and_cancels_resting_orders() {
+    let report = embedded("--mode surge --max-rate 100 --warm-up 0 --duration 500ms", Path::new(".")).await;
+    assert_eq!(["before", "during", "after"].map(|phase| report[phase]["calls"].clone()), [5, 100, 5], "{report}");
+    assert!(report["cancels"]["served"] == 10 && report["found"] == 110 && report["groups"] == 3, "{report}");
+}
+
+#[tokio::test]
+async fn a_settled_markets_bets_are_found_again() {
+    let shell = Shell::new().await;
+    let line = "bench --mode settle --bets 205 --wallets 20 --markets 3 --rate 50 --warm-up 0 --duration 200ms --json";
+    let (code, report, said) = shell.run(line, b"").await;
+    assert!(code == Some(0) && said.contains("Revoking the tokens of 20 accounts."), "{said}");
+    let report: Value = serde_json::from_slice(&report).unwrap();
+    assert_eq!(report["found"], 205 + total(&report, "acknowledged"), "{report}");
+    assert!(report["play_money"]["markets_voided"] == 3 && shell.audit().await.commission > 0, "{report}");
+}
+
+#[tokio::test]
+async fn bets_survive_the_death_of_their_leader() {
+    let report = embedded("--mode failover --groups 1 --rate 50 --warm-up 0 --duration 3s", Path::new(".")).await;
+    assert!(report.to_string().contains("BROKEN_CONNECTION") && report["pause_ms"].is_f64(), "{report}");
+    assert!(total(&report, "calls") == 150 && report["found"] == total(&report, "acknowledged"), "{report}");
+}
+
+#[tokio::test]
+async fn memory_is_read_after_filing_and_filed_bets_are_found_again() {
+    let report = embedded("--mode memory --rounds 1 --bets 60", Path::new(".")).await;
+    assert!(report["found"] == 240 && report["rounds"][0]["rss_mb_per_node"].as_f64() > Some(1.0), "{report}");
+}

@@ -17,7 +17,7 @@ use std::{
 use clap::{Parser, Subcommand};
 
 use self::commands::{
-    bench::{self, BenchArgs},
+    bench::{self, BenchCommand},
     completions::{self, CompletionsArgs},
     ctl::{self, CtlArgs},
     dev::{self, DevCommand},
@@ -60,7 +60,7 @@ enum Command {
     Ctl(Box<CtlArgs>),
     Health(HealthArgs),
     Replay(ReplayArgs),
-    Bench(BenchArgs),
+    Bench(Box<BenchCommand>),
     /// Copy the event stream to another system.
     #[command(subcommand)]
     Sink(SinkCommand),
@@ -86,7 +86,7 @@ pub fn run() -> ExitCode {
         Command::Ctl(args) => return on_runtime(ctl::run(*args, &SystemEntropy)),
         Command::Health(args) => on_runtime(health::run(&args)),
         Command::Replay(args) => on_runtime(replay::run(&args)),
-        Command::Bench(args) => on_runtime(bench::run(&args)),
+        Command::Bench(command) => on_runtime(bench::run_command(&command)),
         Command::Sink(command) => on_runtime(sink::run(&command)),
         Command::Completions(args) => completions::run(&args),
     };

@@ -14,7 +14,7 @@ use clap::Args;
 use futures::FutureExt as _;
 use indicatif::{ProgressBar, ProgressStyle};
 use stakehold_actors::api::{Request, Response};
-use stakehold_raft::{Cells, seam::Entropy as _};
+use stakehold_raft::{Cells, Grouping, seam::Entropy as _};
 use tokio::time::timeout;
 
 use super::ctl;
@@ -27,7 +27,7 @@ use crate::{
     },
     sys::{files, signals, world::SystemEntropy},
     tools::{
-        harness::Cluster,
+        harness::{Cluster, Layout},
         recording::{
             find::{Input, STDIN, find},
             generate::{Shape, generate},
@@ -338,13 +338,21 @@ pub async fn until_asked_to_leave<T>(work: impl Future<Output = Result<T, String
 /// # Errors
 /// If `cells` is invalid or the cluster does not start.
 pub async fn embedded(cells: u16) -> Result<Cluster, String> {
-    embedded_with(cells, &[]).await
+    embedded_with(cells, None, &[]).await
 }
 
-pub(super) async fn embedded_with(cells: u16, settings: &[(&str, &str)]) -> Result<Cluster, String> {
-    Cells::new(cells).map_err(|error| format!("--cells: {error}."))?;
+pub(super) async fn embedded_with(
+    cells: u16,
+    groups: Option<u16>,
+    settings: &[(&str, &str)],
+) -> Result<Cluster, String> {
+    let valid = Cells::new(cells).map_err(|error| format!("--cells: {error}."))?;
+    if let Some(groups) = groups {
+        Grouping::new(valid, groups).map_err(|error| format!("--groups: {error}."))?;
+    }
     let program = std::env::current_exe().map_err(|error| format!("This program's own file is not known: {error}."))?;
-    Cluster::start_with_cells(&program, 3, Some(cells), settings).await.map_err(|error| error.to_string())
+    let layout = Layout { nodes: 3, cells: Some(cells), groups };
+    Cluster::start_with_layout(&program, layout, settings).await.map_err(|error| error.to_string())
 }
 
 /// A run id below 2^42. It is random, so that concurrent runs do not share accounts.

@@ -8,6 +8,7 @@ use stakehold_raft::ids::CellId;
 use super::{run::Target, setup::insist};
 use crate::{
     client::{ClientError, cluster::Exchange},
+    protocol::cell_name,
     tools::harness::Usage,
 };
 
@@ -51,15 +52,23 @@ impl Counters {
         (!missing.is_empty()).then(sentence)
     }
 
-    pub fn commits(&self) -> u64 {
-        let committed = |cell: &CellView| cell.replicas.iter().map(|r| r.committed).max();
-        self.status.cells.iter().filter_map(committed).sum()
-    }
-
-    /// Number of cells, excluding the meta cell.
-    pub fn cells(&self) -> u16 {
-        let meta = CellId::META.to_string();
-        self.status.cells.iter().filter(|cell| cell.cell != meta).count() as u16
+    /// Log entries committed since `before`. The cells of a group report the same log, which must count once. If the
+    /// number of `groups` is unknown, a log is recognised by its leader, its term and its index in both samples.
+    pub fn commits(&self, before: &Self, groups: Option<u16>) -> u64 {
+        let committed = |cell: &CellView| cell.replicas.iter().map(|replica| replica.committed).max();
+        let names_a_group = |cell: &CellView| {
+            cell_name::parse(&cell.cell)
+                .zip(groups)
+                .is_none_or(|(cell, groups)| cell == CellId::META || cell.0 < groups)
+        };
+        let cells = before.status.cells.iter().zip(&self.status.cells).filter(|(_, now)| names_a_group(now));
+        let mut logs: Vec<_> =
+            cells.filter_map(|(then, now)| Some((now.leader, now.term, committed(then)?, committed(now)?))).collect();
+        if groups.is_none() {
+            logs.sort_unstable();
+            logs.dedup();
+        }
+        logs.into_iter().map(|(_, _, then, now)| now.saturating_sub(then)).sum()
     }
 
     pub fn cpu_us(&self) -> Option<u64> {
@@ -67,7 +76,17 @@ impl Counters {
     }
 }
 
-async fn fetch_status(exchange: &dyn Exchange) -> Result<ClusterStatus, ClientError> {
+pub(super) fn rss_mb_per_node(usage: &[Usage]) -> f64 {
+    usage.iter().map(|node| node.rss_bytes).sum::<u64>() as f64 / usage.len().max(1) as f64 / 1e6
+}
+
+/// Number of cells, excluding the meta cell.
+pub(super) fn cell_count(status: &ClusterStatus) -> u16 {
+    let meta = CellId::META.to_string();
+    status.cells.iter().filter(|cell| cell.cell != meta).count() as u16
+}
+
+pub(super) async fn fetch_status(exchange: &dyn Exchange) -> Result<ClusterStatus, ClientError> {
     match insist(exchange, Request::Status).await? {
         Response::Status(status) => Ok(*status),
         _ => Err(ClientError::Protocol("The cluster answered a question for its status with something else.".into())),
@@ -76,6 +95,8 @@ async fn fetch_status(exchange: &dyn Exchange) -> Result<ClusterStatus, ClientEr
 
 #[cfg(test)]
 mod tests {
+    use stakehold_actors::api::ReplicaView;
+
     use super::*;
 
     fn counters(nodes: [(bool, u64); 2]) -> Counters {
@@ -92,6 +113,20 @@ mod tests {
         let nodes = (1..).zip(nodes).map(node).collect();
         let status = ClusterStatus { cluster: String::new(), nodes, cells: Vec::new() };
         Counters { status, usage: None, own: Usage::default() }
+    }
+
+    #[test]
+    fn a_shared_log_counts_once() {
+        let [before, after] = [[0; 4], [10, 7, 10, 7]].map(|indexes| {
+            let mut counters = counters([(true, 0); 2]);
+            for (cell, committed) in (0..).map(|n| CellId(n).to_string()).zip(indexes) {
+                let replicas =
+                    vec![ReplicaView { node: 1, applied: 0, committed, digest: String::new(), halted: None }];
+                counters.status.cells.push(CellView { cell, leader: Some(1), term: 1, replicas, outbox: Vec::new() });
+            }
+            counters
+        });
+        assert_eq!([Some(2), Some(4), None].map(|groups| after.commits(&before, groups)), [17, 34, 17]);
     }
 
     #[test]

@@ -48,7 +48,7 @@ impl Access {
         Ok(Self { nodes, tls, operator: Client::http(target)?, headers: BTreeMap::new() })
     }
 
-    pub(super) async fn log_in_all(self, workload: &Workload, progress: &Progress<'_>) -> Result<Self, ClientError> {
+    pub async fn log_in_all(self, workload: &Workload, progress: &Progress<'_>) -> Result<Self, ClientError> {
         let mut logins = stream::iter(1..=workload.wallets)
             .map(|n| self.log_in(workload.account(n)))
             .buffer_unordered(LOGINS_AT_ONCE);
@@ -77,8 +77,12 @@ impl Access {
         ))
     }
 
-    pub(super) async fn connect(&self, client: usize) -> io::Result<Connection> {
-        let address = self.nodes[client % self.nodes.len()];
+    pub(super) fn nodes(&self) -> usize {
+        self.nodes.len()
+    }
+
+    pub(super) async fn connect(&self, node: usize) -> io::Result<Connection> {
+        let address = self.nodes[node % self.nodes.len()];
         let socket = TcpStream::connect(address).await?;
         socket.set_nodelay(true)?;
         let stream = Box::new(self.tls.connect(address.ip().into(), socket).await?);
@@ -92,7 +96,7 @@ impl Access {
     }
 }
 
-pub(super) struct Connection {
+pub(crate) struct Connection {
     stream: Box<TlsStream<TcpStream>>,
     host: String,
     request: String,

@@ -40,8 +40,9 @@ pub struct Connection {
     request: String,
     body: String,
     answer: Vec<u8>,
-    /// The constant parts of the request head, before and after the market id.
-    head: [String; 2],
+    /// The constant part of the request head, between the market id and the token.
+    head: String,
+    token: String,
 }
 
 impl Connection {
@@ -52,20 +53,21 @@ impl Connection {
     pub async fn open(address: &str, token: &str) -> io::Result<Self> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
-        let head = [
-            "POST /v1/markets/".to_owned(),
-            format!(
-                "/orders HTTP/1.1\r\nhost: {address}\r\nauthorization: Bearer {token}\r\n\
-                 content-type: application/json\r\ncontent-length: "
-            ),
-        ];
+        let head =
+            format!("/orders HTTP/1.1\r\nhost: {address}\r\ncontent-type: application/json\r\nauthorization: Bearer ");
         Ok(Self {
             stream,
             request: String::with_capacity(1024),
             body: String::with_capacity(512),
             answer: Vec::with_capacity(4096),
             head,
+            token: token.to_owned(),
         })
+    }
+
+    /// Sets the token of the following requests.
+    pub(super) fn set_token(&mut self, token: &str) {
+        token.clone_into(&mut self.token);
     }
 
     /// Places one request's orders and waits for the response.
@@ -102,8 +104,9 @@ impl Connection {
         }
         body.push('}');
         self.request.clear();
-        let [before, after] = &self.head;
-        let _ = write!(self.request, "{before}{}{after}{}\r\n\r\n{body}", bet.market, body.len());
+        let (market, head, token, length) = (bet.market, &self.head, &self.token, body.len());
+        let _ =
+            write!(self.request, "POST /v1/markets/{market}{head}{token}\r\ncontent-length: {length}\r\n\r\n{body}");
     }
 }
 

@@ -1,9 +1,11 @@
 //! The load generator: measures a cluster's throughput, latency and cost per bet.
 //!
-//! - [`workload`]: generates the bets. [`setup`] creates their wallets and markets.
-//! - [`run`]: runs the clients and verifies the acknowledged bets.
-//! - [`transport`]: sends a bet natively, or with the clients in [`http`] and [`exchange_api`].
-//! - [`counters`]: samples the cluster's counters. [`report`] holds the results.
+//! - [`run`]: the entry point for other crates. `modes` has one module for each measurement that `bench` offers.
+//! - [`workload`]: generates the bets. [`setup`] creates their wallets and markets, and `tokens` their tokens.
+//! - `load`: sends the bets in a closed or an open loop, and keeps a `sample` of each call. `fill` fills one market.
+//! - `transport`: sends one call natively, or with the clients in [`http`] and `exchange_api`.
+//! - `verify`: finds the acknowledged bets again and audits the books.
+//! - `counters`: samples the cluster's counters. [`report`] holds the results, and `plot` draws them.
 //! - [`feed`]: measures the latency of a market's feed instead.
 //!
 //! Starting a cluster is the job of [`harness`](super::harness).
@@ -11,9 +13,19 @@
 mod counters;
 pub(crate) mod exchange_api;
 pub mod feed;
+mod fill;
 pub mod http;
+pub(crate) mod load;
+pub(crate) mod modes;
+pub(crate) mod plot;
 pub mod report;
 pub mod run;
+mod sample;
 pub mod setup;
-mod transport;
+pub(crate) mod tokens;
+pub(crate) mod transport;
+pub(crate) mod verify;
 pub mod workload;
+
+#[cfg(test)]
+mod tests;

@@ -4,6 +4,8 @@ use std::{collections::BTreeMap, fmt};
 
 use serde::Serialize;
 
+use super::{sample::Latency, verify::Checks};
+
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Report {
     pub mode: String,
@@ -14,7 +16,7 @@ pub struct Report {
     pub seconds: f64,
     /// Counts only bets that were acknowledged during the measurement and verified afterwards.
     pub bets_per_second: f64,
-    /// Request latency, from sending to the complete response.
+    /// Request latency, from sending to the complete response. An open loop measures from the intended time.
     pub p50_ms: f64,
     pub p90_ms: f64,
     pub p99_ms: f64,
@@ -33,7 +35,7 @@ pub struct Report {
     pub client_cpu_us_per_bet: f64,
     pub fsyncs_per_bet: f64,
     pub log_bytes_per_bet: f64,
-    /// Log entries committed in all cells.
+    /// Log entries committed in all Raft groups.
     pub commits_per_bet: f64,
     pub rss_mb_per_node: Option<f64>,
     pub cells: u16,
@@ -46,6 +48,13 @@ pub struct Report {
     pub notes: Vec<String>,
 }
 
+impl Report {
+    pub(crate) fn checks(&self) -> Checks {
+        let Self { acknowledged, found, unasked, audit_sum, conserved, .. } = *self;
+        Checks { acknowledged, found, unasked, audit_sum, conserved, notes: self.notes.clone() }
+    }
+}
+
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(
@@ -53,15 +62,8 @@ impl fmt::Display for Report {
             "{:.0} bets/s over {} with {} clients, {} a call, for {:.1} s",
             self.bets_per_second, self.mode, self.clients, self.batch, self.seconds
         )?;
-        writeln!(
-            f,
-            "p50 {:.2} ms, p90 {:.2} ms, p99 {:.2} ms, p99.9 {:.2} ms",
-            self.p50_ms, self.p90_ms, self.p99_ms, self.p999_ms
-        )?;
-        writeln!(f, "{} acknowledged, {} of them found again", self.acknowledged, self.found)?;
-        if self.unasked > 0 {
-            writeln!(f, "{} could not be asked for again", self.unasked)?;
-        }
+        let Self { p50_ms, p90_ms, p99_ms, p999_ms, .. } = *self;
+        writeln!(f, "{}", Latency { p50_ms, p90_ms, p99_ms, p999_ms })?;
         for (code, count) in &self.refused {
             writeln!(f, "{count} refused: {code}")?;
         }
@@ -81,10 +83,6 @@ impl fmt::Display for Report {
         if let Some(rss) = self.rss_mb_per_node {
             writeln!(f, "{rss:.0} MB a node")?;
         }
-        for note in &self.notes {
-            writeln!(f, "{note}")?;
-        }
-        let verdict = if self.conserved { "money is conserved" } else { "MONEY IS NOT CONSERVED" };
-        write!(f, "audit: all accounts add up to {}, {verdict}", self.audit_sum)
+        self.checks().fmt(f)
     }
 }

@@ -9,7 +9,10 @@ use stakehold_actors::{
 };
 use tokio::time::{Instant, sleep};
 
-use super::workload::{FUNDS, RUNNERS, WALLETS_SPAN, Workload};
+use super::{
+    run::Progress,
+    workload::{FUNDS, RUNNERS, WALLETS_SPAN, Workload},
+};
 use crate::client::{
     ClientError,
     cluster::{Exchange, is_transient},
@@ -24,10 +27,18 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 /// # Errors
 /// Returns a permanent error immediately, and a transient one after 60 s.
 pub async fn insist(exchange: &dyn Exchange, request: Request) -> Result<Response, ClientError> {
+    retry(|| exchange.call(request.clone())).await
+}
+
+/// As [`insist`], for any idempotent operation.
+pub(super) async fn retry<T, F>(mut attempt: impl FnMut() -> F) -> Result<T, ClientError>
+where
+    F: Future<Output = Result<T, ClientError>>,
+{
     let started = Instant::now();
     let mut pause = Duration::from_millis(5);
     loop {
-        match exchange.call(request.clone()).await {
+        match attempt().await {
             Err(error) if is_transient(&error) && started.elapsed() < RETRY_TIMEOUT => {
                 sleep(pause).await;
                 pause = (pause * 2).min(Duration::from_millis(500));
@@ -74,6 +85,19 @@ pub async fn set_up(
     Ok(workload)
 }
 
+/// As [`set_up`], as one phase of a run.
+pub(crate) async fn set_up_with_progress(
+    exchange: &dyn Exchange,
+    run: u64,
+    seed: u64,
+    wallets: u64,
+    markets: u32,
+    progress: &Progress<'_>,
+) -> Result<Workload, ClientError> {
+    set_up(exchange, run, seed, wallets, markets, &|done, total| progress("setting up", done * 1000 / total.max(1)))
+        .await
+}
+
 async fn fund_wallet(exchange: &dyn Exchange, workload: &Workload, n: u64) -> Result<(), ClientError> {
     let account = workload.account(n);
     let create = Request::CreateAccount { account, name: format!("bench {n}") };
@@ -92,7 +116,7 @@ pub(crate) fn explain_taken(account: AccountId, error: ClientError) -> ClientErr
     }
 }
 
-async fn open_market(exchange: &dyn Exchange, run: u64, n: u64) -> Result<MarketId, ClientError> {
+pub(super) async fn open_market(exchange: &dyn Exchange, run: u64, n: u64) -> Result<MarketId, ClientError> {
     let definition = MarketDefinition {
         name: format!("bench {n}"),
         // One event per market, so that markets spread over the cells.
@@ -116,6 +140,6 @@ async fn open_market(exchange: &dyn Exchange, run: u64, n: u64) -> Result<Market
     Ok(market)
 }
 
-fn reference(text: &str) -> Reference {
+pub(super) fn reference(text: &str) -> Reference {
     Reference::new(text).expect("short visible ASCII")
 }
