@@ -53,7 +53,7 @@ pub fn explain(plan: &Plan, events: &[Event], violation: &Violation) -> Story {
     let cells = Cells::new(plan.setup.cells).expect("the plan was checked");
     let end = events.iter().position(|event| event.kind == "violation").map_or(events.len(), |at| at + 1);
     let events = &events[..end];
-    let subject = Subject::new(cells, events, violation);
+    let subject = Subject::new(cells, plan.setup.grouping(), events, violation);
     let teller = Teller::new(plan, events);
     let mut candidates: Vec<(u32, usize)> =
         events.iter().enumerate().map(|(at, event)| (weight(&subject, &teller, at, event), at)).collect();

@@ -80,6 +80,11 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     }
     profile.nodes = wish.nodes.unwrap_or(profile.nodes);
     profile.cells = wish.cells.unwrap_or(profile.cells);
+    if let Some(groups) = &mut profile.groups {
+        *groups = profile.cells.min(*groups);
+        // No older program can run such a cluster.
+        profile.upgrade = Some(Upgrade::Over);
+    }
     profile.clients = wish.clients.unwrap_or(profile.clients);
     let long_ms = profile.until_ms.max(LONG_DAY_MS);
     profile.until_ms = wish.until_ms.unwrap_or(profile.until_ms);

@@ -12,6 +12,7 @@ use std::num::NonZeroU32;
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::{api::Request, domain::format};
+use stakehold_raft::{Cells, grouping::Grouping};
 
 pub use self::{
     fault::Fault,
@@ -40,6 +41,10 @@ pub struct Setup {
     pub choices: u64,
     pub nodes: u16,
     pub cells: u16,
+    /// The number of Raft groups, in a cluster that is founded in the newest format. None: one per cell, and cells
+    /// begin in the first format.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub groups: Option<u16>,
     pub clients: u16,
     /// When faults stop and everything must come to rest, in virtual milliseconds.
     pub until_ms: u64,
@@ -82,6 +87,8 @@ pub struct Setup {
 
 /// The largest cluster. The smallest has one node; two are refused, as `stakehold init` refuses them.
 pub const NODES_MAX: u16 = 63;
+/// The newest format of the first program whose cells can share Raft groups.
+const GROUPS_FORMAT: u16 = 11;
 /// Timers are not off by more thousandths than this.
 const DRIFT_MAX: u32 = 500;
 /// The longest run, and the longest rest after it: a hundred virtual days.
@@ -90,6 +97,13 @@ const MS_MAX: u64 = 100 * 86_400_000;
 const US_MAX: u64 = 60_000_000;
 
 impl Setup {
+    /// # Panics
+    /// Panics if the setup does not pass [`check`](Self::check).
+    pub fn grouping(&self) -> Grouping {
+        let cells = Cells::new(self.cells).expect("the plan was checked");
+        Grouping::new(cells, self.groups.unwrap_or(self.cells)).expect("the plan was checked")
+    }
+
     /// Whether nothing but faults gets in the way: nothing seldom happens, and nothing is narrow.
     pub fn is_smooth(&self) -> bool {
         self.seldom == 0 && !self.is_narrow()
@@ -108,6 +122,12 @@ impl Setup {
         let range = |(least, most): (u64, u64)| least <= most && most <= US_MAX;
         if !(matches!(nodes, 1 | 3..=NODES_MAX) && cells.is_power_of_two() && *cells <= 1_024) {
             return Err(format!("{nodes} nodes and {cells} cells are no cluster"));
+        }
+        if self.groups.is_some_and(|groups| !(1..=*cells).contains(&groups)) {
+            return wrong("`groups` is from 1 to the number of cells");
+        }
+        if self.groups.is_some() && self.knows < GROUPS_FORMAT {
+            return wrong(&format!("with `groups`, `knows` is at least {GROUPS_FORMAT}"));
         }
         if tuning.replicas.is_some_and(|replicas| replicas < 3 || replicas.is_multiple_of(2)) {
             return wrong("`replicas` is an odd number, three at least");
@@ -375,6 +395,9 @@ mod tests {
             let what = What::Fault(Fault::Retune { node: 1, heartbeat_ms, election_ms });
             Plan { setup: plan.setup.clone(), steps: vec![Step { at: 0, what }] }.to_string()
         };
+        let grouped = |groups, knows| {
+            Plan { setup: Setup { groups: Some(groups), knows, ..plan.setup.clone() }, steps: vec![] }.to_string()
+        };
         for (text, part) in [
             ("", "it is empty"),
             ("{}", "line 1"),
@@ -382,6 +405,9 @@ mod tests {
             (stranger.as_str(), "a step names another"),
             (&retuned(100, (250, 501)), "the longest of any node"),
             (&retuned(100, (200, 500)), "no node starts"),
+            (&grouped(0, format::NEWEST), "`groups` is from 1"),
+            (&grouped(5, format::NEWEST), "`groups` is from 1"),
+            (&grouped(2, format::FIRST), "with `groups`"),
             (&text.replacen("\"format\":1", "\"format\":2", 1), "format 2"),
         ] {
             let error = Plan::parse(text).unwrap_err().to_string();

@@ -115,6 +115,7 @@ fn said(setup: &Setup) -> Vec<(&'static str, String)> {
     let mut said = vec![
         ("nodes", setup.nodes.to_string()),
         ("cells", setup.cells.to_string()),
+        ("Raft groups", setup.grouping().count().to_string()),
         ("clients", setup.clients.to_string()),
         (
             "wires",

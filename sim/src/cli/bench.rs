@@ -70,6 +70,7 @@ fn rows() -> [Row; 4] {
         scenario: scenario.into(),
         nodes,
         cells,
+        groups: None,
         clients: Some(32),
         rate,
         until,

@@ -36,6 +36,10 @@ pub struct What {
     /// Number of cells: a power of two up to 64.
     #[arg(long)]
     pub cells: Option<u16>,
+    /// Number of Raft groups that the cells share; a seed with fewer cells gets one per cell. All nodes then run the
+    /// newest program.
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=64))]
+    pub groups: Option<u16>,
     /// Number of clients.
     #[arg(long)]
     pub clients: Option<u16>,
@@ -131,6 +135,9 @@ impl What {
         {
             bail!("{cells} cells: choose a power of two from 1 to 64");
         }
+        if let Some((groups, cells)) = self.groups.zip(self.cells).filter(|(groups, cells)| groups > cells) {
+            bail!("{groups} groups: choose at most the number of cells, {cells}");
+        }
         if self.clients == Some(0) {
             bail!("without clients nothing happens: choose at least one");
         }
@@ -143,7 +150,8 @@ impl What {
             faults: self.faults.as_deref().map(kinds).transpose()?,
         };
         self.bug()?;
-        let mut plan = generate::plan(scenario, seed, &wish);
+        let mut plan =
+            generate::plan_of(scenario, seed, &wish, |profile, _| profile.groups = self.groups.or(profile.groups));
         let mut named = wish.faults.iter().filter(|kinds| **kinds != KINDS).flatten();
         if plan.setup.nodes == 1
             && let Some(kind) = named.find(|kind| kind.needs_peers())
@@ -172,6 +180,7 @@ impl What {
         };
         add("nodes", self.nodes.map(|n| n.to_string()));
         add("cells", self.cells.map(|n| n.to_string()));
+        add("groups", self.groups.map(|n| n.to_string()));
         add("clients", self.clients.map(|n| n.to_string()));
         add("rate", self.rate.map(|n| n.to_string()));
         add("until", self.until.map(|n| n.to_string()));
@@ -324,6 +333,22 @@ mod tests {
         assert_eq!(more(&["--bug", "a.b"]), None);
         assert_eq!(more(&["--nodes", "5", "--bug", "a.b"]), Some("--nodes 5".into()));
         assert_eq!(more(&["--scenario", "quiet-day"]), Some("--scenario quiet-day".into()));
+    }
+
+    #[test]
+    fn groups_override_the_scenario_and_never_outnumber_the_cells() {
+        let what = |args: &str| <Only as clap::Parser>::parse_from(format!("sim --until 1 {args}").split(' ')).what;
+        for (args, groups) in [
+            ("--cells 4", None),
+            ("--scenario rolling-upgrade --groups 9", Some(4)),
+            ("--scenario shared-groups --cells 64 --groups 20", Some(20)),
+            ("--scenario shared-groups --cells 1", Some(1)),
+        ] {
+            let setup = what(args).plan(1).unwrap().setup;
+            assert_eq!((setup.groups, setup.check()), (groups, Ok(())), "{args}");
+        }
+        assert!(what("--cells 2 --groups 3").plan(1).is_err());
+        assert_eq!(what("--groups 3").more().unwrap(), "--groups 3 --until 1");
     }
 
     #[test]

@@ -210,6 +210,8 @@ impl Run {
         let ids: Vec<NodeId> = (1..=setup.nodes).map(NodeId).collect();
         let config = HostConfig {
             extra: vec![CellId::META],
+            groups: setup.groups,
+            found_in_newest_format: setup.groups.is_some(),
             congested_at: CONGESTED_AT,
             snapshot_stall: SNAPSHOT_STALL,
             // Oracles take the placement from here, and that depends on how many replicas there are.

@@ -4,56 +4,46 @@
 //! The observer is thread-local, so a thread can have only one run at a time.
 
 mod clocks;
+mod entries;
 mod hooks;
+mod shared;
 
 use std::{
     cell::{Cell as StdCell, RefCell},
-    collections::{BTreeMap, BTreeSet, VecDeque},
-    panic::{AssertUnwindSafe, catch_unwind},
+    collections::{BTreeMap, BTreeSet},
     rc::Rc,
     sync::Once,
 };
 
 use stakehold_actors::{
     api::{AuditView, Request},
-    domain::{cell::Cell, command::Command, types::MarketId},
+    domain::types::MarketId,
 };
-use stakehold_raft::{
-    CellId, Cells, NodeId,
-    machine::Stamp,
-    meta::{MetaCommand, MetaOr, WithMeta},
-    points::{self, Witness},
-    replica::{Applied, Batch, Item},
-};
+use stakehold_raft::{CellId, Cells, NodeId, grouping::Grouping, machine::Stamp, points};
 use tokio::runtime::TaskMeta;
 use xxhash_rust::xxh3::xxh3_64;
 
-use self::clocks::Clocks;
+use self::{clocks::Clocks, entries::Log};
 use super::{
     checks::{
         answers::Answers,
         durability::Memory,
         i8_reads::Reads,
-        i8_verdicts::{Verdicts, funded_across},
+        i8_verdicts::Verdicts,
         overdue::Overdue,
         requests::{Asked, commands_of, once},
     },
     coverage::Coverage,
-    entry_text,
     node::tuned_cell,
-    run::i7_replicas::same,
 };
 use crate::{
-    books::{Books, Entry},
+    books::Books,
     oracles::{Oracles, Violation},
     overlay,
     plan::Setup,
     table::Table,
     trace::Trace,
 };
-
-/// Applied entries of which what they did is kept, per cell, to compare other replicas with.
-const KEPT: usize = 512;
 
 thread_local! {
     static WATCH: RefCell<Option<Rc<Watch>>> = const { RefCell::new(None) };
@@ -105,20 +95,11 @@ pub fn last_panic() -> Option<String> {
     LAST_PANIC.take()
 }
 
-/// The committed log of one cell.
-#[derive(Default)]
-struct Log {
-    /// Term and hash of each entry, from index 0 on.
-    entries: Vec<(u64, u64)>,
-    /// What the last ones did, with the index of the first.
-    did: VecDeque<Applied<Cell>>,
-    did_from: u64,
-}
-
 pub struct Watch {
     /// Virtual microseconds: the beginning of the window that is being run.
     pub now_us: StdCell<u64>,
     pub node: StdCell<Option<NodeId>>,
+    grouping: Grouping,
     clock_ms: StdCell<u64>,
     clocks: RefCell<Clocks>,
     mistake: Option<String>,
@@ -164,6 +145,7 @@ struct ReplicaEntry {
 }
 
 struct Committed {
+    /// By Raft group.
     logs: BTreeMap<CellId, Log>,
     books: Books,
     oracles: Oracles,
@@ -205,6 +187,7 @@ impl Watch {
         let watch = Rc::new(Self {
             now_us: StdCell::new(0),
             node: StdCell::new(None),
+            grouping: setup.grouping(),
             clock_ms: StdCell::new(0),
             clocks: RefCell::default(),
             mistake: setup.mistake.clone(),
@@ -329,9 +312,9 @@ impl Watch {
         look(&self.committed.borrow().verdicts)
     }
 
-    /// How many entries of the cell are committed, as far as anybody has seen.
+    /// The number of entries that any replica of the cell's group has applied.
     pub fn committed(&self, cell: CellId) -> u64 {
-        self.committed.borrow().logs.get(&cell).map_or(0, |log| log.entries.len() as u64)
+        self.committed.borrow().logs.get(&self.grouping.group_of(cell)).map_or(0, Log::next_index)
     }
 
     /// Whether a node has found no room, since then, for what it asked again; or a cell for something that may have been
@@ -385,14 +368,16 @@ impl Watch {
         self.last_full.borrow().values().any(|at| is_then(*at))
     }
 
-    /// A replica is to halt at its next entry.
+    /// The node's replica of the cell's group is to halt at its next entry.
     pub fn halt(&self, node: NodeId, cell: CellId) {
-        self.halting.borrow_mut().entry((node, cell)).or_default();
+        self.halting.borrow_mut().entry((node, self.grouping.group_of(cell))).or_default();
     }
 
-    /// Those that have, until their nodes end.
+    /// Every cell of the replicas that have halted, until their nodes end.
     pub fn halted(&self) -> BTreeSet<(NodeId, CellId)> {
-        self.halting.borrow().iter().filter(|(_, halted)| **halted).map(|(replica, _)| *replica).collect()
+        let halting = self.halting.borrow();
+        let halted = halting.iter().filter(|(_, halted)| **halted);
+        halted.flat_map(|(&(node, group), _)| self.grouping.cells_of(group).map(move |cell| (node, cell))).collect()
     }
 
     /// A node that leads these cells is about to die.
@@ -413,140 +398,6 @@ impl Watch {
             self.violated(Violation::new("Raft", format!("{first} and {node} both lead {cell} in term {term}")));
         }
     }
-
-    /// The entry that a replica was applying when something panicked, as if it had been applied.
-    fn tell_applying(&self) {
-        let Ok(mut applying) = self.applying.try_borrow_mut() else { return };
-        let Some(ReplicaEntry { node, cell, term, index }) = applying.entry.take() else { return };
-        let batch = &applying.batch;
-        let numbers = [u64::from(cell.0), term, index, xxh3_64(batch)];
-        self.note("apply", Some(node), &numbers, || format!("{cell} {term}.{index}, which does not end"));
-        let known = self.committed.borrow().logs.get(&cell).is_some_and(|log| log.entries.len() as u64 > index);
-        if let (false, Some(batch)) = (known || cell == CellId::META, readable(batch)) {
-            self.note("entry", Some(node), &numbers, || entry_text::entry(cell, term, index, &batch.items));
-        }
-    }
-
-    /// A replica has applied an entry: is it the one that others applied, and did it do the same?
-    fn applied_one(&self, witness: &Witness<'_>) -> Result<(), Violation> {
-        let Witness { cell, term, index, .. } = *witness;
-        let hash = witness.batch.map_or(0, xxh3_64);
-        let committed = &mut *self.committed.borrow_mut();
-        let log = committed.logs.entry(cell).or_default();
-        let node = witness.replica.node();
-        if index as usize + 1 >= log.entries.len() {
-            let is_leader = committed.leaders.get(&(cell, term)) == Some(&node);
-            committed.asked.calls.applied(cell, is_leader, index as usize >= log.entries.len(), self.now_us.get());
-        }
-        if let Some(known) = log.entries.get(index as usize) {
-            if *known != (term, hash) {
-                return Err(Violation::new(
-                    "Raft",
-                    format!(
-                        "{node} applied another entry {index} of {cell} than others before: term {term} and not {}",
-                        known.0
-                    ),
-                ));
-            }
-            let did = index.checked_sub(log.did_from).and_then(|at| log.did.get(at as usize));
-            return match (did, applied_by(witness)) {
-                (Some(did), Some(applied)) => same(node, cell, index, did, applied),
-                _ => Ok(()),
-            };
-        }
-        if index != log.entries.len() as u64 {
-            let message = format!(
-                "{node} applied entry {index} of {cell}, and nobody ever applied entry {} before it",
-                log.entries.len()
-            );
-            return Err(Violation::new("Raft", message));
-        }
-        log.entries.push((term, hash));
-        committed.entries += 1;
-        if cell == CellId::META {
-            return Ok(());
-        }
-        let Some(bytes) = witness.batch else {
-            log.did.push_back(nothing());
-            trim(log);
-            return Ok(());
-        };
-        let unreadable = || Violation::new("Raft", format!("entry {index} of {cell} is unreadable"));
-        let batch = readable(bytes).ok_or_else(unreadable)?;
-        let stamp = batch.stamp;
-        self.clocks.borrow().committed(self.now_us.get(), cell, (term, index), stamp)?;
-        if batch.items.is_empty() && batch.acks.is_empty() {
-            return Err(Violation::new(
-                "L1",
-                format!("entry {index} of {cell} holds nothing, and cost a quorum a sync"),
-            ));
-        }
-        // Before it is applied: if that panics, this is what was applied.
-        let numbers = [u64::from(cell.0), term, index, hash];
-        self.note("entry", Some(node), &numbers, || entry_text::entry(cell, term, index, &batch.items));
-        let books = &mut committed.books;
-        let did = catch_unwind(AssertUnwindSafe(|| books.apply(cell, batch.clone())))
-            .map_err(|_| violation_of(&last_panic().unwrap_or_default()))?;
-        let numbers = [u64::from(cell.0), index, did.outcomes.len() as u64, did.effects.len() as u64];
-        self.note("did", Some(node), &numbers, || entry_text::did(cell, index, &did));
-        if let Some(applied) = applied_by(witness) {
-            same(node, cell, index, &did, applied)?;
-        }
-        let entry = Entry {
-            cell,
-            term,
-            index,
-            stamp: books.replica(cell).stamp(),
-            acks: &batch.acks,
-            items: &batch.items,
-            outcomes: &did.outcomes,
-            effects: &did.effects,
-        };
-        committed.funded_across += funded_across(&entry);
-        committed.verdicts.hear(&entry);
-        committed.coverage.hear(&entry);
-        committed.reads.hear(cell, books);
-        committed.answers.hear(&entry, books);
-        let leader = committed.leaders.get(&(cell, term));
-        let full = leader.and_then(|leader| Some((*leader, *self.full.borrow().get(leader)?)));
-        let asked = committed.asked.committed(&entry, books, self.now_us.get(), full);
-        let overdue = committed.overdue.committed(&entry, self.now_us.get());
-        let interrupted = committed.asked.calls.committed(&entry, books, self.now_us.get());
-        let verdict = committed.oracles.entry(books, &entry);
-        log.did.push_back(did);
-        trim(log);
-        verdict.and(asked).and(if self.clocks.borrow().doubtful { Ok(()) } else { overdue.and(interrupted) })
-    }
-}
-
-fn trim(log: &mut Log) {
-    if log.did.len() > KEPT {
-        log.did.pop_front();
-    }
-    log.did_from = (log.entries.len() - log.did.len()) as u64;
-}
-
-fn nothing() -> Applied<Cell> {
-    Applied { origin: Default::default(), outcomes: vec![], effects: vec![], sent_to: Default::default() }
-}
-
-fn readable(batch: &[u8]) -> Option<Batch<Command>> {
-    let batch: Batch<MetaOr<MetaCommand, Command>> = postcard::from_bytes(batch).ok()?;
-    let Batch { stamp, origin, acks, items } = batch;
-    Some(Batch { stamp, origin, acks, items: items.into_iter().map(plain).collect() })
-}
-
-fn plain(item: Item<MetaOr<MetaCommand, Command>>) -> Item<Command> {
-    match item {
-        Item::Command(MetaOr::Cell(command)) => Item::Command(command),
-        Item::Deliver(delivery) => Item::Deliver(delivery),
-        // A command of the meta cell changes nothing in another.
-        Item::Command(MetaOr::Meta(_)) | Item::Tick => Item::Tick,
-    }
-}
-
-fn applied_by<'a>(witness: &Witness<'a>) -> Option<&'a Applied<WithMeta<Cell>>> {
-    witness.applied?.downcast_ref()
 }
 
 /// A panic as a violation: the code's own assertions begin with the invariant they guard.

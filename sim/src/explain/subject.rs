@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use stakehold_raft::{CellId, Cells, NodeId, ids::kind};
+use stakehold_raft::{CellId, Cells, NodeId, grouping::Grouping, ids::kind};
 
 use super::things;
 use crate::{
@@ -19,11 +19,12 @@ const SEEN_WITHIN: usize = 4;
 #[derive(Debug)]
 pub struct Subject {
     cells_of_cluster: Cells,
+    grouping: Grouping,
     /// What the message names, or what names the entry in which it was seen.
     pub names: BTreeSet<Name>,
     pub cells: BTreeSet<u16>,
     pub nodes: BTreeSet<NodeId>,
-    /// Entries, by cell and index.
+    /// Entries, by Raft group and index.
     pub entries: BTreeSet<(u64, u64)>,
     /// Calls with a reference or an order that is named.
     pub calls: BTreeSet<u64>,
@@ -34,10 +35,11 @@ pub struct Subject {
 }
 
 impl Subject {
-    pub fn new(cells: Cells, events: &[Event], violation: &Violation) -> Self {
+    pub fn new(cells: Cells, grouping: Grouping, events: &[Event], violation: &Violation) -> Self {
         let references = references(events);
         let mut subject = Self {
             cells_of_cluster: cells,
+            grouping,
             names: names(&violation.message, &references),
             cells: BTreeSet::new(),
             nodes: BTreeSet::new(),
@@ -56,7 +58,8 @@ impl Subject {
     fn seen_in(&mut self, events: &[Event]) {
         let Some((last, before)) = events.split_last() else { return };
         self.nodes.extend(last.node);
-        let seen = before.iter().rev().take(SEEN_WITHIN).find(|event| event.kind == "apply" && event.at == last.at);
+        let before_steps = before.iter().rev().skip_while(|event| matches!(event.kind, "entry" | "did"));
+        let seen = before_steps.take(SEEN_WITHIN).find(|event| event.kind == "apply" && event.at == last.at);
         if let Some(apply) = seen {
             self.entries.insert((apply.numbers[0], apply.numbers[2]));
             self.cells.extend(u16::try_from(apply.numbers[0]));
@@ -75,7 +78,8 @@ impl Subject {
             }
         }
         for cell in cells {
-            self.entries.extend(indexes.iter().map(|index| (u64::from(cell), *index)));
+            let group = self.group_of(cell);
+            self.entries.extend(indexes.iter().map(|index| (group, *index)));
         }
     }
 
@@ -86,7 +90,11 @@ impl Subject {
             "did" => 1,
             _ => return false,
         };
-        self.entries.contains(&(event.numbers[0], event.numbers[index]))
+        self.entries.contains(&(self.group_of(event.numbers[0] as u16), event.numbers[index]))
+    }
+
+    fn group_of(&self, cell: u16) -> u64 {
+        self.grouping.group_of(CellId(cell)).0.into()
     }
 
     /// What the calls and entries name.

@@ -210,8 +210,8 @@ pub fn steps(profile: &Profile, rng: &mut Rng) -> Vec<Step> {
 
 /// About half of a node's replicas halt, that of the meta cell as any other.
 pub(super) fn halts(profile: &Profile, node: u16, rng: &mut Rng) -> Vec<Fault> {
-    let cells = (0..profile.cells).chain([CellId::META.0]);
-    cells.filter(|_| rng.percent(50)).map(|cell| Fault::Halt { node, cell }).collect()
+    let groups = (0..profile.groups.unwrap_or(profile.cells)).chain([CellId::META.0]);
+    groups.filter(|_| rng.percent(50)).map(|cell| Fault::Halt { node, cell }).collect()
 }
 
 impl Maker<'_> {

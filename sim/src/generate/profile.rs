@@ -16,6 +16,8 @@ use crate::{
 pub struct Profile {
     pub nodes: u16,
     pub cells: u16,
+    /// See [`Setup::groups`]. A plan with fewer cells gets one group per cell.
+    pub groups: Option<u16>,
     pub clients: u16,
     pub accounts: u64,
     /// What an account begins with is one of these, in minor units.
@@ -160,6 +162,7 @@ impl Profile {
             choices,
             nodes: self.nodes,
             cells: self.cells,
+            groups: self.groups,
             clients: self.clients,
             until_ms: self.until_ms,
             rest_ms: self.tuning.stretched(60_000),

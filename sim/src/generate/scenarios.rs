@@ -1,5 +1,6 @@
 //! The named scenarios. Each sets the cluster's size, the load and the faults.
 
+mod groups;
 mod load;
 mod narrow;
 mod network;
@@ -21,7 +22,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 43] = [
+pub const SCENARIOS: [Scenario; 44] = [
     Scenario { name: "swarm", what: "a random subset of all workloads and faults, chosen by the seed", make: swarm },
     Scenario { name: "quiet-day", what: "a few bets and no faults", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets per second and no faults", make: busy_day },
@@ -185,6 +186,7 @@ pub const SCENARIOS: [Scenario; 43] = [
         what: "a swarm of 8 to 16 nodes, of which most have no cell in common, and some have none",
         make: many_nodes,
     },
+    Scenario { name: "shared-groups", what: "a swarm whose cells share Raft groups", make: groups::shared_groups },
 ];
 
 impl Scenario {
@@ -224,6 +226,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
     Profile {
         nodes: 3,
         cells: 4,
+        groups: None,
         clients: 8,
         accounts: 20,
         deposits: RICH_AND_POOR,
@@ -303,6 +306,7 @@ fn swarm(rng: &mut Rng) -> Profile {
             19..=24 => 8,
             _ => 16,
         },
+        groups: None,
         clients: *rng.pick(&[2, 8, 32]),
         accounts: *rng.pick(&[4, 12, 40]),
         deposits: RICH_AND_POOR,

@@ -36,7 +36,8 @@ pub enum Fault {
         percent: u8,
     },
     /// An assertion fails in the next entry that the node's replica of a cell applies, as when its memory is bad; 65535
-    /// is the meta cell. It stands still until the node is started again, at the latest when faults stop.
+    /// is the meta cell. All cells of its Raft group stand still there until the node is started again, at the latest
+    /// when faults stop.
     Halt {
         node: u16,
         cell: u16,

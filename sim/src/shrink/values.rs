@@ -17,7 +17,7 @@ const DELAY_MS: u64 = 10;
 /// degrees is called again.
 pub type Change = fn(&mut Plan) -> bool;
 
-pub const OF_ALL: [Change; 16] = [
+pub const OF_ALL: [Change; 18] = [
     no_seldom,
     wide_pipes,
     full_size,
@@ -32,6 +32,8 @@ pub const OF_ALL: [Change; 16] = [
     even_net,
     even_disk,
     fewer_nodes,
+    no_groups,
+    one_group,
     one_cell,
     fewer_cells,
 ];
@@ -116,13 +118,26 @@ fn fewer_nodes(plan: &mut Plan) -> bool {
     true
 }
 
+fn no_groups(plan: &mut Plan) -> bool {
+    set(&mut plan.setup.groups, None)
+}
+
+fn one_group(plan: &mut Plan) -> bool {
+    plan.setup.groups.as_mut().is_some_and(|groups| set(groups, 1))
+}
+
 fn one_cell(plan: &mut Plan) -> bool {
-    set(&mut plan.setup.cells, 1)
+    set_cells(plan, 1)
 }
 
 fn fewer_cells(plan: &mut Plan) -> bool {
     let fewer = (plan.setup.cells / 2).max(1);
-    set(&mut plan.setup.cells, fewer)
+    set_cells(plan, fewer)
+}
+
+fn set_cells(plan: &mut Plan, cells: u16) -> bool {
+    plan.setup.groups = plan.setup.groups.map(|groups| groups.min(cells));
+    set(&mut plan.setup.cells, cells)
 }
 
 /// Only what never comes to rest waits for that.

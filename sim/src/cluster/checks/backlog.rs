@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::api::Request;
-use stakehold_raft::{CellId, Cells, ids::kind};
+use stakehold_raft::{CellId, Cells, grouping::Grouping, ids::kind};
 
 use crate::{books::CONGESTED_AT, plan::Setup};
 
@@ -23,6 +23,7 @@ struct Served {
 #[derive(Clone, Debug)]
 pub struct Backlog {
     cells: Cells,
+    grouping: Grouping,
     /// Orders that a cell has room for.
     room: u64,
     /// By the cell of their market, in the order in which they have left.
@@ -43,7 +44,12 @@ fn orders_of(request: &Request) -> Option<(u16, u64)> {
 
 impl Backlog {
     pub fn new(cells: Cells, setup: &Setup) -> Self {
-        Self { cells, room: (setup.tuning.calls_per_cell as u64 / 2).max(1), served: BTreeMap::new() }
+        Self {
+            cells,
+            grouping: setup.grouping(),
+            room: (setup.tuning.calls_per_cell as u64 / 2).max(1),
+            served: BTreeMap::new(),
+        }
     }
 
     /// A call has its verdicts.
@@ -71,10 +77,11 @@ impl Backlog {
         served.rev().take_while(move |call| call.left > over).filter(move |call| call.asked <= over)
     }
 
-    /// The cell that a call's money comes from, unless that is its market's.
+    /// The cell that a call's money comes from, unless it is in the market's Raft group, where no stream fills.
     fn stream_of(&self, request: &Request) -> Option<CellId> {
         let key = request.first_order()?;
-        Some(self.cells.cell_of(kind::ACCOUNT, key.account.0)).filter(|cell| Some(cell.0) != key.market.cell())
+        let (wallet, market) = (self.cells.cell_of(kind::ACCOUNT, key.account.0), CellId(key.market.cell()?));
+        (self.grouping.group_of(wallet) != self.grouping.group_of(market)).then_some(wallet)
     }
 }
 
@@ -85,7 +92,8 @@ mod tests {
     use super::*;
 
     fn backlog() -> Backlog {
-        Backlog { cells: Cells::new(4).unwrap(), room: 2, served: BTreeMap::new() }
+        let cells = Cells::new(4).unwrap();
+        Backlog { cells, grouping: Grouping::new(cells, 3).unwrap(), room: 2, served: BTreeMap::new() }
     }
 
     fn order(wallet: u16, cell: u16) -> Request {
@@ -105,7 +113,7 @@ mod tests {
 
     #[test]
     fn a_stream_is_filled_only_by_those_whose_money_comes_from_the_same_other_cell() {
-        for (theirs, own, streamfuls) in [(1, 1, 2), (2, 1, 0), (0, 0, 0)] {
+        for (theirs, own, streamfuls) in [(1, 1, 2), (2, 1, 0), (0, 0, 0), (3, 3, 0)] {
             let mut backlog = backlog();
             (1..3 * CONGESTED_AT).for_each(|_| backlog.served(&order(theirs, 0), 5, 11));
             assert_eq!(backlog.streamfuls_ahead(&order(own, 0), 10), streamfuls, "wallets in {theirs} and {own}");

@@ -27,8 +27,8 @@ const ENTRIES: usize = 10;
 pub struct Overdue {
     /// Until when whoever said it last waited for an answer, in virtual microseconds.
     until: Table<Vec<u8>, u64>,
-    /// When the last entries of each cell were first applied, and in which term.
-    applied: BTreeMap<CellId, (u64, VecDeque<u64>)>,
+    /// For each Raft group: its term, and the index of its last entries with the time they were first applied.
+    applied: BTreeMap<CellId, (u64, VecDeque<(u64, u64)>)>,
 }
 
 impl Overdue {
@@ -40,7 +40,7 @@ impl Overdue {
         }
     }
 
-    /// An entry was applied for the first time, at `now_us`.
+    /// A step of an entry was applied for the first time, at `now_us`. `entry.cell` names the Raft group.
     ///
     /// # Errors
     /// When its leader has taken in something of it long after nobody waited for that any more.
@@ -49,10 +49,12 @@ impl Overdue {
         if *term != entry.term {
             (*term, *applied) = (entry.term, VecDeque::new());
         }
+        if applied.back().is_none_or(|(index, _)| *index != entry.index) {
+            applied.drain(..applied.len().saturating_sub(ENTRIES));
+            applied.push_back((entry.index, now_us));
+        }
         // It came to this leader after that moment.
-        let after = if applied.len() < ENTRIES { None } else { applied.pop_front() };
-        applied.push_back(now_us);
-        let Some(after) = after else { return Ok(()) };
+        let Some(&(_, after)) = applied.iter().nth_back(ENTRIES) else { return Ok(()) };
         for (item, outcome) in entry.items.iter().zip(entry.outcomes) {
             let (Item::Command(command), Outcome::Verdict(verdict)) = (item, outcome) else { continue };
             // That a result is final, nodes say themselves, too.

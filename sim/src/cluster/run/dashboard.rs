@@ -3,7 +3,7 @@
 use std::{fmt, sync::atomic::Ordering};
 
 use stakehold_actors::domain::types::Minor;
-use stakehold_raft::{NodeId, host::Role};
+use stakehold_raft::{CellId, NodeId, host::Role};
 
 use super::Run;
 
@@ -31,7 +31,8 @@ impl fmt::Display for Board<'_> {
         for id in run.nodes.keys() {
             self.node(f, *id)?;
         }
-        let entries: u64 = run.cells().map(|cell| run.watch.committed(cell)).sum();
+        let groups = run.setup.grouping().all().chain([CellId::META]);
+        let entries: u64 = groups.map(|group| run.watch.committed(group)).sum();
         let between = run.config.cells.all().map(|id| run.watch.books(|books| books.cell(id).totals().transit));
         let between = Minor(i64::try_from(between.sum::<i128>()).unwrap_or(i64::MAX));
         let counts = run.clients.counts;

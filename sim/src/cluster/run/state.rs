@@ -106,6 +106,10 @@ impl State<'_> {
         if cell == CellId::META {
             return writeln!(f);
         }
+        let group = self.0.setup.grouping().group_of(cell);
+        if group != cell {
+            write!(f, " in the group of {group}")?;
+        }
         let totals = self.0.watch.books(|books| books.cell(cell).totals());
         let classes = [
             ("external", totals.external),

@@ -61,7 +61,9 @@ impl Hooks for Watch {
         let Some(halted) = halting.get_mut(&(replica.node(), cell)) else { return false };
         *halted = true;
         self.applying.borrow_mut().entry = None;
-        self.note_here("halt", &[u64::from(cell.0)], || cell.to_string());
+        self.note_here("halt", &[u64::from(cell.0)], || {
+            self.grouping.cells_of(cell).map(|cell| cell.to_string()).collect::<Vec<_>>().join(", ")
+        });
         true
     }
 
@@ -74,15 +76,11 @@ impl Hooks for Watch {
     }
 
     fn applied(&self, witness: Witness<'_>) {
-        self.applying.borrow_mut().entry = None;
-        let hash = witness.batch.map_or(0, xxh3_64);
-        let numbers = [u64::from(witness.cell.0), witness.term, witness.index, hash];
-        self.note("apply", Some(witness.replica.node()), &numbers, || {
-            format!("{} {}.{}", witness.cell, witness.term, witness.index)
-        });
-        if let Err(violation) = self.applied_one(&witness) {
-            self.violated(violation);
-        }
+        self.entry_applied(&witness, witness.batch.map(|_| witness).as_slice());
+    }
+
+    fn applied_in_group(&self, entry: Witness<'_>, steps: &[Witness<'_>]) {
+        self.entry_applied(&entry, steps);
     }
 
     fn kept(&self, replica: (CellId, RaftId), kept: Kept) {
