@@ -21,6 +21,10 @@ pub enum Kind {
     Word(&'static [&'static str]),
     /// Web origins: one text with commas, or an array in the file.
     Origins,
+    /// `auto`, or a whole number from zero.
+    AutoOrCount {
+        max: usize,
+    },
 }
 
 /// One setting.
@@ -183,6 +187,13 @@ pub const KEYS: &[Key] = &[
         Kind::Integer { min: 0, max: 36_500 },
         "0",
         "Days to keep the journal. Records older than this are dropped in whole 2 MiB volumes. 0 keeps them for good",
+    ),
+    key(
+        "frontend_threads",
+        Kind::AutoOrCount { max: 32 },
+        "auto",
+        "Threads for client connections, up to 32. With 0 they share the thread of Raft and matching. auto is 0 on \
+         one or two cores, and otherwise half the cores, up to 8",
     ),
     key(
         "drain_ms",

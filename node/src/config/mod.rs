@@ -90,6 +90,8 @@ pub struct Config {
     pub default_non_runners: NonRunners,
     /// Age after which journal records are dropped, in whole volumes. `None` keeps them for good.
     pub journal_keep_days: Option<u64>,
+    /// Threads for client connections. `None` chooses by the number of cores.
+    pub frontend_threads: Option<usize>,
     pub drain: Duration,
     pub log: Log,
 }
@@ -168,6 +170,7 @@ struct Raw {
     final_after_days: u64,
     default_non_runners: NonRunners,
     journal_keep_days: u64,
+    frontend_threads: String,
     drain_ms: u64,
     log: Log,
 }
@@ -329,6 +332,7 @@ impl Config {
             default_non_runners: raw.default_non_runners,
             final_after_ms: (raw.final_after_days > 0).then_some(raw.final_after_days * 24 * 3_600_000),
             journal_keep_days: (raw.journal_keep_days > 0).then_some(raw.journal_keep_days),
+            frontend_threads: raw.frontend_threads.parse().ok(),
             drain: Duration::from_millis(raw.drain_ms),
             log: raw.log,
         })
@@ -417,6 +421,7 @@ fn expected(kind: Kind) -> String {
         Kind::Text => "a text in quotes".into(),
         Kind::Path => "a path in quotes".into(),
         Kind::Integer { min, max } => format!("a whole number from {min} to {max}"),
+        Kind::AutoOrCount { max } => format!("\"auto\" or a whole number from 0 to {max}"),
         Kind::Boolean => "true or false".into(),
         Kind::Word(words) => words.join(" or "),
         Kind::Origins => "origins in quotes, in an array or separated by commas".into(),
@@ -433,6 +438,12 @@ fn check_value(key: &Key, found: &Value, origin: &str) -> Result<Value, ConfigEr
             return Ok(entries.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(",").into());
         }
         (Kind::Word(words), Value::String(text)) => words.contains(&text.as_str()),
+        (Kind::AutoOrCount { max }, Value::Integer(n)) if usize::try_from(*n).is_ok_and(|n| n <= max) => {
+            return Ok(n.to_string().into());
+        }
+        (Kind::AutoOrCount { max }, Value::String(text)) => {
+            text == "auto" || text.parse().is_ok_and(|n: usize| n <= max)
+        }
         _ => false,
     };
     if fits {
@@ -445,7 +456,7 @@ fn check_value(key: &Key, found: &Value, origin: &str) -> Result<Value, ConfigEr
 /// Parses the text of a variable, flag or default.
 fn value(key: &Key, text: &str, origin: &str) -> Result<Value, ConfigError> {
     let parsed = match key.kind {
-        Kind::Integer { .. } => text.parse().ok().map(Value::Integer),
+        Kind::Integer { .. } | Kind::AutoOrCount { .. } => text.parse().ok().map(Value::Integer),
         Kind::Boolean => text.parse().ok().map(Value::Boolean),
         Kind::Text | Kind::Path | Kind::Word(_) | Kind::Origins => None,
     };

@@ -11,6 +11,15 @@ fn parse(text: &str, overrides: &[(&str, &str)]) -> Result<Config, String> {
 }
 
 #[test]
+fn front_end_threads_are_automatic_or_a_bounded_number() {
+    let threads = |value| parse(&format!("node = 1\nfrontend_threads = {value}"), &[]).map(|c| c.frontend_threads);
+    assert_eq!(["'auto'", "0", "'4'", "32"].map(threads), [None, Some(0), Some(4), Some(32)].map(Ok));
+    for wrong in ["33", "'33'", "-1", "1.5", "'many'", "''"] {
+        assert!(threads(wrong).unwrap_err().contains("a whole number from 0 to 32"), "{wrong}");
+    }
+}
+
+#[test]
 fn only_an_explicit_setting_pins_the_format() {
     let held = |text: &str, flags: &[(&str, &str)]| parse(text, flags).unwrap().format_held;
     assert!(held("node = 1\nformat = 7", &[]) && held("node = 1", &[("format", "5")]));

@@ -1,4 +1,7 @@
 //! Adapts the node's exchange to the front ends. Contains no protocol handling or exchange rules.
+//!
+//! Every future and stream of the exchange [hops](hop) to the working thread, because it may spawn tasks and rely on
+//! their order.
 
 use std::sync::Arc;
 
@@ -17,8 +20,11 @@ use stakehold_actors::{
 };
 use stakehold_raft::{CellId, Grouping, journal::Page};
 
-use crate::frontend::service::backend::{
-    Backend, CellGauges, ClusterInfo, DetailedFeed, Distribution, Gauges, JournalSource, Lagged, MarketFeed,
+use crate::{
+    frontend::service::backend::{
+        Backend, CellGauges, ClusterInfo, DetailedFeed, Distribution, Gauges, JournalSource, Lagged, MarketFeed,
+    },
+    sys::threads::hop,
 };
 
 /// Implements [`Backend`] for an [`Exchange`].
@@ -32,7 +38,7 @@ impl Backend for Gateway {
 
     fn call_detailed(&self, call: Call) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
         let exchange = self.0.clone();
-        async move { exchange.call_counted(call).await }.boxed()
+        hop::call(async move { exchange.call_counted(call).await })
     }
 
     fn feed(&self, market: MarketId) -> BoxFuture<'static, Result<MarketFeed, ApiError>> {
@@ -45,7 +51,7 @@ impl Backend for Gateway {
 
     fn feed_detailed(&self, market: MarketId) -> BoxFuture<'static, Result<DetailedFeed, ApiError>> {
         let exchange = self.0.clone();
-        async move {
+        hop::call(async move {
             let mut feed = exchange.feed(market)?;
             let image = (feed.image().await?, feed.definition());
             let deltas = stream::unfold(feed, |mut feed| async move {
@@ -55,12 +61,13 @@ impl Backend for Gateway {
                 }
             });
             Ok(DetailedFeed { image, deltas: deltas.boxed() })
-        }
+        })
+        .map_ok(|DetailedFeed { image, deltas }| DetailedFeed { image, deltas: hop::stream(deltas) })
         .boxed()
     }
 
     fn journal(&self) -> Option<Arc<dyn JournalSource>> {
-        Some(self.0.clone())
+        Some(Arc::new(Self(self.0.clone())))
     }
 
     fn journal_sizes(&self) -> Vec<(CellId, u64, u64)> {
@@ -72,11 +79,13 @@ impl Backend for Gateway {
     }
 
     fn stats(&self, seconds: u64) -> BoxFuture<'_, Result<ClusterStats, ApiError>> {
-        self.0.stats(seconds).map(Ok).boxed()
+        let exchange = self.0.clone();
+        hop::call(async move { Ok(exchange.stats(seconds).await) })
     }
 
     fn login(&self, request: LoginRequest) -> BoxFuture<'_, Result<LoginOutcome, ApiError>> {
-        self.0.login(request).boxed()
+        let exchange = self.0.clone();
+        hop::call(async move { exchange.login(request).await })
     }
 
     fn ticket_key(&self) -> Option<[u8; 32]> {
@@ -84,7 +93,8 @@ impl Backend for Gateway {
     }
 
     fn ensure_ticket_key(&self) -> BoxFuture<'_, Result<[u8; 32], ApiError>> {
-        self.0.ensure_ticket_key().boxed()
+        let exchange = self.0.clone();
+        hop::call(async move { exchange.ensure_ticket_key().await })
     }
 
     fn principal(&self, token_hash: &[u8; 32]) -> Option<Principal> {
@@ -101,7 +111,7 @@ impl Backend for Gateway {
 
     fn wait_for_token_lease(&self) -> BoxFuture<'static, Result<(), ApiError>> {
         let exchange = self.0.clone();
-        async move { exchange.wait_for_token_lease().await }.boxed()
+        hop::call(async move { exchange.wait_for_token_lease().await })
     }
 
     fn issue_token(
@@ -111,12 +121,12 @@ impl Backend for Gateway {
         by: [u8; 32],
     ) -> BoxFuture<'static, Result<(), ApiError>> {
         let exchange = self.0.clone();
-        async move { exchange.issue_token(principal, hash, by).await }.boxed()
+        hop::call(async move { exchange.issue_token(principal, hash, by).await })
     }
 
     fn revoke_tokens(&self, principal: Principal, but: Option<[u8; 32]>) -> BoxFuture<'static, Result<(), ApiError>> {
         let exchange = self.0.clone();
-        async move { exchange.revoke_tokens(principal, but).await }.boxed()
+        hop::call(async move { exchange.revoke_tokens(principal, but).await })
     }
 
     fn ready(&self) -> Result<(), String> {
@@ -171,12 +181,13 @@ impl Backend for Gateway {
     }
 }
 
-impl JournalSource for Exchange {
+impl JournalSource for Gateway {
     fn cluster(&self) -> Option<ClusterInfo> {
-        Exchange::cluster(self).map(|(id, cells)| ClusterInfo { id, cells })
+        self.0.cluster().map(|(id, cells)| ClusterInfo { id, cells })
     }
 
     fn read(&self, cell: CellId, read: JournalRead) -> BoxFuture<'_, Result<Page, JournalError>> {
-        self.read_journal(cell, read).boxed()
+        let exchange = self.0.clone();
+        hop::call(async move { exchange.read_journal(cell, read).await })
     }
 }

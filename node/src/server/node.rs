@@ -41,6 +41,7 @@ use crate::{
     },
     sys::{
         descriptors, files,
+        threads::Threads,
         world::{NodeFate, SystemClock, SystemEntropy},
     },
 };
@@ -72,6 +73,8 @@ pub enum StartError {
         "{cert} and {key} are not a PEM certificate and its key; check `tls.exchange_cert` and `tls.exchange_key`."
     )]
     ExchangeTls { cert: String, key: String },
+    #[error("A front-end thread cannot be started ({0}); lower `frontend_threads`.")]
+    Threads(std::io::Error),
 }
 
 /// A running node.
@@ -83,6 +86,7 @@ pub struct Node {
     stop: CancellationToken,
     fate: mpsc::Receiver<String>,
     front: Vec<JoinHandle<()>>,
+    threads: Threads,
 }
 
 impl std::fmt::Debug for Node {
@@ -152,9 +156,11 @@ impl Node {
         mesh.start_with_groups(founding.peers(config.node, &config.peers), founding.groups, inbound)?;
 
         let stop = CancellationToken::new();
-        let limits = http_limits(&config);
+        let threads = Threads::start(config.frontend_threads).await.map_err(StartError::Threads)?;
+        let limits = http_limits(&config, &threads);
         let api =
             Api::new(Arc::new(Gateway(kernel.exchange.clone())), clock, Arc::new(SystemEntropy), limits, stop.clone());
+        api.use_threads(&threads);
         api.metrics.certificates_end(ends_ms);
         api.allow_origins(config.cors_origins.clone());
         api.announce_http3(quic.port());
@@ -176,7 +182,7 @@ impl Node {
         front.extend(exchange_ports.map(|ports| tokio::spawn(exchange_api::serve(ports, api, currency))));
         tokio::spawn(settle(kernel.clone(), data, founding));
         tokio::spawn(stop.clone().run_until_cancelled_owned(log_when_ready(config.node, kernel.exchange.clone())));
-        Ok(Self { config, kernel, mesh, http, stop, fate: reasons, front })
+        Ok(Self { config, kernel, mesh, http, stop, fate: reasons, front, threads })
     }
 
     /// The bound HTTP address.
@@ -209,6 +215,7 @@ impl Node {
         if let Some(reason) = reason {
             self.stop.cancel();
             self.mesh.close().await;
+            self.threads.stop();
             return Err(reason);
         }
         self.drain().await;
@@ -227,6 +234,7 @@ impl Node {
         }
         self.kernel.host.stop().await;
         self.mesh.close().await;
+        self.threads.stop();
         tracing::info!(node = %self.config.node, "stopped");
     }
 }
@@ -287,12 +295,12 @@ fn host_config(config: &Config, founding: &Founding, found: bool) -> HostConfig 
     host
 }
 
-fn http_limits(config: &Config) -> limits::Limits {
+fn http_limits(config: &Config, threads: &Threads) -> limits::Limits {
     // Each TCP front end has its own connection slots, and all of them need descriptors.
     let pools = 1 + usize::from(config.exchange_api.is_on());
     limits::Limits {
         body_bytes_max: config.limits.body_bytes,
-        connections_max: descriptors::for_clients(config.limits.connections * pools) / pools,
+        connections_max: descriptors::for_clients_on(threads.count(), config.limits.connections * pools) / pools,
         per_connection_max: config.limits.in_flight_per_connection,
         in_flight_max: config.limits.in_flight,
         account_rate: config.limits.account_rate,

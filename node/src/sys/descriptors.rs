@@ -5,18 +5,26 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// Descriptors reserved for segments, snapshots, sockets and standard streams.
 const RESERVED: u64 = 128;
+/// Descriptors of each front-end thread's runtime.
+const PER_THREAD: u64 = 4;
 
 /// The number of client connections that this process can hold, at most `wanted`. First raises the soft limit, often
 /// 1,024, to the hard limit.
 pub fn for_clients(wanted: usize) -> usize {
+    for_clients_on(0, wanted)
+}
+
+/// As [`for_clients`], with this many front-end threads.
+pub(crate) fn for_clients_on(threads: usize, wanted: usize) -> usize {
+    let of_threads = PER_THREAD * threads as u64;
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     // Some systems report an unlimited hard limit but reject it as the soft limit.
-    for raised in [maximum, current.map(|now| now.max(wanted as u64 + RESERVED))] {
+    for raised in [maximum, current.map(|now| now.max(wanted as u64 + RESERVED + of_threads))] {
         if current != maximum && setrlimit(Resource::Nofile, Rlimit { current: raised, maximum }).is_ok() {
             break;
         }
     }
-    let capacity = capacity(getrlimit(Resource::Nofile).current, wanted);
+    let capacity = capacity(getrlimit(Resource::Nofile).current.map(|limit| limit.saturating_sub(of_threads)), wanted);
     if capacity < wanted {
         tracing::warn!(
             "this process may open so few files that it serves {capacity} connections and not {wanted}: \

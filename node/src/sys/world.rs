@@ -82,15 +82,13 @@ impl Fate for NodeFate {
 /// batch. With tokio's default of 61, a bet costs 3 % more.
 const EVENT_INTERVAL: u32 = 200;
 
-/// Runs `work` on a single-threaded runtime. A node's own work is sequential, and serving clients does not justify more
-/// threads.
+/// Runs `work` on a single-threaded runtime. The actors rely on its order of tasks.
 pub(crate) fn on_runtime<T>(work: impl Future<Output = T>) -> T {
-    tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .event_interval(EVENT_INTERVAL)
-        .build()
-        .expect("the system gives a runtime")
-        .block_on(work)
+    runtime().expect("the system gives a runtime").block_on(work)
+}
+
+pub(super) fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
+    tokio::runtime::Builder::new_current_thread().enable_all().event_interval(EVENT_INTERVAL).build()
 }
 
 #[cfg(test)]

@@ -2,8 +2,11 @@
 
 mod failover;
 mod feeds;
+#[path = "../support/metrics.rs"]
+mod metrics;
 mod privacy;
 mod support;
+mod threads;
 
 use serde_json::json;
 

@@ -25,6 +25,7 @@ use super::{
 use crate::{
     frontend::http::{answer::Reply, body::Body, upload::discard},
     protocol::json,
+    sys::threads::hop,
 };
 
 /// Requests that were not admitted share one part of the memory budgets. No account can have this number.
@@ -128,7 +129,7 @@ impl Endpoint {
             // `watch` charges the whole response instead.
             held = Held::default();
         }
-        let body = Bytes::from_owner(Guarded { bytes: compressed.unwrap_or(bytes), _held: held });
+        let body = Bytes::from_owner(Guarded { bytes: compressed.unwrap_or(bytes), held });
         let mut response = finish(api.unread.watch(Reply::text(StatusCode::OK, JSON, body), who, only_reads, end)?);
         response.headers_mut().extend(encoding);
         Ok(response)
@@ -157,7 +158,16 @@ impl Endpoint {
 /// A response's bytes. The transport drops them once they are written, which releases the updates of their orders.
 struct Guarded {
     bytes: Vec<u8>,
-    _held: Held,
+    held: Held,
+}
+
+impl Drop for Guarded {
+    fn drop(&mut self) {
+        // HTTP/2 copies a small body, and writes the copy later in the same poll.
+        if !self.held.updates.is_empty() {
+            hop::drop_after_poll(std::mem::take(&mut self.held.updates));
+        }
+    }
 }
 
 impl AsRef<[u8]> for Guarded {

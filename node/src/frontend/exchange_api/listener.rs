@@ -70,7 +70,9 @@ impl Acceptor {
             match Arc::clone(&self.slots).try_acquire_owned() {
                 Ok(slot) => {
                     self.pace.lock().await.tick().await;
-                    self.state.tasks.spawn(Arc::clone(self).connection(socket, peer.ip(), port, slot));
+                    let acceptor = Arc::clone(self);
+                    let serve = move |socket| acceptor.connection(socket, peer.ip(), port, slot);
+                    self.state.api.threads().spawn_tcp(&self.state.tasks, socket, serve);
                 }
                 Err(_) => self.state.api.metrics.turned_away(),
             }

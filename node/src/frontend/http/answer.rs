@@ -129,7 +129,7 @@ impl Api {
         let mut context = match route.access {
             Access::Public => None,
             Access::Token | Access::Operator => Some(match ticket(route, headers, query)? {
-                Some(ticket) => RequestContext::redeem(self, &ticket, identity.id)?,
+                Some(ticket) => RequestContext::redeem(self, &ticket, identity.id).await?,
                 None => RequestContext::authenticate(self, bearer(headers)?, identity.id).await?,
             }),
         };

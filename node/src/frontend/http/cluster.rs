@@ -21,7 +21,7 @@ pub(super) async fn status(api: &Api, context: &mut RequestContext<'_>) -> Resul
         other => return Err(call::unexpected(&other)),
     };
     status.dev = api.node_control.get().map(|_| true);
-    let local = api.backend.gauges().cells;
+    let local = api.inspect(|api| api.backend.gauges()).await.cells;
     let grouping = api.backend.grouping();
     status.groups = grouping.map(Grouping::count);
     for cell in &mut status.cells {

@@ -51,7 +51,9 @@ pub async fn serve(listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>
     while let Some((stream, _)) = accept(&listener, &api).await {
         match Arc::clone(&slots).try_acquire_owned() {
             Ok(permit) => {
-                connections.spawn(connection(stream, tls.clone(), protocol.clone(), Arc::clone(&api), permit));
+                let (tls, protocol, shared) = (tls.clone(), protocol.clone(), Arc::clone(&api));
+                api.threads()
+                    .spawn_tcp(&connections, stream, |stream| connection(stream, tls, protocol, shared, permit));
             }
             Err(_) => {
                 api.metrics.turned_away();

@@ -117,18 +117,19 @@ impl Api {
             Special::StopNode => cluster::control(self, &input, NodeCommand::Stop(input.number("node")?)).await,
             Special::StartNode => cluster::control(self, &input, NodeCommand::Start(input.number("node")?)).await,
             Special::Login(route) => Box::pin(logins::serve(self, route, authenticated(context)?, &input)).await,
-            Special::Live => Ok(health(if self.backend.live() {
+            Special::Live => Ok(health(if self.inspect(|api| api.backend.live()).await {
                 Ok(())
             } else {
                 Err("The node has stopped doing its work; restart it.".into())
             })),
-            Special::Ready => Ok(health(self.backend.ready())),
+            Special::Ready => Ok(health(self.inspect(|api| api.backend.ready()).await)),
             Special::Metrics => {
                 let accept = headers.get(ACCEPT).and_then(|value| value.to_str().ok());
                 let format = accept::metrics_format(accept.unwrap_or_default());
                 let now = self.clock.monotonic_ns();
-                let text = self.metrics.render(format, now, self.in_flight.now(), self.feeds.followed());
-                Ok(Reply::shared(format.media_type(), text))
+                let text =
+                    self.inspect(move |api| api.metrics.render(format, now, api.in_flight.now(), api.feeds.followed()));
+                Ok(Reply::shared(format.media_type(), text.await))
             }
             Special::OpenApi => Ok(Reply::shared("application/json", openapi::JSON.clone())),
         }

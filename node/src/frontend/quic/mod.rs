@@ -59,8 +59,8 @@ pub async fn serve(api: Arc<Api>, mut connections: mpsc::Receiver<Connection>) {
             connection.close(VarInt::from_u32(1), b"Too many connections; try again in a second.");
             continue;
         }
-        let api = Arc::clone(&api);
-        open.spawn(async move {
+        let (threads, api) = (api.threads(), Arc::clone(&api));
+        threads.spawn(&open, async move {
             let _counted = api.metrics.connection();
             let ended = tokio::select! {
                 biased;

@@ -33,7 +33,11 @@ use super::{
     unread::Unread,
     upload::Uploads,
 };
-use crate::{config::origins::Origins, protocol::bounds};
+use crate::{
+    config::origins::Origins,
+    protocol::bounds,
+    sys::threads::{Threads, hop},
+};
 
 /// How long authentication waits for a restarted node to catch up on issued tokens.
 const TOKEN_WAIT: Duration = Duration::from_secs(2);
@@ -74,6 +78,8 @@ pub struct Api {
     pub(in crate::frontend) cors_origins: OnceLock<Origins>,
     /// Set by [`Api::announce_http3`].
     pub(in crate::frontend) alt_svc: OnceLock<HeaderValue>,
+    /// Set by [`Api::use_threads`].
+    threads: OnceLock<Threads>,
     /// Set only under `stakehold dev`.
     pub(crate) node_control: OnceLock<NodeControl>,
 }
@@ -113,6 +119,7 @@ impl Api {
             catalogue_seen: AtomicBool::new(false),
             cors_origins: OnceLock::new(),
             alt_svc: OnceLock::new(),
+            threads: OnceLock::new(),
             node_control: OnceLock::new(),
             stop,
             limits,
@@ -122,10 +129,28 @@ impl Api {
         })
     }
 
+    /// Serves connections on these threads. Call this before any front end starts.
+    pub(crate) fn use_threads(&self, threads: &Threads) {
+        self.metrics.watch_threads(self.threads.get_or_init(|| threads.clone()));
+    }
+
+    pub(in crate::frontend) fn threads(&self) -> &Threads {
+        self.threads.get_or_init(Threads::default)
+    }
+
+    /// Runs `read` on the working thread, where the backend's state cannot change meanwhile.
+    pub(in crate::frontend) fn inspect<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Self) -> T + Send + 'static,
+    ) -> BoxFuture<'static, T> {
+        let api = self.shared();
+        hop::call(async move { read(&api) })
+    }
+
     /// Whether every node understands catalogue reads. A cell reaches their format only after all nodes support it.
-    pub(super) fn has_catalogue(&self) -> bool {
+    pub(super) async fn has_catalogue(&self) -> bool {
         if !self.catalogue_seen.load(Ordering::Relaxed)
-            && self.backend.gauges().cells.iter().any(|cell| cell.format >= CATALOGUE)
+            && self.inspect(|api| api.backend.gauges()).await.cells.iter().any(|cell| cell.format >= CATALOGUE)
         {
             self.catalogue_seen.store(true, Ordering::Relaxed);
         }
@@ -235,7 +260,7 @@ impl Api {
             if let Some(found) = lookup() {
                 return Ok(Some(found));
             }
-            if self.backend.knows_tokens() {
+            if self.inspect(|api| api.backend.knows_tokens()).await {
                 // The token may have been replicated between the two checks.
                 return Ok(lookup());
             }

@@ -19,6 +19,9 @@ use stakehold_actors::{
 use stakehold_raft::{CellId, Cells, Grouping, journal::Page};
 
 /// A node as its front ends see it. Many tasks call it concurrently, so methods must be cheap and must not block.
+///
+/// Calls come from any front-end thread. The exceptions are health, metrics and [`knows_tokens`](Self::knows_tokens),
+/// which combine several of Raft's states and are read on the working thread.
 pub trait Backend: Send + Sync + 'static {
     /// Routes a call to the cell's leader. Resolves by the call's `good_until` plus the market's bet delay.
     ///

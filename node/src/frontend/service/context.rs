@@ -121,13 +121,15 @@ impl<'a> RequestContext<'a> {
     }
 
     /// Starts a request that carries a [ticket]. The front end must allow this for streams only.
-    pub fn redeem(api: &'a Api, text: &str, request_id: u64) -> Result<Self, CallError> {
+    pub async fn redeem(api: &'a Api, text: &str, request_id: u64) -> Result<Self, CallError> {
+        // Asked first, so that a token which is replicated meanwhile is not reported as invalid.
+        let knows_tokens = api.inspect(|api| api.backend.knows_tokens()).await;
         let token_hash = api.backend.ticket_key().and_then(|key| ticket::verify(&key, text, api.clock.now_ms()));
         match token_hash.and_then(|token_hash| {
             Some(Caller { principal: api.backend.principal(&token_hash)?, credential: Credential::Token(token_hash) })
         }) {
             Some(caller) => Ok(Self::new(api, caller, request_id)),
-            None if api.backend.knows_tokens() => Err(CallError::InvalidTicket),
+            None if knows_tokens => Err(CallError::InvalidTicket),
             None => Err(ApiError::Unavailable.into()),
         }
     }
@@ -176,7 +178,7 @@ impl<'a> RequestContext<'a> {
     /// effort, and a failure ends them early, because the list must not depend on them.
     pub async fn catalogue_rows(&self) -> Vec<MarketRow> {
         let (mut rows, mut after) = (Vec::new(), None);
-        if !self.api.has_catalogue() {
+        if !self.api.has_catalogue().await {
             return rows;
         }
         for _ in 0..CATALOGUE_PAGES_MAX {

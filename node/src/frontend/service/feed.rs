@@ -101,28 +101,20 @@ impl Feeds {
     /// # Errors
     /// The error of [`Backend::feed`].
     pub async fn subscribe(&self, market: MarketId, last: Option<u64>) -> Result<Subscription, ApiError> {
-        let hub = match self.live_hub(market) {
-            Some(hub) => hub,
-            None => {
-                let feed = self.backend.feed_detailed(market).await?;
-                // A concurrent subscriber may have created the hub during the await.
-                self.live_hub(market).unwrap_or_else(|| self.create_hub(market, feed))
-            }
-        };
-        let changed = hub.changed.subscribe();
-        Ok(Subscription { hub, changed, next: last.map(|last| last.saturating_add(1)) })
-    }
-
-    fn live_hub(&self, market: MarketId) -> Option<Arc<Hub>> {
-        lock(&self.hubs).get(&market).and_then(Weak::upgrade).filter(|hub| !lock(&hub.state).ended)
-    }
-
-    fn create_hub(&self, market: MarketId, feed: DetailedFeed) -> Arc<Hub> {
+        let next = last.map(|last| last.saturating_add(1));
+        let join = |hubs: &BTreeMap<MarketId, Weak<Hub>>| hubs.get(&market)?.upgrade()?.join(next);
+        if let Some(subscription) = join(&lock(&self.hubs)) {
+            return Ok(subscription);
+        }
+        let feed = self.backend.feed_detailed(market).await?;
         let mut hubs = lock(&self.hubs);
-        hubs.retain(|_, hub| hub.strong_count() > 0);
-        let hub = start(&self.backend, market, feed);
-        hubs.insert(market, Arc::downgrade(&hub));
-        hub
+        // A concurrent subscriber may have created the hub meanwhile.
+        Ok(join(&hubs).unwrap_or_else(|| {
+            hubs.retain(|_, hub| hub.strong_count() > 0);
+            let hub = start(&self.backend, market, feed);
+            hubs.insert(market, Arc::downgrade(&hub));
+            hub.subscription(next)
+        }))
     }
 
     /// Number of markets with subscribers.
@@ -167,6 +159,16 @@ async fn forward(backend: &dyn Backend, market: MarketId, mut feed: DetailedFeed
 }
 
 impl Hub {
+    /// `None` if the hub has ended. The lock keeps it from being abandoned between the check and the subscription.
+    fn join(self: &Arc<Self>, next: Option<u64>) -> Option<Subscription> {
+        let state = lock(&self.state);
+        (!state.ended).then(|| self.subscription(next))
+    }
+
+    fn subscription(self: &Arc<Self>, next: Option<u64>) -> Subscription {
+        Subscription { hub: Arc::clone(self), changed: self.changed.subscribe(), next }
+    }
+
     /// Returns false if the delta is out of sequence.
     fn apply(&self, (delta, definition): Defined<MarketDelta>) -> bool {
         let mut state = lock(&self.state);
@@ -188,7 +190,9 @@ impl Hub {
     async fn abandoned(&self) {
         loop {
             tokio::time::sleep(LINGER).await;
-            if !std::mem::take(&mut lock(&self.state).was_left) && self.changed.is_closed() {
+            let mut state = lock(&self.state);
+            if !std::mem::take(&mut state.was_left) && self.changed.is_closed() {
+                state.ended = true;
                 return;
             }
         }
@@ -249,7 +253,8 @@ impl Subscription {
                 return Some(event);
             }
             if lock(&self.hub.state).ended {
-                return None;
+                // Another thread may have added a last change since the check.
+                return self.try_next();
             }
             self.changed.changed().await.ok()?;
         }

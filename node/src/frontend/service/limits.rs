@@ -94,10 +94,9 @@ impl InFlight {
 
     /// Acquires `weight` units if they are available. Dropping the permit releases them.
     pub fn enter(&self, weight: usize) -> Option<Permit<'_>> {
-        let permit = Permit { of: self, weight };
-        // Add optimistically; on failure, dropping the permit undoes the addition.
-        let before = self.now.fetch_add(weight, Ordering::Relaxed);
-        (before.saturating_add(weight) <= self.max).then_some(permit)
+        let add = |now: usize| now.checked_add(weight).filter(|sum| *sum <= self.max);
+        self.now.try_update(Ordering::Relaxed, Ordering::Relaxed, add).ok()?;
+        Some(Permit { of: self, weight })
     }
 
     pub fn now(&self) -> usize {

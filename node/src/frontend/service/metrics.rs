@@ -4,12 +4,13 @@ mod exchange_api;
 mod format;
 mod logins;
 pub(super) mod streams;
+mod threads;
 
 use std::{
     collections::BTreeMap,
     fmt,
     sync::{
-        Arc, Mutex, PoisonError,
+        Arc, Mutex, OnceLock, PoisonError,
         atomic::{AtomicI64, AtomicU64, Ordering},
     },
     time::Duration,
@@ -27,6 +28,7 @@ use stakehold_raft::Grouping;
 pub(crate) use self::format::Format;
 use self::{exchange_api::ExchangeApiMetrics, streams::StreamMetrics};
 use super::backend::{Backend, CellGauges, Distribution, Gauges};
+use crate::sys::threads::Threads;
 
 /// Upper bounds of the latency buckets, in seconds. They are densest around normal latencies.
 const BUCKETS: [f64; 14] =
@@ -65,6 +67,7 @@ struct Counts {
     logins: logins::LoginMetrics,
     streams: Arc<StreamMetrics>,
     exchange_api: ExchangeApiMetrics,
+    threads: OnceLock<Threads>,
     /// Certificate expiry in seconds since the Unix epoch; 0 until set.
     certificates_end: AtomicU64,
 }
@@ -100,6 +103,7 @@ impl Metrics {
             logins: logins::LoginMetrics::default(),
             streams: Arc::default(),
             exchange_api: ExchangeApiMetrics::default(),
+            threads: OnceLock::new(),
             certificates_end: AtomicU64::new(0),
         });
         let mut registry = Registry::with_prefix("stakehold");
@@ -122,6 +126,10 @@ impl Metrics {
     pub fn connection(&self) -> Connection<'_> {
         self.counts.connections.fetch_add(1, Ordering::Relaxed);
         Connection(&self.counts.connections)
+    }
+
+    pub(super) fn watch_threads(&self, threads: &Threads) {
+        self.counts.threads.get_or_init(|| threads.clone());
     }
 
     pub(super) fn logins(&self) -> &logins::LoginMetrics {
@@ -239,6 +247,9 @@ impl Collector for Counts {
         self.logins.encode(&mut to)?;
         self.streams.encode(&mut to)?;
         self.exchange_api.encode(&mut to)?;
+        if let Some(threads) = self.threads.get() {
+            threads::encode(&mut to, threads)?;
+        }
         streams::journals(&mut to, &self.backend.journal_sizes())?;
         node(&mut to, &self.backend.gauges())?;
         if let Some(grouping) = self.backend.grouping() {

@@ -57,8 +57,8 @@ pub async fn serve(api: Arc<Api>, mut connections: mpsc::Receiver<Connection>) {
             connection.close(wire_code(Code::H3_EXCESSIVE_LOAD), b"Too many connections; try again in a second.");
             continue;
         };
-        let api = Arc::clone(&api);
-        open.spawn(async move {
+        let (threads, api) = (api.threads(), Arc::clone(&api));
+        threads.spawn(&open, async move {
             let _counted = api.metrics.connection();
             if let Err(error) = serve_connection(&api, &connection, slot.semaphore()).await {
                 tracing::debug!(client = %connection.remote_address(), ?error, "an HTTP/3 connection ended");
