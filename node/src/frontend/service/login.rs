@@ -2,12 +2,14 @@
 //!
 //! - [`sessions`]: checks session tokens against a leased copy of that state.
 //! - [`credentials`]: sets passwords and keys.
+//! - [`gathering`]: batches the renewals of leases.
 //! - [`hasher`]: Argon2id on a thread of its own.
 //! - [`addresses`]: limits the failures of each client address.
 //! - [`turns`]: queues by name, address or account.
 
 mod addresses;
 mod credentials;
+mod gathering;
 mod hasher;
 pub(super) mod sessions;
 #[cfg(test)]

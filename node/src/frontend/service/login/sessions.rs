@@ -15,13 +15,15 @@ use stakehold_actors::{
     },
 };
 
-use super::{Api, LoginError, turns::Turns};
+use super::{Api, LoginError, gathering::Gathering, turns::Turns};
 
 /// A token is this, the account, `_` and 256 random bits in hex.
 pub(super) const PREFIX: &str = "sh_ses_";
 const LEASE_MS: u64 = 5_000;
 /// A copy that is in use is renewed at this age, so that its lease outlasts an election.
 const RENEW_MS: u64 = 2_000;
+/// From this age, a renewal does not wait for others to share its round.
+const URGENT_MS: u64 = 4_000;
 /// How long a request waits for a renewal before it goes on with an expired copy.
 const RENEWAL_WAIT: Duration = Duration::from_secs(1);
 const ACCOUNTS_MAX: usize = 65_536;
@@ -30,6 +32,7 @@ const ACCOUNTS_MAX: usize = 65_536;
 pub(super) struct Sessions {
     copies: Mutex<BTreeMap<AccountId, Leased>>,
     lookups: Turns<1>,
+    renewals: Gathering,
 }
 
 struct Leased {
@@ -131,6 +134,9 @@ impl Api {
         if age_ms >= RENEW_MS && !std::mem::replace(&mut copy.is_renewing, true) {
             let (api, account) = (self.shared(), proof.account);
             tokio::spawn(async move {
+                if age_ms < URGENT_MS {
+                    api.logins.sessions.renewals.wait().await;
+                }
                 if api.read_login(account).await.is_err() {
                     api.logins.sessions.copies().entry(account).and_modify(|copy| {
                         copy.is_renewing = false;
