@@ -2,7 +2,7 @@
 
 use stakehold_actors::{
     api::{ApiError, Principal, Request, Response},
-    domain::types::{AccountId, MarketId, Minor, Reference, Refusal},
+    domain::types::{AccountId, MarketId, Minor, OrderId, Reference, Refusal},
 };
 
 use super::{
@@ -181,4 +181,22 @@ async fn a_prepayment_counts_towards_one_call_whose_cost_is_capped_at_the_burst(
     context.call(expensive).await.unwrap();
     assert_eq!(served.api.in_flight.now(), 1);
     assert!(matches!(context.call(Request::ListMarkets).await, Err(CallError::RateLimited { retry_after_ms: 1 })));
+}
+
+#[tokio::test]
+async fn bets_leave_the_last_slots_to_cancels() {
+    let served = served_with(Limits { in_flight_max: 32, ..Limits::default() }).await;
+    let is_busy = async |request: &Request| {
+        let mut context = RequestContext::authenticate(&served.api, ADA_TOKEN, 0).await.unwrap();
+        matches!(context.call(request.clone()).await, Err(CallError::Api(ApiError::Busy { .. })))
+    };
+    let reference = Reference::new("r").unwrap();
+    let bet = Request::Replace { account: ADA, market: MARKET, order: OrderId(1), price: 200, reference };
+    for (holder, bets_max) in [(Principal::Operator, 28), (ACCOUNT, 21)] {
+        let mut slots: Vec<_> = (0..bets_max).map(|_| served.api.enter(holder).unwrap()).collect();
+        assert!(is_busy(&bet).await);
+        assert!(!is_busy(&Request::CancelAll { account: ADA, market: Some(MARKET) }).await);
+        slots.pop();
+        assert!(!is_busy(&bet).await);
+    }
 }

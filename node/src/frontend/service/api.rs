@@ -42,6 +42,9 @@ use crate::{
 /// How long authentication waits for a restarted node to catch up on issued tokens.
 const TOKEN_WAIT: Duration = Duration::from_secs(2);
 const TOKEN_POLL: Duration = Duration::from_millis(10);
+const BUSY: ApiError = ApiError::Busy { retry_after_ms: 100 };
+/// Bets leave one in this many in-flight slots free, so that a surge does not lock out cancels.
+const RESERVE_ONE_IN: usize = 8;
 /// Open event streams per account and node. Each can hold a page of every cell.
 pub(super) const ACCOUNT_STREAMS_MAX: usize = 32;
 
@@ -172,12 +175,21 @@ impl Api {
     /// # Errors
     /// `Busy` if the node or the account is at its limit.
     pub fn enter(&self, who: Principal) -> Result<(Permit<'_>, Option<Share>), ApiError> {
-        let busy = ApiError::Busy { retry_after_ms: 100 };
         let share = match who {
-            Principal::Account(account) => Some(self.shares.enter(account, 1).ok_or(busy.clone())?),
+            Principal::Account(account) => Some(self.shares.enter(account, 1).ok_or(BUSY)?),
             Principal::Operator => None,
         };
-        Ok((self.in_flight.enter(1).ok_or(busy)?, share))
+        Ok((self.in_flight.enter(1).ok_or(BUSY)?, share))
+    }
+
+    /// Refuses an admitted bet whose slot is in the reserve of the node or of the account.
+    pub(super) fn check_reserve(&self, who: Principal) -> Result<(), ApiError> {
+        let (taken, max) = (self.in_flight.now(), self.limits.in_flight_max);
+        let is_account_short = match who {
+            Principal::Account(account) => self.shares.available(account) < self.shares.quota() / RESERVE_ONE_IN,
+            Principal::Operator => false,
+        };
+        if is_account_short || taken > max - max / RESERVE_ONE_IN { Err(BUSY) } else { Ok(()) }
     }
 
     /// Takes one of the account's feed slots, which is released on drop. The operator has no limit.

@@ -1,7 +1,7 @@
 //! The checks between a client's request and the backend, for all front ends. See [`RequestContext`].
 
 use stakehold_actors::{
-    api::{AccountView, ApiError, Details, Principal, Request, Response},
+    api::{AccountView, ApiError, Details, Kind, Principal, Request, Response},
     domain::{catalogue::MarketRow, paging::ROWS_MAX},
     shell::is_harmless,
 };
@@ -198,8 +198,12 @@ impl<'a> RequestContext<'a> {
     /// The steps before rights and bounds, which [`Api::call`] checks for each backend call.
     async fn check(&mut self, request: &Request) -> Result<(), CallError> {
         self.api.has_paid(self.principal(), request).map_err(rate_limited)?;
-        self.charge(request.spec().cost)?;
+        let spec = request.spec();
+        self.charge(spec.cost)?;
         self.admit()?;
+        if spec.kind == Kind::Bet {
+            self.api.check_reserve(self.principal())?;
+        }
         if !is_harmless(request) {
             self.confirm_token().await?;
         }

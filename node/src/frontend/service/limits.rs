@@ -134,6 +134,10 @@ impl Shares {
         self.by_account.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub(super) fn quota(&self) -> usize {
+        self.quota
+    }
+
     /// The units that the account has left.
     pub(crate) fn available(&self, account: AccountId) -> usize {
         self.quota.saturating_sub(self.by_account().get(&account).copied().unwrap_or(0))
