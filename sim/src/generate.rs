@@ -16,7 +16,10 @@ pub use profile::Profile;
 pub use scenarios::{SCENARIOS, Scenario};
 pub use workloads::rushes::Rush;
 
-use stakehold_actors::{api::Request, domain::market::BET_DELAY_MAX_S};
+use stakehold_actors::{
+    api::Request,
+    domain::{format, market::BET_DELAY_MAX_S},
+};
 
 use self::{
     faults::{absences, crash_loops, decay, fixed, slow_reads},
@@ -169,6 +172,10 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
         setup.drift = DRIFT;
     }
     setup.tuning.miniature |= setup.seldom > 0 && Rng::new(rng::of(seed, &[0x3141])).percent(profile.miniatures);
+    if setup.tuning.miniature && setup.knows >= format::FILED_WHEN_SETTLED {
+        steps.extend(duplicates::around_filing(&profile, &steps, &mut Rng::new(rng::of(seed, &[0xF11E]))));
+        steps.sort_by_key(|step| step.at);
+    }
     let mut reads = Rng::new(rng::of(seed, &[0x2EAD]));
     if reads.percent(profile.reads_take_time) {
         setup.disk.read_us = (0, *reads.pick(&[1_000, 4_000, 10_000]));

@@ -104,6 +104,8 @@ pub const MARKS: &[Mark] = &[
     // -- histories --
     mark("statement.filed", "Lines of a statement go from the wallet into the cell's history."),
     mark("statement.read_from_disk", "A page of a statement has lines that are no longer in memory."),
+    mark("filing.finished", "A settled market's orders, trades and answers have left the memory."),
+    mark("filing.answer_read", "A leader answers a request from a sealed market's answers."),
     mark("final.filed", "All orders of a market that is final are in the cell's history."),
     mark("final.filed_in_steps", "So many that others get in between."),
     mark("orders.read_from_disk", "Orders of a market that is final are no longer in memory."),

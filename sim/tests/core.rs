@@ -13,7 +13,7 @@ const STEPS: u64 = 200_000;
 const EPISODE: u64 = 5_000;
 
 /// All of these must happen in a run of some length.
-const EXPECTED: [&str; 31] = [
+const EXPECTED: [&str; 32] = [
     "message",
     "restart",
     "forged",
@@ -26,6 +26,7 @@ const EXPECTED: [&str; 31] = [
     "accepted after pending",
     "settled",
     "resettled",
+    "sealed",
     "collect",
     "in debt",
     "heartbeat expired",

@@ -1,7 +1,8 @@
 //! The state machine that one Raft group replicates. [`Cell`] describes how to drive it.
 //!
 //! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`.
-//! - Market commands: `orders`, `batch`, `cancel`, `lifecycle`, `settle`, `archive`.
+//! - Market commands: `orders`, `batch`, `cancel`, `lifecycle`, `settle`.
+//! - Moving markets to the history: `filing`, `filed_reads`, `archive`.
 //! - Events, searches and reports: `catalogue`, `order_details`, `cleared`.
 //! - All money movement: `apply_context`.
 //! - Stored verdicts and their eviction: `dedup`, `refusals`.
@@ -18,6 +19,8 @@ mod cancel;
 mod catalogue;
 mod cleared;
 mod dedup;
+mod filed_reads;
+mod filing;
 mod fund;
 mod heartbeat;
 mod journal;
@@ -49,6 +52,7 @@ use self::{
     archive::ArchiveState,
     audit::{Audits, CrossIncome},
     dedup::Verdicts,
+    filing::FilingState,
     heartbeat::Expiry,
     journal::Recorder,
     markets::Markets,
@@ -102,7 +106,8 @@ use super::{
 /// 4. Wait for [`Effect::OrderDecided`] from the market's cell. On [`Effect::OrderPending`] or [`Verdict::NeedsFunds`],
 ///    fund the shortfall.
 ///
-/// Proposals can be repeated: the order's reference gets one verdict, and surplus funding is returned.
+/// Proposals can be repeated: the order's reference gets one verdict, and surplus funding is returned. Once the
+/// market is [sealed](Cell::is_sealed), these steps give `MARKET_FINAL`, and [`Cell::search_answers`] has the verdict.
 ///
 /// # Invariants
 ///
@@ -122,7 +127,7 @@ pub struct Cell {
     /// Number of cluster-wide cancel-alls per account, from [`format::CANCELS_EVERYWHERE`] on; 0 if absent.
     cancels: Buckets<AccountId, u64>,
     interruptions: Arc<Interruptions>,
-    /// The immutable archive of older statement lines and of final markets' orders.
+    /// The immutable archive of older statement lines and of settled markets' bets.
     history: History,
     /// Locations of each account's archived statement lines, oldest first.
     filed: Buckets<AccountId, Vec<Tree>>,
@@ -170,6 +175,7 @@ struct MarketSlot {
     self_cancelled: Arc<BTreeMap<OrderId, Vec<OrderId>>>,
     archive: ArchiveState,
     details: DetailTree,
+    filing: FilingState,
 }
 
 /// The ledger totals, tracked twice so that they can be compared: from postings, and from the actual balances.
@@ -363,6 +369,9 @@ impl Cell {
             self.backfill_results();
             self.backfill_locator();
         }
+        if self.format < format::FILED_WHEN_SETTLED && format >= format::FILED_WHEN_SETTLED {
+            self.backfill_sealing(stamp);
+        }
         let had_journal = self.has_journal();
         self.format = self.format.max(format);
         assert!(self.format <= self.max_format, "{}", snapshot::too_new(self.format, self.max_format));
@@ -470,6 +479,8 @@ impl Machine for Cell {
                 Deadline::Filing(market) => cell.archive_orders(ctx, market),
                 Deadline::Refusals(market, account) => cell.evict_refusals(ctx, market, account),
                 Deadline::Reconciliation(market) => cell.reconciliation_step(ctx, market),
+                Deadline::Seal(market) => cell.seal(ctx, market),
+                Deadline::FilingStep => cell.filing_step(ctx),
             });
         }
     }

@@ -28,6 +28,10 @@ pub enum Deadline {
     Refusals(Option<MarketId>, AccountId),
     /// The next runner's auction for its starting price.
     Reconciliation(MarketId),
+    /// A settled market stops storing verdicts and is queued for filing.
+    Seal(MarketId),
+    /// The next step of filing the sealed markets.
+    FilingStep,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,22 +1,23 @@
-//! A final market's [order details](OrderDetail): a second B+ tree of [`Sheet`]s, keyed by order id alone. The [first
-//! tree](super::filed_orders) serves as its index by account.
+//! A settled market's [order details](OrderDetail): a second B+ tree of [`Sheet`]s, keyed by order id alone. The
+//! [first tree](super::filed_orders) serves as its index by account.
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::history::{Gather, Place};
 
 use super::{
+    bet_result::settle,
     book::OrderNo,
     filed_orders::{Filer, Sheet},
     market::Market,
     order_details::OrderDetail,
     paging::Paged,
-    types::OrderId,
+    types::{MarketResult, OrderId},
     views::OrdersPage,
 };
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) enum DetailTree {
-    /// The market is not final, or became so in a format without this tree.
+    /// The market is neither sealed nor final, or became final in a format without this tree.
     #[default]
     None,
     /// The oldest `left` orders are still to be filed.
@@ -40,7 +41,7 @@ impl DetailTree {
     pub fn step(&mut self, market: &Market, count: u32, width: usize, put: &mut impl FnMut(&Sheet) -> Place) {
         let Self::Filing { left, filer } = self else { return };
         let first = left.saturating_sub(count);
-        let mut details = (first..*left).rev().map(|number| market.detail(OrderNo(number), true)).peekable();
+        let mut details = (first..*left).rev().map(|number| market.unsettled_bet(OrderNo(number), true)).peekable();
         while details.peek().is_some() {
             filer.file_details(details.by_ref().take(width).collect(), width, put);
         }
@@ -49,6 +50,14 @@ impl DetailTree {
             *self = Self::Filed(std::mem::take(filer).finish(width, put));
         }
     }
+}
+
+/// An order's details without the market's result, which a correction can change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UnsettledBet {
+    pub detail: OrderDetail,
+    /// Hundredths of a minor unit that rounding took off the liabilities of all its fills.
+    pub rounded_off: u32,
 }
 
 /// Which orders of a market to read.
@@ -86,16 +95,21 @@ pub struct DetailSearch {
     found: Paged<OrderDetail, OrderId>,
     /// Nodes to visit, with the lowest ids on top, and an id below all of each node's.
     sheets: Vec<(Option<OrderId>, Place)>,
+    /// The market's latest result, and the end of its payout.
+    result: Option<MarketResult>,
+    settled_at: Option<u64>,
 }
 
 impl DetailSearch {
     pub(super) fn in_memory(market: &Market, selection: Selection) -> Self {
-        Self { found: market.select(&selection), selection, sheets: Vec::new() }
+        Self { found: market.select(&selection), selection, sheets: Vec::new(), result: None, settled_at: None }
     }
 
-    pub(super) fn in_tree(root: Option<Place>, selection: Selection) -> Self {
-        let sheets = root.map(|root| (None, root)).into_iter().collect();
-        Self { selection, found: Paged { items: Vec::new(), next: None }, sheets }
+    pub(super) fn in_tree(market: &Market, root: Option<Place>, selection: Selection) -> Self {
+        let sheets =
+            root.filter(|_| selection.overlaps(None, OrderId(u64::MAX))).map(|root| (None, root)).into_iter().collect();
+        let (result, settled_at) = (market.result().cloned(), market.settled_at());
+        Self { selection, found: Paged { items: Vec::new(), next: None }, sheets, result, settled_at }
     }
 
     /// By ascending id.
@@ -116,7 +130,8 @@ impl Gather for DetailSearch {
         let floor = self.sheets.pop().and_then(|(floor, _)| floor);
         match sheet {
             Sheet::Details(details) => {
-                for mut detail in details.into_iter().rev() {
+                for bet in details.into_iter().rev() {
+                    let mut detail = settle(bet, self.result.as_ref(), self.settled_at);
                     if let Selection::Ids { with_fills: false, .. } = self.selection {
                         detail.more_fills = !std::mem::take(&mut detail.fills).is_empty();
                         detail.earlier_fills.clear();

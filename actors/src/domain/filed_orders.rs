@@ -1,7 +1,5 @@
-//! A final market's orders in the cell's [`History`](stakehold_raft::history::History): an immutable B+ tree, keyed by
-//! account and order id, whose nodes are [`Sheet`]s.
-//!
-//! The tree is bulk-loaded bottom-up, so each node is filled and written once, after its children.
+//! A settled or final market's orders in the cell's history: a [B+ tree](super::filed_tree), keyed by account and order
+//! id, whose nodes are [`Sheet`]s.
 
 use std::ops::RangeInclusive;
 
@@ -9,7 +7,9 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::history::{Gather, Place};
 
 use super::{
-    order_details::OrderDetail,
+    bet_result::void,
+    filed_details::UnsettledBet,
+    filed_tree::Levels,
     types::{AccountId, OrderId, OrderView},
     views::OrdersPage,
 };
@@ -24,15 +24,15 @@ pub enum Sheet {
     /// An inner node: the highest key and the location of each child.
     Others(Vec<(Key, Place)>),
     /// A leaf of the [second tree](super::filed_details), whose keys all have account 0.
-    Details(Vec<OrderDetail>),
+    Details(Vec<UnsettledBet>),
 }
 
 /// Builds the tree from orders in descending key order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Filer {
-    /// The unfinished leaf. `levels` holds the unfinished inner node of each level.
+    /// The unfinished leaf.
     orders: Vec<(AccountId, OrderView)>,
-    levels: Vec<Vec<(Key, Place)>>,
+    levels: Levels<Key>,
 }
 
 impl Filer {
@@ -45,10 +45,15 @@ impl Filer {
     }
 
     /// Adds a whole leaf to a tree of details.
-    pub(super) fn file_details(&mut self, leaf: Vec<OrderDetail>, width: usize, put: &mut impl FnMut(&Sheet) -> Place) {
-        let Some(highest) = leaf.first().map(|detail| (AccountId(0), detail.order.order)) else { return };
+    pub(super) fn file_details(
+        &mut self,
+        leaf: Vec<UnsettledBet>,
+        width: usize,
+        put: &mut impl FnMut(&Sheet) -> Place,
+    ) {
+        let Some(highest) = leaf.first().map(|bet| (AccountId(0), bet.detail.order.order)) else { return };
         let place = put(&Sheet::Details(leaf));
-        self.add_child(0, (highest, place), width, put);
+        self.levels.add_leaf((highest, place), width, |children| put(&Sheet::Others(children)));
     }
 
     fn close_orders(&mut self, width: usize, put: &mut impl FnMut(&Sheet) -> Place) {
@@ -56,38 +61,13 @@ impl Filer {
         let Some((account, order)) = orders.first() else { return };
         let highest = (*account, order.order);
         let place = put(&Sheet::Orders(orders));
-        self.add_child(0, (highest, place), width, put);
-    }
-
-    /// Adds a written node to its parent at `level`.
-    fn add_child(&mut self, level: usize, sheet: (Key, Place), width: usize, put: &mut impl FnMut(&Sheet) -> Place) {
-        if self.levels.len() == level {
-            self.levels.push(Vec::new());
-        }
-        self.levels[level].push(sheet);
-        if self.levels[level].len() >= width {
-            self.close(level, width, put);
-        }
-    }
-
-    fn close(&mut self, level: usize, width: usize, put: &mut impl FnMut(&Sheet) -> Place) {
-        let sheets = std::mem::take(&mut self.levels[level]);
-        let Some((highest, _)) = sheets.first().copied() else { return };
-        let place = put(&Sheet::Others(sheets));
-        self.add_child(level + 1, (highest, place), width, put);
+        self.levels.add_leaf((highest, place), width, |children| put(&Sheet::Others(children)));
     }
 
     /// Writes the unfinished nodes and returns the root, or `None` if there were no orders.
     pub fn finish(mut self, width: usize, put: &mut impl FnMut(&Sheet) -> Place) -> Option<Place> {
         self.close_orders(width, put);
-        let mut level = 0;
-        loop {
-            match self.levels.get(level)?[..] {
-                [(_, top)] if level + 1 == self.levels.len() => return Some(top),
-                _ => self.close(level, width, put),
-            }
-            level += 1;
-        }
+        self.levels.finish(width, |children| put(&Sheet::Others(children))).map(|(_, root)| root)
     }
 }
 
@@ -99,6 +79,7 @@ pub struct Search {
     found: Vec<OrderView>,
     /// Stack of nodes to visit, with the lowest keys on top.
     sheets: Vec<Place>,
+    is_void: bool,
 }
 
 impl Search {
@@ -106,7 +87,12 @@ impl Search {
     pub fn new(top: Option<Place>, account: AccountId, page: OrdersPage) -> Self {
         // A closed market has no open orders.
         let sheets = top.filter(|_| !page.open).into_iter().collect();
-        Self { account, page, found: Vec::new(), sheets }
+        Self { account, page, found: Vec::new(), sheets, is_void: false }
+    }
+
+    /// Sets whether the market's latest result is void.
+    pub(super) fn void_if(self, is_void: bool) -> Self {
+        Self { is_void, ..self }
     }
 
     /// The key range to search.
@@ -116,7 +102,10 @@ impl Search {
     }
 
     /// Oldest first.
-    pub fn orders(self) -> Vec<OrderView> {
+    pub fn orders(mut self) -> Vec<OrderView> {
+        if self.is_void {
+            self.found.iter_mut().for_each(void);
+        }
         self.found
     }
 }

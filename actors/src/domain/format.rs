@@ -83,5 +83,8 @@ pub const BETTING_PRODUCTS: u16 = 11;
 /// A cell keeps [logins](super::login).
 pub const LOGINS: u16 = 11;
 
+/// A market's orders, trades and verdicts are archived soon after its settlement.
+pub const FILED_WHEN_SETTLED: u16 = 11;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 11;

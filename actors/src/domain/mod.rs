@@ -2,14 +2,14 @@
 //!
 //! - Interface: [`types`], [`command`], [`views`], [`records`], [`options`], and [`format`](mod@format) for versioning.
 //! - Catalogue and reports: [`events`], [`catalogue`], [`order_details`], [`cleared`], [`market_data`], with
-//!   [`filters`], [`paging`] and [`validation`].
+//!   `bet_result`, `tape`, [`filters`], [`paging`] and [`validation`].
 //! - Entities: a [`cell`] holds each [`wallet`], [`login`] and [`market`], and a [`ledger`].
 //! - Trading: [`ladder`], [`book`], [`position`], `reserve`, [`settlement`], [`batch`], [`cross`],
 //!   [`starting_price`] with its `auction`.
 //! - Orders in flight: [`funding`], [`deadlines`], `interruptions`.
 //! - Deduplication: [`references`], [`content`].
-//! - Archive: [`statement`], [`filed_orders`], [`filed_details`], [`filed_results`], [`order_locator`]. To *file* is to
-//!   archive, and a *sheet* is one archived node.
+//! - Archive: [`statement`], [`filed_orders`], [`filed_details`], [`filed_answers`], [`filed_trades`], [`filed_tree`],
+//!   [`filed_results`], [`order_locator`]. To *file* is to archive, and a *sheet* is one archived node.
 //! - Data structures: [`buckets`], [`packed`], `index`, `participants`, `prefetch`.
 //!
 //! Everything here is deterministic: no clock (time comes with the command), I/O, randomness, floating point or
@@ -18,6 +18,7 @@
 
 mod auction;
 pub mod batch;
+mod bet_result;
 pub mod book;
 pub mod buckets;
 pub mod catalogue;
@@ -28,9 +29,12 @@ pub mod content;
 pub mod cross;
 pub mod deadlines;
 pub mod events;
+pub mod filed_answers;
 pub mod filed_details;
 pub mod filed_orders;
 pub mod filed_results;
+pub mod filed_trades;
+pub mod filed_tree;
 pub mod filters;
 pub mod format;
 pub mod funding;
@@ -55,6 +59,7 @@ mod reserve;
 pub mod settlement;
 pub mod starting_price;
 pub mod statement;
+mod tape;
 pub mod types;
 pub mod validation;
 pub mod views;

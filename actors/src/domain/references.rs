@@ -8,6 +8,7 @@
 
 mod list;
 mod refusals;
+mod sorter;
 
 use std::{collections::BTreeMap, iter};
 
@@ -16,8 +17,11 @@ use stakehold_raft::{machine::Stamp, reached};
 use xxhash_rust::xxh3::xxh3_128;
 
 use self::list::List;
-pub use self::refusals::REFUSALS_KEPT;
-pub(crate) use self::refusals::{Refusals, Refused};
+pub use self::{refusals::REFUSALS_KEPT, sorter::SortKey};
+pub(crate) use self::{
+    refusals::{Refusals, Refused},
+    sorter::Sorter,
+};
 use super::{
     buckets::{Buckets, Keyed},
     command::{Action, Instruction},
@@ -41,6 +45,13 @@ impl Key {
     pub fn order(instruction: &Instruction) -> Self {
         let (reference, index) = instruction.reference();
         Self::of_order(instruction.account(), instruction.market(), reference, index)
+    }
+
+    /// The keys of all orders that the instruction creates.
+    pub fn orders(instruction: &Instruction) -> impl Iterator<Item = Self> {
+        let (reference, first) = instruction.reference();
+        let indexes = (first..=u16::MAX).take(instruction.order_count().max(1));
+        indexes.map(move |index| Self::of_order(instruction.account(), instruction.market(), reference, index))
     }
 
     pub fn of_order(account: AccountId, market: MarketId, reference: &Reference, index: u16) -> Self {
@@ -190,9 +201,9 @@ fn rested(order: &OrderRequest, id: OrderId, placed: u64) -> OrderView {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Record {
+pub(super) struct Record {
     content: u64,
-    verdict: Stored,
+    pub verdict: Stored,
 }
 
 /// The result of looking up a reference.
@@ -278,7 +289,7 @@ impl References {
         }
     }
 
-    fn record(&self, key: Key) -> Option<Record> {
+    pub(super) fn record(&self, key: Key) -> Option<Record> {
         self.number(&key).map(|number| self.list.record(number)).or_else(|| self.refusals.get(key))
     }
 
@@ -354,7 +365,7 @@ impl References {
     }
 }
 
-fn compare_content(record: Option<Record>, content: u64) -> Known {
+pub(super) fn compare_content(record: Option<Record>, content: u64) -> Known {
     match record {
         None => Known::New,
         Some(record) if record.content == content || record.content == ANY_CONTENT => Known::Same(record.verdict),

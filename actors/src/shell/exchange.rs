@@ -15,7 +15,7 @@ use super::{
     journal::Journals,
     leader::{self, Leaders},
     limits::Limits,
-    query::{Queries, details::details, fan_out::FanOut, funds::await_credits},
+    query::{Queries, fan_out::FanOut, funds::await_credits},
     replica::{CellReplica, ExchangeMachine, LocalCells},
     router::{
         Router,
@@ -236,9 +236,8 @@ impl LocalHandler for Exchange {
             if call.request.is_read() {
                 return Box::pin(self.queries.serve(&leader.replica, &call.request)).await;
             }
-            let response = leader::requests::serve(&self.leaders, leader, call, first_sent).await?;
-            let details = leader.replica.read(|cell| details(cell, &call.request, &response));
-            Ok((response, details))
+            let served = leader::requests::serve(&self.leaders, leader, call, first_sent).await;
+            self.queries.complete_write(&self.leaders, leader, &call.request, served).await
         });
         leader::deadline::enforce(&self.leaders, cell, call, work).await
     }
@@ -391,6 +390,11 @@ impl Exchange {
     /// The numbers of records and of retained closed volumes in each local cell's journal.
     pub fn journal_sizes(&self) -> Vec<(CellId, u64, u64)> {
         self.journals.sizes()
+    }
+
+    /// The number of orders that each local cell has not archived.
+    pub fn orders_in_memory(&self) -> Vec<(CellId, u64)> {
+        self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::orders_in_memory))).collect()
     }
 
     /// Time from proposal to verdict, over all cells that this node has led.

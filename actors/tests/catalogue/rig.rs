@@ -116,6 +116,12 @@ impl Rig {
         }
     }
 
+    /// Lets the time pass after which settled markets are sealed.
+    pub fn seal(&mut self) {
+        self.now += 20_000;
+        self.tick();
+    }
+
     pub fn market(&mut self) -> MarketId {
         self.market_with(definition(), Catalogue::default())
     }

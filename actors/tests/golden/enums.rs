@@ -131,6 +131,8 @@ fn stored_state_encoding_is_stable() {
             "filing": Deadline::Filing(_) => Deadline::Filing(MARKET),
             "refusals": Deadline::Refusals(..) => Deadline::Refusals(Some(MARKET), ACCOUNT),
             "reconciliation": Deadline::Reconciliation(_) => Deadline::Reconciliation(MARKET),
+            "seal": Deadline::Seal(_) => Deadline::Seal(MARKET),
+            "filing step": Deadline::FilingStep => Deadline::FilingStep,
         });
         // Ledger checkpoints hash this encoding, so it can never change.
         variants!(lines, Account {

@@ -1,6 +1,7 @@
 //! What a cell stores for good: its journal's records and archived order details.
 
 use stakehold_actors::domain::{
+    filed_details::UnsettledBet,
     filed_orders::Sheet,
     ledger::{Account, Checkpoint, Posting},
     order_details::LapseReason,
@@ -49,6 +50,6 @@ fn record_encoding_is_stable() {
             "cut": Record::Cut { .. } => Record::Cut { audit: 300, checkpoint },
             "event": Record::Event(_) => Record::Event(samples::event()),
         });
-        lines.value("details", &Sheet::Details(vec![samples::detail()]));
+        lines.value("details", &Sheet::Details(vec![UnsettledBet { detail: samples::detail(), rounded_off: 7 }]));
     });
 }

@@ -70,6 +70,10 @@ impl Backend for Gateway {
         Some(Arc::new(Self(self.0.clone())))
     }
 
+    fn orders_in_memory(&self) -> Vec<(CellId, u64)> {
+        self.0.orders_in_memory()
+    }
+
     fn journal_sizes(&self) -> Vec<(CellId, u64, u64)> {
         self.0.journal_sizes()
     }

@@ -38,7 +38,7 @@ pub struct Answers {
     held: Set<OrderKey>,
     /// Batches that were refused because the key of a further order was in use.
     overlapping: Set<OrderKey>,
-    /// Markets that are final: they may have forgotten what they answered, and take nothing more.
+    /// Markets that are sealed or final: they may have forgotten what they answered, and take nothing more.
     finals: BTreeSet<MarketId>,
     /// The first answer of each other call, with the call. Operators' references belong to a cell.
     calls: Table<(CellId, Option<AccountId>, Reference), (Command, Verdict)>,
@@ -83,6 +83,13 @@ impl Answers {
             _ => None,
         });
         self.finals.extend(finalised);
+        // The reference exchange checks when a market is sealed, and the answers that it has filed.
+        for (instruction, _) in (0..entry.items.len()).flat_map(|item| facts.instructions(item)) {
+            if books.cell(entry.cell).is_sealed(instruction.market()) {
+                self.finals.insert(instruction.market());
+                *counts.entry("sealed").or_default() += 1;
+            }
+        }
         let new = self.undecided(facts);
         for effect in entry.effects {
             match effect {

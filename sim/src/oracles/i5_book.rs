@@ -306,7 +306,7 @@ impl Pitches {
                 return Err(Violation::new("I5", format!("{id} is there and was never told of")));
             };
             let mut found = 0;
-            for order in market.accounts().flat_map(|account| market.orders_of(account)) {
+            for order in market.accounts().flat_map(|account| cell.orders_of(account, Some(id))) {
                 found += 1;
                 let known = pitch.bets.get(&order.order);
                 let now = (matched(&order), order.remaining.0, order.cancelled.0, order.lapsed.0);
@@ -315,9 +315,10 @@ impl Pitches {
                     value && (bet.matched, bet.remaining, bet.cancelled, bet.lapsed) == now
                 });
                 ensure!(same, "I5", "{order:?} was told as {known:?}");
-                // A settlement tells in its steps what a result has decided at once.
+                // A settlement tells in its steps what a result has decided at once, but not for filed orders.
                 let told = pitch.told.get(&order.order);
-                ensure!(market.settling() || told == Some(&order), "I5", "{order:?} was told last as {told:?}");
+                let is_untold = market.settling() || (market.is_filed() && market.settlement() > 1);
+                ensure!(is_untold || told == Some(&order), "I5", "{order:?} was told last as {told:?}");
             }
             ensure!(found == pitch.bets.len(), "I5", "{id} has {found} orders and told of {}", pitch.bets.len());
             let book = market.book();

@@ -11,6 +11,7 @@ mod batch;
 mod catalogue;
 mod cell;
 mod cross;
+mod filing;
 mod lifecycle;
 mod market;
 mod matching;
@@ -97,6 +98,7 @@ impl Exchange {
             let Some((cell, naive)) = cell.and_then(|cell| Some((cell, self.naive.get(&cell)?))) else { continue };
             let (is, must) = (books.cell(cell).needed(instruction), naive.needed(instruction));
             ensure!(is == must, "Reference", "{instruction:?} is said to need {is:?}, and needs {must:?}");
+            filing::instruction(naive, books.cell(cell), instruction)?;
             if let Some(must) = naive.batch_outcome(instruction) {
                 // Where a refusal is not stored with a market, the leader answers with the verdict alone.
                 let bare = || Some(Err(must.as_ref().err()?.refusal.into()));
@@ -116,6 +118,7 @@ impl Exchange {
         }
         for id in each_once(naive.markets.keys().copied().chain(real.market_ids())) {
             market(naive, real, id)?;
+            filing::market(naive, real, id)?;
             let (Some(other), Some(market)) = (real.market(id), naive.markets.get(&id)) else { continue };
             for account in each_once(other.accounts().chain(market.stakes.iter().map(|stake| stake.account))) {
                 stake(naive, real, id, account)?;
@@ -128,7 +131,7 @@ impl Exchange {
                 lists.entry(order.account).or_default().push(order.id);
             }
             for account in other.accounts() {
-                let is: Vec<OrderId> = other.orders_of(account).iter().map(|order| order.order).collect();
+                let is: Vec<OrderId> = real.orders_of(account, Some(id)).iter().map(|order| order.order).collect();
                 let must = lists.remove(&account).unwrap_or_default();
                 ensure!(is == must, "Reference", "the orders of {account} in {id} are {is:?} and must be {must:?}");
             }

@@ -1,14 +1,14 @@
 //! Finalising settled markets and archiving their orders.
 //!
 //! A result can be corrected until the market is final. After that no balance depends on its orders, so they move to
-//! the cell's history in bounded steps.
+//! the cell's history in bounded steps, unless [`filing`](super::filing) has moved them already.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use stakehold_raft::{history::Place, machine::Stamp, reached};
 
-use super::{Cell, apply_context::ApplyContext};
+use super::{Cell, MarketSlot, apply_context::ApplyContext, filing::FilingState};
 use crate::domain::{
     command::Verdict,
     deadlines::Deadline,
@@ -16,7 +16,7 @@ use crate::domain::{
     filed_orders::{Filer, Search},
     format,
     market::Market,
-    types::{AccountId, MarketId, OrderId, OrderView, Refusal},
+    types::{AccountId, MarketId, MarketResult, OrderId, OrderView, Refusal},
     views::OrdersPage,
 };
 
@@ -62,6 +62,9 @@ impl Cell {
         {
             slot.archive = ArchiveState::Settled(stamp);
         }
+        if self.format >= format::FILED_WHEN_SETTLED && !self.is_sealed(id) {
+            self.schedule_sealing(id, stamp);
+        }
     }
 
     /// Migrates to [`format::ORDERS_ARE_FILED`]. Older formats kept no settlement time, so settled markets get `stamp`.
@@ -88,8 +91,14 @@ impl Cell {
         let before = slot.map(|slot| slot.market.clone());
         self.transition(ctx, id, |market, _| market.finalise())?;
         if let (Some(market), Some(slot)) = (before, self.markets.get_mut(&id)) {
-            slot.details = DetailTree::begin(&market);
-            slot.archive = ArchiveState::Filing(market, None, Filer::default());
+            slot.archive = match std::mem::take(&mut slot.filing) {
+                FilingState::None => {
+                    slot.details = DetailTree::begin(&market);
+                    ArchiveState::Filing(market, None, Filer::default())
+                }
+                FilingState::Filing(progress) => ArchiveState::Filing(market, progress.last_order, progress.orders),
+                FilingState::Filed(roots) => ArchiveState::Filed(roots.orders),
+            };
             self.head.deadlines.set(ctx.stamp, Deadline::Filing(id));
         }
         self.drop_verdicts(id);
@@ -121,17 +130,32 @@ impl Cell {
         slot.archive = ArchiveState::Filed(std::mem::take(filer).finish(width, &mut put));
     }
 
-    /// Whether any final market still has orders to archive.
+    /// Whether any sealed or final market still has orders to archive.
     pub fn files_orders(&self) -> bool {
-        self.markets.iter().any(|slot| matches!(slot.archive, ArchiveState::Filing(..)))
+        !self.markets.to_file.is_empty()
+            || self.markets.iter().any(|slot| matches!(slot.archive, ArchiveState::Filing(..)))
+    }
+
+    /// Number of orders that have not moved to the history.
+    pub fn orders_in_memory(&self) -> u64 {
+        let count = |slot: &MarketSlot| match &slot.archive {
+            ArchiveState::Filing(market, ..) => market.order_count(),
+            _ => slot.market.order_count(),
+        };
+        self.markets.iter().map(count).map(u64::from).sum()
     }
 
     /// A page of an account's orders in a market, by ascending id.
     pub fn orders_in(&self, account: AccountId, market: MarketId, page: OrdersPage) -> Orders {
         let Some(slot) = self.markets.get(&market) else { return Orders::Here(Vec::new()) };
+        let is_void = slot.market.result() == Some(&MarketResult::Void);
+        let filed = |top| Orders::Filed(Search::new(top, account, page).void_if(is_void));
+        if let Some(roots) = slot.roots() {
+            return filed(roots.orders.filter(|_| slot.market.has_account(account)));
+        }
         match &slot.archive {
             ArchiveState::Filing(market, ..) => Orders::Here(market.orders_on(account, page)),
-            ArchiveState::Filed(top) => Orders::Filed(Search::new(*top, account, page)),
+            ArchiveState::Filed(top) => filed(*top),
             _ => Orders::Here(slot.market.orders_on(account, page)),
         }
     }

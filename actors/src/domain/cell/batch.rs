@@ -70,7 +70,7 @@ impl Cell {
         let slot = self.markets.get(&call.market).ok_or(Refusal::UnknownMarket)?;
         let claim = call.reference.as_ref().map(|reference| (Key::amendments(call.account, reference), content(call)));
         match claim.map(|(key, content)| slot.verdicts.known(key, content)) {
-            Some(_) if slot.market.finalised() => return Err(Refusal::MarketFinal),
+            Some(_) if slot.market.finalised() || slot.is_sealed() => return Err(Refusal::MarketFinal),
             Some(Known::Same(Stored::Amended { outcomes, released })) => {
                 return Ok(Verdict::Amended { outcomes, released });
             }

@@ -1,8 +1,8 @@
 //! Deduplication: where a cell stores and looks up verdicts by reference.
 //!
 //! An instruction's verdict is stored with its market; those of wallet and operator calls are stored with the cell. A
-//! final market accepts no instructions, so it can drop its verdicts without risking a second effect. Memory for order
-//! verdicts thus grows with the live markets, not with all bets ever placed.
+//! final market accepts no instructions, so it can drop its verdicts without risking a second effect. The same holds
+//! for a [sealed](super::filing) market, which the lookups here treat as final.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ pub(super) enum DedupLookup {
     New,
     /// A retry, with the original verdict.
     Duplicate(Stored),
-    /// The reference was used for other content, or the market is final. This refusal is not stored.
+    /// The reference was used for other content, or the market is sealed or final. This refusal is not stored.
     Refused(Refusal),
 }
 
@@ -61,15 +61,19 @@ impl Cell {
 
     // Order instructions.
 
-    /// Whether the market has dropped its verdicts.
+    /// Whether the market has dropped its verdicts, or has handed them over for filing.
     fn has_dropped_verdicts(&self, market: MarketId) -> bool {
-        let finalised = self.markets.get(&market).is_some_and(|slot| slot.market.finalised());
+        let finalised = self.markets.get(&market).is_some_and(|slot| slot.market.finalised() || slot.is_sealed());
         self.by_market() && finalised
+    }
+
+    fn verdicts_of(&self, market: MarketId) -> Option<&References> {
+        self.markets.get(&market).filter(|slot| !slot.is_sealed()).map(|slot| &*slot.verdicts)
     }
 
     /// Looks up an instruction without changing anything.
     pub(super) fn lookup_instruction(&self, market: MarketId, key: Key, content: u64) -> DedupLookup {
-        let of_market = self.markets.get(&market).map(|slot| slot.verdicts.known(key, content));
+        let of_market = self.verdicts_of(market).map(|verdicts| verdicts.known(key, content));
         let known = match of_market {
             Some(Known::New) | None => self.verdicts.unassigned.known(key, content),
             Some(known) => known,
@@ -100,7 +104,7 @@ impl Cell {
     /// # Errors
     /// `MARKET_FINAL` if the market has dropped its verdicts.
     pub(super) fn stored_verdict(&self, market: MarketId, key: Key) -> Result<Option<Stored>, Refusal> {
-        let of_market = self.markets.get(&market).and_then(|slot| slot.verdicts.verdict(key));
+        let of_market = self.verdicts_of(market).and_then(|verdicts| verdicts.verdict(key));
         match of_market.or_else(|| self.verdicts.unassigned.verdict(key)) {
             None if self.has_dropped_verdicts(market) => Err(Refusal::MarketFinal),
             verdict => Ok(verdict),

@@ -9,6 +9,7 @@ use super::{
     Cell, MarketSlot,
     apply_context::{ApplyContext, TRADING},
     archive::ArchiveState,
+    filing::FilingState,
 };
 use crate::domain::{
     catalogue::{Catalogue, MarketUpdate},
@@ -83,6 +84,7 @@ impl Cell {
                 self_cancelled,
                 archive: ArchiveState::None,
                 details: DetailTree::None,
+                filing: FilingState::None,
             };
             assert!(cell.markets.push(slot), "market {id} is the next");
             cell.head.events.entry(event).or_default().push(id);

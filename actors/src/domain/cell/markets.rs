@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::MarketSlot;
+use super::{MarketSlot, filing::FilingState};
 use crate::domain::{paging::above, types::MarketId};
 
 #[derive(Clone, Debug, Default)]
@@ -11,6 +11,8 @@ pub(super) struct Markets {
     slots: Vec<MarketSlot>,
     /// The markets that are not final, so that searches do not slow down with history.
     live: BTreeSet<MarketId>,
+    /// The markets in [`FilingState::Filing`].
+    pub to_file: BTreeSet<MarketId>,
 }
 
 impl Markets {
@@ -38,6 +40,7 @@ impl Markets {
         let next = Self::index_of(slot.market.id()) == Some(self.slots.len());
         if next {
             self.live.extend((!slot.market.finalised()).then(|| slot.market.id()));
+            self.to_file.extend(matches!(slot.filing, FilingState::Filing(_)).then(|| slot.market.id()));
             self.slots.push(slot);
         }
         next
@@ -59,6 +62,7 @@ impl Markets {
     /// Notes that the market has become final.
     pub fn retire(&mut self, id: MarketId) {
         self.live.remove(&id);
+        self.to_file.remove(&id);
     }
 
     /// The ids above `after`, ascending.

@@ -15,7 +15,7 @@ impl Cell {
     pub fn search_details(&self, market: MarketId, selection: Selection) -> Result<DetailSearch, Refusal> {
         let slot = self.markets.get(&market).ok_or(Refusal::UnknownMarket)?;
         match (&slot.details, &slot.archive) {
-            (DetailTree::Filed(root), _) => Ok(DetailSearch::in_tree(*root, selection)),
+            (DetailTree::Filed(root), _) => Ok(DetailSearch::in_tree(&slot.market, *root, selection)),
             (DetailTree::Filing { .. }, ArchiveState::Filing(market, ..)) => {
                 Ok(DetailSearch::in_memory(market, selection))
             }

@@ -52,11 +52,16 @@ impl Cell {
         }
     }
 
-    /// The verdicts of a market or of the wallets, if the cell's format bounds their refusals.
+    /// The verdicts of a market or of the wallets, if the cell's format bounds their refusals. Those of a sealed market
+    /// must not change.
     pub(super) fn bounded_verdicts(&mut self, market: Option<MarketId>) -> Option<&mut References> {
         match market {
             _ if self.format < format::BOUNDED_REFUSALS => None,
-            Some(market) => self.markets.get_mut(&market).map(|slot| Arc::make_mut(&mut slot.verdicts)),
+            Some(market) => self
+                .markets
+                .get_mut(&market)
+                .filter(|slot| !slot.is_sealed())
+                .map(|slot| Arc::make_mut(&mut slot.verdicts)),
             None => Some(&mut self.verdicts.calls),
         }
     }

@@ -13,7 +13,7 @@
 //!   verdicts                                           format 3
 //!   archive state                                      format 4
 //!   non-runner policy, refusals, self-cancels          format 11
-//!   extension, detail tree                             format 11
+//!   extension, detail tree, filing state               format 11
 //!   extension of the copy that is being archived       format 11
 //! interruptions                                        format 10
 //! wallets' refusals; journal                           format 11
@@ -31,7 +31,10 @@ use std::{iter, sync::Arc};
 use serde::{Serialize, de::DeserializeOwned};
 use stakehold_raft::{history::History, limit, machine::Chunks, plain};
 
-use super::{Cell, Head, MarketSlot, archive::ArchiveState, dedup::Verdicts, journal::Recorder, markets::Markets};
+use super::{
+    Cell, Head, MarketSlot, archive::ArchiveState, dedup::Verdicts, filing::FilingState, journal::Recorder,
+    markets::Markets,
+};
 use crate::domain::{
     buckets::Buckets,
     filed_details::DetailTree,
@@ -174,14 +177,14 @@ impl Cell {
                 verdicts.refusals = take(rest, "refusals")?;
                 self_cancelled = Arc::new(take(rest, "self-cancels")?);
             }
-            let details = if format >= format::CATALOGUE {
+            let (details, filing) = if format >= format::CATALOGUE {
                 take_details(rest, &mut market, &mut archive)?
             } else {
-                DetailTree::None
+                Default::default()
             };
             let (market, funding, verdicts) = (Arc::new(market), Arc::new(funding), Arc::new(verdicts));
             if market.id() != id
-                || !markets.push(MarketSlot { market, funding, verdicts, self_cancelled, archive, details })
+                || !markets.push(MarketSlot { market, funding, verdicts, self_cancelled, archive, details, filing })
             {
                 return Err(format!("the snapshot's market {id} is out of its place"));
             }
@@ -240,20 +243,25 @@ impl Cell {
 }
 
 fn details_bytes(slot: &MarketSlot) -> Vec<u8> {
-    let written = bytes(&(slot.market.saved_extension(), &slot.details));
+    let written = bytes(&(slot.market.saved_extension(), &slot.details, &slot.filing));
     match &slot.archive {
         ArchiveState::Filing(market, ..) => plain::write(&market.saved_extension(), written),
         _ => written,
     }
 }
 
-fn take_details(bytes: &mut &[u8], market: &mut Market, archive: &mut ArchiveState) -> Result<DetailTree, String> {
+fn take_details(
+    bytes: &mut &[u8],
+    market: &mut Market,
+    archive: &mut ArchiveState,
+) -> Result<(DetailTree, FilingState), String> {
     market.restore_extension(take(bytes, "market extension")?);
     let details = take(bytes, "detail tree")?;
+    let filing = take(bytes, "filing state")?;
     if let ArchiveState::Filing(market, ..) = archive {
         Arc::make_mut(market).restore_extension(take(bytes, "market extension")?);
     }
-    Ok(details)
+    Ok((details, filing))
 }
 
 /// The error message for a format that this node does not support.

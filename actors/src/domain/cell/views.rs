@@ -6,6 +6,7 @@ use stakehold_raft::{history::Place, machine::Stamp, reached};
 use super::{Cell, MarketSlot, dedup::DedupLookup};
 use crate::domain::{
     command::{Action, Admission, Instruction},
+    filed_details::Selection,
     interruptions::Interruption,
     market::Market,
     references::Key,
@@ -95,17 +96,23 @@ impl Cell {
         self.market(market).map(Market::book)
     }
 
-    /// Orders of the account in one market of this cell, or in all that are not final.
+    /// Orders of the account in one market of this cell, or in all that are not final; see [`Cell::orders_on`].
     pub fn orders_of(&self, account: AccountId, market: Option<MarketId>) -> Vec<OrderView> {
         match market {
             Some(market) => self.orders_on(account, market, OrdersPage::ALL),
-            None => self.markets.iter().flat_map(|slot| slot.market.orders_of(account)).collect(),
+            None => self.markets.live_after(None).flat_map(|id| self.orders_on(account, id, OrdersPage::ALL)).collect(),
         }
     }
 
-    /// An order and its owner.
+    /// An order and its owner, unless the market is final. Searches only the history in memory.
     pub fn order(&self, market: MarketId, order: OrderId) -> Option<(AccountId, OrderView)> {
         let market = self.market(market)?;
+        if market.is_filed() && !market.finalised() {
+            let selection = Selection::Ids { ids: vec![order], with_fills: false };
+            let mut search = self.search_details(market.id(), selection).ok()?;
+            self.history.give(&mut search);
+            return search.page().items.pop().map(|detail| (detail.account, detail.order));
+        }
         Some((market.owner(order)?, market.order(order)?))
     }
 

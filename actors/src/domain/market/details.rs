@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 
 use super::Market;
 use crate::domain::{
+    bet_result::settle,
     book::OrderNo,
-    filed_details::Selection,
-    order_details::{
-        BetOutcome, ClearedBet, LapseReason, ORDER_FILLS_MAX, OrderDetail, OrderFacts, OrderFill, OrderRefs,
-    },
+    filed_details::{Selection, UnsettledBet},
+    order_details::{LapseReason, ORDER_FILLS_MAX, OrderDetail, OrderFacts, OrderFill, OrderRefs},
     paging::Paged,
-    types::{MarketResult, Minor, OrderId, OrderView, Side, WinFraction},
+    types::{MarketResult, OrderId},
 };
 
 impl Market {
@@ -48,8 +47,21 @@ impl Market {
         }
     }
 
-    pub(crate) fn detail(&self, number: OrderNo, with_fills: bool) -> OrderDetail {
-        let ((account, order), note) = (self.changed(number), self.note(number));
+    pub(crate) fn result(&self) -> Option<&MarketResult> {
+        self.settlement.result.as_ref()
+    }
+
+    /// When the payout of the latest result ended.
+    pub(crate) fn settled_at(&self) -> Option<u64> {
+        self.extension.listing.settled_at
+    }
+
+    fn detail(&self, number: OrderNo, with_fills: bool) -> OrderDetail {
+        settle(self.unsettled_bet(number, with_fills), self.result(), self.settled_at())
+    }
+
+    pub(crate) fn unsettled_bet(&self, number: OrderNo, with_fills: bool) -> UnsettledBet {
+        let ((account, order), note) = (self.unsettled(number), self.note(number));
         let mut latest = self.fills_of(number).map(|(position, fill)| OrderFill {
             position,
             at: self.time_of(fill),
@@ -65,7 +77,7 @@ impl Market {
             lapsed_at: note.lapse_reason.and_then(|reason| self.lapsed_at(reason, order.runner)),
             lapse_reason: note.lapse_reason,
             price_reduced: note.price_reduced,
-            cleared: self.cleared_bet(&order, note.rounded_off),
+            cleared: None,
             sp: self.sp_terms_of(number),
         };
         let mut fills: Vec<_> = latest.by_ref().take(if with_fills { ORDER_FILLS_MAX } else { 0 }).collect();
@@ -75,36 +87,8 @@ impl Market {
             *earlier.entry(fill.price).or_default() += fill.size;
         }
         let more_fills = if with_fills { !earlier.is_empty() } else { facts.matched_at.is_some() };
-        OrderDetail { account, order, facts, fills, more_fills, earlier_fills: earlier.into_iter().collect() }
+        let detail =
+            OrderDetail { account, order, facts, fills, more_fills, earlier_fills: earlier.into_iter().collect() };
+        UnsettledBet { detail, rounded_off: note.rounded_off }
     }
-
-    fn cleared_bet(&self, order: &OrderView, rounded_off: u32) -> Option<ClearedBet> {
-        let settled_at = self.extension.listing.settled_at?;
-        let (outcome, profit) = match self.settlement.result.as_ref()? {
-            MarketResult::Fractions(fractions) if order.matched.is_positive() => {
-                let (_, fraction) = fractions.iter().find(|(runner, _)| *runner == order.runner)?;
-                bet_result(order, rounded_off, *fraction)
-            }
-            _ if order.voided.is_positive() => (BetOutcome::Void, Minor::ZERO),
-            _ => return None,
-        };
-        Some(ClearedBet { outcome, profit, settled_at })
-    }
-}
-
-/// A back gains the fraction of what its fills return, less its stake. A lay gains the opposite.
-fn bet_result(order: &OrderView, rounded_off: u32, fraction: WinFraction) -> (BetOutcome, Minor) {
-    let (share, whole) = (i128::from(fraction.numerator), i128::from(fraction.denominator));
-    let returned = (order.matched_value - i128::from(rounded_off)) / 100;
-    let backers = share * returned - whole * i128::from(order.matched.0);
-    let (won, gain) = match order.side {
-        Side::Back => (share, backers),
-        Side::Lay => (whole - share, -backers),
-    };
-    let outcome = match won {
-        0 => BetOutcome::Lost,
-        _ if won == whole => BetOutcome::Won,
-        _ => BetOutcome::DeadHeat,
-    };
-    (outcome, Minor(i64::try_from(gain.div_euclid(whole)).expect("a profit is bounded by the order's value")))
 }

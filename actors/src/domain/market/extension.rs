@@ -16,6 +16,7 @@ use crate::domain::{catalogue::Catalogue, types::Minor};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Extension {
     is_active: bool,
+    pub(super) is_filed: bool,
     pub(super) version: u64,
     pub(super) last_match_at: Option<u64>,
     /// The trades of all later feed sequences have their sequence recorded.
@@ -35,10 +36,9 @@ pub(crate) struct Extension {
 
 impl Extension {
     /// Drops what grows with the orders.
-    pub(super) fn finalise(&mut self) {
-        self.version += u64::from(self.is_active);
+    pub(super) fn drop_bets(&mut self) {
         (self.notes, self.void_fills, self.refs) = Default::default();
-        self.sp.iter_mut().for_each(|sp| sp.finalise());
+        self.sp.iter_mut().for_each(|sp| sp.drop_bets());
     }
 }
 

@@ -1,5 +1,5 @@
 //! A market's records of orders, fills, accounts and runners. They refer to each other by indexes of at most four
-//! bytes, and are compact because all stay in memory until the market is final.
+//! bytes, and are compact because all stay in memory until the market is filed.
 
 use serde::{Deserialize, Serialize};
 

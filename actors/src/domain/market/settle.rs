@@ -159,16 +159,31 @@ impl Market {
         if !self.settlement.finalised {
             self.settlement.finalised = true;
             self.sequence += 1;
-            self.orders = Chunks::default();
+            self.extension.version += u64::from(self.is_extended());
             self.accounts = Accounts::default();
-            self.lookups = Lookups::default();
-            self.extension.finalise();
-            for runner in &mut self.runners {
-                runner.fills = Chunks::default();
-                runner.book = Book::default();
-            }
+            self.drop_bets();
         }
         Ok(())
+    }
+
+    /// Drops the orders and fills of a market that is paid out, and keeps what a correction needs.
+    pub(crate) fn drop_filed_bets(&mut self) {
+        assert!(self.settlement.version > 0 && !self.settling(), "market {} is not paid out", self.id);
+        self.extension.is_filed = true;
+        for account in self.accounts.iter_mut() {
+            (account.latest, account.orders, account.stakes, account.resting) = Default::default();
+        }
+        self.drop_bets();
+    }
+
+    fn drop_bets(&mut self) {
+        self.orders = Chunks::default();
+        self.lookups = Lookups::default();
+        self.extension.drop_bets();
+        for runner in &mut self.runners {
+            runner.fills = Chunks::default();
+            runner.book = Book::default();
+        }
     }
 
     /// The clearing account's balance, which is zero unless a settlement is in progress.

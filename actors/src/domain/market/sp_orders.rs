@@ -47,7 +47,7 @@ impl SpBook {
     }
 
     /// Drops what grows with the orders.
-    pub fn finalise(&mut self) {
+    pub fn drop_bets(&mut self) {
         self.liabilities = Chunks::default();
         self.counts.clear();
         self.results.values_mut().for_each(|result| result.earlier_fills.clear());

@@ -54,6 +54,15 @@ impl Market {
         self.settlement.finalised
     }
 
+    /// Whether the cell archived the orders and fills after settlement. This type's queries then find none.
+    pub fn is_filed(&self) -> bool {
+        self.extension.is_filed
+    }
+
+    pub(crate) fn has_account(&self, account: AccountId) -> bool {
+        self.account_number(account).is_some()
+    }
+
     pub fn summary(&self) -> MarketSummary {
         MarketSummary {
             market: self.id,
@@ -154,6 +163,20 @@ impl Market {
 
     /// All orders with their owners, by descending account and order id. Resumes after `last`, if given.
     pub fn orders_below(&self, last: Option<OrderId>) -> impl Iterator<Item = (AccountId, OrderView)> {
+        self.numbers_below(last).map(|order| self.changed(order))
+    }
+
+    /// As [`Market::orders_below`], ignoring the market's result.
+    pub(crate) fn unsettled_orders_below(&self, last: Option<OrderId>) -> impl Iterator<Item = (AccountId, OrderView)> {
+        self.numbers_below(last).map(|order| self.unsettled(order))
+    }
+
+    /// As [`Market::changed`], ignoring the market's result.
+    pub(super) fn unsettled(&self, order: OrderNo) -> (AccountId, OrderView) {
+        (self.accounts[self.order_ref(order).account as usize].id, self.view_of(order, false))
+    }
+
+    fn numbers_below(&self, last: Option<OrderId>) -> impl Iterator<Item = OrderNo> {
         let latest_below = |account| self.accounts.below(account).find_map(|account| account.latest);
         let next = move |order: &OrderNo| {
             let Order { earlier, account, .. } = self.order_ref(*order);
@@ -163,7 +186,7 @@ impl Market {
             Some(last) => self.order_number(last).and_then(|last| next(&last)),
             None => latest_below(None),
         };
-        std::iter::successors(first, next).map(|order| self.changed(order))
+        std::iter::successors(first, next)
     }
 
     /// The account's money in this market.
@@ -193,8 +216,12 @@ impl Market {
     }
 
     pub(super) fn order_view(&self, number: OrderNo) -> OrderView {
+        self.view_of(number, self.settlement.is_void())
+    }
+
+    fn view_of(&self, number: OrderNo, is_market_void: bool) -> OrderView {
         let order: &Order = self.order_ref(number);
-        let void = order.flags.has(Flags::VOIDED) || self.settlement.is_void();
+        let void = order.flags.has(Flags::VOIDED) || is_market_void;
         let (matched, voided) = if void { (Minor::ZERO, order.matched) } else { (order.matched, Minor::ZERO) };
         OrderView {
             order: order.id,

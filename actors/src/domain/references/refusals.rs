@@ -10,8 +10,11 @@ use std::{
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use stakehold_raft::machine::Stamp;
 
-use super::{Key, Record, Stored};
-use crate::domain::types::{AccountId, Refusal};
+use super::{Key, Record, SortKey, Stored};
+use crate::domain::{
+    paging::above,
+    types::{AccountId, Refusal},
+};
 
 /// An account's latest refusals that are never evicted, per market and for its wallet.
 pub const REFUSALS_KEPT: usize = 1_024;
@@ -126,6 +129,14 @@ impl Refusals {
         }
         let [key, call] = [key, call].map(|hash| Key { account, hash: u128::from_le_bytes(hash) });
         Some(Refused { key, call, content, refusal, keep_until })
+    }
+
+    /// The keys above `after`, ascending.
+    pub(super) fn keys_after(&self, after: Option<SortKey>) -> impl Iterator<Item = SortKey> {
+        self.0.range(after.map_or(AccountId(0), |after| after.0)..).flat_map(move |(&account, queue)| {
+            let after = after.filter(|after| after.0 == account).map(|after| after.1);
+            queue.index.range(above(after)).map(move |(hash, _)| SortKey(account, *hash))
+        })
     }
 
     pub(super) fn count(&self) -> u64 {

@@ -53,7 +53,18 @@ pub async fn orders(
 }
 
 pub async fn amend(leaders: &Leaders, leader: &CellLeader, call: Box<Amendments>) -> Result<Response, Failure> {
-    match leader.market_command(call.market, Command::Amend(call.clone())).await? {
+    let verdict = leader.market_command(call.market, Command::Amend(call.clone())).await?;
+    amended(leaders, leader, &call, verdict).await
+}
+
+/// The response to amendments that have this verdict.
+pub async fn amended(
+    leaders: &Leaders,
+    leader: &CellLeader,
+    call: &Amendments,
+    verdict: Verdict,
+) -> Result<Response, Failure> {
+    match verdict {
         Verdict::Amended { outcomes, released } => {
             let funds_pending = !is_refunded(leaders, leader, call.account, released).await;
             let report = |(&(order, _), outcome)| CancelReport { order: Some(order), outcome };

@@ -1,50 +1,38 @@
 //! Reads the [`Details`] of a response on the leader that gave it.
 
 use crate::{
-    api::{Details, Request, Response},
-    domain::{
-        cell::Cell,
-        order_details::OrderFacts,
-        types::{OrderId, OrderView},
-    },
+    api::{Details, Kind, Request, Response},
+    domain::{cell::Cell, filed_answers::OrderExtras, order_details::OrderFacts, types::OrderView},
 };
 
 pub fn details(cell: &Cell, request: &Request, response: &Response) -> Details {
-    match (request, response) {
-        (_, Response::Market(view)) if cell.has_catalogue() => {
+    match response {
+        Response::Market(view) if cell.has_catalogue() => {
             let market = cell.market_state(view.summary.market).map(Box::new);
             let non_runners = market.as_ref().map(|state| state.non_runners).unwrap_or_default();
             Details { non_runners, market, ..Details::default() }
         }
-        (_, Response::Placed { reports, .. }) => {
-            of_orders(cell, reports.iter().filter_map(|report| report.outcome.as_ref().ok()))
-        }
-        (_, Response::Batch(Ok(orders))) => of_orders(cell, orders.iter()),
-        (Request::Replace { .. } | Request::ReplaceWith { .. }, Response::Order(order)) => {
-            of_orders(cell, [order].into_iter())
-        }
-        (_, Response::Order(order)) => {
-            Details { orders: refs(cell, order).into_iter().collect(), ..Details::default() }
-        }
-        _ => Details::default(),
+        _ => of_orders(request, response, |order| cell.order_extras(order.market, order.order)),
     }
 }
 
-fn of_orders<'a>(cell: &Cell, orders: impl Iterator<Item = &'a OrderView>) -> Details {
+/// The details of the orders in a write's response. Only facts that never change: a retry must get the same answer.
+pub fn of_orders(request: &Request, response: &Response, extras: impl Fn(&OrderView) -> OrderExtras) -> Details {
     let mut details = Details::default();
-    for order in orders {
-        let cancelled = cell.self_cancelled(order.market, order.order);
-        if !cancelled.is_empty() {
-            details.self_cancelled.insert(order.order, cancelled.to_vec());
+    let mut add = |order: &OrderView| {
+        let OrderExtras { refs, sp, self_cancelled } = extras(order);
+        if !self_cancelled.is_empty() && request.spec().kind == Kind::Bet {
+            details.self_cancelled.insert(order.order, self_cancelled);
         }
-        details.orders.extend(refs(cell, order));
+        if !refs.is_empty() || sp.is_some() {
+            details.orders.insert(order.order, OrderFacts { refs, sp, ..OrderFacts::default() });
+        }
+    };
+    match response {
+        Response::Placed { reports, .. } => reports.iter().flat_map(|report| &report.outcome).for_each(add),
+        Response::Batch(Ok(orders)) => orders.iter().for_each(add),
+        Response::Order(order) => add(order),
+        _ => {}
     }
     details
-}
-
-/// Only the references and terms: other facts change, and a retry must get the same answer.
-fn refs(cell: &Cell, order: &OrderView) -> Option<(OrderId, OrderFacts)> {
-    let market = cell.market(order.market)?;
-    let (refs, sp) = (market.order_refs(order.order).unwrap_or_default(), market.sp_terms(order.order));
-    (!refs.is_empty() || sp.is_some()).then(|| (order.order, OrderFacts { refs, sp, ..OrderFacts::default() }))
 }

@@ -1,11 +1,13 @@
 //! Reads. [`Queries`] serves one cell's reads on its leader, and [`fan_out`] combines those of several cells.
 
-pub mod details;
+mod answers;
+mod details;
 pub mod fan_out;
 pub mod funds;
 mod orders;
 mod pages;
 mod settlements;
+mod trades;
 
 use std::sync::Arc;
 
@@ -86,6 +88,10 @@ impl Queries {
                 self.gather(replica, &mut search).await?;
                 Ok(Response::Cleared(replica.read(|cell| cell.cleared_market(search)).map(Box::new)))
             }
+            Request::Trades { market, query } => self.trades(replica, market, query).await.map(Response::Trades),
+            Request::PriceHistory { market, query } => {
+                self.price_history(replica, market, query).await.map(Response::PriceHistory)
+            }
             _ => replica.read(|cell| read_in_memory(cell, request)),
         }
     }
@@ -139,9 +145,7 @@ fn read_in_memory(cell: &Cell, request: &Request) -> Result<Response, Failure> {
         Request::GetMarketState { market } => Response::MarketState(Box::new(known(market)?.state())),
         Request::Position { account, market } => Response::Position(known(market)?.position(account)),
         Request::Depth { market, depth, traded } => Response::Depth(Box::new(known(market)?.depth(depth, traded))),
-        Request::PriceHistory { market, query } => Response::PriceHistory(known(market)?.price_history(query)?),
         Request::StartingPrices { market } => Response::StartingPrices(known(market)?.starting_prices()),
-        Request::Trades { market, query } => Response::Trades(known(market)?.trades(query)),
         _ => return Err(Failure::UNAVAILABLE),
     })
 }

@@ -76,6 +76,11 @@ pub trait Backend: Send + Sync + 'static {
         None
     }
 
+    /// The number of orders that each local cell has not archived.
+    fn orders_in_memory(&self) -> Vec<(CellId, u64)> {
+        Vec::new()
+    }
+
     /// The cluster's activity in the last `seconds`.
     fn stats(&self, _seconds: u64) -> BoxFuture<'_, Result<ClusterStats, ApiError>> {
         Box::pin(async { Err(ApiError::Unavailable) })

@@ -255,6 +255,18 @@ impl Collector for Counts {
         if let Some(grouping) = self.backend.grouping() {
             groups(&mut to, grouping)?;
         }
+        to.family(
+            "orders_in_memory",
+            "Orders that have not moved to the archive",
+            MetricType::Gauge,
+            None,
+            &|encoder| {
+                for (cell, count) in self.backend.orders_in_memory() {
+                    encoder.encode_family(&[("cell", cell.to_string())])?.encode_gauge(&signed(count))?;
+                }
+                Ok(())
+            },
+        )?;
         to.family("actor_restarts", "Actors restarted after a panic", MetricType::Counter, None, &|encoder| {
             for (actor, count) in self.backend.actor_restarts() {
                 encoder.encode_family(&[("actor", actor)])?.encode_counter::<NoLabelSet, _, u64>(&count, None)?;

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use stakehold_actors::{
     api::{ApiError, Request, Response, WalletReceipt},
     domain::{
+        cell::Cell,
         command::{Command, Effect, Fund, OrderKey, Verdict},
         types::{AccountId, MarketId, OrderView, Reference, Refusal},
     },
@@ -46,6 +47,8 @@ pub struct Verdicts {
     markets: BTreeMap<Reference, MarketId>,
     /// Markets that are final: what they answered may be forgotten.
     finals: BTreeSet<MarketId>,
+    /// Markets that have been sealed: they refuse a new order without storing that.
+    sealed: BTreeSet<MarketId>,
     /// How often an operator's word about a market was committed.
     words: BTreeMap<(Word, MarketId), u64>,
     /// Orders that were accepted, and of those the ones that needed another cell's money.
@@ -84,6 +87,11 @@ impl Verdicts {
             let (Item::Command(command), Outcome::Verdict(verdict)) = (item, outcome) else { continue };
             self.heard(command, verdict);
         }
+    }
+
+    /// Call it after each of the cell's entries.
+    pub fn note_sealed(&mut self, cell: &Cell) {
+        self.sealed.extend(cell.market_ids().filter(|market| cell.is_sealed(*market)));
     }
 
     fn heard(&mut self, command: &Command, verdict: &Verdict) {
@@ -227,6 +235,7 @@ impl Verdicts {
             (Ok(_), None) => Err(Violation::new("I8", format!("{what} was acknowledged and is not committed"))),
             // Some refusals are not remembered: nothing happened, and nothing is promised.
             (Err(Refusal::UnknownMarket), None) | (Err(Refusal::ReferenceReused), _) => Ok(()),
+            (Err(Refusal::MarketClosed), None) if self.sealed.contains(&key.market) => Ok(()),
             (Err(refusal), None) => {
                 Err(Violation::new("I8", format!("{what} was refused with {refusal:?}, and that is not committed")))
             }

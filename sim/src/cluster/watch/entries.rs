@@ -220,6 +220,7 @@ impl Watch {
         };
         committed.funded_across += funded_across(&entry);
         committed.verdicts.hear(&entry);
+        committed.verdicts.note_sealed(books.cell(entry.cell));
         committed.coverage.hear(&entry);
         committed.answers.hear(&entry, books);
         let leader = committed.leaders.get(&(cell, term));

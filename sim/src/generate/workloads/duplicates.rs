@@ -19,6 +19,8 @@ const MOST: u64 = 24;
 const SHARE: u64 = 80;
 /// It comes within so many microseconds.
 const SOON_US: u64 = 4_000;
+/// In a miniature run, this time after a settlement spans its sealing and filing.
+const FILING_US: u64 = 800_000;
 
 /// The echoes of what is to be asked.
 pub fn steps(profile: &Profile, planned: &[Step], rng: &mut Rng) -> Vec<Step> {
@@ -42,6 +44,24 @@ pub fn steps(profile: &Profile, planned: &[Step], rng: &mut Rng) -> Vec<Step> {
         let node = if rng.percent(50) { call.node } else { 1 + rng.below(u64::from(profile.nodes)) as u16 };
         let call = PlannedCall { id, node, request, ..call.clone() };
         steps.push(Step { at: at + rng.below(SOON_US), what: What::Call(call) });
+    }
+    steps
+}
+
+/// Repeats bets before, while and after their market is filed.
+pub fn around_filing(profile: &Profile, planned: &[Step], rng: &mut Rng) -> Vec<Step> {
+    let mut steps = Vec::new();
+    let mut id = plan::last_call(planned);
+    for (settled, call) in plan::calls(planned) {
+        let Request::Settle { market, .. } = call.request else { continue };
+        let bets =
+            plan::calls(planned).filter(|(at, bet)| *at < settled && bet.request.spec().delayed_in() == Some(market));
+        for (_, bet) in bets.step_by(3).take(MOST as usize) {
+            let at = settled + rng.below(FILING_US);
+            let Some(request) = echo(&bet.request, rng).filter(|_| at < profile.until_ms * 1_000) else { continue };
+            id += 1;
+            steps.push(Step { at, what: What::Call(PlannedCall { id, request, ..bet.clone() }) });
+        }
     }
     steps
 }

@@ -96,7 +96,7 @@ impl Cell {
         if !(1..=CHANGES_MAX).contains(&call.changes.len()) {
             return Err(Refusal::InvalidDefinition);
         }
-        if self.market(market)?.finalised && call.reference.is_some() {
+        if (self.market(market)?.finalised || self.sealed.contains_key(&market)) && call.reference.is_some() {
             return Err(Refusal::MarketFinal);
         }
         let key = call.reference.clone().map(|reference| (account, market, reference));

@@ -18,6 +18,7 @@ use stakehold_actors::{
 use stakehold_raft::{CellId, Cells, ids::kind, machine::Stamp};
 
 use super::{
+    filing::SEALS,
     lifecycle::Moves,
     market::Market,
     wallet::{MAX_BALANCE, Wallet},
@@ -64,6 +65,7 @@ const RUNNER_ID_MAX: u64 = (1 << 31) - 1;
 const HEARTBEAT_MS: std::ops::RangeInclusive<u64> = 500..=24 * 3_600_000;
 
 pub(super) type Outcome = Result<OrderView, Refusal>;
+type Verdicts = Table<OrderKey, (Option<Instruction>, Outcome)>;
 
 /// What must be told, in the order in which it happens.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -96,6 +98,7 @@ pub(super) enum Due {
     Held(OrderKey),
     Settlement(MarketId),
     Auction(MarketId),
+    Seal(MarketId),
 }
 
 #[derive(Debug)]
@@ -115,9 +118,11 @@ pub struct Cell {
     /// First calls and their answers.
     calls: Table<(Option<AccountId>, Reference), (Command, Verdict)>,
     /// First instructions and their verdicts; without the instruction where it has not come yet.
-    pub(super) verdicts: Table<OrderKey, (Option<Instruction>, Outcome)>,
+    pub(super) verdicts: Verdicts,
     /// Those of them that a market forgets when it is final.
     pub(super) forgettable: BTreeSet<OrderKey>,
+    /// The sealed markets that are not final, and the verdicts that have moved to them.
+    pub(super) sealed: BTreeMap<MarketId, Verdicts>,
     /// The order for which a batch was refused.
     pub(super) culprits: Table<OrderKey, u16>,
     pub(super) amendments: Table<(AccountId, MarketId, Reference), (Amendments, Verdict)>,
@@ -153,6 +158,7 @@ impl Cell {
             calls: Table::default(),
             verdicts: Table::default(),
             forgettable: BTreeSet::new(),
+            sealed: BTreeMap::new(),
             culprits: Table::default(),
             amendments: Table::default(),
             expiries: BTreeMap::new(),
@@ -182,9 +188,10 @@ impl Cell {
         self.markets.get_mut(&market).ok_or(Refusal::UnknownMarket)
     }
 
-    /// Whether what the market has answered is forgotten.
+    /// Whether what the market has answered is forgotten or filed.
     pub(super) fn forgotten(&self, market: MarketId) -> bool {
-        self.format >= FINAL_FORGETS && self.markets.get(&market).is_some_and(|market| market.finalised)
+        self.sealed.contains_key(&market)
+            || (self.format >= FINAL_FORGETS && self.markets.get(&market).is_some_and(|market| market.finalised))
     }
 
     /// A verdict has just been given under this reference.
@@ -220,6 +227,7 @@ impl Cell {
                     self.end_held(&key, Refusal::InsufficientFunds);
                 }
                 Due::Settlement(market) => self.pay(market),
+                Due::Seal(market) => self.seal(market),
                 Due::Auction(market) => drop(self.live(market, Market::next_auction)),
             }
         }
@@ -293,6 +301,7 @@ impl Cell {
                 for key in self.forgettable.extract_if(.., |key| key.market == *market) {
                     self.verdicts.swap_remove(&key);
                 }
+                self.sealed.remove(market);
                 let entered = std::mem::take(&mut self.market(*market)?.entered);
                 for account in entered {
                     self.tell_left(*market, account);
@@ -302,7 +311,11 @@ impl Cell {
             Command::Marker { .. } | Command::TrimJournal { .. } => Ok(Verdict::Done),
             Command::Login(_) => unreachable!("logins have their own model at the core level"),
             Command::Raise { format } => {
-                self.format = self.format.max(*format);
+                let before = self.format;
+                self.format = before.max(*format);
+                if before < SEALS {
+                    self.seal_paid_markets_later();
+                }
                 let whole = self.format >= STATEMENTS_STAY;
                 self.wallets.values_mut().for_each(|wallet| wallet.is_whole |= whole);
                 Ok(Verdict::Done)
@@ -521,6 +534,7 @@ impl Cell {
         if finished {
             self.redefine(id);
             self.told.push(Told::Settled(id, version));
+            self.seal_later(id);
         } else {
             self.due.insert((self.stamp + u64::from(self.format >= ONE_STEP_AN_ENTRY), Due::Settlement(id)));
         }

@@ -69,12 +69,12 @@ pub(super) fn orders(naive: &Cell, real: &Real) -> Result<(), Violation> {
     Ok(())
 }
 
-/// Every page of each account's orders in markets that are final: they are looked up in the cell's history.
+/// Every page of each account's orders in markets that are sealed or final: they are looked up in the cell's history.
 pub(super) fn pages(naive: &Cell, real: &Real) -> Result<(), Violation> {
     for market in naive.markets.values() {
         let id = market.id;
         let mut lists: BTreeMap<AccountId, Vec<OrderView>> = BTreeMap::new();
-        for order in &market.past {
+        for order in if naive.sealed.contains_key(&id) { &market.orders } else { &market.past } {
             lists.entry(order.account).or_default().push(market.view(order));
         }
         for (account, all) in lists {
@@ -89,7 +89,7 @@ pub(super) fn pages(naive: &Cell, real: &Real) -> Result<(), Violation> {
                 );
             }
             let open = real.orders_on(account, id, OrdersPage { open: true, ..OrdersPage::ALL });
-            ensure!(open.is_empty(), "Reference", "{id} is final, and open orders of {account} there are {open:?}");
+            ensure!(open.is_empty(), "Reference", "{id} is closed, and open orders of {account} there are {open:?}");
         }
     }
     Ok(())

@@ -159,7 +159,8 @@ impl Orders {
 
     fn close(&mut self, state: &MarketState, cell: CellId) {
         let (market, seen) = (state.view.summary.market, self.seen(cell));
-        let is_correction = state.view.settlement > 1 && self.markets.contains_key(&market);
+        // The journal has no records for the orders of a filed market, which a correction can void or restore.
+        let is_correction = state.view.settlement > 1;
         // The first read skips settled markets, but a resuming client may still show orders in them.
         if is_correction || self.is_replaying(cell) {
             self.reload_market(market, true);
