@@ -292,15 +292,12 @@ fn snapshots_are_stable_and_restore() {
             }
             replica
         };
-        // One entry ends the payout, the next seals the market, and each later one is a step of filing.
-        let sealed = |steps: u64, is_filing| {
-            let mut replica = populated_in_format(format::FILED_WHEN_SETTLED);
-            for stamp in (2..4 + steps).map(|times| times * START) {
-                replica.apply(Batch { stamp, origin: Origin::default(), acks: vec![], items: vec![Item::Tick] });
-            }
-            assert_eq!(replica.machine().cell().files_orders(), is_filing);
-            replica
-        };
+        let mut filing = populated_in_format(format::FILED_WHEN_SETTLED);
+        for stamp in [2 * START, 3 * START] {
+            filing.apply(Batch { stamp, origin: Origin::default(), acks: vec![], items: vec![Item::Tick] });
+        }
+        let cell = filing.machine().cell();
+        assert!(cell.files_orders() && cell.market_ids().any(|id| cell.market(id).unwrap().is_filed()));
         let cells = [
             ("cell of format 1", populated()),
             ("cell of format 2", raised(format::NAMES_IN_CHARACTERS)),
@@ -316,8 +313,7 @@ fn snapshots_are_stable_and_restore() {
             ("cell of format 9", populated_in_format(format::WALLET_TELLS_ITS_MEANS)),
             ("cell of format 10", populated_in_format(format::DATES_INTERRUPTIONS)),
             ("cell of format 11", populated_in_format(format::MARKET_OPTIONS)),
-            ("cell of format 11 that is filing a market", sealed(1, true)),
-            ("cell of format 11 that has filed it", sealed(20, false)),
+            ("cell of format 11 with a filed and a sealed market", filing),
             ("meta cell", founded()),
         ];
         for (name, replica) in cells {
