@@ -157,7 +157,10 @@ fn sealing_stops_eviction_and_an_answer_takes_one_path_of_the_tree() {
         assert_eq!(rig.submit(Instruction::Place(order.clone())), Err(Refusal::MarketClosed));
     }
     // Their eviction comes due after the market is sealed.
-    rig.seal();
+    rig.now += 1_000;
+    rig.tick();
+    assert!(rig.cell().is_sealed(market));
+    rig.now += 20_000;
     rig.drain();
     for order in late {
         // 11 levels of binary nodes, and a leaf.
