@@ -1,7 +1,5 @@
 //! Amounts, prices and percentages as JSON numbers. Digits are read and written exactly, never through a float.
 
-use std::io::Write as _;
-
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use serde_json::value::RawValue;
 use stakehold_actors::domain::types::Minor;
@@ -84,9 +82,30 @@ fn write_scaled<S: Serializer>(value: i64, mut places: u32, serializer: S) -> Re
     while places > 1 && digits.is_multiple_of(10) {
         (digits, places) = (digits / 10, places - 1);
     }
-    let (sign, unit, width) = (if value < 0 { "-" } else { "" }, 10_u64.pow(places), places as usize);
-    let mut text = std::io::Cursor::new([0; 24]);
-    write!(text, "{sign}{}.{:0width$}", digits / unit, digits % unit).map_err(ser::Error::custom)?;
-    let written = &text.get_ref()[..text.position() as usize];
+    let (whole, start) = (digits / 10_u64.pow(places), usize::from(value < 0));
+    let point = start + 1 + whole.checked_ilog10().unwrap_or(0) as usize;
+    let mut text = [b'-'; 24];
+    let written = &mut text[..=point + places as usize];
+    fill_digits(&mut written[start..point], whole);
+    written[point] = b'.';
+    fill_digits(&mut written[point + 1..], digits);
     serde_json::from_slice::<&RawValue>(written).map_err(ser::Error::custom)?.serialize(serializer)
+}
+
+/// Fills `field` with the last decimal digits of `value`, padded with zeros.
+pub(super) fn fill_digits(field: &mut [u8], mut value: u64) {
+    for digit in field.iter_mut().rev() {
+        (*digit, value) = (b'0' + (value % 10) as u8, value / 10);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_number_has_the_decimal_places_that_it_needs() {
+        let numbers = [0, 1, -50_000, 2_540_000, 10_000_000, i64::MIN].map(Decimal);
+        assert_eq!(serde_json::to_string(&numbers).unwrap(), "[0.0,0.000001,-0.05,2.54,10.0,-9223372036854.775808]");
+    }
 }

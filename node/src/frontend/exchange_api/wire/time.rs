@@ -1,11 +1,14 @@
 //! Times and time ranges.
 
-use jiff::{SignedDuration, civil};
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
+use jiff::civil;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _, ser};
 use serde_json::value::RawValue;
 use stakehold_actors::domain::validation::TIME_MAX;
 
-use super::lenient::{bare, mismatch};
+use super::{
+    lenient::{bare, mismatch},
+    numbers::fill_digits,
+};
 use crate::protocol::json::time::{BOUND_FORMS, bound};
 
 /// Milliseconds since the Unix epoch, written as `"2030-06-01T15:00:00.000Z"`.
@@ -32,10 +35,35 @@ impl TimeRange {
 
 impl Serialize for Time {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let since_epoch = SignedDuration::from_millis(self.0.min(TIME_MAX).cast_signed());
-        let time = civil::datetime(1970, 1, 1, 0, 0, 0, 0).saturating_add(since_epoch);
-        serializer.collect_str(&format_args!("{time:.3}Z"))
+        let ms = self.0.min(TIME_MAX);
+        let (year, month, day) = date(ms / 86_400_000);
+        let (hour, minute, second) = (ms / 3_600_000 % 24, ms / 60_000 % 60, ms / 1_000 % 60);
+        let mut text = *b"0000-00-00T00:00:00.000Z";
+        for (field, value) in [
+            (0..4, year),
+            (5..7, month),
+            (8..10, day),
+            (11..13, hour),
+            (14..16, minute),
+            (17..19, second),
+            (20..23, ms),
+        ] {
+            fill_digits(&mut text[field], value);
+        }
+        serializer.serialize_str(str::from_utf8(&text).map_err(ser::Error::custom)?)
     }
+}
+
+/// The year, month and day of a day since the Unix epoch, by Hinnant's `civil_from_days`. Every bet's report has a
+/// time, and the `release` profile does not optimise `jiff`.
+fn date(days: u64) -> (u64, u64, u64) {
+    // Eras of 400 years count from 1 March of the year 0, so a leap day ends its year.
+    let days = days + 719_468;
+    let (era, day_of_era) = (days / 146_097, days % 146_097);
+    let year = (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
+    let day_of_year = day_of_era - (365 * year + year / 4 - year / 100);
+    let month = (5 * day_of_year + 2) / 153;
+    (400 * era + year + month / 10, (month + 2) % 12 + 1, day_of_year - (153 * month + 2) / 5 + 1)
 }
 
 impl<'de> Deserialize<'de> for Time {
@@ -49,5 +77,20 @@ impl<'de> Deserialize<'de> for Time {
             || text.get(..10).and_then(|date| date.parse::<civil::Date>().ok()).filter(|date| date.year() < 1970);
         let time = bound(text).or_else(|| bound(&format!("{text}Z"))).or_else(|| is_early().map(|_| 0));
         time.map(Self).ok_or_else(|| D::Error::custom(mismatch(BOUND_FORMS, raw)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_is_written_as_jiff_writes_it() {
+        // Every day until after 2100, which is no leap year.
+        for ms in (0..50_000).map(|step| step * 86_398_273).chain([TIME_MAX, u64::MAX]) {
+            let since_epoch = jiff::SignedDuration::from_millis(TIME_MAX.min(ms).cast_signed());
+            let time = civil::datetime(1970, 1, 1, 0, 0, 0, 0).saturating_add(since_epoch);
+            assert_eq!(serde_json::to_value(Time(ms)).unwrap(), format!("{time:.3}Z"));
+        }
     }
 }
