@@ -23,3 +23,4 @@ pub mod i8_verdicts;
 pub mod outages;
 pub mod overdue;
 pub mod requests;
+mod sealed;

@@ -22,6 +22,7 @@ use stakehold_raft::{
 use super::{
     capacity::is_order,
     requests::{commands_of, instructions_of, owner, there, words},
+    sealed::{FiledVerdicts, is_final_too_soon},
 };
 use crate::{
     books::{Books, Entry},
@@ -37,6 +38,7 @@ pub struct Answers {
     under_way: BTreeMap<u64, Wanted>,
     /// Who waits for the verdict on a command.
     waiting: Table<Vec<u8>, BTreeSet<u64>>,
+    filed: FiledVerdicts,
 }
 
 /// A call that is to do something.
@@ -82,10 +84,13 @@ impl Answers {
             if matches!(command, Command::Execute { .. } | Command::Fund(_)) {
                 continue;
             }
+            let filed = self.filed.hear(command, verdict, books.cell(entry.cell));
             let command = words(command);
             for call in self.waiting.get(&command).into_iter().flatten() {
                 let Some(wanted) = self.under_way.get_mut(call) else { continue };
-                wanted.decided(&command, verdict, entry.cell, books);
+                for verdict in filed.iter().chain([verdict]) {
+                    wanted.decided(&command, verdict, entry.cell, books);
+                }
             }
         }
         for wanted in self.under_way.values_mut() {
@@ -200,6 +205,9 @@ impl Wanted {
     }
 
     fn explains(&self, answer: &Result<Response, ApiError>, books: &Books) -> Result<(), &'static str> {
+        if is_final_too_soon(&self.request, answer, books) {
+            return Err("the market is sealed, not final");
+        }
         let response = match answer {
             Ok(response) => response,
             Err(ApiError::Refused(Refusal::UnknownMarket)) if self.is_nowhere(books) => return Ok(()),
