@@ -7,7 +7,7 @@ use tokio::time::sleep;
 
 use super::*;
 
-const CELLS: u16 = 6;
+const CELLS: u16 = 4;
 const MONEY: i64 = 10_000_000;
 const STAKE: i64 = 200;
 const SYNC: Duration = Duration::from_millis(20);
@@ -130,5 +130,5 @@ async fn a_node_sheds_a_surge_across_its_cells_but_serves_cancels_and_quiet_cell
     let admitted = surge.into_iter().filter(|response| !matches!(response, Err(ApiError::Busy { .. })));
     assert_eq!(admitted.flat_map(accepted).count(), 2_048);
     // More than a cell's share, so these need the node's capacity back.
-    assert_eq!(join_all((1..=400).map(|n| bet(2, n))).await.into_iter().flat_map(accepted).count(), 400);
+    assert_eq!(join_all((1..=600).map(|n| bet(2, n))).await.into_iter().flat_map(accepted).count(), 600);
 }
