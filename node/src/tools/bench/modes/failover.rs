@@ -54,11 +54,14 @@ pub async fn run(bench: &Bench<'_>, open: OpenLoop, kill: impl FnOnce(u16)) -> R
     let (samples, killed) = tokio::join!(bench.load.run(Pace::Open(open), bench.duration), failure);
 
     let checks = bench.check(&samples).await?;
-    let (before, rest) = split_at(&samples, killed);
+    let (earlier, later) = split_at(&samples, killed);
     let cell_of = |sample: &Sample| bench.workload().bet(sample.call.client, sample.call.n).market.cell();
     let affected =
-        rest.iter().filter_map(|sample| Some((cell_of(sample).filter(|cell| cells.contains(cell))?, sample)));
+        later.iter().filter_map(|sample| Some((cell_of(sample).filter(|cell| cells.contains(cell))?, sample)));
     let pause = pause(affected, killed);
+    // Calls that were in flight at the kill are part of the failure.
+    let is_over = |sample: &&Sample| sample.answered_after().is_some_and(|latency| sample.due + latency <= killed);
+    let (before, rest) = samples.split_at(earlier.iter().take_while(is_over).count());
     let (during, after) = split_at(rest, killed + pause.unwrap_or(bench.duration));
     let [before, during, after] = [before, during, after].map(Phase::of);
     let (cells_led, pause_ms) = (cells.len(), pause.map(millis));
