@@ -66,6 +66,13 @@ fn conditions_see_virtual_offers() {
 }
 
 #[test]
+fn a_later_order_of_a_batch_is_cancelled_by_a_virtual_offer() {
+    let (mut table, _) = offering_six();
+    let placed = table.place(1, &[limit(1, Back, 2_000, 100), post_only(limit(1, Back, 600, 100))]).unwrap();
+    assert_eq!([placed[0].cancelled, placed[1].cancelled], [Minor(0), Minor(100)]);
+}
+
+#[test]
 fn own_orders_are_cancelled_only_if_a_step_passes_them() {
     let (mut table, _) = offering_six();
     let [ahead, behind] = [190, 200].map(|price| table.bet(1, limit(2, Back, price, 500)));
