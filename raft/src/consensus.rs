@@ -25,6 +25,8 @@ mod log;
 mod members;
 mod network;
 mod probe;
+#[cfg(feature = "simulation")]
+mod report;
 mod runtime;
 mod state;
 mod transfer;
@@ -297,6 +299,25 @@ impl Engine {
         }
     }
 
+    /// Whether a non-urgent [`compact`](Self::compact) would take a snapshot.
+    pub fn needs_snapshot(&self) -> bool {
+        let status = self.raft_status();
+        !self.can_purge(&status) && !status.is_missed_by(status.snapshot, &self.heard(self.election * 2))
+    }
+
+    fn can_purge(&self, status: &RaftStatus) -> bool {
+        status.snapshot > status.purged && self.purging.load(Ordering::Relaxed) != status.snapshot
+    }
+
+    /// Triggers a snapshot and waits at most `limit` for it.
+    pub async fn snapshot_within(&self, limit: Duration) {
+        let mut snapshots = self.raft.watch_snapshot_progress();
+        let before = snapshots.get();
+        self.make_snapshot().await;
+        let written = async { while snapshots.get() == before && snapshots.changed().await.is_ok() {} };
+        let _ = timer::timeout(limit, written).await;
+    }
+
     /// Triggers a snapshot, even if nothing was applied since the last one. Does nothing if one is being written.
     pub async fn make_snapshot(&self) {
         // Fails only if the group has stopped.
@@ -312,7 +333,7 @@ impl Engine {
     /// covers all committed entries and the log only waits for a quorum or a deferred purge.
     pub fn can_compact(&self) -> bool {
         let status = self.raft_status();
-        let to_purge = status.snapshot > status.purged && self.purging.load(Ordering::Relaxed) != status.snapshot;
+        let to_purge = self.can_purge(&status);
         status.role != Role::Stopped && (status.committed > status.snapshot || to_purge)
     }
 
@@ -369,8 +390,8 @@ impl Engine {
     /// empty reply.
     ///
     /// Appends reach openraft before this returns, which preserves their order. The caller must poll the returned
-    /// future to completion.
-    pub fn answer(&self, mesh: &Arc<Mesh>, incoming: Incoming) -> Option<Answer> {
+    /// future to completion. `on_entries` is called for an append that is not just a heartbeat.
+    pub fn answer(&self, mesh: &Arc<Mesh>, incoming: Incoming, on_entries: impl FnOnce()) -> Option<Answer> {
         let Incoming { from, kind, mut body, reply, .. } = incoming;
         let for_me = codec::take_target(&mut body) == Some(self.id);
         let sender = codec::sender(&body).filter(|id| id.node() == from && !self.is_superseded(*id));
@@ -395,6 +416,9 @@ impl Engine {
                     request.leader_commit.inspect(|committed| self.observe_commit(committed.index));
                 }
                 let request = request.filter(|_| has_capacity);
+                if request.as_ref().is_some_and(|request| !request.entries.is_empty()) {
+                    on_entries();
+                }
                 request.map(|request| append(raft, request, mesh.clone(), reply, self.appending.clone()))
             }
             Kind::Vote | Kind::PreVote => codec::take_vote_request(&mut body).map(|request| {

@@ -3,7 +3,8 @@
 //! [`Host::start`] opens the log, starts every local replica and returns the handler for inbound frames. Each replica
 //! is a [`Group`], through which callers propose, read and subscribe. The other modules work in the background:
 //!
-//! - `batcher` batches proposals, deliveries and frames.
+//! - `group` runs a Raft group, which has one or more cells.
+//! - `batcher` collects proposals, deliveries and frames, and `rounds` decides when they go out.
 //! - `lead` founds groups and balances leadership; `leaders` tracks the leader of each cell.
 //! - `health` detects clock skew, CPU starvation and broken or slow links.
 //! - `membership` brings back replicas that lost their data.
@@ -15,6 +16,7 @@
 //! openraft types, sockets and betting rules do not belong here.
 
 mod batcher;
+mod cell;
 mod compact;
 mod config;
 mod effects;
@@ -26,6 +28,7 @@ mod lead;
 mod leaders;
 mod membership;
 mod requests;
+mod rounds;
 mod scrub;
 mod status;
 mod volumes;
@@ -34,7 +37,6 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
     future::Future,
-    mem,
     panic::AssertUnwindSafe,
     pin::pin,
     sync::{
@@ -49,15 +51,16 @@ use futures::{FutureExt, StreamExt, stream::FuturesUnordered};
 use tokio::{
     sync::{mpsc, watch},
     task::JoinHandle,
-    time::Instant,
 };
 
 pub use crate::{consensus::Role, mesh::MeshStatus};
 pub(crate) use batcher::{Alarm, Batcher};
+pub use cell::Group;
 pub use config::HostConfig;
 pub use effects::{Effects, Subscription};
 pub use error::{EffectsError, HostError, ProposeError, ReadError, RequestError};
-pub use group::{Group, Leadership, Proposal};
+use group::RaftGroup;
+pub use group::{Leadership, Proposal};
 use health::{clocks, cpu_lag, reach, round_trips};
 use membership::{incarnation, rejoin};
 pub use requests::Replier;
@@ -65,7 +68,9 @@ pub use status::{CellStatus, Halted, HostStatus, LogStatus};
 
 use crate::{
     archive::Archive,
+    cell_set::CellSet,
     consensus::{Answer, Answers, Engine, GroupLog, Leases, Links, Start, Timing, panic_message},
+    grouping::Grouping,
     ids::{CellId, NodeId, RaftId},
     machine::Machine,
     mesh::{Incoming, Kind, Mesh},
@@ -92,11 +97,13 @@ pub struct Host<M: Machine> {
     snapshots: SnapshotStore,
     archive: Archive,
     fetch_latencies: volumes::FetchLatencies,
-    groups: BTreeMap<CellId, Arc<Group<M>>>,
+    grouping: Grouping,
+    groups: BTreeMap<CellId, Arc<RaftGroup<M>>>,
+    cells: BTreeMap<CellId, Arc<Group<M>>>,
     /// Includes the logs of replicas that halted during start-up and therefore have no engine.
     logs: BTreeMap<CellId, GroupLog>,
     rejoins: Arc<rejoin::Rejoins>,
-    /// For each cell, the leader reported by a peer or the next replica to try. A local replica takes precedence.
+    /// For each group, the leader reported by a peer or the next replica to try. A local replica takes precedence.
     hints: Mutex<BTreeMap<CellId, NodeId>>,
     /// Notified whenever the known leader of a cell changes.
     moves: watch::Sender<()>,
@@ -115,10 +122,7 @@ pub struct Host<M: Machine> {
 
 impl<M: Machine> fmt::Debug for Host<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Host")
-            .field("node", &self.world.node)
-            .field("cells", &self.groups.len())
-            .finish_non_exhaustive()
+        f.debug_struct("Host").field("node", &self.world.node).field("cells", &self.cells.len()).finish_non_exhaustive()
     }
 }
 
@@ -150,10 +154,14 @@ impl<M: Machine> Host<M> {
         let batcher = Arc::new(Batcher::new(&world, &config));
         let mesh = Arc::new(Mesh::new(world.net.clone(), batcher.wake.clone(), config.max_pending, batcher.boot_id));
         let placement = config.placement();
-        let start_states = incarnation::settle(&world, &wal, &snapshots, recovered, &placement, config.found).await?;
+        let grouping = config.grouping();
+        let mut by_group = placement.clone();
+        by_group.retain(|cell, _| grouping.group_of(*cell) == *cell);
+        let start_states = incarnation::settle(&world, &wal, &snapshots, recovered, &by_group, config.found).await?;
 
         let leases = Arc::new(Leases::new(config.election.1));
         let mut groups = BTreeMap::new();
+        let mut cells = BTreeMap::new();
         let mut logs = BTreeMap::new();
         let mut start_modes = BTreeMap::new();
         for (cell, start_state) in start_states {
@@ -161,8 +169,9 @@ impl<M: Machine> Host<M> {
             let start_mode = lead::StartMode::of(&start_state);
             let founders = matches!(start_mode, lead::StartMode::New)
                 .then(|| placement[&cell].iter().map(|node| RaftId::new(*node, 0)).collect());
-            let replica = Replica::new(cell, make(cell)).with_bound(config.congested_at);
-            let group = Arc::new(Group::new(cell, raft_id, replica, batcher.clone(), &config));
+            let replica = |cell| Replica::new(cell, make(cell)).with_bound(config.congested_at);
+            let replicas = CellSet::new(grouping.cells_of(cell).map(replica));
+            let group = Arc::new(RaftGroup::new(cell, raft_id, replicas, batcher.clone(), &config));
             let log = GroupLog::new((cell, raft_id), wal.clone(), start_state.state);
             logs.extend(log.clone().map(|log| (cell, log)));
             let start = Start {
@@ -198,13 +207,14 @@ impl<M: Machine> Host<M> {
                 // Corruption was handled earlier, so this is a read failure. Starting without the cell would leave it
                 // one replica short, unnoticed, for the life of the process.
                 Err(reason) => {
-                    for engine in groups.values().filter_map(|group: &Arc<Group<M>>| group.engine()) {
+                    for engine in groups.values().filter_map(|group: &Arc<RaftGroup<M>>| group.engine()) {
                         engine.stop().await;
                     }
                     wal.close().await;
                     return Err(HostError::Cell { cell, reason });
                 }
             }
+            cells.extend(group.cells().map(|cell| (cell, Arc::new(Group::new(cell, group.clone())))));
             groups.insert(cell, group);
             start_modes.insert(cell, start_mode);
         }
@@ -223,7 +233,9 @@ impl<M: Machine> Host<M> {
                 snapshots,
                 archive,
                 fetch_latencies: volumes::FetchLatencies::default(),
+                grouping,
                 groups,
+                cells,
                 logs,
                 rejoins: Arc::default(),
                 hints: Mutex::default(),
@@ -241,7 +253,7 @@ impl<M: Machine> Host<M> {
             }
         });
         host.spawn(poll_answers(to_poll));
-        host.spawn(run_batcher(Arc::downgrade(&host), host.batcher.clone()));
+        host.spawn(rounds::run(Arc::downgrade(&host), host.batcher.clone()));
         host.spawn(run_alarms(Arc::downgrade(&host), host.batcher.clone()));
         host.spawn(compact::compact(Arc::downgrade(&host)));
         host.spawn(volumes::fetch_missing(Arc::downgrade(&host)));
@@ -296,7 +308,7 @@ impl<M: Machine> Host<M> {
 
     /// The cell's replica on this node, if there is one.
     pub fn cell(&self, id: CellId) -> Option<&Arc<Group<M>>> {
-        self.groups.get(&id)
+        self.cells.get(&id)
     }
 
     /// Like [`cell`](Self::cell), but `None` for a halted replica, which no longer knows the cell's leader.
@@ -306,7 +318,7 @@ impl<M: Machine> Host<M> {
 
     /// All cells with a replica here.
     pub fn cells(&self) -> impl Iterator<Item = &Arc<Group<M>>> {
-        self.groups.values()
+        self.cells.values()
     }
 
     /// Whether the log's disk lacks space for another segment. Callers should then refuse new work, which leaves the
@@ -324,7 +336,7 @@ impl<M: Machine> Host<M> {
         let log = self.wal.stats();
         HostStatus {
             node: self.world.node,
-            cells: self.groups.iter().map(|(cell, group)| (*cell, group.status())).collect(),
+            cells: self.cells.iter().map(|(cell, group)| (*cell, group.status())).collect(),
             notices: self.notices(),
             clock_ahead_ms: self.batcher.clocks.ahead(),
             starved: self.is_starved(),
@@ -390,7 +402,7 @@ impl<M: Machine> Host<M> {
                 let engine = self.groups.get(&CellId(incoming.group)).and_then(|group| group.engine());
                 match engine {
                     Some(engine) => {
-                        if let Some(answer) = engine.answer(&self.mesh, incoming) {
+                        if let Some(answer) = engine.answer(&self.mesh, incoming, || self.join_round()) {
                             // The task that polls answers lives as long as the host.
                             let _ = self.answers.send(answer);
                         }
@@ -416,7 +428,7 @@ fn wal_config(config: &HostConfig) -> WalConfig {
 
 impl<M: Machine> Cells<M> for Host<M> {
     fn group(&self, cell: CellId) -> Option<Arc<Group<M>>> {
-        self.groups.get(&cell).cloned()
+        self.cell(cell).cloned()
     }
 
     fn route(&self, cell: CellId, attempt: u32) -> Option<NodeId> {
@@ -463,62 +475,6 @@ async fn poll_answers(mut new: mpsc::UnboundedReceiver<Answer>) {
                 None => return,
             },
             Some(()) = in_flight.next() => {}
-        }
-    }
-}
-
-/// The batching loop. Each pass sends deliveries, which may become proposals, then proposes, then flushes frames.
-///
-/// A pass starts once [new work stops arriving](Batcher::gather). It yields before the flush, so that the appends which
-/// the groups produce for their rounds go out in the same pass.
-///
-/// All cells start their rounds together, at least [`Batcher::linger`] after the previous start, or half of that if a
-/// delivery has arrived since. This spreads the fixed cost of a round over more commands and cells.
-async fn run_batcher<M: Machine>(host: Weak<Host<M>>, batcher: Arc<Batcher>) {
-    let mut held = BTreeSet::new();
-    let (mut next_round, mut next_if_delivered) = (Instant::now(), Instant::now());
-    loop {
-        if held.is_empty() {
-            batcher.wake.notified().await;
-        } else {
-            tokio::select! {
-                biased;
-                () = batcher.wake.notified() => {}
-                () = timer::sleep_until(next_round) => {}
-            }
-        }
-        batcher.gather().await;
-        let Some(host) = host.upgrade() else { return };
-        loop {
-            let marks = batcher.take_marks();
-            let mut idle = marks.streams.is_empty();
-            for (from, to) in marks.streams {
-                host.outbox.send(from, to);
-            }
-            held.extend(marks.cells);
-            if marks.delivered {
-                next_round = next_round.min(next_if_delivered);
-            }
-            let now = Instant::now();
-            if !held.is_empty() && now >= next_round {
-                idle = false;
-                let in_flight = host.groups.values().map(|group| group.in_flight()).sum();
-                let linger = batcher.linger(in_flight);
-                (next_round, next_if_delivered) = (now + linger, now + linger / 2);
-                for cell in mem::take(&mut held) {
-                    if let Some(group) = host.groups.get(&cell) {
-                        group.propose_rounds().await;
-                    }
-                }
-            }
-            if !idle {
-                tokio::task::yield_now().await;
-            }
-            // Flush on every pass, because under load the loop never becomes idle.
-            host.mesh.flush();
-            if idle {
-                break;
-            }
         }
     }
 }

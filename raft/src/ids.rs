@@ -59,7 +59,7 @@ impl fmt::Debug for RaftId {
     }
 }
 
-/// A cell: one Raft group and one machine. `0..cells` hold wallets and markets.
+/// A cell: one replicated machine. `0..cells` hold wallets and markets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct CellId(pub u16);

@@ -9,6 +9,7 @@
 //! - [`snapshots`]: the snapshot store.
 //! - [`history`]: a machine's immutable records, which `archive` stores on disk.
 //! - [`journal`]: a second history, whose records are numbered and read in order.
+//! - `cell_set`: the replicas of the cells that share a Raft group.
 //! - `consensus`: the openraft integration.
 //! - `mesh`: RPCs to peers, batched into frames.
 //! - `outbox`: delivery of messages between cells.
@@ -21,6 +22,7 @@
 //! openraft type appears in its public API.
 
 mod archive;
+mod cell_set;
 mod consensus;
 pub mod disk;
 pub mod grouping;

@@ -196,8 +196,8 @@ pub enum Kept {
 
 #[cfg(feature = "simulation")]
 pub use simulated::{
-    Hooks, Witness, applied, applying, attach, detach, halts, is_miniature, kept, mistake, node_random, now_ms,
-    reached, seldom, taken_in, timer, waits,
+    Hooks, Witness, applied, applied_in_group, applying, attach, detach, halts, is_miniature, kept, mistake,
+    node_random, now_ms, reached, seldom, taken_in, timer, waits,
 };
 
 #[cfg(feature = "simulation")]
@@ -329,6 +329,12 @@ mod simulated {
     pub fn applied(witness: Witness<'_>) {
         if let Some(hooks) = hooks() {
             hooks.applied(witness);
+        }
+    }
+
+    pub fn applied_in_group(entry: Witness<'_>, steps: &[Witness<'_>]) {
+        if let Some(hooks) = hooks() {
+            hooks.applied_in_group(entry, steps);
         }
     }
 

@@ -33,7 +33,7 @@ const OUTBOX_BUFFER_BYTES: usize = 16 * TYPICAL_MESSAGE_BYTES;
 /// Expected effects per command or message, for preallocation.
 const TYPICAL_EFFECTS: usize = 2;
 
-/// One log entry: the commands, deliveries and acknowledgements that accumulated for the cell.
+/// A cell's part of one log entry: the commands, deliveries and acknowledgements that accumulated for it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Batch<C> {
     /// The proposing leader's clock; the cell's stamp is the larger of this and the last one.
@@ -284,6 +284,9 @@ impl<M: Machine> Replica<M> {
             effects: Vec::new(),
             sent_to: BTreeSet::new(),
         };
+        if batch.items.is_empty() {
+            return applied;
+        }
         // Congestion is evaluated once per entry, since one entry adds little relative to the limit.
         let mut out = Out::new(self.congested());
         out.effects.reserve(TYPICAL_EFFECTS * batch.items.iter().map(Item::parts).sum::<usize>());

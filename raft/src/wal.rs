@@ -279,6 +279,11 @@ impl Wal {
         self.scrubber.scrub().await;
     }
 
+    /// Announces that runnable tasks are about to submit records, so that the next batch lets them run first.
+    pub(crate) fn expect_more(&self) {
+        self.shared.expect_more();
+    }
+
     /// Stops accepting records. Writes that are waiting for disk space fail.
     pub fn begin_close(&self) {
         self.shared.begin_close();

@@ -4,6 +4,7 @@ mod catching_up;
 mod compaction;
 mod interrupted_recovery;
 mod rejoin;
+mod shared_groups;
 mod support;
 
 use std::{sync::atomic::Ordering, time::Duration};

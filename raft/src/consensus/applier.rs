@@ -52,7 +52,7 @@ pub(crate) trait DynReplica: Send + Sync + 'static {
     /// The snapshot metadata and a frozen copy of the current state. A halted replica returns no state.
     fn freeze(&self) -> (SnapshotMeta, Option<Box<dyn Frozen>>);
     /// Reports that one history's volumes numbered below `before` are on the local disk.
-    fn saved_history(&self, before: u32);
+    fn saved_history(&self, cell: CellId, before: u32);
     /// Decodes a snapshot without installing it.
     ///
     /// # Errors
@@ -63,7 +63,7 @@ pub(crate) trait DynReplica: Send + Sync + 'static {
 /// A copy of the state that later entries do not affect.
 pub(crate) trait Frozen: Send + Sync {
     fn snapshot(&self) -> Chunks<'_>;
-    fn histories(&self) -> Vec<&History>;
+    fn histories(&self) -> Vec<(CellId, &History)>;
 }
 
 /// Delay that the simulator can inject before applying entries, to model a busy CPU.
@@ -263,8 +263,8 @@ impl Builder {
         while let Err(error) = self.save(&*frozen).await {
             wait_for_space(error).await?;
         }
-        for history in frozen.histories() {
-            self.replica.saved_history(history.closed());
+        for (cell, history) in frozen.histories() {
+            self.replica.saved_history(cell, history.closed());
         }
         Ok(frozen)
     }
@@ -273,8 +273,12 @@ impl Builder {
     async fn save(&self, frozen: &dyn Frozen) -> Result<(), SnapshotError> {
         // The volumes that a snapshot refers to must be durable first, because the snapshot allows the log to be
         // purged.
-        for (number, volume) in frozen.histories().into_iter().flat_map(History::unsaved) {
-            let written = self.archive.write(self.cell.0, number, volume.clone()).await;
+        let mut volumes = Vec::new();
+        for (cell, history) in frozen.histories() {
+            volumes.extend(history.unsaved().map(|(number, volume)| (cell, number, volume)));
+        }
+        for (cell, number, volume) in volumes {
+            let written = self.archive.write(cell.0, number, volume.clone()).await;
             written.map_err(|source| SnapshotError::Io { file: format!("volume {number}"), source })?;
         }
         let mut writer = self.snapshots.begin(self.cell.0, stored(&self.meta)).await?;
@@ -328,7 +332,7 @@ mod tests {
             (SnapshotMeta::default(), None)
         }
 
-        fn saved_history(&self, _: u32) {}
+        fn saved_history(&self, _: CellId, _: u32) {}
 
         fn restore(&self, _: &[u8]) -> Result<Install, String> {
             let applied = self.0.clone();

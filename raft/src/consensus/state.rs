@@ -16,17 +16,16 @@ use super::{
     types::{LogId, Payload, SnapshotMeta, StoredMembership},
 };
 use crate::{
+    cell_set::{CellSet, FrozenCells, Steps},
     history::History,
     ids::{CellId, RaftId},
     machine::{Chunks, Machine, Stamp},
-    plain,
-    replica::{Applied, Batch, FrozenReplica, Replica},
 };
 
 /// The host's callbacks. They run on the group's task, without the replica's lock.
 pub(crate) trait Watcher<M: Machine>: Send + Sync + 'static {
-    /// An entry was applied. `applied` is `None` for blank and membership entries.
-    fn applied(&self, at: LogPosition, applied: Option<Applied<M>>, next_deadline: Option<Stamp>);
+    /// An entry was applied. Blank and membership entries have no steps.
+    fn applied(&self, at: LogPosition, steps: Steps<M>, next_deadline: Option<Stamp>);
     /// The state was replaced by a snapshot.
     fn restored(&self, at: LogPosition);
     /// The entry could not be applied, and the replica has halted.
@@ -47,18 +46,18 @@ impl From<LogId> for LogPosition {
 }
 
 struct State<M: Machine> {
-    replica: Replica<M>,
+    cells: CellSet<M>,
     applied: Option<LogId>,
     membership: StoredMembership,
     halted: bool,
 }
 
-/// A cell's replica, shared between openraft, which feeds it, and the host, which reads it.
+/// A group's replica, shared between openraft, which feeds it, and the host, which reads it.
 pub(crate) struct Shared<M: Machine>(Mutex<State<M>>);
 
 impl<M: Machine> Shared<M> {
-    pub fn new(replica: Replica<M>) -> Self {
-        Self(Mutex::new(State { replica, applied: None, membership: StoredMembership::default(), halted: false }))
+    pub fn new(cells: CellSet<M>) -> Self {
+        Self(Mutex::new(State { cells, applied: None, membership: StoredMembership::default(), halted: false }))
     }
 
     fn lock(&self) -> MutexGuard<'_, State<M>> {
@@ -66,8 +65,8 @@ impl<M: Machine> Shared<M> {
         self.0.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
-    pub fn read<R>(&self, f: impl FnOnce(&Replica<M>) -> R) -> R {
-        f(&self.lock().replica)
+    pub fn read<R>(&self, f: impl FnOnce(&CellSet<M>) -> R) -> R {
+        f(&self.lock().cells)
     }
 
     pub fn applied(&self) -> LogPosition {
@@ -102,31 +101,17 @@ impl<M: Machine> DynReplica for Watched<M> {
             return Err("this replica has halted".into());
         }
         #[cfg(feature = "simulation")]
-        let witnessed = match &payload {
-            Entry::Normal(Payload(body)) => Some(body.clone()),
-            _ => None,
-        };
-        #[cfg(feature = "simulation")]
-        let mut witness = crate::points::Witness {
-            replica: self.id.1,
-            cell: self.id.0,
-            term: id.leader_id.term,
-            index: id.index,
-            batch: witnessed.as_deref().map(|body| &body[1..]),
-            applied: None,
-        };
-        #[cfg(feature = "simulation")]
-        crate::points::applying(witness);
+        let mut report = super::report::Report::begin(self.id, id.into(), &payload, state.cells.is_shared());
         let next = state.applied.next_index();
         if id.index != next {
             state.halted = true;
             return Err(format!("I7: entry {} is to be applied where {next} comes next", id.index));
         }
-        let applied = match payload {
-            Entry::Blank => None,
+        let steps = match payload {
+            Entry::Blank => Vec::new(),
             Entry::Membership(membership) => {
                 state.membership = StoredMembership::new(Some(id), membership);
-                None
+                Vec::new()
             }
             Entry::Normal(Payload(body)) => {
                 // Set in advance, so that any failure leaves the partly updated state marked as halted.
@@ -135,22 +120,24 @@ impl<M: Machine> DynReplica for Watched<M> {
                 if crate::points::halts(self.id) {
                     return Err("the plan says so".into());
                 }
-                let batch: Batch<M::Command> =
-                    plain::read(&body[1..]).map_err(|e| format!("the entry is unreadable: {e}"))?;
-                let applied = catch_unwind(AssertUnwindSafe(|| state.replica.apply(batch))).map_err(panic_message)?;
+                let entry = state.cells.decode(&body[1..]).map_err(|e| format!("the entry is unreadable: {e}"))?;
+                let apply = || {
+                    state.cells.apply(entry, |_batch| {
+                        #[cfg(feature = "simulation")]
+                        report.step(_batch);
+                    })
+                };
+                let steps = catch_unwind(AssertUnwindSafe(apply)).map_err(panic_message)?;
                 state.halted = false;
-                Some(applied)
+                steps
             }
         };
         state.applied = Some(id);
-        let next = state.replica.machine().next_deadline();
+        let next = state.cells.next_deadline();
         drop(state);
         #[cfg(feature = "simulation")]
-        {
-            witness.applied = applied.as_ref().map(|applied| applied as &dyn Any);
-            crate::points::applied(witness);
-        }
-        self.watcher.applied(id.into(), applied, next);
+        report.finish(&steps);
+        self.watcher.applied(id.into(), steps, next);
         Ok(())
     }
 
@@ -161,19 +148,19 @@ impl<M: Machine> DynReplica for Watched<M> {
     fn freeze(&self) -> (SnapshotMeta, Option<Box<dyn Frozen>>) {
         let state = self.shared.lock();
         let meta = SnapshotMeta { last_log_id: state.applied, last_membership: state.membership.clone() };
-        (meta, (!state.halted).then(|| Box::new(state.replica.freeze()) as _))
+        (meta, (!state.halted).then(|| Box::new(state.cells.freeze()) as _))
     }
 
-    fn saved_history(&self, before: u32) {
-        self.shared.lock().replica.saved_history(before);
+    fn saved_history(&self, cell: CellId, before: u32) {
+        self.shared.lock().cells.get_mut(cell).saved_history(before);
     }
 
     fn restore(&self, data: &[u8]) -> Result<Install, String> {
-        let restored = self.shared.read(|replica| replica.restore(data))?;
+        let restored = self.shared.read(|cells| cells.restore(data))?;
         let (shared, watcher) = (self.shared.clone(), self.watcher.clone());
         Ok(Box::new(move |meta| {
             let mut state = shared.lock();
-            state.replica = restored;
+            state.cells = restored;
             state.applied = meta.last_log_id;
             state.membership = meta.last_membership.clone();
             drop(state);
@@ -182,12 +169,12 @@ impl<M: Machine> DynReplica for Watched<M> {
     }
 }
 
-impl<M: Machine> Frozen for FrozenReplica<M> {
+impl<M: Machine> Frozen for FrozenCells<M> {
     fn snapshot(&self) -> Chunks<'_> {
         self.snapshot()
     }
 
-    fn histories(&self) -> Vec<&History> {
+    fn histories(&self) -> Vec<(CellId, &History)> {
         self.histories()
     }
 }

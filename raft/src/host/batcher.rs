@@ -40,20 +40,24 @@ const GATHER_MAX: Duration = Duration::from_micros(500);
 /// Pending work for the next pass.
 #[derive(Debug, Default)]
 pub(crate) struct Marks {
-    /// Cells that may have a round to propose.
-    pub cells: BTreeSet<CellId>,
+    /// Groups that may have a round to propose.
+    pub groups: BTreeSet<CellId>,
     /// Streams between cells (from, to) with messages to send.
     pub streams: BTreeSet<(CellId, CellId)>,
     /// Whether any local cell has received a delivery.
     pub delivered: bool,
+    /// Whether lingering rounds are to start now, together with a peer's.
+    pub joins_round: bool,
+    /// From when on they may do so. `None` if no round is lingering.
+    may_join_at: Option<Instant>,
 }
 
 /// Why an alarm was set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Alarm {
-    /// The machine of the cell has a deadline.
+    /// A cell of the group has a deadline.
     Deadline(CellId),
-    /// The cell's acknowledgements have waited long enough to piggyback on an entry.
+    /// The group's acknowledgements have waited long enough to piggyback on an entry.
     Acks(CellId),
     /// A stream's retry backoff has ended.
     Stream(CellId, CellId),
@@ -90,7 +94,7 @@ impl Batcher {
         let peers = config.members.iter().map(|member| member.node).filter(|peer| *peer != world.node);
         let stale = stale_after(config);
         let clocks = Clocks::new(peers.clone().next().is_some(), stale);
-        let rounds = if config.cells.count() == 1 { LINGER_ROUNDS / 2 } else { LINGER_ROUNDS };
+        let rounds = if config.grouping().count() == 1 { LINGER_ROUNDS / 2 } else { LINGER_ROUNDS };
         let formats = Formats::new(config.format, peers, stale);
         if config.found && config.found_in_newest_format {
             formats.found_in_newest();
@@ -131,7 +135,7 @@ impl Batcher {
     /// command never lingers.
     ///
     /// Deliveries linger half as long: the sending cell has already batched them, and their clients wait for two or
-    /// three rounds in sequence. A busy cell therefore seldom uses more than half the limit. A single-cell cluster has
+    /// three rounds in sequence. A busy cell therefore seldom uses more than half the limit. A single group has
     /// no deliveries, so its limit is halved instead.
     pub fn linger(&self, in_flight: usize) -> Duration {
         let round = Duration::from_micros(self.round_us.load(Ordering::Relaxed));
@@ -150,7 +154,7 @@ impl Batcher {
     /// would follow at once, and each pass costs a packet to every peer.
     pub async fn gather(&self) {
         let until = Instant::now() + GATHER_MAX;
-        loop {
+        while !self.marks().joins_round {
             tokio::task::yield_now().await;
             if self.wake.notified().now_or_never().is_none() || Instant::now() >= until {
                 return;
@@ -162,8 +166,8 @@ impl Batcher {
         self.marks.lock().expect("no code that holds this lock panics")
     }
 
-    pub fn mark_cell(&self, cell: CellId) {
-        if self.marks().cells.insert(cell) {
+    pub fn mark_group(&self, group: CellId) {
+        if self.marks().groups.insert(group) {
             self.wake.notify_one();
         }
     }
@@ -172,6 +176,21 @@ impl Batcher {
     pub fn mark_delivered(&self) {
         self.marks().delivered = true;
         self.wake.notify_one();
+    }
+
+    pub fn allow_joining(&self, at: Option<Instant>) {
+        self.marks().may_join_at = at;
+    }
+
+    /// Starts the lingering rounds now, if that is [allowed](Self::allow_joining).
+    pub fn join_round(&self) -> bool {
+        let mut marks = self.marks();
+        let joins = marks.may_join_at.take_if(|at| *at <= Instant::now()).is_some();
+        if joins {
+            marks.joins_round = true;
+            self.wake.notify_one();
+        }
+        joins
     }
 
     pub fn mark_streams(&self, from: CellId, to: impl IntoIterator<Item = CellId>) {
@@ -293,7 +312,7 @@ pub(super) mod tests {
         );
         let mut gathering = std::pin::pin!(batcher.gather());
         let mut is_over_after_a_mark = |cell| {
-            batcher.mark_cell(CellId(cell));
+            batcher.mark_group(CellId(cell));
             gathering.as_mut().now_or_never().is_some()
         };
         assert!(!(0..10).any(&mut is_over_after_a_mark));

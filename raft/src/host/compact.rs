@@ -3,8 +3,12 @@
 
 use std::{sync::Weak, time::Duration};
 
-use super::Host;
-use crate::{consensus::Engine, ids::CellId, machine::Machine, seldom, timer, wal::WalStats};
+use tokio::time::Instant;
+
+use super::{Host, RaftGroup};
+use crate::{
+    consensus::Engine, history::History, ids::CellId, machine::Machine, replica::Replica, seldom, timer, wal::WalStats,
+};
 
 impl<M: Machine> Host<M> {
     /// Number of sealed segments allowed before compaction starts.
@@ -15,6 +19,44 @@ impl<M: Machine> Host<M> {
     /// The cell's engine, if a snapshot or purge would release any entries.
     fn can_compact(&self, cell: CellId) -> Option<&Engine> {
         self.groups.get(&cell)?.engine().filter(|engine| engine.can_compact())
+    }
+
+    fn must_shrink(&self, log: &WalStats) -> bool {
+        const CATCH_UP_FACTOR: usize = 2;
+        log.full || log.mending || log.segments > (self.segments_kept(log.full) * CATCH_UP_FACTOR) as u64
+    }
+
+    /// Whether a snapshot is worth taking to move closed volumes from memory to disk. A machine can fill many of them
+    /// with few log entries.
+    fn holds_much_history(&self, group: &RaftGroup<M>) -> bool {
+        const MIN_BYTES: u64 = 4 << 20;
+        let unsaved = |replica: &Replica<M>| -> u64 {
+            let volumes = replica.machine().history().into_iter().flat_map(History::unsaved);
+            volumes.map(|(_, volume)| volume.len() as u64).sum()
+        };
+        let bytes: u64 = group.cells().map(|cell| group.read(cell, unsaved)).sum();
+        bytes > MIN_BYTES && bytes > self.snapshots.bytes() / self.groups.len() as u64
+    }
+
+    /// Takes the snapshots one at a time, if it is this node's turn. All groups on all nodes need one at about the same
+    /// moment, and together they would leave little CPU for commands.
+    async fn snapshot_in_turn(&self, engines: Vec<&Engine>) {
+        /// Each node may start in one of this many consecutive seconds.
+        const TURNS: usize = 3;
+        /// A slow snapshot delays the next, and the check for urgency, by at most twice this.
+        const WAIT_MAX: Duration = Duration::from_secs(1);
+        let turns = self.config.members.len().min(TURNS) as u64;
+        if engines.is_empty() || !(self.world.clock.now_ms() / 1_000 + u64::from(self.node().0)).is_multiple_of(turns) {
+            return;
+        }
+        for engine in engines {
+            if self.must_shrink(&self.wal.stats()) {
+                return;
+            }
+            let began = Instant::now();
+            engine.snapshot_within(WAIT_MAX).await;
+            timer::sleep(began.elapsed().min(WAIT_MAX)).await;
+        }
     }
 
     /// Bytes of log entries in groups that cannot compact now.
@@ -52,7 +94,6 @@ fn may_carry(held: u64, log: &WalStats, segment: u64) -> bool {
 /// size, which suffices because snapshots transfer faster than entries arrive.
 pub(super) async fn compact<M: Machine>(host: Weak<Host<M>>) {
     const INTERVAL: Duration = Duration::from_secs(1);
-    const CATCH_UP_FACTOR: usize = 2;
     loop {
         timer::sleep(INTERVAL).await;
         let Some(host) = host.upgrade() else { return };
@@ -65,14 +106,19 @@ pub(super) async fn compact<M: Machine>(host: Weak<Host<M>>) {
         }
         let log = host.wal.stats();
         let kept = host.segments_kept(log.full);
-        let urgent = log.full || log.mending || log.segments > (kept * CATCH_UP_FACTOR) as u64;
+        let urgent = host.must_shrink(&log);
         let pinning = host.wal.pinning(kept);
         let segment = host.config.segment_bytes;
         let carries = host.config.carry_forward && !pinning.is_empty() && may_carry(host.held_bytes(), &log, segment);
+        let mut staggered = Vec::new();
         for group in &pinning {
             let cell = CellId(*group);
             if let Some(engine) = host.can_compact(cell) {
-                engine.compact(urgent).await;
+                if host.config.stagger_snapshots && !urgent && engine.needs_snapshot() {
+                    staggered.push(engine);
+                } else {
+                    engine.compact(urgent).await;
+                }
             } else if carries && let Some(stuck) = host.logs.get(&cell) {
                 // This much fits in any segment. More could require an oversized one, on a disk that may be full.
                 stuck.carry_forward(segment / 2);
@@ -83,6 +129,11 @@ pub(super) async fn compact<M: Machine>(host: Weak<Host<M>>) {
         if !pinning.is_empty() {
             host.wal.write_out();
         }
+        let others = host.groups.values().filter(|group| !log.full && !pinning.contains(&group.id().0));
+        staggered.extend(
+            others.filter(|group| host.holds_much_history(group)).filter_map(|group| host.can_compact(group.id())),
+        );
+        host.snapshot_in_turn(staggered).await;
     }
 }
 

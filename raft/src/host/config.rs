@@ -60,12 +60,17 @@ pub struct HostConfig {
     /// apply starts behind the last entry submitted for applying. Only installing a peer's snapshot purges further,
     /// whatever this value is.
     pub keep_log: u64,
-    /// Maximum number of rounds (log entries) in flight per cell.
+    /// Whether compaction takes one snapshot at a time, and nodes take turns, unless the log must shrink urgently.
+    pub stagger_snapshots: bool,
+    /// Whether a lingering round starts early to share a sync with a peer's entries.
+    pub share_rounds: bool,
+    /// Maximum number of rounds (log entries) in flight per group.
     pub max_in_flight: usize,
     /// Number of queued items needed to start a round while another is in flight. An entry's fixed cost is about that
     /// of forty items.
     pub gather: usize,
-    /// Number of queued commands and deliveries per cell at which further commands fail with `Busy`.
+    /// Number of queued commands and deliveries per cell at which further commands fail with `Busy`. The cells of a
+    /// group pool their capacity.
     pub max_queue: usize,
     /// Maximum number of items per round.
     pub max_round: usize,
@@ -109,6 +114,8 @@ impl HostConfig {
             election: (Duration::from_millis(250), Duration::from_millis(500)),
             snapshot_every: 50_000,
             keep_log: 10_000,
+            stagger_snapshots: true,
+            share_rounds: true,
             max_in_flight: 4,
             gather: 32,
             max_queue: 8_192,

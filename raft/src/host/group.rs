@@ -1,4 +1,4 @@
-//! A local replica of a cell: queues commands, proposes them in rounds, returns verdicts and serves reads.
+//! A local replica of a Raft group: queues its cells' commands, proposes them in rounds, returns verdicts and serves reads.
 //!
 //! A *round* is a batch of items that is proposed as one Raft entry.
 //!
@@ -8,12 +8,12 @@
 //! - A command that may have been committed fails only with `Unknown`. Every other error means it was not proposed.
 //! - A verdict is returned only after its entry has been applied locally, and is therefore committed.
 
+mod applying;
 mod leading;
 mod view;
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    fmt,
     future::Future,
     mem,
     pin::Pin,
@@ -23,26 +23,27 @@ use std::{
 
 use bytes::Bytes;
 use tokio::{
-    sync::{broadcast, oneshot, watch},
+    sync::{oneshot, watch},
     time::{Duration, Instant},
 };
 
 use super::{
     batcher::{Alarm, Batcher},
     config::HostConfig,
-    effects::{EffectEvent, Effects, Subscription},
     error::ProposeError,
     status::Halted,
 };
 use crate::{
-    consensus::{BATCH, DynReplica, Engine, LogPosition, Rejected, Shared, Watched, Watcher},
+    cell_set::{CellSet, entry::EntryWriter},
+    consensus::{BATCH, DynReplica, Engine, LogPosition, Rejected, Shared, Watched},
     ids::{CellId, NodeId, RaftId},
     limit,
     machine::{Machine, Stamp},
-    plain, reached,
-    replica::{Ack, Applied, Batch, Delivery, Item, Origin, Outcome, Receipt, Replica},
+    reached,
+    replica::{Ack, Delivery, Item, Origin, Outcome, Receipt, Replica},
     seldom, timer,
 };
+use applying::Signals;
 pub use leading::Leadership;
 use leading::Leading;
 use view::Readers;
@@ -57,11 +58,15 @@ const INJECTED_DELAY: Duration = Duration::from_millis(3);
 /// A generous estimate of an encoded item's size. Growing the buffer costs more than over-allocating.
 const TYPICAL_ITEM_BYTES: usize = 128;
 
+/// Called with the receipt for a delivery from another cell, or `None` on failure.
+type OnReceipt = Box<dyn FnOnce(Option<Receipt>) + Send>;
+/// Acknowledgements by stream: (from, to).
+type Acks = BTreeMap<(CellId, CellId), Ack>;
+
 /// The recipient of an item's outcome.
 enum Waiter<M: Machine> {
     Client(oneshot::Sender<Result<M::Verdict, ProposeError>>),
-    /// Called with the receipt for a delivery from another cell, or `None` on failure.
-    Stream(Box<dyn FnOnce(Option<Receipt>) + Send>),
+    Stream(OnReceipt),
     None,
 }
 
@@ -87,14 +92,14 @@ impl<M: Machine> Waiter<M> {
 struct Round<M: Machine> {
     began: Instant,
     waiters: Vec<Waiter<M>>,
-    acks: Vec<Ack>,
+    acks: Acks,
     ticks: bool,
 }
 
 struct Queue<M: Machine> {
-    waiting: VecDeque<(Item<M::Command>, Waiter<M>)>,
+    waiting: VecDeque<(CellId, Item<M::Command>, Waiter<M>)>,
     in_flight: BTreeMap<u64, Round<M>>,
-    acks: BTreeMap<CellId, Ack>,
+    acks: Acks,
     acks_due: bool,
     ticking: bool,
     next_deadline: Option<Stamp>,
@@ -105,11 +110,21 @@ struct Queue<M: Machine> {
     handing_over: bool,
 }
 
-/// A cell's replica on this node.
-pub struct Group<M: Machine> {
+impl<M: Machine> Queue<M> {
+    fn add_ack(&mut self, from: CellId, ack: Ack) {
+        let known = self.acks.entry((from, ack.by)).or_insert(ack);
+        if ack.through > known.through {
+            *known = ack;
+        }
+    }
+}
+
+/// A Raft group's replica on this node.
+pub(super) struct RaftGroup<M: Machine> {
+    /// The lowest of its cells.
     id: CellId,
-    pub(crate) raft_id: RaftId,
-    batcher: Arc<Batcher>,
+    pub raft_id: RaftId,
+    pub batcher: Arc<Batcher>,
     max_queue: usize,
     /// Extra queue capacity for deliveries: as many as all other cells can have in flight. Deliveries complete work
     /// that has already started. Without the reserve, new commands would take every free slot while a refused stream
@@ -124,19 +139,9 @@ pub struct Group<M: Machine> {
     shared: Arc<Shared<M>>,
     engine: OnceLock<Engine>,
     queue: Mutex<Queue<M>>,
-    effects: broadcast::Sender<EffectEvent<M::Effect>>,
+    pub(super) signals: BTreeMap<CellId, Signals<M::Effect>>,
     leadership: watch::Sender<Leadership>,
-    /// Changes with every receipt for this cell's messages.
-    receipts: watch::Sender<()>,
-    /// Changes whenever the applied state does.
-    progress: watch::Sender<()>,
     readers: Mutex<Readers>,
-}
-
-impl<M: Machine> fmt::Debug for Group<M> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Group").field("id", &self.id).field("raft_id", &self.raft_id).finish_non_exhaustive()
-    }
 }
 
 /// A pending command. Resolves to its verdict once it is committed and applied locally.
@@ -152,26 +157,27 @@ impl<V> Future for Proposal<V> {
     }
 }
 
-impl<M: Machine> Group<M> {
+impl<M: Machine> RaftGroup<M> {
     pub(crate) fn new(
         id: CellId,
         raft_id: RaftId,
-        replica: Replica<M>,
+        cells: CellSet<M>,
         batcher: Arc<Batcher>,
         config: &HostConfig,
     ) -> Self {
+        let signals: BTreeMap<_, _> = cells.iter().map(|cell| (cell.id(), Signals::new(config.effects_kept))).collect();
         Self {
             id,
             raft_id,
             batcher,
-            max_queue: config.max_queue,
-            max_deliveries: config.max_runs * usize::from(config.cells.count()),
+            max_queue: config.max_queue * signals.len(),
+            max_deliveries: config.max_runs * usize::from(config.cells.count()) * signals.len(),
             max_in_flight: config.max_in_flight,
             gather: config.gather,
             max_round: config.max_round,
             idle_ack: config.idle_ack,
             slow: config.election.1,
-            shared: Arc::new(Shared::new(replica)),
+            shared: Arc::new(Shared::new(cells)),
             engine: OnceLock::new(),
             queue: Mutex::new(Queue {
                 waiting: VecDeque::new(),
@@ -186,10 +192,8 @@ impl<M: Machine> Group<M> {
                 halted: None,
                 handing_over: false,
             }),
-            effects: broadcast::Sender::new(config.effects_kept),
+            signals,
             leadership: watch::Sender::new(Leadership::default()),
-            receipts: watch::Sender::new(()),
-            progress: watch::Sender::new(()),
             readers: Mutex::default(),
         }
     }
@@ -215,41 +219,17 @@ impl<M: Machine> Group<M> {
         self.id
     }
 
-    /// This replica's Raft id.
-    pub fn raft_id(&self) -> RaftId {
-        self.raft_id
+    pub fn cells(&self) -> impl Iterator<Item = CellId> {
+        self.signals.keys().copied()
     }
 
-    /// Whether this node leads the cell and currently accepts proposals.
+    /// Whether this node leads the group and currently accepts proposals.
     pub fn is_leader(&self) -> bool {
         self.takes_proposals(&self.queue())
     }
 
-    /// Like [`is_leader`](Self::is_leader), but false if the quorum is known to be lost. A leader does not step down
-    /// when its followers disappear.
-    pub fn can_commit(&self) -> bool {
-        self.is_leader() && !self.engine().is_some_and(Engine::has_lost_quorum)
-    }
-
-    /// Whether this node leads and its lease rules out another leader, so that it has applied every acknowledged write.
-    /// Unlike [`read_index`](Self::read_index), this needs no round trip but relies on clocks.
-    pub fn holds_lease(&self) -> bool {
-        self.is_leader() && self.engine().is_some_and(Engine::holds_lease)
-    }
-
     fn takes_proposals(&self, q: &Queue<M>) -> bool {
         q.leading.ready && !q.handing_over && self.batcher.clocks.ahead().is_none()
-    }
-
-    /// The newest format that all nodes are known to support.
-    pub fn agreed_format(&self) -> u16 {
-        self.batcher.formats.agreed()
-    }
-
-    /// The format that a cell of a new cluster gets before it serves, once that is known. The first format on a node
-    /// that is not founding.
-    pub fn founding_format(&self) -> Option<u16> {
-        self.batcher.formats.founding()
     }
 
     /// The leader, as far as this replica knows.
@@ -257,29 +237,19 @@ impl<M: Machine> Group<M> {
         self.queue().leader.map(RaftId::node)
     }
 
-    /// Queues a command for the cell's next round. Several rounds can be in flight at once.
-    ///
-    /// # Errors
-    /// `Busy`, `NotLeader` or `Halted`, all of which mean that nothing was proposed. The returned future can fail with
-    /// these too, or with `Unknown`.
-    pub fn propose(&self, command: M::Command) -> Result<Proposal<M::Verdict>, ProposeError> {
+    pub fn propose(&self, cell: CellId, command: M::Command) -> Result<Proposal<M::Verdict>, ProposeError> {
         let (tx, rx) = oneshot::channel();
-        self.enqueue(Item::Command(command), Waiter::Client(tx))?;
+        self.enqueue(cell, Item::Command(command), Waiter::Client(tx))?;
         Ok(Proposal(rx))
     }
 
-    /// Queues a delivery from another cell's outbox.
-    pub(crate) fn deliver(
-        &self,
-        delivery: Delivery,
-        done: impl FnOnce(Option<Receipt>) + Send + 'static,
-    ) -> Result<(), ProposeError> {
-        self.enqueue(Item::Deliver(delivery), Waiter::Stream(Box::new(done)))?;
+    pub fn deliver(&self, cell: CellId, delivery: Delivery, done: OnReceipt) -> Result<(), ProposeError> {
+        self.enqueue(cell, Item::Deliver(delivery), Waiter::Stream(done))?;
         self.batcher.mark_delivered();
         Ok(())
     }
 
-    fn enqueue(&self, item: Item<M::Command>, waiter: Waiter<M>) -> Result<(), ProposeError> {
+    fn enqueue(&self, cell: CellId, item: Item<M::Command>, waiter: Waiter<M>) -> Result<(), ProposeError> {
         let mut q = self.queue();
         if q.halted.is_some() {
             return Err(ProposeError::Halted);
@@ -296,11 +266,11 @@ impl<M: Machine> Group<M> {
         let capacity = self.max_queue + if is_delivery { self.max_deliveries } else { 0 };
         if q.waiting.len() >= capacity || seldom!("busy.queue_full") {
             reached!("busy.cell_refused");
-            return Err(ProposeError::Busy(self.id));
+            return Err(ProposeError::Busy(cell));
         }
-        q.waiting.push_back((item, waiter));
+        q.waiting.push_back((cell, item, waiter));
         if self.may_begin(&q) {
-            self.batcher.mark_cell(self.id);
+            self.batcher.mark_group(self.id);
         }
         Ok(())
     }
@@ -315,10 +285,9 @@ impl<M: Machine> Group<M> {
         (suspicious && !self.is_led()) || self.engine().is_some_and(Engine::is_silent)
     }
 
-    /// Returns once the cell `to` has committed this cell's messages up to `number`; false when this
-    /// node stops leading before that is known.
-    pub async fn delivered(&self, to: CellId, number: u64) -> bool {
-        let mut receipts = self.receipts.subscribe();
+    /// See [`Group::delivered`](super::Group::delivered).
+    pub async fn delivered(&self, from: CellId, to: CellId, number: u64) -> bool {
+        let mut receipts = self.signals[&from].receipts.subscribe();
         loop {
             {
                 let q = self.queue();
@@ -326,9 +295,9 @@ impl<M: Machine> Group<M> {
                     return false;
                 }
                 // Acknowledgements in an in-flight round have already left `q.acks`.
-                let proposed = q.in_flight.values().flat_map(|round| &round.acks);
-                let acked = q.acks.values().chain(proposed).any(|ack| ack.by == to && ack.through >= number);
-                if acked || self.read(|replica| replica.acknowledged(to)) >= number {
+                let mut known = q.in_flight.values().map(|round| &round.acks).chain([&q.acks]);
+                let acked = known.any(|acks| acks.get(&(from, to)).is_some_and(|ack| ack.through >= number));
+                if acked || self.read(from, |replica| replica.acknowledged(to)) >= number {
                     return true;
                 }
             }
@@ -339,23 +308,20 @@ impl<M: Machine> Group<M> {
     }
 
     /// Records a receiver's committed watermark, to piggyback on the next entry.
-    pub(crate) fn acknowledge(&self, ack: Ack) {
+    pub(crate) fn acknowledge(&self, cell: CellId, ack: Ack) {
         let mut q = self.queue();
-        tracing::debug!(cell = %self.id, ?ack, ready = q.leading.ready, known = ?q.acks, "acknowledged");
+        tracing::debug!(%cell, ?ack, ready = q.leading.ready, known = ?q.acks, "acknowledged");
         if !q.leading.ready {
             return;
         }
         if q.acks.is_empty() {
             self.batcher.set_alarm_by(Alarm::Acks(self.id), self.idle_ack);
         }
-        let known = q.acks.entry(ack.by).or_insert(ack);
-        if ack.through > known.through {
-            *known = ack;
-        }
-        self.receipts.send_replace(());
+        q.add_ack(cell, ack);
+        self.signals[&cell].receipts.send_replace(());
     }
 
-    /// Handles an expired alarm of this cell.
+    /// Handles an expired alarm of this group.
     pub(crate) fn alarm(&self, alarm: Alarm) {
         let mut q = self.queue();
         match alarm {
@@ -366,13 +332,17 @@ impl<M: Machine> Group<M> {
                     return self.arm(&mut q, Duration::ZERO);
                 }
                 if q.leading.ready && !q.ticking {
-                    q.ticking = true;
-                    q.waiting.push_back((Item::Tick, Waiter::None));
+                    let queued = q.waiting.len();
+                    self.shared.read(|cells| {
+                        let due = cells.deadlines().filter(|(_, due)| *due <= now);
+                        q.waiting.extend(due.map(|(cell, _)| (cell, Item::Tick, Waiter::None)));
+                    });
+                    q.ticking = q.waiting.len() > queued;
                 }
             }
             Alarm::Stream(..) => return,
         }
-        self.batcher.mark_cell(self.id);
+        self.batcher.mark_group(self.id);
     }
 
     /// Proposes the queued items, up to the limit on rounds in flight.
@@ -405,27 +375,29 @@ impl<M: Machine> Group<M> {
         }
         let stamp = self.batcher.clocks.stamp(&*self.batcher.clock)?;
         let number = self.batcher.next_number();
-        let count = q.waiting.len().min(if seldom!("round.small") { 1 } else { self.max_round });
-        let (items, mut waiters): (Vec<_>, Vec<_>) = q.waiting.drain(..count).unzip();
-        let acks: Vec<Ack> = mem::take(&mut q.acks).into_values().collect();
+        let mut count = q.waiting.len().min(if seldom!("round.small") { 1 } else { self.max_round });
+        let acks = mem::take(&mut q.acks);
         q.acks_due = false;
         let began = Instant::now();
-        let mut batch = Batch { stamp, origin: Origin { node: self.batcher.boot_id, number }, acks, items };
         let body = loop {
-            let mut body = Vec::with_capacity(TYPICAL_ITEM_BYTES * (1 + batch.items.len()));
+            let mut entry = EntryWriter::new(stamp, Origin { node: self.batcher.boot_id, number });
+            acks.iter().for_each(|((cell, _), ack)| entry.ack(*cell, *ack));
+            q.waiting.range(..count).for_each(|(cell, item, _)| entry.item(*cell, item));
+            let mut body = Vec::with_capacity(TYPICAL_ITEM_BYTES * (1 + count));
             body.push(BATCH);
-            let body = plain::write(&batch, body);
-            let half = batch.items.len() / 2;
-            if body.len() <= limit!(MAX_ENTRY_BYTES, miniature = 512) || half == 0 {
+            let body = entry.finish((self.signals.len() == 1).then_some(self.id), body);
+            if body.len() <= limit!(MAX_ENTRY_BYTES, miniature = 512) || count < 2 {
                 break body;
             }
             reached!("round.halved");
-            // Requeue the second half at the front, to preserve the order.
-            let rest = batch.items.split_off(half).into_iter().zip(waiters.split_off(half));
-            rest.rev().for_each(|waiting| q.waiting.push_front(waiting));
+            count /= 2;
         };
-        let ticks = batch.items.iter().any(|item| matches!(item, Item::Tick));
-        q.in_flight.insert(number, Round { began, waiters, acks: batch.acks, ticks });
+        let ticks = q.waiting.range(..count).any(|(_, item, _)| matches!(item, Item::Tick));
+        let mut waiters: Vec<_> = q.waiting.drain(..count).map(|(cell, _, waiter)| (cell, waiter)).collect();
+        // The order of the entry's items. The sort is stable.
+        waiters.sort_by_key(|(cell, _)| *cell);
+        let waiters = waiters.into_iter().map(|(_, waiter)| waiter).collect();
+        q.in_flight.insert(number, Round { began, waiters, acks, ticks });
         Some((number, body.into()))
     }
 
@@ -442,11 +414,8 @@ impl<M: Machine> Group<M> {
         reached!("round.rejected");
         q.ticking &= !round.ticks;
         // Requeue the round's acknowledgements.
-        for ack in round.acks {
-            let known = q.acks.entry(ack.by).or_insert(ack);
-            if ack.through > known.through {
-                *known = ack;
-            }
+        for ((cell, _), ack) in round.acks {
+            q.add_ack(cell, ack);
         }
         if q.leading.ready {
             // Back off: a leader without a quorum rejects immediately, so retrying at once would spin.
@@ -460,7 +429,7 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// On the leader, sets the alarm for the machine's next deadline, at least `least` from now.
+    /// On the leader, sets the alarm for the cells' next deadline, at least `least` from now.
     fn arm(&self, q: &mut Queue<M>, least: Duration) {
         if !q.leading.ready || q.ticking {
             return;
@@ -472,22 +441,11 @@ impl<M: Machine> Group<M> {
         self.batcher.set_alarm(Alarm::Deadline(self.id), at);
     }
 
-    /// Reads the locally applied state, which may lag behind the leader's.
-    pub fn read<R>(&self, f: impl FnOnce(&Replica<M>) -> R) -> R {
-        self.shared.read(f)
+    pub fn read<R>(&self, cell: CellId, f: impl FnOnce(&Replica<M>) -> R) -> R {
+        self.shared.read(|cells| f(cells.get(cell)))
     }
 
-    /// Subscribes to the effects of entries that this replica applies from now on.
-    pub fn subscribe(&self) -> Subscription<M::Effect> {
-        Subscription::new(self.effects.subscribe())
-    }
-
-    /// Replaces voter `old` with `new`, a later incarnation or another node's replica. `new` joins as a learner and is
-    /// promoted once it has caught up. Call again to resume an interrupted change.
-    ///
-    /// # Errors
-    /// Fails if this node does not lead the cell, another change is in progress, or the learner does not reply for
-    /// `stall`.
+    /// See [`Group::replace`](super::Group::replace).
     pub async fn replace(&self, old: RaftId, new: RaftId, stall: Duration) -> Result<(), String> {
         match self.engine() {
             Some(engine) => engine.replace(old, new, stall).await,
@@ -510,71 +468,5 @@ impl<M: Machine> Group<M> {
     /// Whether this replica has stopped at an entry it could not apply.
     pub fn is_halted(&self) -> bool {
         self.queue().halted.is_some()
-    }
-}
-
-impl<M: Machine> Watcher<M> for Group<M> {
-    fn applied(&self, at: LogPosition, applied: Option<Applied<M>>, next_deadline: Option<Stamp>) {
-        let mut answers = None;
-        let mut sent_to = Vec::new();
-        let mut effects = Vec::new();
-        {
-            let mut q = self.queue();
-            q.applied = at;
-            q.next_deadline = next_deadline;
-            if let Some(applied) = applied {
-                sent_to.extend(applied.sent_to);
-                effects = applied.effects;
-                if applied.origin.node == self.batcher.boot_id
-                    && let Some(round) = q.in_flight.remove(&applied.origin.number)
-                {
-                    self.batcher.round_took(round.began.elapsed());
-                    q.ticking &= !round.ticks;
-                    // Work that became due during the round will not mark the cell a second time.
-                    if !q.waiting.is_empty() || q.acks_due {
-                        self.batcher.mark_cell(self.id);
-                    }
-                    answers = Some((round.waiters, applied.outcomes));
-                }
-            }
-            self.arm(&mut q, Duration::ZERO);
-            if !q.leading.ready {
-                sent_to.clear();
-            }
-            self.become_ready(&mut q);
-        }
-        if let Some((waiters, outcomes)) = answers {
-            for (waiter, outcome) in waiters.into_iter().zip(outcomes) {
-                waiter.answer(outcome);
-            }
-        }
-        // Fails, at no cost, without subscribers.
-        let _ = self.progress.send(());
-        if !sent_to.is_empty() {
-            self.batcher.mark_streams(self.id, sent_to);
-        }
-        if !effects.is_empty() && self.effects.receiver_count() > 0 {
-            // The last subscriber may have just left.
-            let _ = self.effects.send(EffectEvent::Effects(Effects { index: at.index, effects: Arc::new(effects) }));
-        }
-    }
-
-    fn restored(&self, at: LogPosition) {
-        let next_deadline = self.shared.read(|replica| replica.machine().next_deadline());
-        let mut q = self.queue();
-        let missed = at.index.saturating_sub(q.applied.index);
-        q.applied = at;
-        q.next_deadline = next_deadline;
-        drop(q);
-        self.progress.send_replace(());
-        if missed > 0 {
-            // There may be no subscribers.
-            let _ = self.effects.send(EffectEvent::Gap(missed));
-        }
-    }
-
-    fn halted(&self, at: LogPosition, message: String) {
-        self.queue().halted = Some(Halted { term: at.term, index: at.index, message });
-        self.stopped();
     }
 }

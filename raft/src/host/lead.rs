@@ -13,7 +13,7 @@ use futures::future::join_all;
 use tokio::time::Instant;
 
 use super::{
-    Group, Host,
+    Host, RaftGroup,
     health::clocks,
     membership::{incarnation::StartState, rejoin},
 };
@@ -152,12 +152,12 @@ pub(super) fn spawn<M: Machine>(host: &Arc<Host<M>>, start_modes: BTreeMap<CellI
     host.spawn(rejoin::ask_when_leaderless(Arc::downgrade(host)));
 }
 
-async fn follow<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
+async fn follow<M: Machine>(host: Weak<Host<M>>, group: Arc<RaftGroup<M>>) {
     let Some(engine) = group.engine() else { return };
     engine
         .follow_leadership(|lead| {
             if let Some(host) = host.upgrade() {
-                host.outbox.reset(group.id());
+                group.cells().for_each(|cell| host.outbox.reset(cell));
                 group.lead_changed(lead);
                 host.moves.send_replace(());
             } else {
@@ -173,13 +173,13 @@ async fn follow<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
     }
 }
 
-async fn beat<M: Machine>(group: Arc<Group<M>>, origin: Instant, every: Duration, net: Arc<dyn Transport>) {
+async fn beat<M: Machine>(group: Arc<RaftGroup<M>>, origin: Instant, every: Duration, net: Arc<dyn Transport>) {
     if let Some(engine) = group.engine() {
         engine.beat(origin, every, &*net).await;
     }
 }
 
-async fn purge<M: Machine>(group: Arc<Group<M>>) {
+async fn purge<M: Machine>(group: Arc<RaftGroup<M>>) {
     if let Some(engine) = group.engine() {
         engine.purge_behind_snapshots().await;
     }
@@ -187,7 +187,7 @@ async fn purge<M: Machine>(group: Arc<Group<M>>) {
 
 /// Runs the first election. The preferred leader campaigns at once. The others wait in proportion to their `rank`, and
 /// campaign only if no replica has by then.
-async fn found<M: Machine>(group: Arc<Group<M>>, rank: u32, election: Duration) {
+async fn found<M: Machine>(group: Arc<RaftGroup<M>>, rank: u32, election: Duration) {
     let Some(engine) = group.engine() else { return };
     engine.found(election * 4 * rank).await;
 }
@@ -305,7 +305,7 @@ async fn hand_over_all<M: Machine>(host: &Host<M>, is_better: impl Fn(NodeId) ->
 }
 
 /// Transfers one cell and waits until this node stops leading it. Resumes leading on timeout.
-async fn hand_over<M: Machine>(host: &Host<M>, group: &Group<M>, to: RaftId) {
+async fn hand_over<M: Machine>(host: &Host<M>, group: &RaftGroup<M>, to: RaftId) {
     let mut leadership = group.on_leadership();
     if seldom!("lead.hand_over_lost") {
         tracing::info!(cell = %group.id(), "a hand-over is lost");
@@ -334,7 +334,7 @@ async fn retire<M: Machine>(host: &Host<M>) {
 }
 
 /// Whether this node leads the cell and an eligible peer has a replica, caught up or not.
-fn may_find_successor<M: Machine>(host: &Host<M>, group: &Group<M>) -> bool {
+fn may_find_successor<M: Machine>(host: &Host<M>, group: &RaftGroup<M>) -> bool {
     let leading = group.leadership().leading;
     leading && host.placement.get(&group.id()).into_iter().flatten().any(|node| may_lead(host, *node))
 }

@@ -18,6 +18,7 @@ impl<M: Machine> Host<M> {
 
     /// The presumed leader of the cell. `None` during an election.
     pub fn leader_of(&self, cell: CellId) -> Option<NodeId> {
+        let cell = self.grouping.group_of(cell);
         match self.live_cell(cell) {
             Some(group) if group.raft_id().incarnation() == 0 => group.leader(),
             Some(group) => self.rejoins.leader(cell).filter(|_| !group.is_led()).or_else(|| group.leader()),
@@ -34,7 +35,7 @@ impl<M: Machine> Host<M> {
 
     /// Records a leader reported by a peer. Used for cells without a live local replica.
     pub fn hint_leader(&self, cell: CellId, leader: NodeId) {
-        self.hints().insert(cell, leader);
+        self.hints().insert(self.grouping.group_of(cell), leader);
         self.moves.send_replace(());
     }
 

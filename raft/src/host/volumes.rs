@@ -179,7 +179,7 @@ pub(super) async fn fetch_missing<M: Machine>(host: Weak<Host<M>>) {
     loop {
         timer::sleep(CHECK_INTERVAL).await;
         let Some(host) = host.upgrade() else { return };
-        for cell in host.groups.keys() {
+        for cell in host.cells.keys() {
             host.delete_trimmed(*cell).await;
             let first = next.remove(cell).unwrap_or(0);
             if let Some(failed) = host.fetch_from(*cell, first).await {
@@ -200,7 +200,7 @@ pub(super) async fn scrub_volumes<M: Machine>(host: Weak<Host<M>>) {
             began = Instant::now();
             next.clear();
         }
-        for (cell, group) in &host.groups {
+        for (cell, group) in &host.cells {
             let ranges: Vec<_> = group
                 .read(|replica| replica.histories().iter().map(|history| (history.first, history.closed())).collect());
             for (history, (first, closed)) in ranges.into_iter().enumerate() {

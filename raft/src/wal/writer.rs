@@ -137,6 +137,7 @@ pub(super) struct Shared {
     /// Wakes the writer while it waits for a spare segment.
     spare_ready: Notify,
     failed: AtomicBool,
+    expects_more: AtomicBool,
     max_batch_bytes: usize,
 }
 
@@ -171,6 +172,7 @@ pub(super) fn start(world: &World, config: WalConfig, start: Start) -> (Arc<Shar
         wake_housekeeper: Notify::new(),
         spare_ready: Notify::new(),
         failed: AtomicBool::new(false),
+        expects_more: AtomicBool::new(false),
         max_batch_bytes: config.max_batch_bytes,
     });
     let seed = Seed::new(&config.identity);
@@ -238,6 +240,10 @@ impl Shared {
         batch.callbacks.push(Box::new(|_| {}));
         drop(state);
         self.wake_writer.notify_one();
+    }
+
+    pub fn expect_more(&self) {
+        self.expects_more.store(true, Ordering::Relaxed);
     }
 
     pub fn stats(&self) -> WalStats {
@@ -351,6 +357,11 @@ impl Writer {
         while !self.shared.has_failed() {
             if !self.config.linger.is_zero() && self.shared.waits_for_batch() && !self.shared.closing() {
                 timer::sleep(self.config.linger).await;
+            }
+            if self.shared.expects_more.swap(false, Ordering::Relaxed) {
+                // Twice, because the submitter may have yielded too.
+                tokio::task::yield_now().await;
+                tokio::task::yield_now().await;
             }
             if let Some(batch) = self.shared.next_batch() {
                 if !self.write(batch).await {

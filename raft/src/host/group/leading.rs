@@ -4,7 +4,7 @@ use std::mem;
 
 use tokio::{sync::watch, time::Duration};
 
-use super::{Group, Queue};
+use super::{Queue, RaftGroup};
 use crate::{
     consensus::{Lead, LogPosition},
     host::{batcher::Alarm, error::ProposeError, status::Halted},
@@ -29,7 +29,7 @@ pub struct Leadership {
     pub term: u64,
 }
 
-impl<M: Machine> Group<M> {
+impl<M: Machine> RaftGroup<M> {
     /// Handles a change of leader or term reported by consensus.
     pub(crate) fn lead_changed(&self, lead: Lead) {
         let mut failed = Vec::new();
@@ -46,10 +46,10 @@ impl<M: Machine> Group<M> {
                 q.ticking = false;
                 q.acks.clear();
                 unknown.extend(mem::take(&mut q.in_flight).into_values().flat_map(|round| round.waiters));
-                failed.extend(q.waiting.drain(..).map(|(_, waiter)| waiter));
+                failed.extend(q.waiting.drain(..).map(|(.., waiter)| waiter));
                 self.batcher.set_alarm(Alarm::Deadline(self.id), None);
                 self.leadership.send_replace(Leadership { leading: false, term: lead.term });
-                self.receipts.send_replace(());
+                self.signals.values().for_each(|signals| signals.receipts.send_replace(()));
                 self.become_ready(&mut q);
             }
         }
@@ -74,12 +74,14 @@ impl<M: Machine> Group<M> {
         self.resume_deferred();
     }
 
-    /// Reschedules the cell's queue and all its streams. Work deferred by a leadership transfer or clock skew might
+    /// Reschedules the group's queue and all its streams. Work deferred by a leadership transfer or clock skew might
     /// otherwise never run.
     pub(crate) fn resume_deferred(&self) {
-        self.batcher.mark_cell(self.id);
-        let to: Vec<CellId> = self.shared.read(|replica| replica.outbox_depths().map(|(to, ..)| to).collect());
-        self.batcher.mark_streams(self.id, to);
+        self.batcher.mark_group(self.id);
+        for cell in self.cells() {
+            let to: Vec<CellId> = self.read(cell, |replica| replica.outbox_depths().map(|(to, ..)| to).collect());
+            self.batcher.mark_streams(cell, to);
+        }
     }
 
     /// Fails all waiters after openraft has stopped the group.
@@ -103,7 +105,7 @@ impl<M: Machine> Group<M> {
         reason
     }
 
-    /// Whether this node leads the cell now, and in which term.
+    /// Whether this node leads the group now, and in which term.
     pub fn leadership(&self) -> Leadership {
         *self.leadership.borrow()
     }

@@ -1,14 +1,14 @@
-//! Linearizable reads, freshness checks and the status of a group.
+//! Linearizable reads and the status of a group.
 
 use std::{mem, sync::Arc};
 
 use tokio::sync::oneshot;
 
-use super::Group;
+use super::RaftGroup;
 use crate::{
     consensus::Engine,
     host::{error::ReadError, status::CellStatus},
-    ids::RaftId,
+    ids::{CellId, RaftId},
     machine::Machine,
     reached, seldom, timer,
 };
@@ -25,12 +25,8 @@ pub(super) struct Readers {
     busy: bool,
 }
 
-impl<M: Machine> Group<M> {
-    /// Makes a subsequent [`read`](Self::read) linearizable, using Raft's ReadIndex. Concurrent readers share one
-    /// round. Those that arrive during a round share the next.
-    ///
-    /// # Errors
-    /// Fails if the replica has halted or does not lead, or if no quorum confirms its leadership.
+impl<M: Machine> RaftGroup<M> {
+    /// See [`Group::read_index`](crate::Group::read_index).
     pub async fn read_index(self: &Arc<Self>) -> Result<(), ReadError> {
         {
             let q = self.queue();
@@ -85,37 +81,20 @@ impl<M: Machine> Group<M> {
         }
     }
 
-    /// Whether the cell has a live leader, as seen from this replica.
+    /// Whether the group has a live leader, as seen from this replica.
     pub fn is_led(&self) -> bool {
         self.engine().is_some_and(Engine::is_led)
     }
 
-    /// Whether this replica is known to lag behind the commit index for more than a moment, because it waits for a
-    /// snapshot or its disk. A replica without a [live leader](Self::is_led) cannot tell.
-    pub fn is_behind(&self) -> bool {
-        self.engine().is_some_and(Engine::is_behind)
-    }
-
-    /// Whether this replica is at most momentarily stale: it hears a leader that has committed an entry in its term,
-    /// and keeps up with it.
-    pub fn is_up_to_date(&self) -> bool {
-        self.is_led() && self.engine().is_some_and(Engine::has_reached_its_term) && !self.is_behind()
-    }
-
-    /// Signals after each applied entry or installed snapshot.
-    pub fn on_progress(&self) -> tokio::sync::watch::Receiver<()> {
-        self.progress.subscribe()
-    }
-
-    pub fn status(&self) -> CellStatus {
-        let outbox = self.read(|replica| replica.outbox_depths().map(|(to, depth, _)| (to, depth)).collect());
+    pub fn status(&self, cell: CellId) -> CellStatus {
+        let outbox = self.read(cell, |replica| replica.outbox_depths().map(|(to, depth, _)| (to, depth)).collect());
         let applied = self.shared.applied();
         let raft_status = self.engine().map(Engine::raft_status);
         let q = self.queue();
         let status = CellStatus {
             applied: applied.index,
             outbox,
-            waiting: q.waiting.len(),
+            waiting: q.waiting.iter().filter(|(to, ..)| *to == cell).count(),
             in_flight: q.in_flight.len(),
             halted: q.halted.clone(),
             ..CellStatus::stopped(self.raft_id)

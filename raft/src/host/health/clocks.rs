@@ -199,7 +199,7 @@ impl<M: Machine> Host<M> {
     /// The most milliseconds by which a locally led cell's time is ahead of this node's clock. That cell's time stays
     /// frozen for as long. `None` within the tolerance, or if the clock is [behind its peers'](Self::clock_behind_ms).
     pub fn cells_ahead_ms(&self) -> Option<u64> {
-        let led = self.groups.values().filter(|group| group.is_leader());
+        let led = self.cells().filter(|group| group.is_leader());
         let latest = led.map(|group| group.read(Replica::stamp)).max()?;
         let ahead = latest.saturating_sub(self.world.clock.now_ms());
         (ahead > MAX_BEHIND_MS.unsigned_abs() && self.clock_behind_ms().is_none()).then_some(ahead)

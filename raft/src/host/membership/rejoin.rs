@@ -2,7 +2,7 @@
 //!
 //! The replica starts empty and sends join requests to the cell's other replicas until the committed membership lists
 //! it as a voter ([`ask`]). The leader checks that it has a quorum without the replica, adds it as a learner, and then
-//! swaps it for the previous incarnation ([`Group::replace`]). A node replaces one replica per cell, in a few cells at
+//! swaps it for the previous incarnation ([`RaftGroup::replace`]). A node replaces one replica per cell, in a few cells at
 //! a time. Requests repeat until they succeed, so this module needs no durable state and tolerates leader changes.
 //!
 //! Invariant: only a leader that has just heard from a quorum of other replicas admits one. A cell without such a
@@ -19,7 +19,7 @@ use tokio::time::{Duration, Instant};
 
 use super::incarnation::unix_seconds;
 use crate::{
-    host::{Group, Host},
+    host::{Host, RaftGroup},
     ids::{CellId, NodeId, RaftId},
     machine::Machine,
     mesh::{Incoming, Kind},
@@ -190,7 +190,11 @@ impl<M: Machine> Host<M> {
                 notices.insert(*cell, no_quorum(*cell, &lost));
             }
         }
-        for cell in self.groups.keys() {
+        for (group, notice) in notices.clone() {
+            let others = self.grouping.cells_of(group).skip(1);
+            notices.extend(others.map(|cell| (cell, format!("in one Raft group with {group}: {notice}"))));
+        }
+        for cell in self.cells.keys() {
             if let Some(volume) = self.missing_volume(*cell) {
                 let (volume, of) = volume
                     .checked_sub(crate::journal::FIRST_VOLUME)
@@ -269,7 +273,7 @@ impl<M: Machine> Host<M> {
     }
 }
 
-async fn replace<M: Machine>(slot: SlotGuard, group: Arc<Group<M>>, old: RaftId, new: RaftId, stall: Duration) {
+async fn replace<M: Machine>(slot: SlotGuard, group: Arc<RaftGroup<M>>, old: RaftId, new: RaftId, stall: Duration) {
     let cell = slot.1;
     tracing::info!(%cell, %old, %new, "replacing a replica that lost its data");
     match group.replace(old, new, stall).await {
@@ -279,7 +283,7 @@ async fn replace<M: Machine>(slot: SlotGuard, group: Arc<Group<M>>, old: RaftId,
 }
 
 /// Sends join requests until this replica is a voter again.
-pub(in crate::host) async fn ask<M: Machine>(host: Weak<Host<M>>, group: Arc<Group<M>>) {
+pub(in crate::host) async fn ask<M: Machine>(host: Weak<Host<M>>, group: Arc<RaftGroup<M>>) {
     let (cell, me) = (group.id(), group.raft_id);
     let Some(engine) = group.engine() else { return };
     let mut led = Instant::now();

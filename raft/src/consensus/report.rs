@@ -1,0 +1,53 @@
+//! Reports the application of an entry to the simulator's [hooks](crate::points).
+
+use std::any::Any;
+
+use bytes::Bytes;
+use serde::Serialize;
+
+use super::{applier::Entry, state::LogPosition, types::Payload};
+use crate::{
+    cell_set::Steps,
+    ids::{CellId, RaftId},
+    machine::Machine,
+    plain,
+    points::{self, Witness},
+    replica::Batch,
+};
+
+pub(super) struct Report {
+    replica: (CellId, RaftId),
+    at: LogPosition,
+    body: Option<Bytes>,
+    /// The encoded batch of each step. `None` in a group of one cell, whose only step is the entry.
+    batches: Option<Vec<Vec<u8>>>,
+}
+
+impl Report {
+    pub fn begin(replica: (CellId, RaftId), at: LogPosition, entry: &Entry, is_shared: bool) -> Self {
+        let body = if let Entry::Normal(Payload(body)) = entry { Some(body.slice(1..)) } else { None };
+        let report = Self { replica, at, body, batches: is_shared.then(Vec::new) };
+        points::applying(report.entry());
+        report
+    }
+
+    fn entry(&self) -> Witness<'_> {
+        let ((cell, replica), LogPosition { term, index }) = (self.replica, self.at);
+        Witness { replica, cell, term, index, batch: self.body.as_deref(), applied: None }
+    }
+
+    pub fn step<C: Serialize>(&mut self, batch: &Batch<C>) {
+        if let Some(batches) = &mut self.batches {
+            batches.push(plain::write(batch, Vec::new()));
+        }
+    }
+
+    pub fn finish<M: Machine>(self, steps: &Steps<M>) {
+        let entry = self.entry();
+        let mut steps =
+            steps.iter().map(|(cell, applied)| Witness { cell: *cell, applied: Some(applied as &dyn Any), ..entry });
+        let Some(batches) = &self.batches else { return points::applied(steps.next().unwrap_or(entry)) };
+        let steps: Vec<_> = steps.zip(batches).map(|(step, batch)| Witness { batch: Some(batch), ..step }).collect();
+        points::applied_in_group(entry, &steps);
+    }
+}
