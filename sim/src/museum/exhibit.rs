@@ -128,6 +128,8 @@ pub enum Need {
     Feeds,
     /// Somebody follows them on nodes without a replica.
     Relays,
+    /// Cells share Raft groups.
+    SharedGroups,
 }
 
 /// A mistake that is known.

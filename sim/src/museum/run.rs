@@ -279,6 +279,7 @@ fn furnish(profile: &mut Profile, needs: &[Need], rng: &mut Rng) {
             Need::OneNode => profile.nodes = 1,
             Need::FewCells => (profile.nodes, profile.cells) = (5, 1),
             Need::ManyCells => profile.cells = 16,
+            Need::SharedGroups => (profile.cells, profile.groups) = (4, Some(1)),
             Need::Upgrades => profile.upgrade = Some(Upgrade::Somewhen),
             Need::Snapshots => (profile.tuning.snapshot_every, profile.tuning.keep_log) = (20, 20),
             Need::SmallPieces => (profile.tuning.snapshot_chunk, profile.seldom) = (1 << 10, 20),

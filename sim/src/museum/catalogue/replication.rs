@@ -339,4 +339,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A leader proposes entries although nobody wants anything." },
     Exhibit { name: "round.due_acknowledgement_lost", layer: "streams", level: Plan, oracle: "L1", also: &[], needs: &[],
         what: "An acknowledgement that became due during a round is forgotten." },
+    Exhibit { name: "group.replies_left_behind", layer: "streams", level: Cluster, oracle: "I3", also: &[], needs: &[SharedGroups],
+        what: "A message that a delivery within a group causes is not delivered in the same entry." },
+    Exhibit { name: "group.deadlines_of_one_cell", layer: "apply", level: Cluster, oracle: "L1", also: &[], needs: &[SharedGroups, Settlements, Calm],
+        what: "A group's leader sets its alarm only for the deadlines of the first cell." },
 ];
