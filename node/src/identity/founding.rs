@@ -1,7 +1,7 @@
 //! The founding record: a cluster's initial parameters. `init` writes an identical copy for every node. It is
 //! immutable; mutable cluster state lives in the meta cell.
 
-use std::{collections::BTreeMap, path::Path};
+use std::{collections::BTreeMap, ops::Deref, path::Path};
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{Cells, Grouping, NodeId};
@@ -26,6 +26,18 @@ pub enum FoundingError {
     NotAMember { path: String, node: NodeId, members: String },
 }
 
+/// The contents of `founding.json`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct FoundingRecord {
+    #[serde(flatten)]
+    pub base: Founding,
+    /// Number of Raft groups that the cells share. Absent if each cell has its own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub groups: Option<u16>,
+}
+
+/// The fields of format 1. Later ones belong in [`FoundingRecord`], because callers write this struct out in full.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Founding {
@@ -35,9 +47,6 @@ pub struct Founding {
     pub founded_at: u64,
     /// A power of two, fixed for the life of the cluster.
     pub cells: Cells,
-    /// Number of Raft groups that the cells share, also fixed. Absent if each cell has its own.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub groups: Option<u16>,
     /// Replicas of each cell.
     pub replicas: u16,
     pub members: Vec<Member>,
@@ -64,7 +73,7 @@ pub fn token_hash(token: &str) -> String {
     blake3::hash(token.as_bytes()).to_hex().to_string()
 }
 
-/// [`Founding::groups`] in words.
+/// [`FoundingRecord::groups`] in words.
 pub(crate) fn describe_groups(groups: Option<u16>) -> String {
     match groups {
         None => "one Raft group per cell".into(),
@@ -73,7 +82,7 @@ pub(crate) fn describe_groups(groups: Option<u16>) -> String {
     }
 }
 
-impl Founding {
+impl FoundingRecord {
     /// Reads and validates the record.
     ///
     /// # Errors
@@ -84,14 +93,19 @@ impl Founding {
         let bytes =
             files::read(path).map_err(|e| read(e.to_string()))?.ok_or_else(|| read("there is no such file".into()))?;
         let invalid = |error: String| FoundingError::Invalid { path: shown(), error };
-        let value: serde_json::Value = serde_json::from_slice(&bytes).map_err(|e| invalid(e.to_string()))?;
+        let mut value: serde_json::Value = serde_json::from_slice(&bytes).map_err(|e| invalid(e.to_string()))?;
         if let Some(found) = value.get("format").and_then(serde_json::Value::as_u64)
             && found > u64::from(FORMAT_SHARED)
         {
             return Err(FoundingError::Newer { path: shown(), found: found.try_into().unwrap_or(u32::MAX) });
         }
-        let founding: Self = serde_json::from_value(value).map_err(|e| invalid(e.to_string()))?;
-        founding.check().map_err(invalid)?;
+        // Deserialising a flattened struct would accept unknown fields.
+        let groups = value.as_object_mut().and_then(|fields| fields.remove("groups")).unwrap_or_default();
+        let founding = Self {
+            base: serde_json::from_value(value).map_err(|e| invalid(e.to_string()))?,
+            groups: serde_json::from_value(groups).map_err(|e| invalid(format!("groups: {e}")))?,
+        };
+        founding.check().and_then(|()| Grouping::new(founding.cells, founding.group_count())).map_err(invalid)?;
         if founding.member(node).is_none() {
             let members: Vec<String> = founding.members.iter().map(|m| m.id.to_string()).collect();
             return Err(FoundingError::NotAMember { path: shown(), node, members: members.join(", ") });
@@ -99,13 +113,42 @@ impl Founding {
         Ok(founding)
     }
 
-    /// Validates the numbers of cells, groups and replicas, and the members.
+    /// The number of Raft groups, without that of the meta cell.
+    pub fn group_count(&self) -> u16 {
+        self.groups.unwrap_or(self.cells.count())
+    }
+
+    /// Identifies the cluster's logs. It includes the groups, because they decide how an entry is read.
+    pub(crate) fn fingerprint(&self) -> [u8; 32] {
+        let mut bytes = self.cluster.bytes();
+        bytes[16..18].copy_from_slice(&self.groups.unwrap_or(0).to_le_bytes());
+        bytes
+    }
+}
+
+impl Deref for FoundingRecord {
+    type Target = Founding;
+
+    fn deref(&self) -> &Founding {
+        &self.base
+    }
+}
+
+impl Founding {
+    /// Like [`FoundingRecord::load`], but leaves out the groups.
+    ///
+    /// # Errors
+    /// If the record is unreadable, invalid or too new, or `node` is not a member.
+    pub fn load(path: &Path, node: NodeId) -> Result<Self, FoundingError> {
+        Ok(FoundingRecord::load(path, node)?.base)
+    }
+
+    /// Validates the numbers of cells and replicas, and the members.
     ///
     /// # Errors
     /// Describes the first invalid value.
     pub fn check(&self) -> Result<(), String> {
         Cells::new(self.cells.count())?;
-        Grouping::new(self.cells, self.group_count())?;
         if self.members.is_empty() {
             return Err("it names no members".into());
         }
@@ -123,18 +166,6 @@ impl Founding {
             }
         }
         Ok(())
-    }
-
-    /// The number of Raft groups, without that of the meta cell.
-    pub fn group_count(&self) -> u16 {
-        self.groups.unwrap_or(self.cells.count())
-    }
-
-    /// Identifies the cluster's logs. It includes the groups, because they decide how an entry is read.
-    pub(crate) fn fingerprint(&self) -> [u8; 32] {
-        let mut bytes = self.cluster.bytes();
-        bytes[16..18].copy_from_slice(&self.groups.unwrap_or(0).to_le_bytes());
-        bytes
     }
 
     pub fn member(&self, node: NodeId) -> Option<&Member> {

@@ -33,7 +33,7 @@ use stakehold_raft::{
     disk::{OpenError, RealDisk},
 };
 
-use self::founding::{Founding, describe_groups};
+use self::founding::{FoundingRecord, describe_groups};
 use crate::sys::files;
 
 /// The format of the data directory and founding record if each cell has its own Raft group.
@@ -41,7 +41,7 @@ pub const FORMAT: u32 = 1;
 /// The format if cells share groups, and the newest that this program reads. Older programs refuse it.
 pub const FORMAT_SHARED: u32 = 2;
 
-/// The oldest format that can express [`Founding::groups`].
+/// The oldest format that can express [`FoundingRecord::groups`].
 pub(crate) fn format_for(groups: Option<u16>) -> u32 {
     if groups.is_some() { FORMAT_SHARED } else { FORMAT }
 }
@@ -215,7 +215,7 @@ impl DataDir {
     ///
     /// # Errors
     /// As [`open`](Self::open), or if the groups differ.
-    pub fn open_for(path: &Path, founding: &Founding, node: NodeId) -> Result<Self, IdentityError> {
+    pub fn open_for(path: &Path, founding: &FoundingRecord, node: NodeId) -> Result<Self, IdentityError> {
         Self::open_with(path, founding.cluster, node, founding.groups)
     }
 

@@ -31,7 +31,7 @@ use crate::{
     },
     identity::{
         DataDir, IdentityError, Standing,
-        founding::{Founding, FoundingError},
+        founding::{Founding, FoundingError, FoundingRecord},
         pki::{self, Credentials, PkiError},
     },
     server::{
@@ -107,7 +107,7 @@ impl Node {
 
     /// As [`Node::start`]. With `control`, the node serves `/v1/dev`.
     pub(crate) async fn start_with(config: Config, control: Option<NodeControl>) -> Result<Self, StartError> {
-        let founding = Founding::load(&config.founding, config.node)?;
+        let founding = FoundingRecord::load(&config.founding, config.node)?;
         let credentials = credentials(&config)?;
         let clock = Arc::new(SystemClock::default());
         let now = clock.now_ms();
@@ -180,7 +180,7 @@ impl Node {
         ];
         let currency = config.exchange_api.currency.clone();
         front.extend(exchange_ports.map(|ports| tokio::spawn(exchange_api::serve(ports, api, currency))));
-        tokio::spawn(settle(kernel.clone(), data, founding));
+        tokio::spawn(settle(kernel.clone(), data, founding.base));
         tokio::spawn(stop.clone().run_until_cancelled_owned(log_when_ready(config.node, kernel.exchange.clone())));
         Ok(Self { config, kernel, mesh, http, stop, fate: reasons, front, threads })
     }
@@ -272,7 +272,7 @@ async fn warn_of_expiry(node: NodeId, ends_ms: u64, clock: Arc<dyn Clock>) {
     }
 }
 
-fn host_config(config: &Config, founding: &Founding, found: bool) -> HostConfig {
+fn host_config(config: &Config, founding: &FoundingRecord, found: bool) -> HostConfig {
     let mut host = HostConfig::new(founding.cells, []);
     host.members = founding.members.iter().map(|member| Member::from(member.id)).collect();
     host.groups = founding.groups;

@@ -34,7 +34,7 @@ use crate::{
     frontend::service::auth::new_token,
     identity::{
         ClusterId, format_for,
-        founding::{Founding, Member, describe_groups, token_hash},
+        founding::{Founding, FoundingRecord, Member, describe_groups, token_hash},
         grant_permit_with,
         pki::Authority,
     },
@@ -126,6 +126,13 @@ pub(crate) struct InitOptions {
     pub exchange: ExchangePorts,
 }
 
+impl InitOptions {
+    /// The only arrangement that [`Founding`] and [`grant_permit`](crate::identity::grant_permit) can express.
+    fn group_per_cell(args: &InitArgs) -> Self {
+        Self { groups: Some(args.cells), ..Self::default() }
+    }
+}
+
 fn nodes(text: &str) -> Result<u16, String> {
     match text.parse() {
         Ok(2) => Err("two nodes are no safer than one, because neither can go on alone; choose 1, or 3 or more".into()),
@@ -142,12 +149,19 @@ pub struct Made {
     pub operator_token: String,
 }
 
-/// Creates or renews a cluster directory and prints the next steps.
+/// [`Made`] with the whole founding record.
+#[derive(Debug)]
+pub(super) struct NewCluster {
+    pub founding: FoundingRecord,
+    pub operator_token: String,
+}
+
+/// Creates or renews a cluster directory and prints the next steps. A new cluster has one Raft group per cell.
 ///
 /// # Errors
 /// If an argument is invalid, or reading, writing or printing fails.
 pub fn run(args: &InitArgs) -> Result<(), String> {
-    run_with(args, &InitOptions::default())
+    run_with(args, &InitOptions::group_per_cell(args))
 }
 
 pub(crate) fn run_with(args: &InitArgs, options: &InitOptions) -> Result<(), String> {
@@ -167,12 +181,13 @@ pub(crate) fn run_with(args: &InitArgs, options: &InitOptions) -> Result<(), Str
     })
 }
 
-/// Creates the cluster directory and its contents.
+/// Creates the cluster directory and its contents, with one Raft group per cell.
 ///
 /// # Errors
 /// If an argument is invalid or a write fails. Files already written are not removed.
 pub fn make(args: &InitArgs, now_ms: u64, entropy: &dyn Entropy) -> Result<Made, String> {
-    make_with(args, &InitOptions::default(), now_ms, entropy)
+    let NewCluster { founding, operator_token } = make_with(args, &InitOptions::group_per_cell(args), now_ms, entropy)?;
+    Ok(Made { founding: founding.base, operator_token })
 }
 
 pub(super) fn make_with(
@@ -180,7 +195,7 @@ pub(super) fn make_with(
     options: &InitOptions,
     now_ms: u64,
     entropy: &dyn Entropy,
-) -> Result<Made, String> {
+) -> Result<NewCluster, String> {
     let (dir, exchange) = (&args.dir, &options.exchange);
     let failed = |path: &Path, error: std::io::Error| format!("{} cannot be written: {error}.", path.display());
     let cells = Cells::new(args.cells).map_err(|e| format!("--cells: {e}."))?;
@@ -217,16 +232,16 @@ pub(super) fn make_with(
     let cluster = ClusterId(u128::from(entropy.next_u64()) << 64 | u128::from(entropy.next_u64()));
     let operator_token = new_token(Principal::Operator, entropy);
     let members: Vec<Member> = (1..=args.nodes).map(|n| member(args, n)).collect();
-    let founding = Founding {
+    let base = Founding {
         format: format_for(groups),
         cluster,
         founded_at: now_ms,
         cells,
-        groups,
         replicas: if args.nodes >= REPLICAS { REPLICAS } else { 1 },
         members,
         operator_token_hash: token_hash(&operator_token),
     };
+    let founding = FoundingRecord { base, groups };
     founding.check().map_err(|e| format!("--host or --nodes: {e}."))?;
     let authority = Authority::create(cluster, now_ms).map_err(|e| e.to_string())?;
     // Issuing validates the host names, so do it before the first write.
@@ -251,7 +266,7 @@ pub(super) fn make_with(
         let data = node.join("data");
         grant_permit_with(&data, cluster, NodeId(n), groups).map_err(|error| failed(&data, error))?;
     }
-    Ok(Made { founding, operator_token })
+    Ok(NewCluster { founding, operator_token })
 }
 
 /// The nodes' hosts that are IP addresses. Names are not resolved: they may exist only where the nodes run.
@@ -335,7 +350,7 @@ fn settings(args: &InitArgs, exchange: &ExchangePorts, n: u16) -> BTreeMap<&'sta
     settings
 }
 
-fn as_json(args: &InitArgs, made: &Made) -> String {
+fn as_json(args: &InitArgs, made: &NewCluster) -> String {
     let nodes: Vec<_> = made
         .founding
         .members
@@ -353,7 +368,7 @@ fn as_json(args: &InitArgs, made: &Made) -> String {
     format!("{all}\n")
 }
 
-fn as_text(args: &InitArgs, made: &Made) -> String {
+fn as_text(args: &InitArgs, made: &NewCluster) -> String {
     let dir = args.dir.display();
     let mut text = format!(
         "Cluster {} is ready to start: {} nodes, {} cells, {}, {} replicas of each.\n\n\

@@ -12,14 +12,14 @@ use stakehold_raft::{disk::RealDisk, seam::Clock};
 use super::{StartError, credentials, exchange_ports, http_tls, listen};
 use crate::{
     config::Config,
-    identity::{self, IdentityError, Standing, founding::Founding, pki},
+    identity::{self, IdentityError, Standing, founding::FoundingRecord, pki},
     server::mesh::{MeshError, supports_family},
     sys::world::SystemClock,
 };
 
 /// Returns the lines of a report, or the error with which a start would fail. The log and snapshots are not read.
 pub(crate) async fn check(config: &Config) -> Result<Vec<String>, StartError> {
-    let founding = Founding::load(&config.founding, config.node)?;
+    let founding = FoundingRecord::load(&config.founding, config.node)?;
     let (credentials, now) = (credentials(config)?, SystemClock::default().now_ms());
     credentials.check(config.node, founding.cluster, now)?;
     if config.tls_http {

@@ -24,7 +24,7 @@ use crate::{
         target::{Info, KnownAccount, NodeAddress, SECRETS_FILE, Target},
     },
     config::{Config, Override},
-    identity::{IDENTITY, founding::Founding},
+    identity::{IDENTITY, founding::FoundingRecord},
     server::logging,
     sys::{
         files,
@@ -98,7 +98,7 @@ pub fn found_once(args: &DevArgs, groups: Option<u16>) -> Result<Secrets, String
 /// A warning for each of `--cells` and `--groups` that differs from the existing cluster.
 fn ignored_flags(args: &DevArgs, groups: Option<u16>) -> Vec<String> {
     // The nodes report an invalid record when they start.
-    let Ok(founding) = Founding::load(&args.data.join("cluster/n1/founding.json"), NodeId(1)) else {
+    let Ok(founding) = FoundingRecord::load(&args.data.join("cluster/n1/founding.json"), NodeId(1)) else {
         return Vec::new();
     };
     let warning = |name: &str, asked: Option<u16>, count: u16| {

@@ -23,7 +23,7 @@ fn args(dir: &Path, flags: &str) -> InitArgs {
     Line::try_parse_from(line).unwrap().init
 }
 
-fn make_from(dir: &Path, flags: &str) -> Result<Made, String> {
+fn make_from(dir: &Path, flags: &str) -> Result<NewCluster, String> {
     let line = ["init", "--dir", dir.to_str().unwrap()].into_iter().chain(flags.split_whitespace());
     let matches = InitCommand::augment_args(clap::Command::new("init")).get_matches_from(line);
     let InitCommand { args, options } = clap::FromArgMatches::from_arg_matches(&matches).unwrap();
@@ -139,7 +139,7 @@ fn hosts_and_ports_follow_their_templates() {
     let flags =
         "--nodes 4 --host n{node}.example.org --listen 0.0.0.0 --same-ports --http-port 80 --quic-port 443 --tls";
     let args = args(&dir, flags);
-    let made = make(&args, NOW, &SystemEntropy).unwrap();
+    let made = make_with(&args, &InitOptions::default(), NOW, &SystemEntropy).unwrap();
     let second = &made.founding.members[1];
     assert_eq!((second.quic.as_str(), second.http.as_str()), ("n2.example.org:443", "https://n2.example.org:80"));
     assert_eq!(made.founding.replicas, 3);
@@ -265,6 +265,19 @@ fn groups_default_to_one_per_node_and_are_recorded_only_if_shared() {
             assert_eq!(stored.get("groups").cloned(), groups.map(|count| json!(count)), "{flags}: {file}");
         }
     }
+}
+
+#[test]
+fn the_released_record_and_permit_describe_what_make_founds() {
+    let home = tempfile::tempdir().unwrap();
+    let (dir, data) = (home.path().join("cluster"), home.path().join("elsewhere"));
+    let made = make(&args(&dir, ""), NOW, &SystemEntropy).unwrap();
+    // Exhaustive, so that a new field fails to compile.
+    let Founding { cluster, format: _, founded_at: _, cells: _, replicas: _, members: _, operator_token_hash: _ } =
+        made.founding;
+    crate::identity::grant_permit(&data, cluster, NodeId(1)).unwrap();
+    let record = FoundingRecord::load(&dir.join("n1/founding.json"), NodeId(1)).unwrap();
+    assert_eq!(DataDir::open_for(&data, &record, NodeId(1)).unwrap().standing(), Standing::MayFound);
 }
 
 #[test]
