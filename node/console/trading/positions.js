@@ -46,12 +46,15 @@ async function load(before) {
   for (const id of ids) {
     if (rows.length === PAGE_MARKETS) return { rows, next: id + 1 };
     const path = `/markets/${id}`;
-    /** @type {[Market, MarketPosition, { orders: Order[], next?: number }]} */
-    const [market, position, { orders, next }] =
-      await Promise.all([get(path), get(`${path}/position`), get(`${path}/orders`, { limit: 1000 })]);
+    /** @type {Market} */
+    const market = await get(path);
+    if (market.result) continue;
+    /** @type {[MarketPosition, { orders: Order[], next?: number }]} */
+    const [position, { orders, next }] =
+      await Promise.all([get(`${path}/position`), get(`${path}/orders`, { limit: 1000 })]);
     /** @type {Order[]} */
     const unmatched = next ? (await get(`${path}/orders`, { open: true })).orders : orders.filter((o) => o.remaining);
-    if (!market.result && (next || orders.some((order) => order.remaining || order.matched))) {
+    if (next || orders.some((order) => order.remaining || order.matched)) {
       const prices = unmatched.some(({ sp }) => sp) ? (await get(`${path}/starting-prices`)).runners : [];
       rows.push({ market, position, orders, unmatched, prices });
     }

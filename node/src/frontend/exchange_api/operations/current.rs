@@ -122,16 +122,20 @@ async fn in_market(
     let mut orders = match (named, params.order_projection) {
         (Some(orders), _) => orders,
         (None, Some(OrderProjection::Executable)) => call.orders(id, Orders::Open, wanted).await?,
+        // A settled market's orders would be read from the archive, only to be dropped below.
+        (None, _) if unsettled(call, id).await?.is_none() => Vec::new(),
         (None, _) => call.orders(id, Orders::All, wanted).await?,
     };
     orders.retain(wanted);
-    let state = if orders.is_empty() { None } else { call.market(id).await? };
-    let Some(state) = state.filter(|state| state.view.summary.status != MarketStatus::Closed) else {
-        return Ok(Vec::new());
-    };
+    let state = if orders.is_empty() { None } else { unsettled(call, id).await? };
+    let Some(state) = state else { return Ok(Vec::new()) };
     let ranked =
         |detail| Some((params.rank(detail, &state)?, Order::in_list(detail, &state, params.include_item_description)));
     Ok(orders.iter().filter_map(ranked).collect())
+}
+
+async fn unsettled(call: &Call<'_>, id: MarketId) -> Result<Option<MarketState>, Fault> {
+    Ok(call.market(id).await?.filter(|state| state.view.summary.status != MarketStatus::Closed))
 }
 
 impl Params {
