@@ -60,6 +60,11 @@ impl History {
     pub(crate) fn put_with(&mut self, write: impl FnOnce(Vec<u8>) -> Vec<u8>, volume_bytes: usize) -> Place {
         let place = Place { volume: self.closed(), at: self.open.len() as u32 };
         let open = Arc::make_mut(&mut self.open);
+        // Doubling would copy the volume several times, and its last entry would double it once more.
+        let margin = volume_bytes / 16;
+        if open.len() >= margin && open.capacity() <= volume_bytes {
+            open.reserve_exact(volume_bytes + margin - open.len());
+        }
         *open = write(std::mem::take(open));
         if open.len() >= volume_bytes {
             open.shrink_to_fit();
