@@ -203,6 +203,8 @@ pub struct Replica<M: Machine> {
     inn: BTreeMap<CellId, Inbox>,
     machine: M,
     congested_at: usize,
+    /// Messages in all outboxes.
+    unacknowledged: usize,
 }
 
 /// The serialised form of all state except the machine.
@@ -228,7 +230,8 @@ impl<M: Machine> std::fmt::Debug for FrozenReplica<M> {
 
 impl<M: Machine> Replica<M> {
     pub fn new(id: CellId, machine: M) -> Self {
-        Self { id, stamp: 0, out: BTreeMap::new(), inn: BTreeMap::new(), machine, congested_at: CONGESTED_AT }
+        let (out, inn) = Default::default();
+        Self { id, stamp: 0, out, inn, machine, congested_at: CONGESTED_AT, unacknowledged: 0 }
     }
 
     /// Overrides [`CONGESTED_AT`]. All replicas of a cell must use the same value.
@@ -273,7 +276,9 @@ impl<M: Machine> Replica<M> {
         for ack in batch.acks {
             let id = self.id;
             if let Some(outbox) = self.out.get_mut(&ack.by) {
+                let waiting = outbox.waiting.len();
                 outbox.trim(id, ack);
+                self.unacknowledged -= waiting - outbox.waiting.len();
             } else {
                 assert_eq!(ack.through, 0, "I3: {} acknowledged a stream {id} never opened", ack.by);
             }
@@ -312,6 +317,7 @@ impl<M: Machine> Replica<M> {
                 body.clear();
                 body = plain::write(&message, body);
                 self.out.entry(to).or_default().push(&body);
+                self.unacknowledged += 1;
                 applied.sent_to.insert(to);
             }
             applied.outcomes.push(outcome);
@@ -361,6 +367,10 @@ impl<M: Machine> Replica<M> {
     }
 
     fn congested(&self) -> BTreeSet<CellId> {
+        // In a shared group a batch often has a single message, so a scan per batch would be one per message.
+        if self.unacknowledged < self.congested_at {
+            return BTreeSet::new();
+        }
         let full = |(_, outbox): &(&CellId, &Outbox)| outbox.waiting.len() >= self.congested_at;
         self.out.iter().filter(full).map(|(to, _)| *to).collect()
     }
@@ -427,7 +437,8 @@ impl<M: Machine> Replica<M> {
         }
         let machine = self.machine.restore(rest)?;
         let Head { id, stamp, out, inn } = head;
-        Ok(Self { id, stamp, out, inn, machine, congested_at: self.congested_at })
+        let unacknowledged = out.values().map(|outbox| outbox.waiting.len()).sum();
+        Ok(Self { id, stamp, out, inn, machine, congested_at: self.congested_at, unacknowledged })
     }
 
     /// A hash of the state, equal on replicas with the same applied log id (invariant I7).

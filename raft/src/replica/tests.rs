@@ -148,6 +148,8 @@ fn only_unacknowledged_messages_congest_a_stream() {
     assert!(a.congested().is_empty());
     send(&mut a, 2, 0..1);
     assert!(a.congested().contains(&CellId(2)));
+    let snapshot: Vec<u8> = a.freeze().snapshot().flatten().collect();
+    assert_eq!(cell(1).restore(&snapshot).unwrap().congested(), a.congested());
     deliver(&mut b, a.outgoing(CellId(2), 0, CONGESTED_AT).unwrap());
     a.apply(batch(0, vec![], vec![b.acknowledgement(CellId(1))]));
     send(&mut a, 2, 1..6);
