@@ -103,8 +103,25 @@ impl Archive {
     /// # Errors
     /// Returns any disk error.
     pub async fn trim(&self, group: Group, before: u32) -> io::Result<()> {
+        self.delete(group, FIRST_VOLUME, before).await
+    }
+
+    /// Deletes all of the group's volumes.
+    ///
+    /// # Errors
+    /// Returns any disk error.
+    pub async fn clear(&self, group: Group) -> io::Result<()> {
+        self.delete(group, 0, u32::MAX).await
+    }
+
+    /// The groups that have a volume on disk.
+    pub fn groups(&self) -> Vec<Group> {
+        self.present().iter().filter(|(_, volumes)| volumes.first_present(0).is_some()).map(|(id, _)| *id).collect()
+    }
+
+    async fn delete(&self, group: Group, from: u32, before: u32) -> io::Result<()> {
         loop {
-            let oldest = self.present().get(&group).and_then(|volumes| volumes.first_present(FIRST_VOLUME));
+            let oldest = self.present().get(&group).and_then(|volumes| volumes.first_present(from));
             let Some(volume) = oldest.filter(|volume| *volume < before) else { return Ok(()) };
             // First, so that a concurrent reader does not report the missing file as damage.
             self.present().entry(group).or_default().remove(volume);

@@ -3,11 +3,12 @@
 //! Messages between these cells are delivered and acknowledged while the entry that sent them is applied. They keep
 //! their numbers and hashes, so a cell's state does not depend on the grouping.
 //!
-//! A group of one cell uses that cell's encodings. Otherwise [entries](entry) and [snapshots](snapshot) have a part for
+//! A group that began with one cell uses that cell's encodings. Otherwise [entries](entry) and [snapshots](snapshot) have a part for
 //! each cell.
 
 pub(crate) mod entry;
 mod snapshot;
+mod split;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,6 +21,7 @@ use crate::{
     replica::{Applied, Batch, Item, Origin, Replica},
 };
 pub(crate) use snapshot::FrozenCells;
+pub(crate) use split::{PendingSplit, Split};
 
 /// Longest chain of messages that cause further messages within one entry. An endless one would hang the node.
 const CHAIN_MAX: usize = 10_000;
@@ -30,15 +32,24 @@ pub(crate) type Steps<M> = Vec<(CellId, Applied<M>)>;
 
 pub(crate) struct CellSet<M: Machine> {
     replicas: BTreeMap<CellId, Replica<M>>,
+    /// Whether the group began with several cells.
+    is_shared: bool,
+    splits: Vec<Split>,
+    /// Not replicated: the last state of cells that split off, for readers that have not noticed yet.
+    departed: BTreeMap<CellId, Replica<M>>,
+    /// Not replicated.
+    pending: Vec<PendingSplit>,
 }
 
 impl<M: Machine> CellSet<M> {
     pub fn new(replicas: impl IntoIterator<Item = Replica<M>>) -> Self {
-        Self { replicas: replicas.into_iter().map(|replica| (replica.id(), replica)).collect() }
+        let replicas: BTreeMap<_, _> = replicas.into_iter().map(|replica| (replica.id(), replica)).collect();
+        let (splits, departed, pending) = Default::default();
+        Self { is_shared: replicas.len() > 1, replicas, splits, departed, pending }
     }
 
     pub fn is_shared(&self) -> bool {
-        self.replicas.len() > 1
+        self.is_shared
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &Replica<M>> {
@@ -46,10 +57,17 @@ impl<M: Machine> CellSet<M> {
     }
 
     pub fn get(&self, cell: CellId) -> &Replica<M> {
-        &self.replicas[&cell]
+        self.replicas.get(&cell).unwrap_or_else(|| &self.departed[&cell])
     }
 
-    pub fn get_mut(&mut self, cell: CellId) -> &mut Replica<M> {
+    /// See [`Replica::saved_history`]. The cell may have split off since the snapshot began.
+    pub fn saved_history(&mut self, cell: CellId, before: u32) {
+        if let Some(replica) = self.replicas.get_mut(&cell) {
+            replica.saved_history(before);
+        }
+    }
+
+    fn get_mut(&mut self, cell: CellId) -> &mut Replica<M> {
         self.replicas.get_mut(&cell).unwrap_or_else(|| panic!("cell {cell} is not in this group"))
     }
 

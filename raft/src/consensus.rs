@@ -6,7 +6,7 @@
 //! - Storage: [`log`], [`applier`], [`state`], [`body`].
 //! - Replication: [`network`], [`probe`], [`backlog`], [`transfer`], [`commit_lag`].
 //! - Leadership: [`leadership`], [`heartbeat`], [`answers`], [`leases`].
-//! - Membership: [`founding`], [`members`].
+//! - Membership: [`founding`], [`members`], [`offspring`].
 //! - Adapters: [`types`], [`codec`], [`runtime`].
 //!
 //! Batching policy, waiting clients and betting rules do not belong here.
@@ -24,6 +24,7 @@ mod leases;
 mod log;
 mod members;
 mod network;
+mod offspring;
 mod probe;
 #[cfg(feature = "simulation")]
 mod report;
@@ -58,12 +59,13 @@ use tokio::{sync::watch, time::Instant};
 
 pub(crate) use answers::Answers;
 pub(crate) use applier::DynReplica;
-pub(crate) use codec::BATCH;
+pub(crate) use codec::{BATCH, SPLIT};
 pub(crate) use leadership::Lead;
 pub(crate) use leases::Leases;
 pub(crate) use log::GroupLog;
-pub(crate) use members::Members;
+pub(crate) use members::{Basis, MAX_LAG, Members};
 pub(crate) use network::Links;
+pub(crate) use offspring::write_first_snapshot;
 pub(crate) use runtime::with_entropy;
 pub(crate) use state::{LogPosition, Shared, Watched, Watcher, panic_message};
 use types::{Outcome, Payload, Types};
@@ -465,7 +467,7 @@ impl Engine {
                     }))
                 }
             },
-            Kind::Deliver | Kind::Request | Kind::Join | Kind::Time | Kind::Volume => None,
+            Kind::Deliver | Kind::Request | Kind::Join | Kind::Time | Kind::Volume | Kind::Cluster => None,
         };
         let Some(mut answer) = answer else {
             mesh.reply(reply, |_| {});

@@ -5,7 +5,8 @@
 
 use crate::ids::{CellId, Cells};
 
-/// The division of a cluster's cells into Raft groups, fixed at founding.
+/// The division of a cluster's cells into Raft groups at founding. Later splits are in the
+/// [topology](crate::topology).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Grouping {
     cells: Cells,

@@ -3,7 +3,8 @@
 //! [`Host::start`] opens the log, starts every local replica and returns the handler for inbound frames. Each replica
 //! is a [`Group`], through which callers propose, read and subscribe. The other modules work in the background:
 //!
-//! - `group` runs a Raft group, which has one or more cells.
+//! - `group` runs a Raft group, which has one or more cells. `local` lists those on this node.
+//! - `cluster` lets members and replicas change; `view` holds the latest topology.
 //! - `batcher` collects proposals, deliveries and frames, and `rounds` decides when they go out.
 //! - `lead` founds groups and balances leadership; `leaders` tracks the leader of each cell.
 //! - `health` detects clock skew, CPU starvation and broken or slow links.
@@ -17,6 +18,7 @@
 
 mod batcher;
 mod cell;
+mod cluster;
 mod compact;
 mod config;
 mod effects;
@@ -26,11 +28,14 @@ mod group;
 mod health;
 mod lead;
 mod leaders;
+mod local;
 mod membership;
 mod requests;
 mod rounds;
 mod scrub;
+mod start;
 mod status;
+mod view;
 mod volumes;
 
 use std::{
@@ -40,7 +45,7 @@ use std::{
     panic::AssertUnwindSafe,
     pin::pin,
     sync::{
-        Arc, Mutex, Weak,
+        Arc, Mutex, OnceLock, RwLock, Weak,
         atomic::{AtomicBool, Ordering},
     },
     time::Duration,
@@ -50,12 +55,14 @@ use bytes::Bytes;
 use futures::{FutureExt, StreamExt, stream::FuturesUnordered};
 use tokio::{
     sync::{mpsc, watch},
-    task::JoinHandle,
+    task::{AbortHandle, JoinHandle},
+    time::Instant,
 };
 
 pub use crate::{consensus::Role, mesh::MeshStatus};
 pub(crate) use batcher::{Alarm, Batcher};
 pub use cell::Group;
+pub use cluster::{Cluster, ClusterConfig, Overview};
 pub use config::HostConfig;
 pub use effects::{Effects, Subscription};
 pub use error::{EffectsError, HostError, ProposeError, ReadError, RequestError};
@@ -68,19 +75,17 @@ pub use status::{CellStatus, Halted, HostStatus, LogStatus};
 
 use crate::{
     archive::Archive,
-    cell_set::CellSet,
-    consensus::{Answer, Answers, Engine, GroupLog, Leases, Links, Start, Timing, panic_message},
-    grouping::Grouping,
-    ids::{CellId, NodeId, RaftId},
+    consensus::{Answer, Leases, panic_message},
+    ids::{CellId, NodeId},
     machine::Machine,
     mesh::{Incoming, Kind, Mesh},
-    outbox::{self, Cells, OutboxSender},
+    outbox::{Cells, OutboxSender},
     placement::Placement,
-    replica::Replica,
+    reached,
     seam::{Class, Inbound, World},
     snapshots::SnapshotStore,
     timer,
-    wal::{Wal, WalConfig},
+    wal::Wal,
 };
 
 const SNAPSHOT_DIR: &str = "snapshots";
@@ -89,7 +94,9 @@ const SNAPSHOT_DIR: &str = "snapshots";
 pub struct Host<M: Machine> {
     world: World,
     config: HostConfig,
+    /// At founding.
     placement: Placement,
+    view: RwLock<Arc<view::View>>,
     batcher: Arc<Batcher>,
     mesh: Arc<Mesh>,
     outbox: Arc<OutboxSender<M>>,
@@ -97,11 +104,13 @@ pub struct Host<M: Machine> {
     snapshots: SnapshotStore,
     archive: Archive,
     fetch_latencies: volumes::FetchLatencies,
-    grouping: Grouping,
-    groups: BTreeMap<CellId, Arc<RaftGroup<M>>>,
-    cells: BTreeMap<CellId, Arc<Group<M>>>,
-    /// Includes the logs of replicas that halted during start-up and therefore have no engine.
-    logs: BTreeMap<CellId, GroupLog>,
+    local: RwLock<Arc<local::Local<M>>>,
+    /// The replicas that stay for as long as the host runs.
+    permanent: OnceLock<BTreeMap<CellId, Arc<Group<M>>>>,
+    /// Notified whenever the view or the serving replicas change.
+    changes: watch::Sender<()>,
+    /// Set on an elastic host.
+    cluster_requests: Option<mpsc::UnboundedSender<Incoming>>,
     rejoins: Arc<rejoin::Rejoins>,
     /// For each group, the leader reported by a peer or the next replica to try. A local replica takes precedence.
     hints: Mutex<BTreeMap<CellId, NodeId>>,
@@ -114,6 +123,8 @@ pub struct Host<M: Machine> {
     starved: AtomicBool,
     /// Peers that decline leadership: they are draining, out of disk space or CPU-starved, or their clock is ahead.
     declining: Mutex<BTreeSet<NodeId>>,
+    /// All groups send their heartbeats at multiples of the interval after this.
+    beat_origin: OnceLock<Instant>,
     leases: Arc<Leases>,
     reach: reach::Reach,
     round_trips: round_trips::RoundTrips,
@@ -122,156 +133,22 @@ pub struct Host<M: Machine> {
 
 impl<M: Machine> fmt::Debug for Host<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Host").field("node", &self.world.node).field("cells", &self.cells.len()).finish_non_exhaustive()
+        f.debug_struct("Host")
+            .field("node", &self.world.node)
+            .field("cells", &self.local().held.len())
+            .finish_non_exhaustive()
     }
 }
 
 impl<M: Machine> Host<M> {
-    /// Opens the log and starts every local replica. The transport must feed the returned [`Inbound`] from the same
-    /// runtime.
-    ///
-    /// Two failures do not prevent the start and are reported by [`Host::status`]. A replica that halts on a committed
-    /// entry stays stopped. One whose log or snapshot is corrupt or missing starts empty under a new incarnation and
-    /// rejoins the cell's other replicas.
-    ///
-    /// # Errors
-    /// Fails if the settings are inconsistent, the log or a snapshot cannot be read, the whole log or all snapshots are
-    /// missing while the other needs them, or a cell's only replica is corrupt.
-    pub async fn start(
-        world: World,
-        config: HostConfig,
-        make: impl Fn(CellId) -> M,
-    ) -> Result<(Arc<Self>, Arc<dyn Inbound>), HostError> {
-        config.check(world.node).map_err(HostError::Config)?;
-        incarnation::refuse_a_missing_log(&*world.disk, &config.log_dir).await?;
-        let (wal, recovered) =
-            Wal::open(&world, wal_config(&config)).await.map_err(|e| HostError::Log(e.to_string()))?;
-        let wal = Arc::new(wal);
-        let snapshots = SnapshotStore::open(world.disk.clone(), SNAPSHOT_DIR)
-            .await
-            .map_err(|e| HostError::Snapshots(e.to_string()))?;
-        let archive = Archive::open(world.disk.clone()).await.map_err(|e| HostError::Snapshots(e.to_string()))?;
-        let batcher = Arc::new(Batcher::new(&world, &config));
-        let mesh = Arc::new(Mesh::new(world.net.clone(), batcher.wake.clone(), config.max_pending, batcher.boot_id));
-        let placement = config.placement();
-        let grouping = config.grouping();
-        let mut by_group = placement.clone();
-        by_group.retain(|cell, _| grouping.group_of(*cell) == *cell);
-        let start_states = incarnation::settle(&world, &wal, &snapshots, recovered, &by_group, config.found).await?;
-
-        let leases = Arc::new(Leases::new(config.election.1));
-        let mut groups = BTreeMap::new();
-        let mut cells = BTreeMap::new();
-        let mut logs = BTreeMap::new();
-        let mut start_modes = BTreeMap::new();
-        for (cell, start_state) in start_states {
-            let raft_id = RaftId::new(world.node, start_state.incarnation);
-            let start_mode = lead::StartMode::of(&start_state);
-            let founders = matches!(start_mode, lead::StartMode::New)
-                .then(|| placement[&cell].iter().map(|node| RaftId::new(*node, 0)).collect());
-            let replica = |cell| Replica::new(cell, make(cell)).with_bound(config.congested_at);
-            let replicas = CellSet::new(grouping.cells_of(cell).map(replica));
-            let group = Arc::new(RaftGroup::new(cell, raft_id, replicas, batcher.clone(), &config));
-            let log = GroupLog::new((cell, raft_id), wal.clone(), start_state.state);
-            logs.extend(log.clone().map(|log| (cell, log)));
-            let start = Start {
-                cell,
-                id: raft_id,
-                timing: Timing {
-                    heartbeat: config.heartbeat,
-                    election: config.election,
-                    snapshot_every: config.snapshot_every,
-                    keep_log: config.keep_log,
-                },
-                leases: leases.clone(),
-                links: Links {
-                    mesh: mesh.clone(),
-                    group: cell.0,
-                    answers: Arc::new(Answers::new(world.clock.clone())),
-                    heartbeat: config.heartbeat,
-                    timeout: config.election.1 * 2,
-                    snapshot_stall: config.snapshot_stall,
-                    snapshot_chunk: config.snapshot_chunk,
-                },
-                log,
-                founders,
-                snapshots: snapshots.clone(),
-                archive: archive.clone(),
-                replica: group.dyn_replica(),
-                entropy: world.entropy.clone(),
-            };
-            match Engine::start(start).await {
-                Ok(engine) => group.set_engine(engine),
-                // Keep the group without an engine, so that its status shows where it halted.
-                Err(_) if group.is_halted() => {}
-                // Corruption was handled earlier, so this is a read failure. Starting without the cell would leave it
-                // one replica short, unnoticed, for the life of the process.
-                Err(reason) => {
-                    for engine in groups.values().filter_map(|group: &Arc<RaftGroup<M>>| group.engine()) {
-                        engine.stop().await;
-                    }
-                    wal.close().await;
-                    return Err(HostError::Cell { cell, reason });
-                }
-            }
-            cells.extend(group.cells().map(|cell| (cell, Arc::new(Group::new(cell, group.clone())))));
-            groups.insert(cell, group);
-            start_modes.insert(cell, start_mode);
-        }
-
-        let (answers, to_poll) = mpsc::unbounded_channel();
-        let host = Arc::new_cyclic(|this: &Weak<Self>| {
-            let outbox =
-                OutboxSender::new(this.clone(), mesh.clone(), batcher.clone(), (config.max_run, config.max_runs));
-            Self {
-                world,
-                placement,
-                batcher,
-                mesh,
-                outbox,
-                wal,
-                snapshots,
-                archive,
-                fetch_latencies: volumes::FetchLatencies::default(),
-                grouping,
-                groups,
-                cells,
-                logs,
-                rejoins: Arc::default(),
-                hints: Mutex::default(),
-                moves: watch::Sender::new(()),
-                requests: requests::Requests::default(),
-                answers,
-                draining: AtomicBool::new(false),
-                starved: AtomicBool::new(false),
-                declining: Mutex::default(),
-                leases,
-                reach: reach::Reach::new(clocks::stale_after(&config)),
-                round_trips: round_trips::RoundTrips::default(),
-                tasks: Mutex::default(),
-                config,
-            }
-        });
-        host.spawn(poll_answers(to_poll));
-        host.spawn(rounds::run(Arc::downgrade(&host), host.batcher.clone()));
-        host.spawn(run_alarms(Arc::downgrade(&host), host.batcher.clone()));
-        host.spawn(compact::compact(Arc::downgrade(&host)));
-        host.spawn(volumes::fetch_missing(Arc::downgrade(&host)));
-        host.spawn(volumes::scrub_volumes(Arc::downgrade(&host)));
-        host.spawn(outbox::watch(Arc::downgrade(&host.outbox), host.config.election.1));
-        host.spawn(clocks::watch(Arc::downgrade(&host)));
-        host.spawn(cpu_lag::watch(Arc::downgrade(&host)));
-        lead::spawn(&host, start_modes);
-        host.spawn(scrub::scrub(Arc::downgrade(&host)));
-        let inbound = Arc::new(HostInbound { host: host.clone() });
-        Ok((host, inbound))
-    }
-
     /// Runs a task until the host is stopped.
-    fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+    fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) -> AbortHandle {
         let mut tasks = self.tasks.lock().expect("no code that holds this lock panics");
         tasks.retain(|task| !task.is_finished());
-        tasks.push(self.run_vital(task));
+        let task = self.run_vital(task);
+        let abort = task.abort_handle();
+        tasks.push(task);
+        abort
     }
 
     /// Spawns an essential task. If it panics, the node terminates: a restart recovers, whereas a dead task would go
@@ -302,23 +179,9 @@ impl<M: Machine> Host<M> {
         &self.config
     }
 
+    /// The placement at founding. [`replicas_of`](Self::replicas_of) follows moves.
     pub fn placement(&self) -> &Placement {
         &self.placement
-    }
-
-    /// The cell's replica on this node, if there is one.
-    pub fn cell(&self, id: CellId) -> Option<&Arc<Group<M>>> {
-        self.cells.get(&id)
-    }
-
-    /// Like [`cell`](Self::cell), but `None` for a halted replica, which no longer knows the cell's leader.
-    pub fn live_cell(&self, id: CellId) -> Option<&Arc<Group<M>>> {
-        self.cell(id).filter(|group| !group.is_halted())
-    }
-
-    /// All cells with a replica here.
-    pub fn cells(&self) -> impl Iterator<Item = &Arc<Group<M>>> {
-        self.cells.values()
     }
 
     /// Whether the log's disk lacks space for another segment. Callers should then refuse new work, which leaves the
@@ -336,7 +199,7 @@ impl<M: Machine> Host<M> {
         let log = self.wal.stats();
         HostStatus {
             node: self.world.node,
-            cells: self.cells.iter().map(|(cell, group)| (*cell, group.status())).collect(),
+            cells: self.replicas().map(|group| (group.id(), group.status())).collect(),
             notices: self.notices(),
             clock_ahead_ms: self.batcher.clocks.ahead(),
             starved: self.is_starved(),
@@ -372,7 +235,7 @@ impl<M: Machine> Host<M> {
             task.abort();
         }
         let mut groups = pin!(async {
-            for group in self.groups.values() {
+            for group in self.local().groups.values() {
                 if let Some(engine) = group.engine() {
                     engine.stop().await;
                 }
@@ -389,7 +252,16 @@ impl<M: Machine> Host<M> {
     }
 
     fn take(&self, incoming: Incoming) {
+        if !self.view().admits(incoming.from, incoming.kind) {
+            reached!("cluster.peer_refused");
+            return requests::refuse(&self.mesh, &incoming);
+        }
         match incoming.kind {
+            Kind::Cluster => match &self.cluster_requests {
+                // The receiver is gone once the host has stopped.
+                Some(requests) => drop(requests.send(incoming)),
+                None => self.mesh.reply(incoming.reply, |_| {}),
+            },
             Kind::Request => self.requests.take(&self.mesh, incoming),
             Kind::Deliver => self.outbox.incoming(&incoming),
             Kind::Join => self.handle_join(&incoming),
@@ -399,7 +271,8 @@ impl<M: Machine> Host<M> {
                 clocks::handle_time_request(self, &incoming);
             }
             Kind::Append | Kind::Vote | Kind::PreVote | Kind::Transfer | Kind::SnapshotChunk => {
-                let engine = self.groups.get(&CellId(incoming.group)).and_then(|group| group.engine());
+                let local = self.local();
+                let engine = local.groups.get(&CellId(incoming.group)).and_then(|group| group.engine());
                 match engine {
                     Some(engine) => {
                         if let Some(answer) = engine.answer(&self.mesh, incoming, || self.join_round()) {
@@ -414,28 +287,17 @@ impl<M: Machine> Host<M> {
     }
 }
 
-fn wal_config(config: &HostConfig) -> WalConfig {
-    WalConfig {
-        dir: config.log_dir.clone(),
-        segment_bytes: config.segment_bytes,
-        reserve_bytes: config.reserve_bytes,
-        // A new leader syncs twice before its first append, and followers campaign after little more than two heartbeat
-        // intervals.
-        slow_sync: config.heartbeat,
-        ..WalConfig::new(config.identity)
-    }
-}
-
 impl<M: Machine> Cells<M> for Host<M> {
     fn group(&self, cell: CellId) -> Option<Arc<Group<M>>> {
-        self.cell(cell).cloned()
+        self.replica(cell)
     }
 
     fn route(&self, cell: CellId, attempt: u32) -> Option<NodeId> {
-        let replicas = self.placement.get(&cell)?;
-        match self.live_cell(cell) {
+        let view = self.view();
+        let replicas = view.replicas_of(cell);
+        match self.live_replica(cell) {
             // Without a local replica the leader is only a hint, so retries rotate through the replicas.
-            None if attempt > 0 => replicas.get(attempt as usize % replicas.len()).copied(),
+            None if attempt > 0 => replicas.get((attempt as usize).checked_rem(replicas.len())?).copied(),
             _ => self.leader_of(cell),
         }
     }
@@ -487,7 +349,7 @@ async fn run_alarms<M: Machine>(host: Weak<Host<M>>, batcher: Arc<Batcher>) {
             match alarm {
                 Alarm::Stream(from, to) => host.outbox.resume(from, to),
                 Alarm::Deadline(cell) | Alarm::Acks(cell) => {
-                    if let Some(group) = host.groups.get(&cell) {
+                    if let Some(group) = host.local().groups.get(&cell) {
                         group.alarm(alarm);
                     }
                 }

@@ -13,7 +13,8 @@
 //! - `consensus`: the openraft integration.
 //! - `mesh`: RPCs to peers, batched into frames.
 //! - `outbox`: delivery of messages between cells.
-//! - [`grouping`] assigns cells to Raft groups, [`placement`] assigns those to nodes, and [`meta`] records the result.
+//! - [`grouping`] assigns cells to Raft groups at founding, and [`placement`] assigns those to nodes.
+//! - [`topology`]: the members, and the moves and splits that follow when they change. [`meta`] stores it.
 //! - [`timer`]: sleeps and timeouts.
 //! - [`points`]: hooks for the simulator.
 //! - [`plain`]: serialisation that rejects trailing bytes.
@@ -41,6 +42,7 @@ pub mod replica;
 pub mod seam;
 pub mod snapshots;
 pub mod timer;
+pub mod topology;
 pub mod wal;
 
 #[cfg(test)]

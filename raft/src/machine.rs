@@ -60,6 +60,11 @@ pub trait Machine: Sized + Send + 'static {
     /// A hash of the whole state: equal on replicas with the same applied log id (invariant I7).
     fn digest(&self) -> [u8; 32];
 
+    /// Whether a change of leader would cost clients more now than at other times. Load alone then moves no leader.
+    fn avoids_hand_over(&self) -> bool {
+        false
+    }
+
     /// The machine's append-only history, if it has one.
     fn history(&self) -> Option<&History> {
         None

@@ -281,6 +281,10 @@ impl<M: Machine> Machine for WithMeta<M> {
         }
     }
 
+    fn avoids_hand_over(&self) -> bool {
+        matches!(self, WithMeta::Cell(machine) if machine.avoids_hand_over())
+    }
+
     fn history(&self) -> Option<&History> {
         match self {
             WithMeta::Cell(machine) => machine.history(),

@@ -3,7 +3,7 @@
 //! Placement is a pure function of the members and must never depend on the live cluster, so that every node and every
 //! release computes the same result. Adding or removing a member moves little more than its own share.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
@@ -31,11 +31,37 @@ pub type Placement = BTreeMap<CellId, Vec<NodeId>>;
 /// limit for leaders has no slack: it is the fair share, rounded up.
 const REPLICA_SLACK_PERCENT: u64 = 115;
 
+/// Constraints from zones and regions. They take precedence over the load limits.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Spread<'a> {
+    /// Each node's failure domain. If possible, none holds a majority of a cell.
+    pub domains: BTreeMap<NodeId, &'a str>,
+    /// If not empty, the nodes that lead. Each cell has as many of them as a minority allows, and at least one.
+    pub primary: BTreeSet<NodeId>,
+}
+
+impl Spread<'_> {
+    fn allows(&self, member: &Member, chosen: &[Member], replicas: usize) -> bool {
+        let Some(domain) = self.domains.get(&member.node) else { return true };
+        chosen.iter().filter(|m| self.domains.get(&m.node) == Some(domain)).count() < (replicas / 2).max(1)
+    }
+}
+
 /// Gives each cell `replicas` nodes, or all members with a non-zero weight if there are fewer.
 ///
 /// Each cell ranks the members by a weighted hash of cell and node, and takes the best ones that are below their load
 /// limit.
 pub fn place(cells: impl IntoIterator<Item = CellId>, members: &[Member], replicas: usize) -> Placement {
+    place_with(cells, members, replicas, &Spread::default())
+}
+
+/// Like [`place`], within the constraints of `spread`.
+pub(crate) fn place_with(
+    cells: impl IntoIterator<Item = CellId>,
+    members: &[Member],
+    replicas: usize,
+    spread: &Spread<'_>,
+) -> Placement {
     let cells: Vec<CellId> = cells.into_iter().collect();
     let members: Vec<Member> = members.iter().copied().filter(|m| m.weight > 0).collect();
     let replicas = replicas.min(members.len());
@@ -51,21 +77,27 @@ pub fn place(cells: impl IntoIterator<Item = CellId>, members: &[Member], replic
     let mut placement = Placement::new();
     for cell in cells {
         let ranked = rank(cell, &members);
+        let has_capacity =
+            |m: &Member| held.get(&m.node).copied().unwrap_or(0) < bound(slots, m.weight, REPLICA_SLACK_PERCENT);
+        let is_primary = |m: &Member| spread.primary.contains(&m.node);
         let mut chosen: Vec<Member> = Vec::with_capacity(replicas);
-        let has_capacity = |m: &Member, held: &BTreeMap<NodeId, u64>| {
-            held.get(&m.node).copied().unwrap_or(0) < bound(slots, m.weight, REPLICA_SLACK_PERCENT)
-        };
-        chosen.extend(ranked.iter().filter(|m| has_capacity(m, &held)).take(replicas));
-        // In a small cluster the limits can leave too few candidates. Fill up in rank order.
-        for m in &ranked {
-            if chosen.len() < replicas && !chosen.contains(m) {
-                chosen.push(*m);
+        let mut fill = |up_to: usize, fits: &dyn Fn(&Member, &[Member]) -> bool| {
+            // In a small cluster the load limits can leave too few candidates.
+            for m in ranked.iter().filter(|m| has_capacity(m)).chain(&ranked) {
+                if chosen.len() < up_to && !chosen.contains(m) && fits(m, &chosen) {
+                    chosen.push(*m);
+                }
             }
-        }
+        };
+        fill((replicas / 2).max(1), &|m, chosen| is_primary(m) && spread.allows(m, chosen, replicas));
+        fill(replicas, &|m, chosen| spread.allows(m, chosen, replicas));
+        fill(replicas, &|_, _| true);
         let count = placement.len() as u64 + 1;
         let leads = |m: &Member| led.get(&m.node).copied().unwrap_or(0);
-        // Prefer as leader the best-ranked replica that is below its share of the cells placed so far.
-        let first = chosen.iter().position(|m| leads(m) < bound(count, m.weight, 100)).unwrap_or(0);
+        let primary = chosen.iter().enumerate().filter(|(_, m)| is_primary(m)).min_by_key(|(_, m)| leads(m));
+        // Otherwise prefer as leader the best-ranked replica that is below its share of the cells placed so far.
+        let below_share = || chosen.iter().position(|m| leads(m) < bound(count, m.weight, 100));
+        let first = primary.map(|(at, _)| at).or_else(below_share).unwrap_or(0);
         chosen[..=first].rotate_right(1);
         *led.entry(chosen[0].node).or_default() += 1;
         for m in &chosen {

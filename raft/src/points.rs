@@ -197,7 +197,7 @@ pub enum Kept {
 #[cfg(feature = "simulation")]
 pub use simulated::{
     Hooks, Witness, applied, applied_in_group, applying, attach, detach, halts, is_miniature, kept, mistake,
-    node_random, now_ms, reached, seldom, taken_in, timer, waits,
+    node_random, now_ms, reached, seldom, split, taken_in, timer, waits,
 };
 
 #[cfg(feature = "simulation")]
@@ -205,6 +205,7 @@ mod simulated {
     use std::{
         any::Any,
         cell::{Cell, RefCell},
+        collections::BTreeSet,
         panic::Location,
         rc::Rc,
     };
@@ -251,6 +252,9 @@ mod simulated {
         /// is a list of cells and their batches. `steps` has every batch that a cell applied, in order: first those
         /// of the entry, then the deliveries and acknowledgements within the group.
         fn applied_in_group(&self, _entry: Witness<'_>, _steps: &[Witness<'_>]) {}
+        /// Between `applying` and `applied_in_group`: by this entry, `cells` leave the group. They form a group whose
+        /// log continues after the entry's term and index.
+        fn split(&self, _entry: Witness<'_>, _cells: &BTreeSet<CellId>) {}
         fn kept(&self, replica: (CellId, RaftId), kept: Kept);
         /// See [`taken_in!`](crate::taken_in).
         fn taken_in(&self, _request: u64) {}
@@ -335,6 +339,12 @@ mod simulated {
     pub fn applied_in_group(entry: Witness<'_>, steps: &[Witness<'_>]) {
         if let Some(hooks) = hooks() {
             hooks.applied_in_group(entry, steps);
+        }
+    }
+
+    pub fn split(entry: Witness<'_>, cells: &BTreeSet<CellId>) {
+        if let Some(hooks) = hooks() {
+            hooks.split(entry, cells);
         }
     }
 

@@ -17,6 +17,10 @@ pub trait Clock: Send + Sync + 'static {
     fn now_ms(&self) -> u64;
     /// Nanoseconds on a monotonic clock, for measurements only.
     fn monotonic_ns(&self) -> u64;
+    /// Nanoseconds of processor time that the calling thread has used. A constant disables balancing by load.
+    fn busy_ns(&self) -> u64 {
+        0
+    }
 }
 
 /// A source of randomness, which the simulator seeds.

@@ -362,6 +362,11 @@ impl SnapshotStore {
         self.is_empty_without(&[])
     }
 
+    /// The groups that have a snapshot, good or damaged.
+    pub(crate) fn groups(&self) -> Vec<Group> {
+        self.listing().iter().filter(|(_, listed)| !listed.is_empty()).map(|(group, _)| *group).collect()
+    }
+
     /// Whether no group outside `groups` has a snapshot.
     pub(crate) fn is_empty_without(&self, groups: &[Group]) -> bool {
         self.listing().iter().all(|(group, listed)| listed.is_empty() || groups.contains(group))

@@ -2,6 +2,7 @@
 
 mod catching_up;
 mod compaction;
+mod elastic;
 mod interrupted_recovery;
 mod rejoin;
 mod shared_groups;

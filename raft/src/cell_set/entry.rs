@@ -1,4 +1,4 @@
-//! The encoding of a group's log entry, in postcard: a [`Batch`] if the group has one cell, and otherwise a list of cells
+//! The encoding of a group's log entry, in postcard: a [`Batch`] if the group began with one cell, and otherwise a list of cells
 //! and their batches, ascending by cell.
 
 use std::collections::BTreeMap;

@@ -1,31 +1,44 @@
 //! The snapshot of a group.
 //!
 //! With several cells it consists of their snapshots in ascending order, each followed by its length as a little-endian
-//! `u64`. The length comes last because a snapshot is serialised lazily.
+//! `u64`. The length comes last because a snapshot is serialised lazily. After a split, two further parts follow: the
+//! list of splits in postcard, and an empty part that marks its presence.
 
 use std::iter;
 
-use super::CellSet;
+use super::{CellSet, Split};
 use crate::{
     history::History,
     ids::CellId,
     machine::{Chunks, Machine},
+    plain,
     replica::{FrozenReplica, Replica},
 };
 
 /// A cheap immutable copy of a group's cells.
-pub(crate) struct FrozenCells<M: Machine>(Vec<(CellId, FrozenReplica<M>)>);
+pub(crate) struct FrozenCells<M: Machine> {
+    cells: Vec<(CellId, FrozenReplica<M>)>,
+    is_shared: bool,
+    splits: Vec<Split>,
+}
 
 impl<M: Machine> FrozenCells<M> {
+    pub(super) fn of<'a>(cells: impl Iterator<Item = &'a Replica<M>>, is_shared: bool, splits: &[Split]) -> Self {
+        let cells = cells.map(|replica| (replica.id(), replica.freeze())).collect();
+        Self { cells, is_shared, splits: splits.to_vec() }
+    }
+
     pub fn snapshot(&self) -> Chunks<'_> {
-        match &self.0[..] {
-            [(_, only)] => only.snapshot(),
-            all => Box::new(all.iter().flat_map(|(_, replica)| with_length(replica.snapshot()))),
+        if !self.is_shared {
+            return self.cells[0].1.snapshot();
         }
+        let trailer = (!self.splits.is_empty()).then(|| [plain::write(&self.splits, Vec::new()), Vec::new()]);
+        let trailer = trailer.into_iter().flatten().map(|part| Box::new(iter::once(part)) as Chunks<'_>);
+        Box::new(self.cells.iter().map(|(_, replica)| replica.snapshot()).chain(trailer).flat_map(with_length))
     }
 
     pub fn histories(&self) -> Vec<(CellId, &History)> {
-        self.0.iter().flat_map(|(cell, replica)| iter::repeat(*cell).zip(replica.histories())).collect()
+        self.cells.iter().flat_map(|(cell, replica)| iter::repeat(*cell).zip(replica.histories())).collect()
     }
 }
 
@@ -51,19 +64,25 @@ fn split(mut bytes: &[u8]) -> Option<Vec<&[u8]>> {
 
 impl<M: Machine> CellSet<M> {
     pub fn freeze(&self) -> FrozenCells<M> {
-        FrozenCells(self.iter().map(|replica| (replica.id(), replica.freeze())).collect())
+        FrozenCells::of(self.iter(), self.is_shared, &self.splits)
     }
 
     /// # Errors
-    /// Returns a message if the bytes are not a snapshot of exactly these cells.
+    /// Returns a message if the bytes are not a snapshot of exactly these cells, less those that split off.
     pub fn restore(&self, bytes: &[u8]) -> Result<Self, String> {
-        let count = self.replicas.len();
-        let parts = if self.is_shared() { split(bytes) } else { Some(vec![bytes]) };
-        let parts = parts
-            .filter(|parts| parts.len() == count)
-            .ok_or_else(|| format!("the snapshot is not of a group of {count} cells"))?;
-        let restored = self.iter().zip(parts).map(|(replica, part)| replica.restore(part));
-        restored.collect::<Result<Vec<Replica<M>>, String>>().map(Self::new)
+        let mismatch = || format!("the snapshot is not of a group of {} cells", self.replicas.len());
+        let parts = if self.is_shared { split(bytes).ok_or_else(mismatch)? } else { vec![bytes] };
+        let (parts, splits): (_, Vec<Split>) = match &parts[..] {
+            [cells @ .., splits, []] => (cells, plain::read(splits)?),
+            cells => (cells, Vec::new()),
+        };
+        let has_left = |replica: &Replica<M>| splits.iter().any(|split| split.cells.contains(&replica.id()));
+        let staying: Vec<&Replica<M>> = self.iter().filter(|replica| !has_left(replica)).collect();
+        if staying.len() != parts.len() {
+            return Err(mismatch());
+        }
+        let restored = staying.into_iter().zip(parts).map(|(replica, part)| replica.restore(part));
+        Ok(Self { splits, ..Self::new(restored.collect::<Result<Vec<Replica<M>>, String>>()?) })
     }
 }
 

@@ -51,6 +51,10 @@ pub(crate) trait DynReplica: Send + Sync + 'static {
     fn halted(&self, at: LogPosition, message: String);
     /// The snapshot metadata and a frozen copy of the current state. A halted replica returns no state.
     fn freeze(&self) -> (SnapshotMeta, Option<Box<dyn Frozen>>);
+    /// Whether a snapshot would let the log be purged while a split still depends on it.
+    fn holds_log(&self) -> bool {
+        false
+    }
     /// Reports that one history's volumes numbered below `before` are on the local disk.
     fn saved_history(&self, cell: CellId, before: u32);
     /// Decodes a snapshot without installing it.
@@ -160,6 +164,14 @@ impl RaftStateMachine<Types> for Applier {
         Ok(())
     }
 
+    async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<Builder> {
+        if !force && self.replica.holds_log() {
+            reached!("split.snapshot_deferred");
+            return None;
+        }
+        Some(self.get_snapshot_builder().await)
+    }
+
     async fn get_snapshot_builder(&mut self) -> Builder {
         let (meta, frozen) = self.replica.freeze();
         Builder {
@@ -259,18 +271,33 @@ impl Builder {
     /// Writes the snapshot durably and returns the frozen state.
     async fn build(&mut self) -> Result<Box<dyn Frozen>, io::Error> {
         let frozen = self.frozen.take().ok_or_else(halted)?;
-        // An error would stop the group, so retry on a full disk. The log merely grows in the meantime.
-        while let Err(error) = self.save(&*frozen).await {
-            wait_for_space(error).await?;
-        }
+        Self::save_until_done(self.cell, &self.meta, &*frozen, (&self.snapshots, &self.archive)).await?;
         for (cell, history) in frozen.histories() {
             self.replica.saved_history(cell, history.closed());
         }
         Ok(frozen)
     }
 
+    /// An error would stop the group, so this retries on a full disk. The log merely grows in the meantime.
+    pub(super) async fn save_until_done(
+        group: CellId,
+        meta: &SnapshotMeta,
+        frozen: &dyn Frozen,
+        stores: (&SnapshotStore, &Archive),
+    ) -> Result<(), io::Error> {
+        while let Err(error) = Self::save(group, meta, frozen, stores).await {
+            wait_for_space(error).await?;
+        }
+        Ok(())
+    }
+
     /// Writes the snapshot, yielding after each piece (a few hundred microseconds of work).
-    async fn save(&self, frozen: &dyn Frozen) -> Result<(), SnapshotError> {
+    async fn save(
+        group: CellId,
+        meta: &SnapshotMeta,
+        frozen: &dyn Frozen,
+        (snapshots, archive): (&SnapshotStore, &Archive),
+    ) -> Result<(), SnapshotError> {
         // The volumes that a snapshot refers to must be durable first, because the snapshot allows the log to be
         // purged.
         let mut volumes = Vec::new();
@@ -278,10 +305,10 @@ impl Builder {
             volumes.extend(history.unsaved().map(|(number, volume)| (cell, number, volume)));
         }
         for (cell, number, volume) in volumes {
-            let written = self.archive.write(cell.0, number, volume.clone()).await;
+            let written = archive.write(cell.0, number, volume.clone()).await;
             written.map_err(|source| SnapshotError::Io { file: format!("volume {number}"), source })?;
         }
-        let mut writer = self.snapshots.begin(self.cell.0, stored(&self.meta)).await?;
+        let mut writer = snapshots.begin(group.0, stored(meta)).await?;
         let mut chunks = frozen.snapshot();
         while let Some(piece) = next_piece(&mut chunks) {
             if let Err(error) = writer.push(piece.into()).await {

@@ -1,8 +1,8 @@
 //! Wire and disk encodings of openraft's types. They are independent of openraft's own serialisation, which can change
 //! between its alpha releases.
 //!
-//! An entry's body is a kind byte followed by nothing (blank), a batch (postcard, see [`crate::replica::Batch`]) or a
-//! membership. Integers are little-endian. Decoders return `None` for malformed input and never panic.
+//! An entry's body is a kind byte followed by nothing (blank), a batch (postcard, see [`crate::replica::Batch`]), a
+//! membership or a split. Integers are little-endian. Decoders return `None` for malformed input and never panic.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,6 +23,8 @@ const BLANK: u8 = 0;
 /// The kind byte of a batch. The proposer writes it as part of the payload.
 pub(crate) const BATCH: u8 = 1;
 const MEMBERSHIP: u8 = 2;
+/// Like [`BATCH`], for a split: the proposer's term and the cells, in postcard.
+pub(crate) const SPLIT: u8 = 3;
 
 pub(crate) fn log_id(term: u64, index: u64) -> LogId {
     LogId { leader_id: CommittedLeaderId::new(term), index }
@@ -44,7 +46,7 @@ pub(crate) fn entry_body(entry: &RaftEntry) -> Bytes {
 pub(crate) fn entry(term: u64, index: u64, body: Bytes) -> Option<RaftEntry> {
     let payload = match *body.first()? {
         BLANK if body.len() == 1 => EntryPayload::Blank,
-        BATCH => EntryPayload::Normal(Payload(body)),
+        BATCH | SPLIT => EntryPayload::Normal(Payload(body)),
         MEMBERSHIP => EntryPayload::Membership(decode_membership(&body[1..])?),
         _ => return None,
     };

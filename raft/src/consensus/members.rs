@@ -1,4 +1,4 @@
-//! Group membership, and the replacement of one voter by another.
+//! Group membership: conditional changes, and the replacement of one voter by another.
 //!
 //! Invariants: a voter is replaced only by a replica that has caught up, and through joint consensus, so that the
 //! quorums of successive steps intersect. A timeout or leader change can interrupt any step, and [`Engine::replace`]
@@ -6,21 +6,25 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use openraft::{ChangeMembers, EmptyNode, async_runtime::WatchReceiver};
+use openraft::{ChangeMembers, EmptyNode, ServerState, async_runtime::WatchReceiver, raft::Precondition};
 use openraft_rt::Instant as _;
 use tokio::time::Instant;
 
-use super::Engine;
+use super::{
+    Engine,
+    types::{CommittedLeaderId, LogId},
+};
 use crate::{ids::RaftId, reached, timer};
 
 /// Maximum lag, in entries, at which a learner is promoted.
-const MAX_LAG: u64 = 100;
+pub(crate) const MAX_LAG: u64 = 100;
 /// Interval between checks of a learner's progress.
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// Stall timeouts that a responsive learner may spend without progress, since it may be receiving a snapshot.
 const SNAPSHOT_STALLS: u32 = 12;
 /// Election timeouts to wait for a membership change to commit before leaving it to the next attempt.
 const COMMIT_ELECTIONS: u32 = 20;
+const NOT_LEADING: &str = "this node no longer leads the cell";
 
 /// The members of a group, as this replica knows them.
 #[derive(Clone, Debug, Default)]
@@ -50,7 +54,53 @@ impl Members {
     }
 }
 
+/// What a leader saw when it decided on a change. The change fails if the leader or the membership is another by then.
+#[derive(Clone, Debug)]
+pub(crate) struct Basis {
+    pub members: Members,
+    term: u64,
+    membership: Option<LogId>,
+}
+
+impl Basis {
+    /// The log index of the membership.
+    pub fn index(&self) -> u64 {
+        self.membership.map_or(0, |id| id.index)
+    }
+}
+
 impl Engine {
+    /// `None` unless this replica leads.
+    pub fn basis(&self) -> Option<Basis> {
+        let (state, term, membership) = {
+            let metrics = self.raft.server_metrics();
+            let m = metrics.borrow_watched();
+            (m.state, m.vote.leader_id.term, *m.membership_config.log_id())
+        };
+        (state == ServerState::Leader).then(|| Basis { members: self.members(), term, membership })
+    }
+
+    /// Whether this replica still leads in the same term, with the same membership.
+    pub fn is_current(&self, basis: &Basis) -> bool {
+        self.basis().is_some_and(|now| (now.term, now.membership) == (basis.term, basis.membership))
+    }
+
+    /// Adds and removes learners in one entry.
+    pub async fn change_learners(
+        &self,
+        basis: &Basis,
+        add: BTreeSet<RaftId>,
+        remove: BTreeSet<RaftId>,
+    ) -> Result<(), String> {
+        let add = ChangeMembers::AddNodes(add.into_iter().map(|id| (id, EmptyNode {})).collect());
+        self.change_if(basis, ChangeMembers::Batch(vec![ChangeMembers::RemoveNodes(remove), add]), true).await
+    }
+
+    /// Replaces the voters through joint consensus. With `retain`, former voters become learners.
+    pub async fn change_voters(&self, basis: &Basis, voters: BTreeSet<RaftId>, retain: bool) -> Result<(), String> {
+        self.change_if(basis, ChangeMembers::ReplaceAllVoters(voters), retain).await
+    }
+
     pub fn members(&self) -> Members {
         let metrics = self.raft.server_metrics();
         let m = metrics.borrow_watched();
@@ -106,12 +156,15 @@ impl Engine {
         let found = self.members();
         if found.configs.len() > 1 {
             // Complete an interrupted joint change first.
-            self.change(ChangeMembers::ReplaceAllVoters(found.target()), false).await?;
+            self.change_voters(&self.basis().ok_or(NOT_LEADING)?, found.target(), false).await?;
         }
         let members = self.members();
-        let mut voters = members.target();
+        let voters = members.target();
         if voters.contains(&new) && (old == new || !voters.contains(&old)) {
             return Ok(());
+        }
+        if !voters.contains(&old) {
+            return Err(format!("{old} is not a voter"));
         }
         // Remove earlier learners of the same node, which lost their data before being promoted.
         let stale: BTreeSet<RaftId> =
@@ -123,15 +176,37 @@ impl Engine {
             self.change(ChangeMembers::AddNodes([(new, EmptyNode {})].into()), true).await?;
         }
         self.caught_up(new, stall).await?;
-        voters.remove(&old);
+        // A move may have changed the voters during the wait.
+        let basis = self.basis().ok_or(NOT_LEADING)?;
+        let mut voters = basis.members.target();
+        if basis.members.configs.len() > 1 || !voters.remove(&old) {
+            return Err("the voters have changed".into());
+        }
         voters.insert(new);
-        self.change(ChangeMembers::ReplaceAllVoters(voters), false).await?;
+        self.change_voters(&basis, voters, false).await?;
         reached!("rejoin.voter_replaced");
         Ok(())
     }
 
     async fn change(&self, change: ChangeMembers<RaftId, EmptyNode>, retain: bool) -> Result<(), String> {
-        let changed = timer::timeout(self.election * COMMIT_ELECTIONS, self.raft.change_membership(change, retain));
+        self.await_change(self.raft.change_membership(change, retain)).await
+    }
+
+    async fn change_if(
+        &self,
+        basis: &Basis,
+        change: ChangeMembers<RaftId, EmptyNode>,
+        retain: bool,
+    ) -> Result<(), String> {
+        let conditions = [
+            Precondition::CommittedLeaderId { committed_leader_id: CommittedLeaderId::new(basis.term) },
+            Precondition::LastMembershipLogId { last_membership_log_id: basis.membership },
+        ];
+        self.await_change(self.raft.change_membership_if(change, retain, conditions)).await
+    }
+
+    async fn await_change<T, E: ToString>(&self, change: impl Future<Output = Result<T, E>>) -> Result<(), String> {
+        let changed = timer::timeout(self.election * COMMIT_ELECTIONS, change);
         match changed.await {
             Ok(result) => result.map(|_| ()).map_err(|e| e.to_string()),
             Err(_) => Err("no quorum committed the change of members".into()),
@@ -146,7 +221,7 @@ impl Engine {
         loop {
             let status = self.raft_status();
             if status.leader != Some(self.id) {
-                return Err("this node no longer leads the cell".into());
+                return Err(NOT_LEADING.into());
             }
             let matched = status.matched.get(&learner).copied();
             if matched.is_some_and(|at| at > 0 && status.last_log.saturating_sub(at) <= MAX_LAG) {

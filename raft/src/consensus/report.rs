@@ -5,9 +5,9 @@ use std::any::Any;
 use bytes::Bytes;
 use serde::Serialize;
 
-use super::{applier::Entry, state::LogPosition, types::Payload};
+use super::{applier::Entry, codec::BATCH, state::LogPosition, types::Payload};
 use crate::{
-    cell_set::Steps,
+    cell_set::{Split, Steps},
     ids::{CellId, RaftId},
     machine::Machine,
     plain,
@@ -25,7 +25,10 @@ pub(super) struct Report {
 
 impl Report {
     pub fn begin(replica: (CellId, RaftId), at: LogPosition, entry: &Entry, is_shared: bool) -> Self {
-        let body = if let Entry::Normal(Payload(body)) = entry { Some(body.slice(1..)) } else { None };
+        let body = match entry {
+            Entry::Normal(Payload(body)) if body[0] == BATCH => Some(body.slice(1..)),
+            _ => None,
+        };
         let report = Self { replica, at, body, batches: is_shared.then(Vec::new) };
         points::applying(report.entry());
         report
@@ -34,6 +37,13 @@ impl Report {
     fn entry(&self) -> Witness<'_> {
         let ((cell, replica), LogPosition { term, index }) = (self.replica, self.at);
         Witness { replica, cell, term, index, batch: self.body.as_deref(), applied: None }
+    }
+
+    /// Reports the group's latest split, if this entry made it.
+    pub fn split(&self, latest: Option<&Split>) {
+        if let Some(split) = latest.filter(|split| split.index == self.at.index) {
+            points::split(self.entry(), &split.cells);
+        }
     }
 
     pub fn step<C: Serialize>(&mut self, batch: &Batch<C>) {

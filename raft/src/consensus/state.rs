@@ -5,6 +5,7 @@
 
 use std::{
     any::Any,
+    collections::BTreeSet,
     panic::{AssertUnwindSafe, catch_unwind},
     sync::{Arc, Mutex, MutexGuard},
 };
@@ -13,19 +14,23 @@ use openraft::LogIdOptionExt;
 
 use super::{
     applier::{DynReplica, Entry, Frozen, Install},
+    codec::SPLIT,
     types::{LogId, Payload, SnapshotMeta, StoredMembership},
 };
 use crate::{
-    cell_set::{CellSet, FrozenCells, Steps},
+    cell_set::{CellSet, FrozenCells, Split, Steps},
     history::History,
     ids::{CellId, RaftId},
     machine::{Chunks, Machine, Stamp},
+    plain,
 };
 
 /// The host's callbacks. They run on the group's task, without the replica's lock.
 pub(crate) trait Watcher<M: Machine>: Send + Sync + 'static {
     /// An entry was applied. Blank and membership entries have no steps.
     fn applied(&self, at: LogPosition, steps: Steps<M>, next_deadline: Option<Stamp>);
+    /// Precedes `applied` for a split that was proposed in the entry's term, whether or not cells have left.
+    fn split(&self);
     /// The state was replaced by a snapshot.
     fn restored(&self, at: LogPosition);
     /// The entry could not be applied, and the replica has halted.
@@ -52,6 +57,21 @@ struct State<M: Machine> {
     halted: bool,
 }
 
+impl<M: Machine> State<M> {
+    /// Returns whether the split was proposed in the entry's term. Otherwise, and in a joint configuration, it has no
+    /// effect.
+    fn split(&mut self, at: LogPosition, body: &[u8]) -> Result<bool, String> {
+        let (term, cells): (u64, BTreeSet<CellId>) =
+            plain::read(body).map_err(|e| format!("the split is unreadable: {e}"))?;
+        if let [voters] = &self.membership.get_joint_config()[..]
+            && term == at.term
+        {
+            self.cells.split(Split { cells, voters: voters.clone(), term, index: at.index });
+        }
+        Ok(term == at.term)
+    }
+}
+
 /// A group's replica, shared between openraft, which feeds it, and the host, which reads it.
 pub(crate) struct Shared<M: Machine>(Mutex<State<M>>);
 
@@ -67,6 +87,11 @@ impl<M: Machine> Shared<M> {
 
     pub fn read<R>(&self, f: impl FnOnce(&CellSet<M>) -> R) -> R {
         f(&self.lock().cells)
+    }
+
+    /// For local bookkeeping only: replicated state changes by entries.
+    pub fn write(&self, f: impl FnOnce(&mut CellSet<M>)) {
+        f(&mut self.lock().cells);
     }
 
     pub fn applied(&self) -> LogPosition {
@@ -107,10 +132,17 @@ impl<M: Machine> DynReplica for Watched<M> {
             state.halted = true;
             return Err(format!("I7: entry {} is to be applied where {next} comes next", id.index));
         }
+        let mut is_split = false;
         let steps = match payload {
             Entry::Blank => Vec::new(),
             Entry::Membership(membership) => {
                 state.membership = StoredMembership::new(Some(id), membership);
+                Vec::new()
+            }
+            Entry::Normal(Payload(body)) if body[0] == SPLIT => {
+                is_split = state.split(id.into(), &body[1..]).inspect_err(|_| state.halted = true)?;
+                #[cfg(feature = "simulation")]
+                report.split(state.cells.splits().last());
                 Vec::new()
             }
             Entry::Normal(Payload(body)) => {
@@ -137,6 +169,9 @@ impl<M: Machine> DynReplica for Watched<M> {
         drop(state);
         #[cfg(feature = "simulation")]
         report.finish(&steps);
+        if is_split {
+            self.watcher.split();
+        }
         self.watcher.applied(id.into(), steps, next);
         Ok(())
     }
@@ -151,8 +186,12 @@ impl<M: Machine> DynReplica for Watched<M> {
         (meta, (!state.halted).then(|| Box::new(state.cells.freeze()) as _))
     }
 
+    fn holds_log(&self) -> bool {
+        self.shared.read(CellSet::holds_log)
+    }
+
     fn saved_history(&self, cell: CellId, before: u32) {
-        self.shared.lock().cells.get_mut(cell).saved_history(before);
+        self.shared.write(|cells| cells.saved_history(cell, before));
     }
 
     fn restore(&self, data: &[u8]) -> Result<Install, String> {
@@ -160,7 +199,7 @@ impl<M: Machine> DynReplica for Watched<M> {
         let (shared, watcher) = (self.shared.clone(), self.watcher.clone());
         Ok(Box::new(move |meta| {
             let mut state = shared.lock();
-            state.cells = restored;
+            state.cells.install(restored);
             state.applied = meta.last_log_id;
             state.membership = meta.last_membership.clone();
             drop(state);

@@ -22,6 +22,7 @@ use super::{
     config::HostConfig,
     formats::Formats,
     health::clocks::{Clocks, stale_after},
+    view::View,
 };
 use crate::{
     ids::CellId,
@@ -73,6 +74,8 @@ struct Alarms {
 pub(crate) struct Batcher {
     /// Wakes the batching task, both for marks and for outgoing mesh messages.
     pub wake: Arc<Notify>,
+    /// Wakes the tasks that follow splits and the topology. They also poll, so a missed wake-up only delays them.
+    pub reshaped: Notify,
     pub clock: Arc<dyn Clock>,
     pub clocks: Clocks,
     pub formats: Formats,
@@ -89,13 +92,12 @@ pub(crate) struct Batcher {
 }
 
 impl Batcher {
-    pub fn new(world: &World, config: &HostConfig) -> Self {
+    pub(super) fn new(world: &World, config: &HostConfig, view: &View) -> Self {
         let entropy: &dyn Entropy = &*world.entropy;
-        let peers = config.members.iter().map(|member| member.node).filter(|peer| *peer != world.node);
         let stale = stale_after(config);
-        let clocks = Clocks::new(peers.clone().next().is_some(), stale);
+        let clocks = Clocks::new(!view.voting.is_empty(), stale);
         let rounds = if config.grouping().count() == 1 { LINGER_ROUNDS / 2 } else { LINGER_ROUNDS };
-        let formats = Formats::new(config.format, peers, stale);
+        let formats = Formats::new(config.format, view.storage.iter().copied(), stale);
         if config.found && config.found_in_newest_format {
             formats.found_in_newest();
         }
@@ -105,6 +107,7 @@ impl Batcher {
     fn with(clock: Arc<dyn Clock>, clocks: Clocks, boot_id: u64, formats: Formats, rounds: u32) -> Self {
         Self {
             wake: Arc::default(),
+            reshaped: Notify::new(),
             clock,
             clocks,
             formats,

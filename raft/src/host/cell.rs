@@ -20,9 +20,14 @@ use crate::{
 /// A cell's replica on this node.
 ///
 /// Cells that [share a Raft group](crate::Grouping) have the same leader, term and log, and halt together.
+///
+/// Once the replica has moved away or the cell has split off, the handle is [retired](Self::is_retired). It then
+/// behaves like a partitioned follower, and reads return the last state.
 pub struct Group<M: Machine> {
     id: CellId,
     raft: Arc<RaftGroup<M>>,
+    /// Keeps the cell's last state after a split.
+    _reader: Arc<()>,
 }
 
 impl<M: Machine> fmt::Debug for Group<M> {
@@ -33,7 +38,26 @@ impl<M: Machine> fmt::Debug for Group<M> {
 
 impl<M: Machine> Group<M> {
     pub(super) fn new(id: CellId, raft: Arc<RaftGroup<M>>) -> Self {
-        Self { id, raft }
+        Self { id, _reader: raft.signals[&id].readers.clone(), raft }
+    }
+
+    pub(super) fn is_of(&self, raft: &Arc<RaftGroup<M>>) -> bool {
+        Arc::ptr_eq(&self.raft, raft)
+    }
+
+    /// The id of the cell's Raft group.
+    pub fn group(&self) -> CellId {
+        self.raft.id()
+    }
+
+    /// Whether this handle no longer follows the cell. [`Host::replica`](super::Host::replica) may have a newer one.
+    pub fn is_retired(&self) -> bool {
+        self.raft.signals[&self.id].has_left()
+    }
+
+    /// Whether the cell is retired here, or a split that will retire it has been proposed.
+    fn is_leaving(&self) -> bool {
+        self.raft.signals[&self.id].is_leaving()
     }
 
     pub(super) fn engine(&self) -> Option<&Engine> {
@@ -51,7 +75,7 @@ impl<M: Machine> Group<M> {
 
     /// Whether this node leads the cell and currently accepts proposals.
     pub fn is_leader(&self) -> bool {
-        self.raft.is_leader()
+        self.raft.is_leader() && !self.is_leaving()
     }
 
     /// Like [`is_leader`](Self::is_leader), but false if the quorum is known to be lost. A leader does not step down
@@ -73,10 +97,11 @@ impl<M: Machine> Group<M> {
 
     /// Whether this node leads the cell now, and in which term.
     pub fn leadership(&self) -> Leadership {
-        self.raft.leadership()
+        let leadership = self.raft.leadership();
+        Leadership { leading: leadership.leading && !self.is_retired(), ..leadership }
     }
 
-    /// Subscribes to changes of [`leadership`](Self::leadership).
+    /// Subscribes to changes of [`leadership`](Self::leadership), other than by retirement.
     pub fn on_leadership(&self) -> watch::Receiver<Leadership> {
         self.raft.on_leadership()
     }
@@ -133,7 +158,9 @@ impl<M: Machine> Group<M> {
     /// # Errors
     /// Fails if the replica has halted or does not lead, or if no quorum confirms its leadership.
     pub async fn read_index(self: &Arc<Self>) -> Result<(), ReadError> {
-        self.raft.read_index().await
+        self.raft.read_index().await?;
+        // After a split, the new group may already have acknowledged writes.
+        if self.is_retired() { Err(ReadError::NotLeader { leader: None }) } else { Ok(()) }
     }
 
     /// Subscribes to the effects of entries that this replica applies from now on.
@@ -163,7 +190,7 @@ impl<M: Machine> Group<M> {
 
     /// Whether the cell has a live leader, as seen from this replica.
     pub fn is_led(&self) -> bool {
-        self.raft.is_led()
+        self.raft.is_led() && !self.is_retired()
     }
 
     /// Whether this replica is known to lag behind the commit index for more than a moment, because it waits for a

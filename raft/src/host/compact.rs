@@ -5,20 +5,30 @@ use std::{sync::Weak, time::Duration};
 
 use tokio::time::Instant;
 
-use super::{Host, RaftGroup};
+use super::{Host, RaftGroup, local::Local};
 use crate::{
-    consensus::Engine, history::History, ids::CellId, machine::Machine, replica::Replica, seldom, timer, wal::WalStats,
+    cell_set::CellSet, consensus::Engine, history::History, ids::CellId, machine::Machine, replica::Replica, seldom,
+    timer, wal::WalStats,
 };
+
+impl<M: Machine> Local<M> {
+    /// The group's engine, if a snapshot or purge would release any entries.
+    fn can_compact(&self, cell: CellId) -> Option<&Engine> {
+        let group = self.groups.get(&cell)?;
+        group.engine().filter(|engine| engine.can_compact() && !group.read_cells(CellSet::holds_log))
+    }
+
+    /// Bytes of log entries in groups that cannot compact now.
+    fn held_bytes(&self) -> u64 {
+        let held = self.logs.iter().filter(|(cell, _)| self.can_compact(**cell).is_none());
+        held.map(|(_, log)| log.bytes()).sum()
+    }
+}
 
 impl<M: Machine> Host<M> {
     /// Number of sealed segments allowed before compaction starts.
     pub(super) fn segments_kept(&self, full: bool) -> usize {
         segments_kept(self.snapshots.bytes(), self.config.segment_bytes, full)
-    }
-
-    /// The cell's engine, if a snapshot or purge would release any entries.
-    fn can_compact(&self, cell: CellId) -> Option<&Engine> {
-        self.groups.get(&cell)?.engine().filter(|engine| engine.can_compact())
     }
 
     fn must_shrink(&self, log: &WalStats) -> bool {
@@ -35,7 +45,7 @@ impl<M: Machine> Host<M> {
             volumes.map(|(_, volume)| volume.len() as u64).sum()
         };
         let bytes: u64 = group.cells().map(|cell| group.read(cell, unsaved)).sum();
-        bytes > MIN_BYTES && bytes > self.snapshots.bytes() / self.groups.len() as u64
+        bytes > MIN_BYTES && bytes > self.snapshots.bytes() / self.local().groups.len().max(1) as u64
     }
 
     /// Takes the snapshots one at a time, if it is this node's turn. All groups on all nodes need one at about the same
@@ -45,7 +55,7 @@ impl<M: Machine> Host<M> {
         const TURNS: usize = 3;
         /// A slow snapshot delays the next, and the check for urgency, by at most twice this.
         const WAIT_MAX: Duration = Duration::from_secs(1);
-        let turns = self.config.members.len().min(TURNS) as u64;
+        let turns = (self.view().storage.len() + 1).min(TURNS) as u64;
         if engines.is_empty() || !(self.world.clock.now_ms() / 1_000 + u64::from(self.node().0)).is_multiple_of(turns) {
             return;
         }
@@ -57,12 +67,6 @@ impl<M: Machine> Host<M> {
             engine.snapshot_within(WAIT_MAX).await;
             timer::sleep(began.elapsed().min(WAIT_MAX)).await;
         }
-    }
-
-    /// Bytes of log entries in groups that cannot compact now.
-    fn held_bytes(&self) -> u64 {
-        let held = self.logs.iter().filter(|(cell, _)| self.can_compact(**cell).is_none());
-        held.map(|(_, log)| log.bytes()).sum()
     }
 }
 
@@ -97,7 +101,8 @@ pub(super) async fn compact<M: Machine>(host: Weak<Host<M>>) {
     loop {
         timer::sleep(INTERVAL).await;
         let Some(host) = host.upgrade() else { return };
-        for group in host.groups.values() {
+        let local = host.local();
+        for group in local.groups.values() {
             let Some(engine) = group.engine() else { continue };
             engine.forget_abandoned_snapshot(host.config.snapshot_stall);
             if seldom!("snapshot.early") {
@@ -109,17 +114,17 @@ pub(super) async fn compact<M: Machine>(host: Weak<Host<M>>) {
         let urgent = host.must_shrink(&log);
         let pinning = host.wal.pinning(kept);
         let segment = host.config.segment_bytes;
-        let carries = host.config.carry_forward && !pinning.is_empty() && may_carry(host.held_bytes(), &log, segment);
+        let carries = host.config.carry_forward && !pinning.is_empty() && may_carry(local.held_bytes(), &log, segment);
         let mut staggered = Vec::new();
         for group in &pinning {
             let cell = CellId(*group);
-            if let Some(engine) = host.can_compact(cell) {
+            if let Some(engine) = local.can_compact(cell) {
                 if host.config.stagger_snapshots && !urgent && engine.needs_snapshot() {
                     staggered.push(engine);
                 } else {
                     engine.compact(urgent).await;
                 }
-            } else if carries && let Some(stuck) = host.logs.get(&cell) {
+            } else if carries && let Some(stuck) = local.logs.get(&cell) {
                 // This much fits in any segment. More could require an oversized one, on a disk that may be full.
                 stuck.carry_forward(segment / 2);
             }
@@ -129,9 +134,9 @@ pub(super) async fn compact<M: Machine>(host: Weak<Host<M>>) {
         if !pinning.is_empty() {
             host.wal.write_out();
         }
-        let others = host.groups.values().filter(|group| !log.full && !pinning.contains(&group.id().0));
+        let others = local.groups.values().filter(|group| !log.full && !pinning.contains(&group.id().0));
         staggered.extend(
-            others.filter(|group| host.holds_much_history(group)).filter_map(|group| host.can_compact(group.id())),
+            others.filter(|group| host.holds_much_history(group)).filter_map(|group| local.can_compact(group.id())),
         );
         host.snapshot_in_turn(staggered).await;
     }

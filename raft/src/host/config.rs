@@ -7,6 +7,7 @@ use crate::{
     ids::{CellId, Cells, NodeId},
     placement::{Member, Placement, place},
     replica::CONGESTED_AT,
+    topology::Topology,
 };
 
 /// The settings of one node's host. The same on every node, except [`found`](Self::found) and, while a
@@ -14,12 +15,13 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct HostConfig {
     pub cells: Cells,
-    /// Number of Raft groups that the cells share, fixed at founding. `None` gives each cell its own.
+    /// Number of Raft groups that the cells share at founding. `None` gives each cell its own.
     pub groups: Option<u16>,
     /// Groups in addition to `cells`, such as [`CellId::META`]. They have a replica on every member.
     pub extra: Vec<CellId>,
+    /// The founders.
     pub members: Vec<Member>,
-    /// Number of replicas per cell.
+    /// Number of replicas per cell at founding.
     pub replicas: usize,
     /// Whether this node may found groups if its data directory is empty. Set it only with a founding permit, which is
     /// consumed once the host has started: a wiped node that founded again would create a second cluster. Without it,
@@ -139,6 +141,10 @@ impl HostConfig {
         if !self.members.iter().any(|member| member.node == node) {
             return Err(format!("{node} is not among the members"));
         }
+        self.check_values()
+    }
+
+    pub(super) fn check_values(&self) -> Result<(), String> {
         self.groups.map(|groups| Grouping::new(self.cells, groups)).transpose()?;
         Self::check_timers(self.heartbeat, self.election)?;
         if self.max_in_flight == 0 || self.max_round == 0 || self.max_run == 0 || self.max_runs == 0 {
@@ -180,6 +186,12 @@ impl HostConfig {
             self.cells.all().map(|cell| (cell, groups[&grouping.group_of(cell)].clone())).collect();
         placement.extend(place(self.extra.iter().copied(), &self.members, self.members.len()));
         placement
+    }
+
+    /// The topology at founding, without addresses and zones.
+    pub fn topology(&self) -> Topology {
+        let (founders, grouping) = (self.members.iter().map(|member| member.node), self.grouping());
+        Topology::founding(founders, self.replicas, &self.placement(), |cell| grouping.group_of(cell))
     }
 }
 

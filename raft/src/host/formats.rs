@@ -62,9 +62,16 @@ impl Formats {
         self.known.lock().expect("no code that holds this lock panics")
     }
 
+    /// Replaces the set of peers, keeping the reports of those that stay.
+    pub fn set_peers(&self, peers: &[NodeId]) {
+        let mut known = self.known();
+        known.peers = peers.iter().map(|peer| (*peer, known.peers.get(peer).copied().flatten())).collect();
+    }
+
     pub fn learn(&self, peer: NodeId, format: u16) {
         let mut known = self.known();
-        known.peers.insert(peer, Some((format, Instant::now())));
+        // A reply may arrive after its sender was removed.
+        known.peers.entry(peer).and_modify(|report| *report = Some((format, Instant::now())));
         known.founding = known.founding.min(format);
     }
 

@@ -10,20 +10,22 @@
 
 mod applying;
 mod leading;
+mod splitting;
 mod view;
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     future::Future,
     mem,
     pin::Pin,
-    sync::{Arc, Mutex, MutexGuard, OnceLock},
+    sync::{Arc, Mutex, MutexGuard, OnceLock, atomic::AtomicU64},
     task::{Context, Poll},
 };
 
 use bytes::Bytes;
 use tokio::{
     sync::{oneshot, watch},
+    task::AbortHandle,
     time::{Duration, Instant},
 };
 
@@ -108,6 +110,8 @@ struct Queue<M: Machine> {
     applied: LogPosition,
     halted: Option<Halted>,
     handing_over: bool,
+    /// Whether this leader has a split in flight.
+    is_splitting: bool,
 }
 
 impl<M: Machine> Queue<M> {
@@ -142,6 +146,12 @@ pub(super) struct RaftGroup<M: Machine> {
     pub(super) signals: BTreeMap<CellId, Signals<M::Effect>>,
     leadership: watch::Sender<Leadership>,
     readers: Mutex<Readers>,
+    /// The groups that this replica's log notes as created by its splits.
+    noted_splits: Mutex<BTreeSet<CellId>>,
+    /// The host's tasks that serve only this replica.
+    tasks: Mutex<Vec<AbortHandle>>,
+    /// Items applied since the start.
+    pub items: AtomicU64,
 }
 
 /// A pending command. Resolves to its verdict once it is committed and applied locally.
@@ -191,10 +201,14 @@ impl<M: Machine> RaftGroup<M> {
                 applied: LogPosition::default(),
                 halted: None,
                 handing_over: false,
+                is_splitting: false,
             }),
             signals,
             leadership: watch::Sender::new(Leadership::default()),
             readers: Mutex::default(),
+            noted_splits: Mutex::default(),
+            tasks: Mutex::default(),
+            items: AtomicU64::new(0),
         }
     }
 
@@ -219,8 +233,28 @@ impl<M: Machine> RaftGroup<M> {
         self.id
     }
 
+    /// The cells that have not split off.
     pub fn cells(&self) -> impl Iterator<Item = CellId> {
-        self.signals.keys().copied()
+        self.signals.iter().filter(|(_, signals)| !signals.has_left()).map(|(cell, _)| *cell)
+    }
+
+    /// Whether the latest membership that this replica knows lists it as a voter.
+    pub fn is_voter(&self) -> bool {
+        self.engine().is_some_and(|engine| engine.members().voters().contains(&self.raft_id))
+    }
+
+    /// Has the task end with this replica.
+    pub fn own_task(&self, task: AbortHandle) {
+        self.tasks.lock().expect("no code that holds this lock panics").push(task);
+    }
+
+    /// Stops the replica's tasks and its consensus for good.
+    pub async fn retire(&self) {
+        self.tasks.lock().expect("no code that holds this lock panics").drain(..).for_each(|task| task.abort());
+        if let Some(engine) = self.engine() {
+            engine.stop().await;
+        }
+        self.stopped();
     }
 
     /// Whether this node leads the group and currently accepts proposals.
@@ -258,6 +292,9 @@ impl<M: Machine> RaftGroup<M> {
             let leader = q.leader.map(RaftId::node).filter(|leader| *leader != self.raft_id.node());
             return Err(ProposeError::NotLeader { leader });
         }
+        if self.signals[&cell].is_leaving() {
+            return Err(ProposeError::NotLeader { leader: None });
+        }
         if self.lacks_quorum(&q) {
             reached!("lead.alone");
             return Err(ProposeError::NotLeader { leader: None });
@@ -291,7 +328,7 @@ impl<M: Machine> RaftGroup<M> {
         loop {
             {
                 let q = self.queue();
-                if !q.leading.ready {
+                if !q.leading.ready || self.signals[&from].has_left() {
                     return false;
                 }
                 // Acknowledgements in an in-flight round have already left `q.acks`.
@@ -334,7 +371,8 @@ impl<M: Machine> RaftGroup<M> {
                 if q.leading.ready && !q.ticking {
                     let queued = q.waiting.len();
                     self.shared.read(|cells| {
-                        let due = cells.deadlines().filter(|(_, due)| *due <= now);
+                        let due =
+                            cells.deadlines().filter(|(cell, due)| *due <= now && !self.signals[cell].is_leaving());
                         q.waiting.extend(due.map(|(cell, _)| (cell, Item::Tick, Waiter::None)));
                     });
                     q.ticking = q.waiting.len() > queued;
@@ -369,6 +407,7 @@ impl<M: Machine> RaftGroup<M> {
         if !q.leading.ready || !self.may_begin(&q) {
             return None;
         }
+        q.acks.retain(|(cell, _), _| !self.signals[cell].is_leaving());
         let acks_alone = q.acks_due && !q.acks.is_empty();
         if q.waiting.is_empty() && !acks_alone {
             return None;

@@ -24,6 +24,7 @@ use crate::{
     reached,
     seam::Transport,
     seldom, timer,
+    topology::NodeState,
 };
 
 /// Maximum lag of a transfer target, in entries.
@@ -60,7 +61,8 @@ impl<M: Machine> Host<M> {
 
     /// Whether this node declines leadership.
     pub(super) fn declines(&self) -> bool {
-        self.is_draining() || self.disk_is_full() || self.is_starved() || self.batcher.clocks.ahead().is_some()
+        let is_leaving = self.is_draining() || self.state() != NodeState::Active;
+        is_leaving || self.disk_is_full() || self.is_starved() || self.batcher.clocks.ahead().is_some()
     }
 
     /// Whether this node should transfer all its cells. Another leader may have the disk space to accept new orders,
@@ -77,7 +79,8 @@ impl<M: Machine> Host<M> {
     /// Whether a cell with a local replica has been leaderless for `longer_than`, with too few voters connected to
     /// elect a leader.
     pub fn is_cut_off(&self, cell: CellId, longer_than: Duration) -> bool {
-        let Some(engine) = self.live_cell(cell).and_then(|group| group.engine()) else { return false };
+        let group = self.live_replica(cell);
+        let Some(engine) = group.as_ref().and_then(|group| group.engine()) else { return false };
         let members = engine.members();
         let connected = |id: &RaftId| id.node() == self.world.node || self.world.net.connected(id.node());
         let can_vote = members.voters().into_iter().filter(connected).collect();
@@ -118,9 +121,10 @@ pub(super) enum StartMode {
 }
 
 impl StartMode {
-    pub fn of(start_state: &StartState) -> Self {
+    /// A group that split off is never founded: it gets its first state from its parent or its leader.
+    pub fn of(start_state: &StartState, is_founding_group: bool) -> Self {
         match start_state.incarnation {
-            0 if start_state.may_be_founded() => Self::New,
+            0 if is_founding_group && start_state.may_be_founded() => Self::New,
             0 => Self::Recovered,
             _ => Self::Rebuilt(start_state.lost.clone()),
         }
@@ -128,28 +132,32 @@ impl StartMode {
 }
 
 pub(super) fn spawn<M: Machine>(host: &Arc<Host<M>>, start_modes: BTreeMap<CellId, StartMode>) {
-    let origin = Instant::now();
     for (cell, start_mode) in start_modes {
-        let Some(group) = host.groups.get(&cell) else { continue };
-        host.spawn(follow(Arc::downgrade(host), group.clone()));
-        host.spawn(beat(group.clone(), origin, host.config.heartbeat, host.world.net.clone()));
-        host.spawn(purge(group.clone()));
-        match start_mode {
-            StartMode::Recovered => {}
-            StartMode::New => {
-                let rank = host.placement[&cell].iter().take_while(|node| **node != host.world.node).count();
-                host.spawn(found(group.clone(), rank as u32, host.config.election.1));
-            }
-            StartMode::Rebuilt(why) => {
-                if let Some(why) = why {
-                    host.rejoins.lost(cell, group.raft_id, why);
-                }
-                host.spawn(rejoin::ask(Arc::downgrade(host), group.clone()));
-            }
-        }
+        spawn_for_group(host, cell, start_mode);
     }
     host.spawn(rebalance(Arc::downgrade(host)));
     host.spawn(rejoin::ask_when_leaderless(Arc::downgrade(host)));
+}
+
+pub(super) fn spawn_for_group<M: Machine>(host: &Arc<Host<M>>, cell: CellId, start_mode: StartMode) {
+    let Some(group) = host.local().groups.get(&cell).cloned() else { return };
+    let origin = *host.beat_origin.get_or_init(Instant::now);
+    group.own_task(host.spawn(follow(Arc::downgrade(host), group.clone())));
+    group.own_task(host.spawn(beat(group.clone(), origin, host.config.heartbeat, host.world.net.clone())));
+    group.own_task(host.spawn(purge(group.clone())));
+    match start_mode {
+        StartMode::Recovered => {}
+        StartMode::New => {
+            let rank = host.placement[&cell].iter().take_while(|node| **node != host.world.node).count();
+            group.own_task(host.spawn(found(group.clone(), rank as u32, host.config.election.1)));
+        }
+        StartMode::Rebuilt(why) => {
+            if let Some(why) = why {
+                host.rejoins.lost(cell, group.raft_id, why);
+            }
+            group.own_task(host.spawn(rejoin::ask(Arc::downgrade(host), group.clone())));
+        }
+    }
 }
 
 async fn follow<M: Machine>(host: Weak<Host<M>>, group: Arc<RaftGroup<M>>) {
@@ -200,7 +208,7 @@ fn may_lead<M: Machine>(host: &Host<M>, node: NodeId) -> bool {
 
 /// The transfer target: the first voter in `preferred` that is eligible and has nearly caught up. A slow one is chosen
 /// only as a last resort.
-fn successor<'a, M: Machine>(
+pub(super) fn successor<'a, M: Machine>(
     host: &Host<M>,
     engine: &Engine,
     preferred: impl IntoIterator<Item = &'a NodeId>,
@@ -227,7 +235,7 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
         if host.is_draining() {
             return;
         }
-        if host.is_unfit() && host.groups.values().any(|group| group.is_leader()) {
+        if host.is_unfit() && host.local().groups.values().any(|group| group.is_leader()) {
             reached!("lead.given_up_on_a_full_disk", host.disk_is_full());
             reached!("lead.given_up_when_starved", host.is_starved());
             retire(&host).await;
@@ -257,8 +265,8 @@ async fn rebalance<M: Machine>(host: Weak<Host<M>>) {
             }
             yield_to_better_connected(&host).await;
         }
-        for group in host.groups.values().filter(|group| group.is_leader()) {
-            let (Some(engine), Some(replicas)) = (group.engine(), host.placement.get(&group.id())) else { continue };
+        for group in host.local().groups.values().filter(|group| group.is_leader()) {
+            let (Some(engine), replicas) = (group.engine(), host.replicas_of(group.id())) else { continue };
             let mut better = replicas.iter().position(|node| *node == host.world.node).unwrap_or(replicas.len());
             if seldom!("lead.given_away") {
                 better = replicas.len();
@@ -293,9 +301,10 @@ async fn leave_poor_disk<M: Machine>(host: &Host<M>) {
 /// The transfers run concurrently: each takes a round trip and two syncs, a lost one takes seconds, and a node may lead
 /// hundreds of cells.
 async fn hand_over_all<M: Machine>(host: &Host<M>, is_better: impl Fn(NodeId) -> bool) -> usize {
+    let local = host.local();
     let mut hand_overs = Vec::new();
-    for group in host.groups.values().filter(|group| group.leadership().leading) {
-        let (Some(engine), Some(replicas)) = (group.engine(), host.placement.get(&group.id())) else { continue };
+    for group in local.groups.values().filter(|group| group.leadership().leading) {
+        let (Some(engine), replicas) = (group.engine(), host.replicas_of(group.id())) else { continue };
         match successor(host, engine, replicas.iter().filter(|node| is_better(**node))) {
             Some(to) => hand_overs.push(hand_over(host, group, to)),
             None => tracing::debug!(cell = %group.id(), "no replica can take over leadership"),
@@ -305,7 +314,7 @@ async fn hand_over_all<M: Machine>(host: &Host<M>, is_better: impl Fn(NodeId) ->
 }
 
 /// Transfers one cell and waits until this node stops leading it. Resumes leading on timeout.
-async fn hand_over<M: Machine>(host: &Host<M>, group: &RaftGroup<M>, to: RaftId) {
+pub(super) async fn hand_over<M: Machine>(host: &Host<M>, group: &RaftGroup<M>, to: RaftId) {
     let mut leadership = group.on_leadership();
     if seldom!("lead.hand_over_lost") {
         tracing::info!(cell = %group.id(), "a hand-over is lost");
@@ -336,14 +345,14 @@ async fn retire<M: Machine>(host: &Host<M>) {
 /// Whether this node leads the cell and an eligible peer has a replica, caught up or not.
 fn may_find_successor<M: Machine>(host: &Host<M>, group: &RaftGroup<M>) -> bool {
     let leading = group.leadership().leading;
-    leading && host.placement.get(&group.id()).into_iter().flatten().any(|node| may_lead(host, *node))
+    leading && host.replicas_of(group.id()).iter().any(|node| may_lead(host, *node))
 }
 
 /// Transfers all cells and waits for in-flight proposals. It retries because a successor may still be catching up, and
 /// an election may return a transferred cell.
 pub(super) async fn drain<M: Machine>(host: &Host<M>) {
     retire(host).await;
-    while host.groups.values().any(|group| !group.is_idle() || may_find_successor(host, group)) {
+    while host.local().groups.values().any(|group| !group.is_idle() || may_find_successor(host, group)) {
         timer::sleep(DRAIN_RETRY).await;
         retire(host).await;
     }
@@ -354,8 +363,9 @@ pub(super) async fn drain<M: Machine>(host: &Host<M>) {
 pub(super) fn report_kept<M: Machine>(host: &Host<M>) {
     let stays =
         |node: &NodeId| *node != host.world.node && host.world.net.connected(*node) && !host.is_declining(*node);
-    let led = host.groups.values().filter(|group| group.leadership().leading);
-    let kept = led.filter(|group| host.placement.get(&group.id()).into_iter().flatten().any(stays)).count();
+    let local = host.local();
+    let led = local.groups.values().filter(|group| group.leadership().leading);
+    let kept = led.filter(|group| host.replicas_of(group.id()).iter().any(stays)).count();
     if kept > 0 {
         tracing::warn!(cells = kept, "leadership was not handed over; these cells pause until they elect a leader");
     }

@@ -9,6 +9,7 @@ use crate::{
     ids::{CellId, NodeId},
     machine::Machine,
     reached,
+    topology::NodeState,
 };
 
 impl<M: Machine> Host<M> {
@@ -18,13 +19,14 @@ impl<M: Machine> Host<M> {
 
     /// The presumed leader of the cell. `None` during an election.
     pub fn leader_of(&self, cell: CellId) -> Option<NodeId> {
-        let cell = self.grouping.group_of(cell);
-        match self.live_cell(cell) {
+        match self.live_replica(cell) {
             Some(group) if group.raft_id().incarnation() == 0 => group.leader(),
-            Some(group) => self.rejoins.leader(cell).filter(|_| !group.is_led()).or_else(|| group.leader()),
+            Some(group) => self.rejoins.leader(group.group()).filter(|_| !group.is_led()).or_else(|| group.leader()),
             None => {
-                let hinted = self.hints().get(&cell).copied();
-                let replicas = self.placement.get(&cell).into_iter().flatten().copied();
+                let view = self.view();
+                let replicas = view.replicas_of(cell).iter().copied();
+                let hinted = self.hints().get(&view.group_of(cell)).copied();
+                let hinted = hinted.filter(|node| view.topology.state_of(*node) != Some(NodeState::Removed));
                 // Prefer a connected node, which can at least redirect to the current leader.
                 let mut known = hinted.into_iter().chain(replicas).filter(|node| *node != self.world.node);
                 let there = |node: &NodeId| self.world.net.connected(*node);
@@ -35,17 +37,18 @@ impl<M: Machine> Host<M> {
 
     /// Records a leader reported by a peer. Used for cells without a live local replica.
     pub fn hint_leader(&self, cell: CellId, leader: NodeId) {
-        self.hints().insert(self.grouping.group_of(cell), leader);
+        let group = self.group_of(cell);
+        self.hints().insert(group, leader);
         self.moves.send_replace(());
     }
 
     /// Reports that `asked`, the presumed leader, neither leads the cell nor knows its leader, perhaps because it is
     /// partitioned. Without a live local replica, the hint advances to the next connected replica.
     pub fn doubt_leader(&self, cell: CellId, asked: NodeId) {
-        if self.live_cell(cell).is_some() || self.leader_of(cell) != Some(asked) {
+        if self.live_replica(cell).is_some() || self.leader_of(cell) != Some(asked) {
             return;
         }
-        let Some(replicas) = self.placement.get(&cell) else { return };
+        let replicas = self.replicas_of(cell);
         let behind = replicas.iter().position(|node| *node == asked).map_or(0, |at| at + 1);
         let mut others = replicas[behind..].iter().chain(&replicas[..behind]).copied();
         let next = others.find(|node| ![self.world.node, asked].contains(node) && self.world.net.connected(*node));

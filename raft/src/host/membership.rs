@@ -4,4 +4,5 @@
 //! leader replace the old id with the new one.
 
 pub(super) mod incarnation;
+pub(super) mod notes;
 pub(super) mod rejoin;

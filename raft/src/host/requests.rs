@@ -58,6 +58,11 @@ impl Drop for Replier {
     }
 }
 
+/// Tells the sender of any kind of request that it was not executed.
+pub(super) fn refuse(mesh: &Mesh, incoming: &Incoming) {
+    mesh.reply(incoming.reply, |body| body.extend((incoming.kind == Kind::Request).then_some(REFUSED)));
+}
+
 #[derive(Default)]
 pub(super) struct Requests(OnceLock<Handler>);
 

@@ -58,12 +58,13 @@ pub(super) async fn run<M: Machine>(host: Weak<Host<M>>, batcher: Arc<Batcher>) 
             let now = Instant::now();
             if !held.is_empty() && (now >= next_round || marks.joins_round) {
                 idle = false;
-                let in_flight = host.groups.values().map(|group| group.in_flight()).sum();
+                let local = host.local();
+                let in_flight = local.groups.values().map(|group| group.in_flight()).sum();
                 let linger = batcher.linger(in_flight);
                 (next_round, next_if_delivered) = (now + linger, now + linger / 2);
                 next_if_joined = now + linger / 4;
                 for id in mem::take(&mut held) {
-                    if let Some(group) = host.groups.get(&id) {
+                    if let Some(group) = local.groups.get(&id) {
                         group.propose_rounds().await;
                     }
                 }

@@ -15,7 +15,7 @@ pub(super) async fn scrub<M: Machine>(host: Weak<Host<M>>) {
         let Some(host) = host.upgrade() else { return };
         // `compact` later clears out the entries that pin a corrupt segment.
         host.wal.scrub().await;
-        for (cell, group) in &host.groups {
+        for (cell, group) in &host.local().groups {
             match (host.snapshots.scrub(cell.0).await, group.engine().filter(|_| !group.is_halted())) {
                 (Ok(()), _) => {}
                 (Err(damage @ SnapshotError::Damaged { .. }), Some(engine)) => {

@@ -69,11 +69,11 @@ impl<M: Machine> Host<M> {
     /// A closed volume's hash, and its bytes if they are in memory.
     fn look_up(&self, cell: CellId, volume: u32) -> Option<(VolumeHash, Option<Bytes>)> {
         let find = |history: &History| Some((history.hash(volume)?, history.volume(volume).cloned()));
-        self.cell(cell)?.read(|replica| replica.histories().into_iter().find_map(find))
+        self.local().held.get(&cell)?.read(|replica| replica.histories().into_iter().find_map(find))
     }
 
     async fn fetch(&self, cell: CellId, volume: u32, expected: &VolumeHash) -> Option<Bytes> {
-        let peers = self.placement.get(&cell)?.iter().copied().filter(|node| *node != self.world.node);
+        let peers = self.replicas_of(cell).into_iter().filter(|node| *node != self.world.node);
         for node in self.fetch_latencies.quickest_first(peers.collect()) {
             let asked = Instant::now();
             let call = self.mesh.call(node, Kind::Volume, cell.0, |to| {
@@ -137,13 +137,16 @@ impl<M: Machine> Host<M> {
             }
             (volume < history.closed()).then_some(volume)
         };
-        self.cell(cell)?.read(|replica| replica.histories().into_iter().find_map(missing))
+        self.local().held.get(&cell)?.read(|replica| replica.histories().into_iter().find_map(missing))
     }
 
     /// Deletes the files of trimmed journal volumes. The trim is committed, so a restart applies it again.
     async fn delete_trimmed(&self, cell: CellId) {
-        let oldest =
-            self.cell(cell).and_then(|group| group.read(|replica| Some(replica.machine().journal()?.history().first)));
+        let oldest = self
+            .local()
+            .held
+            .get(&cell)
+            .and_then(|group| group.read(|replica| Some(replica.machine().journal()?.history().first)));
         if let Some(oldest) = oldest
             && let Err(error) = self.archive.trim(cell.0, oldest).await
         {
@@ -179,7 +182,7 @@ pub(super) async fn fetch_missing<M: Machine>(host: Weak<Host<M>>) {
     loop {
         timer::sleep(CHECK_INTERVAL).await;
         let Some(host) = host.upgrade() else { return };
-        for cell in host.cells.keys() {
+        for cell in host.local().held.keys() {
             host.delete_trimmed(*cell).await;
             let first = next.remove(cell).unwrap_or(0);
             if let Some(failed) = host.fetch_from(*cell, first).await {
@@ -200,7 +203,7 @@ pub(super) async fn scrub_volumes<M: Machine>(host: Weak<Host<M>>) {
             began = Instant::now();
             next.clear();
         }
-        for (cell, group) in &host.cells {
+        for (cell, group) in &host.local().held {
             let ranges: Vec<_> = group
                 .read(|replica| replica.histories().iter().map(|history| (history.first, history.closed())).collect());
             for (history, (first, closed)) in ranges.into_iter().enumerate() {

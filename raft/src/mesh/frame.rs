@@ -31,6 +31,8 @@ pub(crate) enum Kind {
     Time = 9,
     /// A closed volume of a cell's history, for a replica that lacks it.
     Volume = 10,
+    /// Reads or changes the topology, or polls a node. Sent only once every node knows this kind.
+    Cluster = 11,
 }
 
 impl Kind {
@@ -46,6 +48,7 @@ impl Kind {
             8 => Kind::Join,
             9 => Kind::Time,
             10 => Kind::Volume,
+            11 => Kind::Cluster,
             _ => return None,
         })
     }
@@ -56,7 +59,7 @@ impl Kind {
             Kind::Append | Kind::Vote | Kind::PreVote | Kind::Transfer | Kind::Deliver | Kind::Join | Kind::Time => {
                 Class::Raft
             }
-            Kind::Request => Class::Request,
+            Kind::Request | Kind::Cluster => Class::Request,
             Kind::SnapshotChunk | Kind::Volume => Class::Bulk,
         }
     }

@@ -44,6 +44,7 @@ impl Clock for TokioClock {
 pub struct NodeClock {
     right: Arc<TokioClock>,
     pub ahead_ms: AtomicU64,
+    pub busy_ns: AtomicU64,
 }
 
 impl Clock for NodeClock {
@@ -53,6 +54,10 @@ impl Clock for NodeClock {
 
     fn monotonic_ns(&self) -> u64 {
         self.right.monotonic_ns()
+    }
+
+    fn busy_ns(&self) -> u64 {
+        self.busy_ns.load(Ordering::Relaxed)
     }
 }
 
@@ -305,8 +310,10 @@ impl Cluster {
     pub fn world(&mut self, node: NodeId) -> World {
         self.boots += 1;
         let right = self.clock.clone();
-        let clock =
-            self.clocks.entry(node).or_insert_with(|| Arc::new(NodeClock { right, ahead_ms: AtomicU64::new(0) }));
+        let clock = self
+            .clocks
+            .entry(node)
+            .or_insert_with(|| Arc::new(NodeClock { right, ahead_ms: 0.into(), busy_ns: 0.into() }));
         let clock = clock.clone();
         let disk = self.disks.entry(node).or_insert_with(|| MemDisk::new(u64::from(node.0))).boot();
         World {

@@ -1,6 +1,14 @@
 //! Passes the results of applied entries to waiters, subscribers and the outbox.
 
-use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    mem,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 use tokio::sync::{broadcast, watch};
 
@@ -23,12 +31,26 @@ pub(in crate::host) struct Signals<E> {
     pub receipts: watch::Sender<()>,
     /// Changes whenever the applied state does.
     pub progress: watch::Sender<()>,
+    /// Whether this leader has proposed to split the cell off.
+    pub leaves: AtomicBool,
+    /// Whether the cell has split off, or the whole replica has been removed.
+    pub has_left: AtomicBool,
+    /// Each handle to the cell holds a clone.
+    pub readers: Arc<()>,
 }
 
 impl<E> Signals<E> {
     pub fn new(effects_kept: usize) -> Self {
-        let (receipts, progress) = Default::default();
-        Self { effects: broadcast::Sender::new(effects_kept), receipts, progress }
+        let (receipts, progress, leaves, has_left, readers) = Default::default();
+        Self { effects: broadcast::Sender::new(effects_kept), receipts, progress, leaves, has_left, readers }
+    }
+
+    pub fn has_left(&self) -> bool {
+        self.has_left.load(Relaxed)
+    }
+
+    pub fn is_leaving(&self) -> bool {
+        self.has_left() || self.leaves.load(Relaxed)
     }
 }
 
@@ -47,7 +69,8 @@ impl<M: Machine> RaftGroup<M> {
             });
             effects.append(&mut applied.effects);
             if is_leading && !applied.sent_to.is_empty() {
-                let outside = applied.sent_to.into_iter().filter(|to| !self.signals.contains_key(to));
+                let outside =
+                    applied.sent_to.into_iter().filter(|to| self.signals.get(to).is_none_or(Signals::has_left));
                 self.batcher.mark_streams(cell, outside);
             }
         }
@@ -62,6 +85,7 @@ impl<M: Machine> RaftGroup<M> {
 
 impl<M: Machine> Watcher<M> for RaftGroup<M> {
     fn applied(&self, at: LogPosition, mut steps: Steps<M>, next_deadline: Option<Stamp>) {
+        self.items.fetch_add(steps.iter().map(|(_, applied)| applied.outcomes.len() as u64).sum(), Relaxed);
         let mut waiters = Vec::new();
         let mut q = self.queue();
         q.applied = at;
@@ -89,7 +113,13 @@ impl<M: Machine> Watcher<M> for RaftGroup<M> {
         self.publish(at.index, steps, is_leading);
     }
 
+    fn split(&self) {
+        self.note_departures();
+        self.end_split(&mut self.queue());
+    }
+
     fn restored(&self, at: LogPosition) {
+        self.note_departures();
         let next_deadline = self.shared.read(CellSet::next_deadline);
         let mut q = self.queue();
         let missed = at.index.saturating_sub(q.applied.index);

@@ -43,6 +43,7 @@ impl<M: Machine> RaftGroup<M> {
                 reached!("lead.lost_with_rounds_under_way", !q.in_flight.is_empty());
                 q.leading = Leading { term, ready: false };
                 q.handing_over = false;
+                self.end_split(&mut q);
                 q.ticking = false;
                 q.acks.clear();
                 unknown.extend(mem::take(&mut q.in_flight).into_values().flat_map(|round| round.waiters));

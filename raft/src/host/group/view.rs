@@ -86,6 +86,11 @@ impl<M: Machine> RaftGroup<M> {
         self.engine().is_some_and(Engine::is_led)
     }
 
+    /// The index of the last applied entry.
+    pub fn applied(&self) -> u64 {
+        self.shared.applied().index
+    }
+
     pub fn status(&self, cell: CellId) -> CellStatus {
         let outbox = self.read(cell, |replica| replica.outbox_depths().map(|(to, depth, _)| (to, depth)).collect());
         let applied = self.shared.applied();

@@ -15,6 +15,8 @@
 //! whatever the latency. Only these bounds are used, so a slow network never looks like skew. The request also says
 //! whether its sender declines leadership.
 //!
+//! Only the clocks of nodes that vote in some group count, so a newcomer cannot stop the node that admits it.
+//!
 //! A node can start with any clock and be elected before its first poll, so it stamps no entry until a peer has
 //! replied.
 
@@ -152,9 +154,10 @@ impl Clocks {
     ///
     /// With an even number of peers the lower median is used, so one skewed peer cannot make this node look fast or
     /// slow.
-    fn evaluate(&self, offset: i64) -> bool {
+    fn evaluate(&self, offset: i64, counts: impl Fn(NodeId) -> bool) -> bool {
         let peers = self.peers.lock().expect("no code that holds this lock panics");
-        let known = peers.values().copied().filter(|b| b.at.elapsed() < TIE_BREAKER_TTL);
+        let known =
+            peers.iter().filter(|(peer, b)| counts(**peer) && b.at.elapsed() < TIE_BREAKER_TTL).map(|(_, b)| *b);
         let (fresh, old): (Vec<Bounds>, Vec<Bounds>) = known.partition(|b| b.at.elapsed() < self.stale);
         drop(peers);
         let mut monotonic_skew: Vec<i64> = fresh.iter().map(|b| b.ahead - b.offset).collect();
@@ -180,6 +183,13 @@ impl Clocks {
         was_ahead || (unheard && !self.unheard())
     }
 
+    /// Forgets the estimates, when no peer votes. Returns whether stamping was blocked until now.
+    fn stand_alone(&self) -> bool {
+        self.behind.store(0, Ordering::Relaxed);
+        let was_unheard = self.monotonic_skew.swap(ALONE, Ordering::Relaxed) == UNHEARD;
+        self.ahead.swap(0, Ordering::Relaxed) > 0 || was_unheard
+    }
+
     /// Milliseconds by which a clock with this offset is ahead of the peers' median, if that is more than is tolerated.
     fn too_far(&self, offset: i64) -> Option<u64> {
         let ahead = self.monotonic_skew.load(Ordering::Relaxed).saturating_add(offset);
@@ -199,7 +209,7 @@ impl<M: Machine> Host<M> {
     /// The most milliseconds by which a locally led cell's time is ahead of this node's clock. That cell's time stays
     /// frozen for as long. `None` within the tolerance, or if the clock is [behind its peers'](Self::clock_behind_ms).
     pub fn cells_ahead_ms(&self) -> Option<u64> {
-        let led = self.cells().filter(|group| group.is_leader());
+        let led = self.replicas().filter(|group| group.is_leader());
         let latest = led.map(|group| group.read(Replica::stamp)).max()?;
         let ahead = latest.saturating_sub(self.world.clock.now_ms());
         (ahead > MAX_BEHIND_MS.unsigned_abs() && self.clock_behind_ms().is_none()).then_some(ahead)
@@ -247,7 +257,10 @@ pub(in crate::host) async fn watch<M: Machine>(host: Weak<Host<M>>) {
         poll_peers(&host, poll_timeout(&host.config)).await;
         host.batcher.formats.evaluate();
         // `stamp` may have detected skew since the last poll and deferred a round.
-        let deferred = host.batcher.clocks.evaluate(offset(&*host.world.clock));
+        let deferred = match &host.view().voting[..] {
+            [] => host.batcher.clocks.stand_alone(),
+            voting => host.batcher.clocks.evaluate(offset(&*host.world.clock), |peer| voting.contains(&peer)),
+        };
         let ahead = host.batcher.clocks.ahead();
         match ahead {
             Some(ms) if !was_ahead => tracing::error!(
@@ -258,7 +271,7 @@ pub(in crate::host) async fn watch<M: Machine>(host: Weak<Host<M>>) {
                 if was_ahead {
                     tracing::info!("this node's clock is right again");
                 }
-                for group in host.groups.values() {
+                for group in host.local().groups.values() {
                     group.resume_deferred();
                 }
             }
@@ -301,7 +314,7 @@ pub(in crate::host) async fn announce<M: Machine>(host: &Host<M>) {
 }
 
 async fn poll_peers<M: Machine>(host: &Host<M>, poll_timeout: Duration) {
-    join_all(host.peers().map(|peer| poll_peer(host, peer, poll_timeout))).await;
+    join_all(host.view().storage.iter().map(|peer| poll_peer(host, *peer, poll_timeout))).await;
 }
 
 /// The timeout of a poll. It exceeds the leader lease: a leader whose replies arrive within the lease never suspends
@@ -366,21 +379,21 @@ mod tests {
         // The apparent skew of 600 ms could be latency.
         clocks.learn(NodeId(2), 10_000, 9_500, 10_700, 0);
         clocks.learn(NodeId(3), 10_000, 10_000, 10_001, 0);
-        clocks.evaluate(0);
+        clocks.evaluate(0, |_| true);
         assert_eq!(clocks.ahead(), None);
         // Ahead of only one of two peers, which may itself be behind.
         clocks.learn(NodeId(2), 10_000, 2_000, 10_001, 0);
-        clocks.evaluate(0);
+        clocks.evaluate(0, |_| true);
         assert_eq!(clocks.ahead(), None);
         // Ahead of both: by at least the smaller of the two.
         clocks.learn(NodeId(3), 10_000, 9_400, 10_001, 0);
-        clocks.evaluate(0);
+        clocks.evaluate(0, |_| true);
         assert_eq!(clocks.ahead(), Some(600));
         // With no peer reachable, the estimate holds until the clock is stepped.
         tokio::time::advance(MIN_STALE_AFTER * 2).await;
-        clocks.evaluate(0);
+        clocks.evaluate(0, |_| true);
         assert_eq!(clocks.ahead(), Some(600));
-        clocks.evaluate(-600);
+        clocks.evaluate(-600, |_| true);
         assert_eq!(clocks.ahead(), None);
     }
 
@@ -388,12 +401,12 @@ mod tests {
     async fn nothing_is_stamped_until_a_peer_has_been_heard() {
         let clocks = Clocks::new(true, MIN_STALE_AFTER);
         assert_eq!(clocks.stamp(&FrozenClock), None);
-        assert!(!clocks.evaluate(0), "still no sample");
+        assert!(!clocks.evaluate(0, |_| true), "still no sample");
         clocks.learn(NodeId(2), 10_000, 10_000, 10_001, 0);
-        assert!(clocks.evaluate(0), "deferred work must resume");
+        assert!(clocks.evaluate(0, |_| true), "deferred work must resume");
         assert_eq!(clocks.stamp(&FrozenClock), Some(0));
         tokio::time::advance(MIN_STALE_AFTER * 2).await;
-        assert!(!clocks.evaluate(0));
+        assert!(!clocks.evaluate(0, |_| true));
         assert_eq!(clocks.stamp(&FrozenClock), Some(0), "a peer that is lost later is no reason to stop");
         assert_eq!(
             Clocks::new(false, MIN_STALE_AFTER).stamp(&FrozenClock),
@@ -416,24 +429,24 @@ mod tests {
     async fn a_clock_is_behind_only_if_several_peers_agree() {
         let clocks = Clocks::new(true, MIN_STALE_AFTER);
         clocks.learn(NodeId(2), 10_000, 15_001, 10_001, 0);
-        clocks.evaluate(0);
+        clocks.evaluate(0, |_| true);
         assert_eq!(clocks.behind(), None, "that one may be fast");
         clocks.learn(NodeId(3), 10_000, 10_000, 10_001, 0);
-        clocks.evaluate(0);
+        clocks.evaluate(0, |_| true);
         assert_eq!(clocks.behind(), None, "it is");
         clocks.learn(NodeId(3), 10_000, 14_001, 10_001, 0);
-        clocks.evaluate(0);
+        clocks.evaluate(0, |_| true);
         assert_eq!(clocks.behind(), Some(4_000));
         assert!(clocks.is_acceptable(NodeId(3), false), "it is ahead of this one only");
         assert!(!clocks.is_acceptable(NodeId(2), false), "it is ahead of both");
         // One peer is lost, and the other still shows the skew.
         tokio::time::advance(MIN_STALE_AFTER * 2).await;
         clocks.learn(NodeId(2), 16_000, 21_001, 16_001, 0);
-        clocks.evaluate(0);
+        clocks.evaluate(0, |_| true);
         assert_eq!(clocks.behind(), Some(4_000));
         // The clock is corrected.
         clocks.learn(NodeId(2), 21_000, 21_000, 21_001, 5_000);
-        clocks.evaluate(5_000);
+        clocks.evaluate(5_000, |_| true);
         assert_eq!(clocks.behind(), None);
     }
 
@@ -442,20 +455,20 @@ mod tests {
         let clocks = Clocks::new(true, MIN_STALE_AFTER);
         clocks.learn(NodeId(2), 10_000, 2_000, 10_001, 0);
         clocks.learn(NodeId(3), 10_000, 10_000, 10_001, 0);
-        clocks.evaluate(0);
+        clocks.evaluate(0, |_| true);
         assert!(clocks.is_acceptable(NodeId(3), false) && !clocks.is_acceptable(NodeId(2), false));
         // Only the lagging peer is left.
         tokio::time::advance(MIN_STALE_AFTER * 2).await;
         clocks.learn(NodeId(2), 16_000, 8_000, 16_001, 0);
-        clocks.evaluate(0);
+        clocks.evaluate(0, |_| true);
         assert_eq!(clocks.ahead(), None);
         assert!(!clocks.is_acceptable(NodeId(2), false), "it must not be given leadership");
-        clocks.evaluate(600);
+        clocks.evaluate(600, |_| true);
         assert_eq!(clocks.ahead(), Some(600), "this clock was set since");
         // The tie-breaker has expired, so the node with the earlier clock leads.
         tokio::time::advance(TIE_BREAKER_TTL).await;
         clocks.learn(NodeId(2), 16_000, 8_000, 16_001, 0);
-        clocks.evaluate(0);
+        clocks.evaluate(0, |_| true);
         assert_eq!(clocks.ahead(), Some(8_000));
         assert!(clocks.is_acceptable(NodeId(2), true));
     }
@@ -466,7 +479,7 @@ mod tests {
         clocks.learn(NodeId(2), 10_000, 10_000, 10_001, 7);
         // The clock is stepped, and only the other peer is still reachable.
         clocks.learn(NodeId(3), 15_000, 10_000, 15_001, 5_007);
-        clocks.evaluate(5_007);
+        clocks.evaluate(5_007, |_| true);
         assert_eq!(clocks.ahead(), Some(5_000));
     }
 }

@@ -72,9 +72,9 @@ impl Reach {
 }
 
 impl<M: Machine> Host<M> {
-    /// The other nodes of the cluster.
+    /// The other nodes that vote in some group.
     pub(in crate::host) fn peers(&self) -> impl Iterator<Item = NodeId> {
-        self.config.members.iter().map(|member| member.node).filter(|peer| *peer != self.world.node)
+        self.view().voting.clone().into_iter()
     }
 
     /// Whether the peer is connected and replies in time.

@@ -15,9 +15,9 @@
 
 use std::{collections::BTreeMap, io, time::Duration};
 
-use bytes::Bytes;
 use tokio::sync::oneshot;
 
+use super::notes::{INCARNATION, of_incarnation};
 use crate::{
     host::{SNAPSHOT_DIR, error::HostError},
     ids::CellId,
@@ -29,7 +29,6 @@ use crate::{
     wal::{Group, GroupState, Record, Recovered, Wal},
 };
 
-const NOTE: &str = "incarnation";
 /// An empty marker file, created before start-up removes the last snapshots and deleted once the log no longer needs
 /// them. After a crash in between, it shows that the snapshot directory is mounted.
 const CLEARED: &str = "cleared";
@@ -58,7 +57,7 @@ pub(in crate::host) fn unix_seconds(clock: &dyn Clock) -> u32 {
 
 /// An incarnation higher than `known`. If `known` is the current second, waits for the next, because a number ahead of
 /// the clock could be chosen again after a wipe. Does not wait for a clock that was set back.
-async fn later_than(known: u32, clock: &dyn Clock) -> u32 {
+pub(in crate::host) async fn later_than(known: u32, clock: &dyn Clock) -> u32 {
     if unix_seconds(clock) == known {
         // The extra 200 ms allow for drift between the timer and the wall clock.
         timer::sleep(Duration::from_millis(1_200 - clock.now_ms() % 1_000)).await;
@@ -196,12 +195,11 @@ async fn write(wal: &Wal, notes: Vec<(u16, bool, Option<u32>)>) -> Result<(), Ho
         }
         if let Some(incarnation) = incarnation {
             let (tx, rx) = oneshot::channel();
-            let value = Bytes::copy_from_slice(&incarnation.to_le_bytes());
             let done = Box::new(move |result: io::Result<()>| {
                 // The receiver is gone if start-up was aborted.
                 let _ = tx.send(result);
             });
-            wal.submit(group, Record::Note { key: NOTE.into(), value }, Some(done));
+            wal.submit(group, of_incarnation(incarnation), Some(done));
             durable.push(rx);
         }
     }
@@ -213,7 +211,7 @@ async fn write(wal: &Wal, notes: Vec<(u16, bool, Option<u32>)>) -> Result<(), Ho
 }
 
 fn noted(state: &GroupState) -> Result<u32, ()> {
-    match state.notes.get(NOTE) {
+    match state.notes.get(INCARNATION) {
         Some(value) => value[..].try_into().map(u32::from_le_bytes).map_err(|_| ()),
         None => Ok(0),
     }

@@ -119,6 +119,12 @@ impl Rejoins {
         }
     }
 
+    /// Drops what is known about a local replica that has been removed.
+    pub fn forget(&self, cell: CellId) {
+        self.lock().leaders.remove(&cell);
+        self.done(cell);
+    }
+
     fn done(&self, cell: CellId) {
         self.lock().here.remove(&cell);
     }
@@ -178,23 +184,24 @@ impl<M: Machine> Host<M> {
             None => (*cell, known.stage.clone()),
         };
         let mut notices: BTreeMap<CellId, String> = self.rejoins.lock().here.iter().map(notice).collect();
-        for (cell, group) in &self.groups {
+        let (local, view) = (self.local(), self.view());
+        for (cell, group) in &local.groups {
             let voters = group.engine().map(|engine| engine.members().voters()).unwrap_or_default();
             if !voters.contains(&group.raft_id) {
                 continue;
             }
             let asking = self.rejoins.asking(*cell);
             let lost: BTreeSet<NodeId> = asking.difference(&voters).map(|id| id.node()).collect();
-            let replicas = self.placement.get(cell).map_or(0, Vec::len);
+            let replicas = view.voters_of(*cell).len();
             if replicas - lost.len().min(replicas) <= replicas / 2 {
                 notices.insert(*cell, no_quorum(*cell, &lost));
             }
         }
         for (group, notice) in notices.clone() {
-            let others = self.grouping.cells_of(group).skip(1);
+            let others = local.groups.get(&group).into_iter().flat_map(|group| group.cells().skip(1));
             notices.extend(others.map(|cell| (cell, format!("in one Raft group with {group}: {notice}"))));
         }
-        for cell in self.cells.keys() {
+        for cell in local.serving.keys() {
             if let Some(volume) = self.missing_volume(*cell) {
                 let (volume, of) = volume
                     .checked_sub(crate::journal::FIRST_VOLUME)
@@ -220,7 +227,7 @@ impl<M: Machine> Host<M> {
     }
 
     fn consider(&self, cell: CellId, join: Join) -> Reply {
-        let Some(group) = self.groups.get(&cell) else { return Reply::Follows(self.leader_of(cell)) };
+        let Some(group) = self.local().groups.get(&cell).cloned() else { return Reply::Follows(self.leader_of(cell)) };
         let Some(engine) = group.engine() else { return Reply::Follows(None) };
         let requester = join.id;
         if join.lost {
@@ -302,6 +309,13 @@ pub(in crate::host) async fn ask<M: Machine>(host: Weak<Host<M>>, group: Arc<Raf
                 tracing::warn!(%cell, %me, reason, "the change of members is not ended yet");
             }
         }
+        if !host.view().voters_of(cell).contains(&me.node()) {
+            // The leader adds a learner by itself. This loop goes on, in case the node's promotion misses this replica.
+            host.rejoins.forget(cell);
+            drop(host);
+            timer::sleep(JOIN_INTERVAL).await;
+            continue;
+        }
         // Wait out the incarnation's second, so that two wipes within it cannot join under the same id.
         if unix_seconds(&*host.world.clock) != me.incarnation() {
             let lost = !members.voters().contains(&me);
@@ -331,7 +345,7 @@ pub(in crate::host) async fn ask_when_leaderless<M: Machine>(host: Weak<Host<M>>
         timer::sleep(NO_LEADER_AFTER).await;
         let Some(host) = host.upgrade() else { return };
         let mut leaderless = BTreeMap::new();
-        for (cell, group) in &host.groups {
+        for (cell, group) in &host.local().groups {
             let Some(engine) = group.engine().filter(|engine| engine.is_leaderless(NO_LEADER_AFTER)) else { continue };
             if engine.members().voters().contains(&group.raft_id) {
                 leaderless.insert(*cell, group.raft_id);
@@ -356,7 +370,8 @@ pub(in crate::host) async fn ask_when_leaderless<M: Machine>(host: Weak<Host<M>>
 /// whether a quorum is possible.
 async fn ask_all<M: Machine>(host: &Host<M>, cell: CellId, join: Join) -> BTreeMap<NodeId, Reply> {
     let body = postcard::to_stdvec(&join).expect("plain data");
-    let others = host.placement.get(&cell).into_iter().flatten().filter(|node| **node != join.id.node());
+    let view = host.view();
+    let others = view.replicas_of(cell).iter().filter(|node| **node != join.id.node());
     let calls = others.map(|node| {
         let call = host.mesh.call(*node, Kind::Join, cell.0, |to| to.extend_from_slice(&body));
         async move {
@@ -389,7 +404,7 @@ fn notice<M: Machine>(
             Reply::Voter | Reply::Follows(_) | Reply::LostToo => {}
         }
     }
-    let replicas: BTreeSet<NodeId> = host.placement.get(&cell)?.iter().copied().collect();
+    let replicas: BTreeSet<NodeId> = host.view().voters_of(cell).iter().copied().collect();
     let lost: BTreeSet<NodeId> = replicas
         .iter()
         .copied()
