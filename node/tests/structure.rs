@@ -104,6 +104,7 @@ const LAYERS: &[Layers] = &[
         parent: "crate::shell",
         rows: &[
             &["exchange"],
+            &["attach"],
             &["auth", "query", "audit", "feed", "journal", "status"],
             &["leader"],
             &["router"],

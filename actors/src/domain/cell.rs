@@ -79,7 +79,7 @@ use super::{
     order_locator::OrderLocator,
     references::References,
     statement::{Filing, STATEMENT_LINES, Tree},
-    types::{AccountId, EventId, MarketId, OrderId, Refusal},
+    types::{AccountId, EventId, MarketId, MarketStatus, OrderId, Refusal},
     wallet::Wallets,
 };
 
@@ -495,6 +495,12 @@ impl Machine for Cell {
 
     fn restore(&self, bytes: &[u8]) -> Result<Self, String> {
         self.read(bytes)
+    }
+
+    /// A new leader starts the bet delays again.
+    fn avoids_hand_over(&self) -> bool {
+        let markets = self.market_ids().filter_map(|id| self.market(id));
+        markets.filter(|market| market.status() != MarketStatus::Closed).any(Market::in_play)
     }
 
     /// BLAKE3 of the snapshot that would be made now.

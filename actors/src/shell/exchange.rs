@@ -1,13 +1,14 @@
 //! One node's exchange: starts the components, and dispatches client and peer requests to them.
 
-use std::{fmt, pin::pin, sync::Arc};
+use std::{collections::BTreeMap, fmt, pin::pin, sync::Arc};
 
 use futures::future::BoxFuture;
 use stakehold_raft::{
-    CellId, Cells, Grouping, host::Host, journal::Page, machine::Stamp, meta::MetaCommand, seam::World,
+    CellId, Cells, host::Host, journal::Page, machine::Stamp, meta::MetaCommand, seam::World, topology::Topology,
 };
 
 use super::{
+    attach::Attachments,
     audit::Auditor,
     auth::{Auth, rights::permitted, ticket_key},
     failure::Failure,
@@ -16,7 +17,7 @@ use super::{
     leader::{self, Leaders},
     limits::Limits,
     query::{Queries, fan_out::FanOut, funds::await_credits},
-    replica::{CellReplica, ExchangeMachine, LocalCells},
+    replica::{ExchangeMachine, LocalCells},
     router::{
         Router,
         call::{LocalHandler, route},
@@ -51,7 +52,7 @@ pub struct Exchange {
     auth: Arc<Auth>,
     queries: Queries,
     auditor: Arc<Auditor>,
-    feeds: Feeds,
+    feeds: Arc<Feeds>,
     journals: Journals,
     status: Status,
     stats: Stats,
@@ -61,25 +62,33 @@ pub struct Exchange {
 impl Exchange {
     /// Starts the background tasks of all local cells, and begins to serve peers.
     pub fn start(world: World, host: Arc<Host<ExchangeMachine>>, cells: Cells, limits: Limits) -> Arc<Self> {
-        let groups = cells.all().filter_map(|cell| host.cell(cell));
-        let replicas = LocalCells::new(groups.map(|group| CellReplica::new(group.clone(), world.clock.clone())));
         let router = Arc::new(Router::new(world, host.clone(), cells, limits.deadline_ms));
+        let (replicas, leaders) = (LocalCells::default(), Arc::new(Leaders::new(router.clone(), &limits)));
+        let feeds = Arc::new(Feeds::new(router.clone()));
+        let mut attachments = Attachments {
+            router: router.clone(),
+            limits,
+            replicas: replicas.clone(),
+            leaders: leaders.clone(),
+            feeds: feeds.clone(),
+            tasks: BTreeMap::new(),
+        };
+        cells.all().filter_map(|cell| host.replica(cell)).for_each(|group| attachments.attach(group));
         let exchange = Arc::new(Self {
-            leaders: Arc::new(Leaders::new(router.clone(), &replicas, &limits)),
+            leaders,
             auth: Auth::start(router.clone()),
             queries: Queries::new(host.clone()),
             auditor: Arc::new(Auditor::new(router.clone(), replicas.clone())),
-            feeds: Feeds::new(router.clone(), &replicas),
+            feeds,
             journals: Journals::new(router.clone(), replicas.clone()),
             stats: Stats::new(router.clone()),
             status: Status::new(router.clone(), replicas.clone()),
             router,
             replicas,
         });
-        for (leader, feed) in exchange.leaders.local.iter().zip(exchange.feeds.local.iter()) {
-            host.run_vital(leader.replica.clone().publish_effects(vec![leader.clone(), feed.clone()]));
-            host.run_vital(leader.clone().follow_leadership());
-            host.run_vital(leader::maintenance::run(leader.clone(), Arc::downgrade(&host)));
+        attachments.start_tasks();
+        if host.is_elastic() {
+            host.run_vital(attachments.follow_host());
         }
         let weak = Arc::downgrade(&exchange);
         host.serve(move |_, body, replier| {
@@ -225,7 +234,7 @@ impl LocalHandler for Exchange {
         first_sent: Option<Stamp>,
     ) -> Result<(Response, Details), Failure> {
         let work = pin!(async {
-            let leader = self.leaders.local.live(cell)?;
+            let leader = &self.leaders.local.live(cell)?;
             if leader.replica.awaits_founding_format() {
                 return Err(Failure::UNAVAILABLE);
             }
@@ -383,8 +392,9 @@ impl Exchange {
         Some((self.status.cluster_name(), self.router.cells)).filter(|(id, _)| !id.is_empty())
     }
 
-    pub fn grouping(&self) -> Grouping {
-        self.router.host.config().grouping()
+    /// The members and Raft groups, as far as this node knows.
+    pub fn topology(&self) -> Arc<Topology> {
+        self.router.host.topology()
     }
 
     /// The numbers of records and of retained closed volumes in each local cell's journal.

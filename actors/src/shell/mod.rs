@@ -5,6 +5,7 @@
 //! | Modules | Job |
 //! |---|---|
 //! | [`exchange`] | Start-up, and dispatch of client and peer requests. Start here. |
+//! | [`attach`] | Sets up the components' state for each local replica |
 //! | [`auth`], [`query`], [`audit`], [`feed`], [`journal`], [`status`] | Tokens, reads, audits, streams, health |
 //! | [`leader`] | Executes writes: admission control, market and wallet actors, their supervisor |
 //! | [`router`] | Finds a cell's leader and retries until the deadline; the peer RPC types |
@@ -14,6 +15,7 @@
 //! Nothing here is durable. All durable state is in the cells' logs, so actors that overlap during a leader change
 //! are harmless.
 
+mod attach;
 mod audit;
 mod auth;
 mod exchange;

@@ -5,7 +5,7 @@ pub mod metrics;
 use std::{
     collections::BTreeMap,
     future::poll_fn,
-    sync::Arc,
+    sync::{Arc, RwLock},
     task::{Context, Poll, ready},
     time::Duration,
 };
@@ -158,36 +158,42 @@ impl CellReplica {
     }
 }
 
-/// One value for each cell that has a replica on this node, the meta cell excepted. The set is fixed at start-up.
-pub struct LocalCells<T = CellReplica>(Arc<BTreeMap<CellId, Arc<T>>>);
-
-impl LocalCells {
-    pub fn new(replicas: impl Iterator<Item = CellReplica>) -> Self {
-        Self(Arc::new(replicas.map(|replica| (replica.id, Arc::new(replica))).collect()))
-    }
-
-    /// Creates a component's own state for each local cell.
-    pub fn map<T>(&self, create: impl Fn(&Arc<CellReplica>) -> Arc<T>) -> LocalCells<T> {
-        LocalCells(Arc::new(self.iter().map(|replica| (replica.id, create(replica))).collect()))
-    }
-}
+/// One value for each cell that has a replica on this node, the meta cell excepted. Clones share the set.
+pub struct LocalCells<T = CellReplica>(Arc<RwLock<BTreeMap<CellId, Arc<T>>>>);
 
 impl<T> LocalCells<T> {
-    pub fn get(&self, cell: CellId) -> Option<&Arc<T>> {
-        self.0.get(&cell)
+    pub fn get(&self, cell: CellId) -> Option<Arc<T>> {
+        self.0.read().expect("the lock of the local cells is not poisoned").get(&cell).cloned()
     }
 
-    /// Like [`Self::get`], but a halted replica counts as absent.
-    pub fn live(&self, cell: CellId) -> Result<&Arc<T>, Failure>
+    /// Like [`Self::get`], but a halted or retired replica counts as absent.
+    pub fn live(&self, cell: CellId) -> Result<Arc<T>, Failure>
     where
         T: AsRef<CellReplica>,
     {
-        self.get(cell).filter(|local| !T::as_ref(local).group.is_halted()).ok_or(Failure::NotLeader(None))
+        let is_live = |group: &Group<ExchangeMachine>| !group.is_halted() && !group.is_retired();
+        self.get(cell).filter(|local| is_live(&T::as_ref(local).group)).ok_or(Failure::NotLeader(None))
     }
 
     /// In the order of the cells' ids.
-    pub fn iter(&self) -> impl Iterator<Item = &Arc<T>> {
-        self.0.values()
+    pub fn iter(&self) -> impl Iterator<Item = Arc<T>> + use<T> {
+        let cells = self.0.read().expect("the lock of the local cells is not poisoned");
+        cells.values().cloned().collect::<Vec<_>>().into_iter()
+    }
+
+    /// Returns the previous value.
+    pub fn set(&self, cell: CellId, value: Option<Arc<T>>) -> Option<Arc<T>> {
+        let mut cells = self.0.write().expect("the lock of the local cells is not poisoned");
+        match value {
+            Some(value) => cells.insert(cell, value),
+            None => cells.remove(&cell),
+        }
+    }
+}
+
+impl<T> Default for LocalCells<T> {
+    fn default() -> Self {
+        Self(Arc::default())
     }
 }
 

@@ -16,8 +16,11 @@ use crate::{
 /// Corrects the paths in `config` that came from `overrides`, of which the last wins. Returns warnings.
 pub(crate) fn resolve(config: &mut Config, overrides: &[Override], working_dir: &Path) -> Result<Vec<String>, String> {
     let mut warnings = Vec::new();
-    let optional =
-        [("tls.exchange_cert", &mut config.exchange_api.cert), ("tls.exchange_key", &mut config.exchange_api.key)];
+    let optional = [
+        ("tls.exchange_cert", &mut config.exchange_api.cert),
+        ("tls.exchange_key", &mut config.exchange_api.key),
+        ("tls.ca_key", &mut config.ca_key),
+    ];
     let required = [
         ("data", &mut config.data),
         ("founding", &mut config.founding),

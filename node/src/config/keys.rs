@@ -72,6 +72,7 @@ pub const KEYS: &[Key] = &[
     key("tls.ca", Kind::Path, "ca.pem", "The cluster's CA certificate"),
     key("tls.cert", Kind::Path, "node.pem", "This node's certificate"),
     key("tls.key", Kind::Path, "node.key", "This node's private key"),
+    key("tls.ca_key", Kind::Path, "", "The CA's private key, with which this node admits new nodes; off if empty"),
     key("tls.http", Kind::Boolean, "false", "Serve the HTTP API with TLS (QUIC always has it)"),
     key("tls.exchange_cert", Kind::Path, "", "Certificate chain of the Betfair-compatible ports; tls.cert if empty"),
     key("tls.exchange_key", Kind::Path, "", "Private key of the Betfair-compatible ports; tls.key if empty"),

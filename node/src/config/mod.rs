@@ -66,12 +66,14 @@ pub struct Config {
     pub listen_http: SocketAddr,
     pub listen_quic: SocketAddr,
     pub tls: TlsFiles,
+    /// The CA's private key, if this node admits new nodes.
+    pub ca_key: Option<PathBuf>,
     /// Whether to serve HTTPS.
     pub tls_http: bool,
     /// Origins whose web pages may call the HTTP API.
     pub cors_origins: Origins,
     pub exchange_api: ExchangeApi,
-    /// Overrides of the peer addresses in the founding record.
+    /// Overrides of the members' addresses.
     pub peers: BTreeMap<NodeId, String>,
     pub limits: Limits,
     pub mesh: mesh::Limits,
@@ -188,6 +190,7 @@ struct RawTls {
     ca: PathBuf,
     cert: PathBuf,
     key: PathBuf,
+    ca_key: String,
     http: bool,
     exchange_cert: String,
     exchange_key: String,
@@ -311,6 +314,7 @@ impl Config {
             listen_http: address("listen.http", &raw.listen.http)?,
             listen_quic: address("listen.quic", &raw.listen.quic)?,
             tls: TlsFiles { ca: base.join(raw.tls.ca), cert: base.join(raw.tls.cert), key: base.join(raw.tls.key) },
+            ca_key: (!raw.tls.ca_key.is_empty()).then(|| base.join(raw.tls.ca_key)),
             tls_http: raw.tls.http,
             cors_origins: Origins::parse(&raw.cors_origins)
                 .map_err(|(entry, expected)| wrong("cors_origins", format!("{entry:?}"), expected))?,

@@ -1,10 +1,11 @@
-//! The founding record: a cluster's initial parameters. `init` writes an identical copy for every node. It is
-//! immutable; mutable cluster state lives in the meta cell.
+//! The founding record: a cluster's initial parameters. `init` writes an identical copy for every founder, and a
+//! node that joins gets one that also names it. It is immutable; mutable cluster state lives in the meta cell.
 
 use std::{collections::BTreeMap, ops::Deref, path::Path};
 
-use serde::{Deserialize, Serialize};
-use stakehold_raft::{Cells, Grouping, NodeId};
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
+use stakehold_raft::{Cells, Grouping, NodeId, topology::Topology};
 
 use super::{ClusterId, FORMAT_SHARED};
 use crate::{config::is_host_port, sys::files};
@@ -35,6 +36,26 @@ pub struct FoundingRecord {
     /// Number of Raft groups that the cells share. Absent if each cell has its own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub groups: Option<u16>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) joined: Option<Joined>,
+}
+
+/// The part of the record that belongs to a node which is not a founder.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Joined {
+    pub node: NodeId,
+    /// As of the join, in base64.
+    #[serde(serialize_with = "write_topology", deserialize_with = "read_topology")]
+    pub topology: Topology,
+}
+
+fn write_topology<S: Serializer>(topology: &Topology, to: S) -> Result<S::Ok, S::Error> {
+    to.serialize_str(&BASE64_STANDARD.encode(topology.encode()))
+}
+
+fn read_topology<'de, D: Deserializer<'de>>(from: D) -> Result<Topology, D::Error> {
+    let bytes = BASE64_STANDARD.decode(String::deserialize(from)?).map_err(D::Error::custom)?;
+    Topology::decode(&bytes).map_err(D::Error::custom)
 }
 
 /// The fields of format 1. Later ones belong in [`FoundingRecord`], because callers write this struct out in full.
@@ -62,7 +83,7 @@ pub struct Member {
     pub quic: String,
     /// URL where clients reach its HTTP API.
     pub http: String,
-    /// Failure zone; empty if unknown. It is recorded in the meta cell but does not affect placement.
+    /// `zone` or `region/zone`; empty if unknown.
     #[serde(default)]
     pub zone: String,
 }
@@ -100,20 +121,26 @@ impl FoundingRecord {
             return Err(FoundingError::Newer { path: shown(), found: found.try_into().unwrap_or(u32::MAX) });
         }
         // Deserialising a flattened struct would accept unknown fields.
-        let groups = value.as_object_mut().and_then(|fields| fields.remove("groups")).unwrap_or_default();
+        let [groups, joined] = ["groups", "joined"]
+            .map(|name| value.as_object_mut().and_then(|fields| fields.remove(name)).unwrap_or_default());
         let founding = Self {
             base: serde_json::from_value(value).map_err(|e| invalid(e.to_string()))?,
             groups: serde_json::from_value(groups).map_err(|e| invalid(format!("groups: {e}")))?,
+            joined: serde_json::from_value(joined).map_err(|e| invalid(format!("joined: {e}")))?,
         };
         founding.check().and_then(|()| Grouping::new(founding.cells, founding.group_count())).map_err(invalid)?;
-        if founding.member(node).is_none() {
+        if founding.member(node).is_none() && founding.joined.as_ref().is_none_or(|joined| joined.node != node) {
             let members: Vec<String> = founding.members.iter().map(|m| m.id.to_string()).collect();
             return Err(FoundingError::NotAMember { path: shown(), node, members: members.join(", ") });
         }
         Ok(founding)
     }
 
-    /// The number of Raft groups, without that of the meta cell.
+    pub(crate) fn for_joiner(&self, node: NodeId, topology: &Topology) -> Self {
+        Self { joined: Some(Joined { node, topology: topology.clone() }), ..self.clone() }
+    }
+
+    /// The number of Raft groups at founding, without that of the meta cell.
     pub fn group_count(&self) -> u16 {
         self.groups.unwrap_or(self.cells.count())
     }

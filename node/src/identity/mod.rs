@@ -5,6 +5,7 @@
 //!   identity.json   format, cluster, node and groups, which never change; written on founding or joining
 //!   permit.json     one-time founding permit; written by `init`, consumed by founding
 //!   LOCK            `RealDisk`'s lock, with the pid of its holder
+//!   topology        the members as last known, owned by `raft/`
 //!   wal/ …          log and snapshots, owned by `raft/`
 //! ```
 //!
@@ -15,10 +16,12 @@
 //! A directory that belongs to another node or program is refused before anything in it is modified.
 //!
 //! - [`founding`]: the cluster's initial parameters.
+//! - [`join_token`]: what a new node needs to join.
 //! - [`pki`]: the cluster's certificate authority and node certificates.
 
 pub(crate) mod client_certificate;
 pub mod founding;
+pub(crate) mod join_token;
 pub mod pki;
 
 use std::{

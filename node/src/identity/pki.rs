@@ -7,7 +7,7 @@ use std::{net::IpAddr, sync::Arc, time::Duration};
 
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
-    KeyUsagePurpose,
+    KeyUsagePurpose, PublicKeyData, SignatureAlgorithm,
 };
 use rustls::{
     CertificateError, RootCertStore,
@@ -44,6 +44,8 @@ pub enum PkiError {
     Pair,
     #[error("Making a certificate failed: {0}.")]
     Issue(String),
+    #[error("{0:?} cannot be a host name, because names that end in .stakehold identify nodes.")]
+    Reserved(String),
 }
 
 /// The DNS name that identifies a node in its certificate.
@@ -65,7 +67,7 @@ pub struct Authority {
     cluster: ClusterId,
     /// The CA certificate, trusted by nodes and clients.
     pub cert_pem: String,
-    /// The CA's private key, which can certify new nodes. Running nodes do not need it.
+    /// The CA's private key, which can certify new nodes. A running node needs it only to admit them.
     pub key_pem: String,
 }
 
@@ -140,13 +142,35 @@ impl Authority {
     /// `hosts` (DNS names or addresses) and the local names.
     ///
     /// # Errors
-    /// When a host is neither a DNS name nor an address.
+    /// When a host is neither a DNS name nor an address, or could identify another node.
     pub fn issue(&self, node: NodeId, hosts: &[String], now_ms: u64) -> Result<Issued, PkiError> {
+        let key = KeyPair::generate().map_err(|e| PkiError::Issue(e.to_string()))?;
+        Ok(Issued { cert_pem: self.sign(node, &key, hosts, now_ms)?, key_pem: key.serialize_pem() })
+    }
+
+    /// As [`issue`](Self::issue), for a P-256 key that the node made itself. Returns the certificate in PEM.
+    pub(crate) fn certify(
+        &self,
+        node: NodeId,
+        point: &[u8],
+        hosts: &[String],
+        now_ms: u64,
+    ) -> Result<String, PkiError> {
+        match point {
+            [4, coordinates @ ..] if coordinates.len() == 64 => self.sign(node, &P256(point), hosts, now_ms),
+            _ => Err(PkiError::Issue("the public key is not an uncompressed P-256 point".into())),
+        }
+    }
+
+    fn sign(&self, node: NodeId, key: &impl PublicKeyData, hosts: &[String], now_ms: u64) -> Result<String, PkiError> {
         let mut names = vec![node_name(node, self.cluster)];
         names.extend(LOCAL_NAMES.map(String::from));
         for host in hosts {
             if host.parse::<IpAddr>().is_err() && ServerName::try_from(host.as_str()).is_err() {
                 return Err(PkiError::HostName(host.clone()));
+            }
+            if host.trim_end_matches('.').to_ascii_lowercase().ends_with(".stakehold") && *host != names[0] {
+                return Err(PkiError::Reserved(host.clone()));
             }
             if !names.contains(host) {
                 names.push(host.clone());
@@ -159,9 +183,7 @@ impl Authority {
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         validity(&mut params, now_ms);
-        let key = KeyPair::generate().map_err(issue)?;
-        let cert = params.signed_by(&key, &self.issuer).map_err(issue)?;
-        Ok(Issued { cert_pem: cert.pem(), key_pem: key.serialize_pem() })
+        Ok(params.signed_by(key, &self.issuer).map_err(issue)?.pem())
     }
 
     /// Issues a new key and certificate for the same hosts as `cert_pem`.
@@ -176,6 +198,18 @@ impl Authority {
             return Err(PkiError::NotOurs { expected, reason: "it bears another name".into() });
         }
         self.issue(node, &hosts(&old), now_ms)
+    }
+}
+
+struct P256<'a>(&'a [u8]);
+
+impl PublicKeyData for P256<'_> {
+    fn der_bytes(&self) -> &[u8] {
+        self.0
+    }
+
+    fn algorithm(&self) -> &'static SignatureAlgorithm {
+        &rcgen::PKCS_ECDSA_P256_SHA256
     }
 }
 
@@ -294,6 +328,12 @@ impl Credentials {
             Err(e) => Err(not_ours(e.to_string())),
         }
     }
+}
+
+/// The node that a certificate identifies. It must already be verified against the cluster's CA.
+pub(crate) fn certified_node(cert: &CertificateDer<'_>, cluster: ClusterId) -> Option<NodeId> {
+    let number = |name: &String| name.strip_prefix('n')?.split('.').next()?.parse().ok().map(NodeId);
+    hosts(cert).iter().filter_map(number).find(|node| certifies(cert, *node, cluster))
 }
 
 /// Whether a certificate (already verified against the cluster's CA) is the given node's.

@@ -18,7 +18,7 @@ use stakehold_actors::{
     },
     shell::{Exchange, FeedEvent},
 };
-use stakehold_raft::{CellId, Grouping, journal::Page};
+use stakehold_raft::{CellId, journal::Page, topology::Topology};
 
 use crate::{
     frontend::service::backend::{
@@ -78,8 +78,8 @@ impl Backend for Gateway {
         self.0.journal_sizes()
     }
 
-    fn grouping(&self) -> Option<Grouping> {
-        Some(self.0.grouping())
+    fn topology(&self) -> Option<Arc<Topology>> {
+        Some(self.0.topology())
     }
 
     fn stats(&self, seconds: u64) -> BoxFuture<'_, Result<ClusterStats, ApiError>> {

@@ -11,7 +11,7 @@ use stakehold_actors::{
 };
 use stakehold_raft::{
     CellId, Cells, Host, HostConfig, NodeId,
-    host::HostError,
+    host::{Cluster, ClusterConfig, HostError},
     meta::{self, Meta, MetaCommand, WithMeta},
     seam::{Inbound, World},
     timer,
@@ -50,13 +50,26 @@ impl Kernel {
         cell: impl Fn(CellId, Cells) -> Cell,
     ) -> Result<(Self, Arc<dyn Inbound>), HostError> {
         let (cells, format) = (config.cells, config.format);
-        let make = |id| match id {
-            CellId::META => WithMeta::Meta(Meta::default()),
-            id => WithMeta::Cell(cell(id, cells).knowing(format)),
-        };
-        let (host, inbound) = Host::start(world.clone(), config, make).await?;
+        let (host, inbound) = Host::start(world.clone(), config, machines(cells, format, cell)).await?;
         let exchange = Exchange::start(world, host.clone(), cells, limits);
         Ok((Self { host, exchange }, inbound))
+    }
+
+    /// As [`start`](Self::start), for a cluster whose members can change.
+    ///
+    /// # Errors
+    /// See [`Cluster::start`].
+    pub async fn start_elastic(
+        world: World,
+        (config, cluster_config): (HostConfig, ClusterConfig),
+        limits: Limits,
+        cell: impl Fn(CellId, Cells) -> Cell + Send + Sync + 'static,
+    ) -> Result<(Self, Arc<Cluster<Cell>>, Arc<dyn Inbound>), HostError> {
+        let (cells, make) = (config.cells, machines(config.cells, config.format, cell));
+        let (cluster, inbound) = Cluster::start(world.clone(), config, cluster_config, make).await?;
+        let host = cluster.host().clone();
+        let exchange = Exchange::start(world, host.clone(), cells, limits);
+        Ok((Self { host, exchange }, cluster, inbound))
     }
 
     /// Waits until the founding is recorded and every local replica has durable state. From then on, an empty data
@@ -77,7 +90,7 @@ impl Kernel {
             }
             pause().await;
         }
-        while !self.host.cells().all(|group| group.status().applied > 0) || self.exchange.awaits_founding_format() {
+        while !self.host.replicas().all(|group| group.status().applied > 0) || self.exchange.awaits_founding_format() {
             pause().await;
         }
     }
@@ -100,5 +113,12 @@ impl Kernel {
             placement: self.host.placement().clone(),
         };
         self.exchange.change_meta(MetaCommand::Found(founding)).await.map(|_| ()).map_err(|error| error.to_string())
+    }
+}
+
+fn machines(cells: Cells, format: u16, cell: impl Fn(CellId, Cells) -> Cell) -> impl Fn(CellId) -> WithMeta<Cell> {
+    move |id| match id {
+        CellId::META => WithMeta::Meta(Meta::default()),
+        id => WithMeta::Cell(cell(id, cells).knowing(format)),
     }
 }

@@ -4,8 +4,10 @@
 //! - [`kernel`]: the cells and the exchange, without front ends; the simulator runs it too.
 //! - [`gateway`]: adapts the exchange to the front ends' `Backend` trait.
 //! - [`mesh`]: the QUIC transport between nodes.
+//! - [`admission`]: joins, and contact between members that the mesh does not connect.
 //! - [`logging`]: the process's log output.
 
+pub(crate) mod admission;
 pub mod gateway;
 pub mod kernel;
 pub mod logging;

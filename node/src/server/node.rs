@@ -4,9 +4,10 @@
 //! Shutdown reverses start-up, so that no response is sent for data that is not durable.
 
 mod check;
+mod cluster;
 mod exchange_ports;
 
-use std::{net::SocketAddr, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
 use stakehold_actors::{
     domain::cell::Cell,
@@ -18,6 +19,7 @@ use stakehold_raft::{
     host::HostError,
     placement::Member,
     seam::{Clock, World},
+    topology::NodeState,
 };
 use tokio::{net::TcpListener, sync::mpsc, task::JoinHandle};
 use tokio_util::sync::CancellationToken;
@@ -35,6 +37,7 @@ use crate::{
         pki::{self, Credentials, PkiError},
     },
     server::{
+        admission::{self, Admission},
         gateway::Gateway,
         kernel::{Kernel, Record},
         mesh::{Mesh, MeshConfig, MeshError},
@@ -75,6 +78,10 @@ pub enum StartError {
     ExchangeTls { cert: String, key: String },
     #[error("A front-end thread cannot be started ({0}); lower `frontend_threads`.")]
     Threads(std::io::Error),
+    #[error("{path} is not the key of this cluster's CA; set `tls.ca_key` to the ca.key that `stakehold init` wrote.")]
+    WrongCaKey { path: String },
+    #[error("{node} was removed from the cluster; to use this machine again, join it with an empty directory.")]
+    Removed { node: NodeId },
 }
 
 /// A running node.
@@ -111,6 +118,7 @@ impl Node {
         let credentials = credentials(&config)?;
         let clock = Arc::new(SystemClock::default());
         let now = clock.now_ms();
+        let authority = cluster::authority(&config, &founding, now)?;
         let listener = listen(config.listen_http).await.map_err(|error| prefer_lock_error(&config, error))?;
         let http =
             listener.local_addr().map_err(|error| StartError::HttpBind { address: config.listen_http, error })?;
@@ -128,7 +136,13 @@ impl Node {
             Mesh::bind(mesh_config, credentials, now).map_err(|error| prefer_lock_error(&config, error.into()))?;
         let quic = mesh.local_addr().map_err(|error| MeshError::binding(config.listen_quic, error))?;
         let mut data = DataDir::open_for(&config.data, &founding, config.node)?;
-        tracing::info!(node = %config.node, data = %config.data.display(), "{}", data.standing().sentence());
+        let standing = match data.standing() {
+            Standing::RejoinOnly if founding.joined.is_some() => {
+                "The node has joined, and gets its data from its peers."
+            }
+            standing => standing.sentence(),
+        };
+        tracing::info!(node = %config.node, data = %config.data.display(), "{standing}");
         match data.standing() {
             Standing::MayFound => data.begin_founding()?,
             Standing::RejoinOnly => data.begin_rejoining()?,
@@ -152,10 +166,22 @@ impl Node {
             ..ExchangeLimits::default()
         };
         let cell = |id, cells| Cell::new(id, cells).for_clients();
-        let (kernel, inbound) = Kernel::start(world, host_config(&config, &founding, found), limits, cell).await?;
-        mesh.start_with_groups(founding.peers(config.node, &config.peers), founding.groups, inbound)?;
+        let host_config = host_config(&config, &founding, found);
+        let cluster_config = cluster::cluster_config(&founding, &host_config, authority.is_some());
+        let (kernel, cluster, inbound) =
+            Kernel::start_elastic(world, (host_config, cluster_config), limits, cell).await?;
+        if kernel.host.state() == NodeState::Removed {
+            kernel.host.stop().await;
+            return Err(StartError::Removed { node: config.node });
+        }
+        mesh.start_with_groups(BTreeMap::new(), founding.groups, inbound)?;
 
         let stop = CancellationToken::new();
+        let keep_peers = admission::keep_peers(cluster.clone(), mesh.clone(), config.peers.clone());
+        tokio::spawn(stop.clone().run_until_cancelled_owned(keep_peers));
+        let admission =
+            Admission { cluster: cluster.clone(), founding: founding.clone(), authority, clock: clock.clone() };
+        tokio::spawn(stop.clone().run_until_cancelled_owned(Arc::new(admission).serve(mesh.accept_admissions())));
         let threads = Threads::start(config.frontend_threads).await.map_err(StartError::Threads)?;
         let limits = http_limits(&config, &threads);
         let api =
@@ -164,6 +190,8 @@ impl Node {
         api.metrics.certificates_end(ends_ms);
         api.allow_origins(config.cors_origins.clone());
         api.announce_http3(quic.port());
+        let membership = cluster::membership(&config, &cluster)?;
+        api.membership.get_or_init(|| membership);
         if let Some(control) = control {
             api.node_control.get_or_init(|| control);
         }
@@ -202,7 +230,7 @@ impl Node {
         &self.kernel.exchange
     }
 
-    /// Runs until `leave` resolves, then drains. A fatal error stops the node without a drain.
+    /// Runs until `leave` resolves or the node is removed, then drains. A fatal error stops the node without a drain.
     ///
     /// # Errors
     /// The fatal error, such as a failed fsync or a corrupt file.
@@ -211,6 +239,7 @@ impl Node {
             biased;
             reason = self.fate.recv() => reason,
             () = leave => None,
+            () = cluster::removed(&self.kernel.host) => None,
         };
         if let Some(reason) = reason {
             self.stop.cancel();

@@ -9,6 +9,7 @@ use std::{
 };
 
 use rand::{TryRng, rngs::SysRng};
+use rustix::time::{ClockId, clock_gettime};
 use stakehold_raft::seam::{Clock, Entropy, Fate};
 use tokio::sync::mpsc;
 
@@ -32,6 +33,11 @@ impl Clock for SystemClock {
 
     fn monotonic_ns(&self) -> u64 {
         self.since.elapsed().as_nanos() as u64
+    }
+
+    fn busy_ns(&self) -> u64 {
+        let used = clock_gettime(ClockId::ThreadCPUTime);
+        used.tv_sec.unsigned_abs() * 1_000_000_000 + used.tv_nsec.unsigned_abs()
     }
 }
 

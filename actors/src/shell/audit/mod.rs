@@ -193,7 +193,7 @@ impl Auditor {
         Ok(())
     }
 
-    fn led_replica(&self, cell: CellId) -> Result<&CellReplica, Failure> {
+    fn led_replica(&self, cell: CellId) -> Result<Arc<CellReplica>, Failure> {
         let replica = self.replicas.live(cell)?;
         if !replica.group.is_leader() {
             return Err(Failure::not_leader(self.router.host.leader_of(cell)));

@@ -52,27 +52,27 @@ pub trait BookReader: Send + Sync {
 }
 
 impl Feeds {
-    pub fn new(router: Arc<Router>, replicas: &LocalCells) -> Self {
-        let local = replicas.map(|replica| {
-            Arc::new(CellFeed {
-                replica: replica.clone(),
-                hub: FeedHub::default(),
-                recent: RecentDeltas::default(),
-                definition: Mutex::default(),
-            })
-        });
+    pub fn new(router: Arc<Router>) -> Self {
         let relays = router.cells.all().map(|cell| (cell, Arc::new(Relay::new(router.clone(), cell)))).collect();
-        Self { router, local, relays }
+        Self { router, local: LocalCells::default(), relays }
     }
 
-    pub fn subscribe(&self, market: MarketId, leader: Arc<dyn BookReader>) -> Result<MarketFeed, ApiError> {
+    pub fn subscribe(self: &Arc<Self>, market: MarketId, leader: Arc<dyn BookReader>) -> Result<MarketFeed, ApiError> {
+        Ok(MarketFeed::new(self.clone(), leader, self.source(market)?, market))
+    }
+
+    fn is_attached(&self, feed: &Arc<CellFeed>) -> bool {
+        self.local.get(feed.replica.id).is_some_and(|current| Arc::ptr_eq(&current, feed))
+    }
+
+    fn source(&self, market: MarketId) -> Result<Source, ApiError> {
         let cell = self.router.market_cell(market)?;
         let source = match self.local.live(cell) {
             Ok(_) if self.router.host.is_cut_off(cell, STALE_AFTER) => return Err(ApiError::Unavailable),
             Ok(feed) if !feed.replica.group.is_behind() => Source::Local(feed.clone()),
             _ => Source::Relayed(self.relays.get(&cell).ok_or(ApiError::Unavailable)?.clone()),
         };
-        Ok(MarketFeed::new(self.router.clone(), leader, source, market))
+        Ok(source)
     }
 
     /// Serves another node's relay. Fails if this replica is behind, or has no deltas and cannot be sure that there
@@ -103,6 +103,17 @@ pub struct CellFeed {
     recent: RecentDeltas,
     /// Waits here for its delta, which is the next effect.
     definition: Mutex<Option<Box<MarketState>>>,
+}
+
+impl CellFeed {
+    pub fn new(replica: Arc<CellReplica>) -> Self {
+        Self { replica, hub: FeedHub::default(), recent: RecentDeltas::default(), definition: Mutex::default() }
+    }
+
+    /// Has subscribers and relays look for another source, once the replica is retired.
+    pub fn close(&self) {
+        self.skipped_to(0);
+    }
 }
 
 impl AsRef<CellReplica> for CellFeed {

@@ -127,7 +127,7 @@ impl Relay {
     /// Otherwise rotates through the replicas, from a start that differs between nodes.
     fn choose_replica(&self, source: Option<NodeId>, failures: usize) -> Option<NodeId> {
         let Router { host, world, .. } = &*self.router;
-        let replicas = host.placement().get(&self.cell)?.iter().copied();
+        let replicas = host.replicas_of(self.cell).into_iter();
         let connected: Vec<NodeId> =
             replicas.filter(|node| *node != world.node && world.net.connected(*node)).collect();
         if source.is_some_and(|node| connected.contains(&node)) {

@@ -5,7 +5,7 @@ use std::{fmt, sync::Arc, time::Duration};
 use stakehold_raft::{reached, seldom, timer};
 use tokio::{sync::broadcast, time::Instant};
 
-use super::{BookReader, CellFeed, STALE_AFTER, hub::Update, relay::Relay};
+use super::{BookReader, CellFeed, Feeds, STALE_AFTER, hub::Update, relay::Relay};
 use crate::{
     api::{ApiError, BookView, MarketDelta},
     domain::{catalogue::MarketState, format, types::MarketId},
@@ -21,6 +21,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// One subscription to one market.
 pub struct MarketFeed {
     router: Arc<Router>,
+    feeds: Arc<Feeds>,
     leader: Arc<dyn BookReader>,
     source: Source,
     market: MarketId,
@@ -65,11 +66,12 @@ impl Source {
 }
 
 impl MarketFeed {
-    pub(super) fn new(router: Arc<Router>, leader: Arc<dyn BookReader>, source: Source, market: MarketId) -> Self {
+    pub(super) fn new(feeds: Arc<Feeds>, leader: Arc<dyn BookReader>, source: Source, market: MarketId) -> Self {
         // The image is taken later. Deltas that it already contains are skipped.
         let deltas = source.subscribe(market);
         Self {
-            router,
+            router: feeds.router.clone(),
+            feeds,
             leader,
             source,
             market,
@@ -132,6 +134,9 @@ impl MarketFeed {
     /// Retries until it has an image. `None` if the market does not exist.
     async fn resubscribe(&mut self) -> Option<BookView> {
         loop {
+            if matches!(&self.source, Source::Local(feed) if !self.feeds.is_attached(feed)) {
+                self.source = self.feeds.source(self.market).ok()?;
+            }
             // Subscribe first: the old channel may have been closed.
             self.deltas = self.source.subscribe(self.market);
             match self.image().await {

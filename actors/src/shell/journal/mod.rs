@@ -49,6 +49,7 @@ impl Journals {
 
     pub async fn read(&self, cell: CellId, read: JournalRead) -> Outcome {
         let local = self.replicas.live(cell).ok();
+        let local = local.as_deref();
         if let Some(replica) = local
             && let Some(outcome) = self.read_if_conclusive(replica, read).await
         {
@@ -76,7 +77,7 @@ impl Journals {
 
     /// Serves a read on the leader.
     pub async fn serve(&self, cell: CellId, read: JournalRead) -> Result<Outcome, Failure> {
-        let replica = self.replicas.live(cell)?;
+        let replica = &self.replicas.live(cell)?;
         if let Some(outcome) = self.read_if_conclusive(replica, read).await {
             return Ok(outcome);
         }

@@ -130,14 +130,19 @@ impl CellLeader {
             if leadership.leading {
                 reached!("settle.resumed", self.replica.read(is_settling));
             } else {
-                self.markets.notify_all(|| MarketMessage::DecisionsInterrupted);
-                self.markets.stop_idle();
-                self.wallets.stop_idle();
+                self.stand_down();
             }
             if changes.changed().await.is_err() {
                 return;
             }
         }
+    }
+
+    /// Sends the orders that wait for a verdict to the next leader, and stops the idle actors.
+    pub fn stand_down(&self) {
+        self.markets.notify_all(|| MarketMessage::DecisionsInterrupted);
+        self.markets.stop_idle();
+        self.wallets.stop_idle();
     }
 
     /// Passivates idle actors and drops expired records.

@@ -75,7 +75,7 @@ pub async fn serve_all(
     funds: &[Fund],
     request_id: u64,
 ) -> Result<Vec<Result<(), Failure>>, Failure> {
-    let leader = leaders.local.live(cell)?;
+    let leader = &leaders.local.live(cell)?;
     leaders.check_disk_space()?;
     let (Some(first), Ok(permits)) = (funds.first(), leader.admission.admit_all(Priority::Funding, funds.len())) else {
         // They queue for capacity one by one. Running out of tokio's cooperative budget would reorder them.
@@ -92,7 +92,7 @@ pub async fn serve_all(
 
 /// The wallet's side, for one funding.
 pub async fn serve(leaders: &Leaders, cell: CellId, fund: &Fund, request_id: u64) -> Result<(), Failure> {
-    let leader = leaders.local.live(cell)?;
+    let leader = &leaders.local.live(cell)?;
     leaders.check_disk_space()?;
     let permit = leader.admission.admit_funding().await.inspect_err(|_| {
         if let Some(order) = first_funding_of(fund) {

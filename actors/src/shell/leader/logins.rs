@@ -36,7 +36,7 @@ pub async fn serve(leaders: &Leaders, request: &LoginRequest) -> Result<LoginOut
 }
 
 async fn execute(leaders: &Leaders, request: &LoginRequest) -> Result<LoginOutcome, Failure> {
-    let leader = leaders.local.live(request.cell(leaders.router.cells))?;
+    let leader = &leaders.local.live(request.cell(leaders.router.cells))?;
     let replica = &leader.replica;
     match request {
         LoginRequest::Change(command) => {

@@ -65,8 +65,8 @@ pub struct Leaders {
 }
 
 impl Leaders {
-    pub fn new(router: Arc<Router>, replicas: &LocalCells, limits: &Limits) -> Self {
-        let local = replicas.map(|replica| Arc::new(CellLeader::new(replica.clone(), limits.clone())));
+    pub fn new(router: Arc<Router>, limits: &Limits) -> Self {
+        let local = LocalCells::default();
         let backlog = Backlog::new(limits, router.cells);
         Self { router, local, backlog, release_wait: Duration::from_millis(limits.cancel_wait_ms) }
     }

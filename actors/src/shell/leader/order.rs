@@ -273,6 +273,10 @@ impl OrderTask {
     }
 
     async fn until_decided(&self, decision: oneshot::Receiver<Decision>) -> Result<Decision, Failure> {
+        if self.replica.group.is_retired() {
+            // No verdict will arrive here.
+            return Err(Failure::UNKNOWN);
+        }
         match timer::timeout(Duration::from_millis(self.verdict_within_ms()), decision).await {
             Ok(Ok(decision)) => Ok(decision),
             // This node was deposed or missed the effect. A retry finds the verdict by reference.

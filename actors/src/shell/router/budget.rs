@@ -40,9 +40,10 @@ impl<'a> RetryBudget<'a> {
     /// Records a failed attempt and returns whether to give up. A call gives up early if no quorum is reachable, or if
     /// earlier calls have already waited out the limit.
     pub fn is_exhausted(&mut self) -> bool {
-        let (Router { host, outages, world, .. }, limit) = (self.router, self.router.leaderless_limit());
+        let (Router { host, world, .. }, limit) = (self.router, self.router.leaderless_limit());
         self.failed += 1;
-        let others_waited = outages.of(self.cell).has_outlasted(limit.as_nanos() as u64, world.clock.monotonic_ns());
+        let others_waited =
+            self.router.outage(self.cell).has_outlasted(limit.as_nanos() as u64, world.clock.monotonic_ns());
         if self.leaderless_since.get_or_insert_with(Instant::now).elapsed() >= limit {
             return true;
         }

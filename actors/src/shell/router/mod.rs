@@ -16,7 +16,7 @@ use stakehold_raft::{CellId, Cells, NodeId, host::RequestError, ids::kind, seam:
 use tokio::time::Instant;
 
 use self::{
-    outages::Outages,
+    outages::{Outage, Outages},
     rpc::{PeerRequest, PeerResponse, decode, encode},
 };
 use super::{
@@ -48,7 +48,7 @@ pub struct Router {
 
 impl Router {
     pub fn new(world: World, host: Arc<ExchangeHost>, cells: Cells, default_timeout_ms: u64) -> Self {
-        let outages = Outages::new(host.config().grouping());
+        let outages = Outages::new(cells);
         Self { world, host, cells, default_timeout_ms, outages }
     }
 
@@ -91,14 +91,18 @@ impl Router {
         self.host.config().election.1 * LEADERLESS_ELECTIONS
     }
 
+    fn outage(&self, cell: CellId) -> &Outage {
+        self.outages.of(self.host.group_of(cell))
+    }
+
     /// Records that the cell's leader has responded.
     pub fn end_outage(&self, cell: CellId) {
-        self.outages.of(cell).end();
+        self.outage(cell).end();
     }
 
     /// Records a redirect. For a cell without a live replica here, redirects are the only news of its leader.
     pub fn remember_leader(&self, cell: CellId, leader: NodeId) {
-        if self.host.live_cell(cell).is_none() && self.host.leader_of(cell) != Some(leader) {
+        if self.host.live_replica(cell).is_none() && self.host.leader_of(cell) != Some(leader) {
             self.host.hint_leader(cell, leader);
         }
     }
@@ -151,7 +155,7 @@ impl Router {
                 if now != before && now.is_some_and(|leader| leader != node) {
                     // Without a live replica here the new leader may be a guess, so `node` gets time to report that
                     // nothing happened. Boxed to keep each bet's future small.
-                    if self.host.live_cell(cell).is_none() {
+                    if self.host.live_replica(cell).is_none() {
                         Box::pin(timer::sleep(self.host.config().heartbeat * UNCONFIRMED_LEADER_HEARTBEATS)).await;
                     }
                     return;

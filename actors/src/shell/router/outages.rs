@@ -6,7 +6,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use stakehold_raft::{CellId, grouping::Grouping};
+use stakehold_raft::{CellId, Cells};
 
 /// A run of failed attempts, in nanoseconds of the monotonic clock. A race between calls only changes how long they
 /// wait.
@@ -33,18 +33,18 @@ impl Outage {
 
 #[derive(Debug)]
 pub struct Outages {
-    grouping: Grouping,
+    /// By group. Any cell may come to name one.
     groups: Vec<Outage>,
     meta: Outage,
 }
 
 impl Outages {
-    pub fn new(grouping: Grouping) -> Self {
-        Self { grouping, groups: grouping.all().map(|_| Outage::default()).collect(), meta: Outage::default() }
+    pub fn new(cells: Cells) -> Self {
+        Self { groups: cells.all().map(|_| Outage::default()).collect(), meta: Outage::default() }
     }
 
-    pub fn of(&self, cell: CellId) -> &Outage {
-        self.groups.get(usize::from(self.grouping.group_of(cell).0)).unwrap_or(&self.meta)
+    pub fn of(&self, group: CellId) -> &Outage {
+        self.groups.get(usize::from(group.0)).unwrap_or(&self.meta)
     }
 }
 

@@ -41,8 +41,8 @@ impl Digests {
     /// Hashes the small cells that have changed since their last hash and are now at rest.
     pub async fn refresh(&mut self, host: &ExchangeHost, replicas: &LocalCells, mut pacer: Pacer<'_>) {
         self.refresh_meta(host);
-        let cells: Vec<_> = replicas.iter().map(|replica| (replica, replica.group.status().applied)).collect();
-        for (replica, applied) in cells {
+        let cells: Vec<_> = replicas.iter().map(|replica| (replica.group.status().applied, replica)).collect();
+        for (applied, replica) in cells {
             let at_rest = || replica.group.status().applied == applied;
             let (wallets, markets, references) = replica.read(Cell::sizes);
             let is_small = wallets + references + ENTRIES_PER_MARKET * markets <= ENTRIES_MAX;

@@ -8,7 +8,7 @@ pub mod troubles;
 use std::{collections::BTreeMap, sync::Arc};
 
 use futures::lock::Mutex;
-use stakehold_raft::{CellId, NodeId};
+use stakehold_raft::{CellId, NodeId, topology::NodeState};
 
 use self::digest::{Digests, Pacer};
 use super::{
@@ -61,7 +61,13 @@ impl Status {
         let leads = cells.iter().filter(|cell| cell.leader == Some(self.router.world.node.0)).count() as u32;
         let node = NodeView {
             node: self.router.world.node.0,
-            incarnation: self.router.host.cells().map(|group| group.raft_id().incarnation()).max().unwrap_or_default(),
+            incarnation: self
+                .router
+                .host
+                .replicas()
+                .map(|group| group.raft_id().incarnation())
+                .max()
+                .unwrap_or_default(),
             reachable: true,
             leads,
             fsyncs: status.log.syncs,
@@ -74,7 +80,7 @@ impl Status {
 
     /// Collects and merges the reports of all nodes.
     pub async fn cluster(&self) -> ClusterStatus {
-        let nodes: Vec<NodeId> = self.router.host.config().members.iter().map(|member| member.node).collect();
+        let nodes: Vec<NodeId> = self.router.host.topology().members().map(|(id, _)| id).collect();
         let deadline = self.router.now_ms() + REPORT_TIMEOUT_MS;
         let reports = futures::future::join_all(nodes.iter().map(|node| async move {
             if *node == self.router.world.node {
@@ -130,6 +136,11 @@ impl Status {
         if self.router.host.is_draining() {
             return Err("this node is leaving: ask another".into());
         }
+        match self.router.host.state() {
+            NodeState::Active => {}
+            NodeState::Drained => return Err("this node is drained: ask another".into()),
+            NodeState::Leaving | NodeState::Removed => return Err("this node is decommissioned: ask another".into()),
+        }
         let mut leaderless: Vec<CellId> = self.router.cells.all().filter(|cell| !self.is_led(*cell)).collect();
         if !self.is_led(CellId::META) {
             leaderless.push(CellId::META);
@@ -149,7 +160,7 @@ impl Status {
 
     /// For a cell without a live replica here, this relies on what peers have reported.
     fn is_led(&self, cell: CellId) -> bool {
-        match self.router.host.live_cell(cell) {
+        match self.router.host.live_replica(cell) {
             Some(group) => {
                 group.is_led() && !self.replicas.get(cell).is_some_and(|replica| replica.awaits_founding_format())
             }

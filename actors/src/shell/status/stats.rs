@@ -81,8 +81,8 @@ impl Stats {
     pub async fn cluster(&self, seconds: u64) -> ClusterStats {
         let to = self.router.now_ms() / 1_000;
         let from = to.saturating_sub(seconds.min(SECONDS_MAX));
-        let members = &self.router.host.config().members;
-        let reports = join_all(members.iter().map(|member| self.report(member.node, from, to))).await;
+        let members: Vec<NodeId> = self.router.host.topology().members().map(|(id, _)| id).collect();
+        let reports = join_all(members.iter().map(|member| self.report(*member, from, to))).await;
         let mut stats = ClusterStats {
             seconds: (from..to).map(|second| (second, Counts::default())).collect(),
             missing: Vec::new(),
@@ -92,7 +92,7 @@ impl Stats {
                 Some(report) => {
                     report.iter().for_each(|(second, counts)| stats.seconds.entry(*second).or_default().add(counts))
                 }
-                None => stats.missing.push(member.node.0),
+                None => stats.missing.push(member.0),
             }
         }
         stats

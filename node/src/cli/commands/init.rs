@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! D/ca.pem            CA certificate, trusted by nodes and clients
-//! D/ca.key            signs node certificates; keep it offline (0600)
+//! D/ca.key            signs node certificates; needed only to renew them and to admit nodes (0600)
 //! D/nK/node.toml      the node's annotated configuration
 //! D/nK/node.pem .key  its certificate and key (0600)
 //! D/nK/ca.pem         a copy, so that nK/ is self-contained
@@ -25,6 +25,7 @@ use stakehold_actors::api::Principal;
 use stakehold_raft::{
     Cells, Grouping, NodeId,
     seam::{Clock, Entropy},
+    topology::check_zone,
 };
 
 use self::exchange_ports::ExchangePorts;
@@ -118,10 +119,14 @@ pub(crate) struct InitCommand {
 // Further flags. `InitArgs` is public and cannot gain fields.
 #[derive(Debug, Default, Args)]
 pub(crate) struct InitOptions {
-    /// Number of Raft groups that the cells share, fixed for the life of the cluster. The default is one per node, and
+    /// Number of Raft groups that the cells share; they split when the cluster grows. The default is one per node, and
     /// the limit one per cell. Fewer groups cost less CPU per bet; with more, an election pauses fewer markets.
     #[arg(long, value_name = "N", conflicts_with = "renew")]
     pub groups: Option<u16>,
+    /// The nodes' failure domains, as ZONE or REGION/ZONE, given to the nodes in turn. With three or more, no zone holds
+    /// a majority of any group.
+    #[arg(long = "zone", value_name = "ZONE", value_delimiter = ',', value_parser = zone, conflicts_with = "renew")]
+    pub zones: Vec<String>,
     #[command(flatten)]
     pub exchange: ExchangePorts,
 }
@@ -139,6 +144,10 @@ fn nodes(text: &str) -> Result<u16, String> {
         Ok(nodes @ 1..=NODES_MAX) => Ok(nodes),
         _ => Err(format!("choose 1, or from 3 to {NODES_MAX}")),
     }
+}
+
+fn zone(text: &str) -> Result<String, String> {
+    check_zone(text.trim()).map(|()| text.trim().to_owned()).map_err(|refusal| refusal.message)
 }
 
 /// The result of [`make`].
@@ -217,6 +226,13 @@ pub(super) fn make_with(
             "--same-ports: nodes with the same ports need hosts of their own; put {NUMBER} into --host."
         ));
     }
+    if options.zones.len() > args.nodes.into() {
+        return Err(format!(
+            "--zone: {} zones for {} nodes; give at most one per node.",
+            options.zones.len(),
+            args.nodes
+        ));
+    }
     check_families(args)?;
     match files::is_unused(dir) {
         Ok(false) => {
@@ -231,7 +247,8 @@ pub(super) fn make_with(
 
     let cluster = ClusterId(u128::from(entropy.next_u64()) << 64 | u128::from(entropy.next_u64()));
     let operator_token = new_token(Principal::Operator, entropy);
-    let members: Vec<Member> = (1..=args.nodes).map(|n| member(args, n)).collect();
+    let mut members: Vec<Member> = (1..=args.nodes).map(|n| member(args, n)).collect();
+    members.iter_mut().zip(options.zones.iter().cycle()).for_each(|(member, zone)| member.zone.clone_from(zone));
     let base = Founding {
         format: format_for(groups),
         cluster,
@@ -241,7 +258,7 @@ pub(super) fn make_with(
         members,
         operator_token_hash: token_hash(&operator_token),
     };
-    let founding = FoundingRecord { base, groups };
+    let founding = FoundingRecord { base, groups, joined: None };
     founding.check().map_err(|e| format!("--host or --nodes: {e}."))?;
     let authority = Authority::create(cluster, now_ms).map_err(|e| e.to_string())?;
     // Issuing validates the host names, so do it before the first write.
@@ -313,7 +330,7 @@ fn ports(args: &InitArgs, n: u16) -> (u16, u16) {
 }
 
 /// Puts an IPv6 address in brackets, so that a port can follow.
-fn bracketed(host: &str) -> String {
+pub(super) fn bracketed(host: &str) -> String {
     if host.parse::<std::net::Ipv6Addr>().is_ok() { format!("[{host}]") } else { host.to_string() }
 }
 
@@ -388,7 +405,7 @@ fn as_text(args: &InitArgs, made: &NewCluster) -> String {
         "\nThen create the first account:\n  export STAKEHOLD_URL={first} STAKEHOLD_CA={dir}/ca.pem STAKEHOLD_TOKEN={}\n  \
          stakehold ctl cluster status\n  stakehold ctl accounts create --name Ada\n\n\
          A node on another machine needs only its own directory ({dir}/nK). \
-         Keep {dir}/ca.key offline: it can certify new nodes.\n",
+         Keep {dir}/ca.key safe: a node started with --tls-ca-key uses it to admit new nodes.\n",
         made.operator_token,
     ));
     text

@@ -1,9 +1,12 @@
 //! `stakehold serve`: one node in this process.
 
+mod join;
+
 use std::path::{Path, PathBuf};
 
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 
+use self::join::JoinArgs;
 use crate::{
     cli::{config_paths, print},
     config::{
@@ -21,7 +24,7 @@ use crate::{
 ///
 /// Flags override the environment, which overrides the file. On SIGTERM or Ctrl-C the node transfers leadership,
 /// finishes in-flight requests and exits with 0; a second signal exits immediately. SIGHUP is ignored, unless the node
-/// writes to a terminal: then it stops as on SIGTERM.
+/// writes to a terminal: then it stops as on SIGTERM. So does a node that has been decommissioned.
 ///
 /// A relative path in the file is relative to the file. In a flag or a variable it is relative to the working
 /// directory.
@@ -30,18 +33,22 @@ use crate::{
 Examples:
   stakehold serve --config cluster/n1/node.toml
   stakehold serve --config cluster/n1/node.toml --check
+  stakehold serve --config n4/node.toml --join-file join.token \\
+    --listen-http 127.0.0.1:8084 --listen-quic 127.0.0.1:9084
   STAKEHOLD_LOG_FORMAT=json stakehold serve --config cluster/n1/node.toml --listen-http 0.0.0.0:8081")]
 pub struct ServeArgs {
-    /// The node's configuration, as `stakehold init` wrote it.
+    /// The node's configuration, as `stakehold init` or a join wrote it.
     #[arg(long, value_name = "FILE", env = "STAKEHOLD_CONFIG")]
     config: PathBuf,
     /// Check the settings, certificates, listen addresses and data directory, then exit. Changes nothing on disk, and
     /// can be used while the node runs.
     #[arg(long)]
     check: bool,
-    /// Override a peer's address from the founding record; may be repeated.
+    /// Override a peer's recorded address; may be repeated.
     #[arg(long = "peer", value_name = "nK=HOST:PORT")]
     peers: Vec<String>,
+    #[command(flatten)]
+    join: JoinArgs,
     #[command(flatten)]
     settings: Settings,
 }
@@ -95,7 +102,11 @@ impl ServeArgs {
         self.resolve(environment).map(|loaded| (loaded.config, loaded.unknown_variables))
     }
 
-    fn resolve(&self, environment: impl Iterator<Item = (String, String)>) -> Result<Loaded, String> {
+    /// The settings from the environment and the flags, and the names of unrecognised variables.
+    fn overrides(
+        &self,
+        environment: impl Iterator<Item = (String, String)>,
+    ) -> Result<(Vec<Override>, Vec<String>), String> {
         let (mut overrides, unknown_variables) = config::from_environment(environment);
         overrides.extend_from_slice(&self.settings.0);
         for peer in &self.peers {
@@ -104,6 +115,11 @@ impl ServeArgs {
                 .ok_or_else(|| format!("--peer {peer}: write it as nK=HOST:PORT, such as n2=10.0.0.2:9080."))?;
             overrides.push(Override { key: format!("peers.{name}"), value: address.into(), origin: "--peer".into() });
         }
+        Ok((overrides, unknown_variables))
+    }
+
+    fn resolve(&self, environment: impl Iterator<Item = (String, String)>) -> Result<Loaded, String> {
+        let (overrides, unknown_variables) = self.overrides(environment)?;
         let (mut config, _) = Config::load(&self.config, std::iter::empty(), &overrides).map_err(|e| e.to_string())?;
         let warnings = config_paths::resolve(&mut config, &overrides, Path::new("."))?;
         Ok(Loaded { config, unknown_variables, warnings })
@@ -122,6 +138,7 @@ struct Loaded {
 /// # Errors
 /// If start-up fails or the node stops on a fatal error.
 pub fn run(args: &ServeArgs) -> Result<(), String> {
+    args.join.run(&args.config, &args.overrides(config::environment()?.into_iter())?.0)?;
     let Loaded { config, unknown_variables, warnings } = args.resolve(config::environment()?.into_iter())?;
     logging::start(&config.log).map_err(|e| e.to_string())?;
     logging::queue_panics();

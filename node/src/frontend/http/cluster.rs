@@ -2,7 +2,7 @@
 
 use hyper::StatusCode;
 use stakehold_actors::api::{Request, Response};
-use stakehold_raft::Grouping;
+use stakehold_raft::CellId;
 
 use super::{answer::Reply, call, input::Input};
 use crate::{
@@ -22,10 +22,11 @@ pub(super) async fn status(api: &Api, context: &mut RequestContext<'_>) -> Resul
     };
     status.dev = api.node_control.get().map(|_| true);
     let local = api.inspect(|api| api.backend.gauges()).await.cells;
-    let grouping = api.backend.grouping();
-    status.groups = grouping.map(Grouping::count);
+    let topology = api.backend.topology();
+    status.groups = topology.as_ref().map(|topology| topology.groups.range(..CellId::META).count() as u16);
+    let group_of = |cell| topology.as_ref()?.groups.iter().find(|(_, plan)| plan.cells.contains(&cell));
     for cell in &mut status.cells {
-        cell.group = grouping.zip(cell_name::parse(&cell.cell)).map(|(groups, id)| groups.group_of(id).to_string());
+        cell.group = cell_name::parse(&cell.cell).and_then(group_of).map(|(group, _)| group.to_string());
         let age_ms = local.iter().find(|here| here.cell == cell.cell && !here.halted).map(|here| here.outbox_age_ms);
         cell.outbox.iter_mut().filter(|outbox| outbox.waiting > 0).for_each(|outbox| outbox.age_ms = age_ms);
     }

@@ -28,6 +28,7 @@ use super::{
     feed::Feeds,
     limits::{Buckets, InFlight, Limits, Permit, Share, Shares},
     login::Logins,
+    membership::Membership,
     metrics::Metrics,
     request_id::Ids,
     unread::Unread,
@@ -83,6 +84,8 @@ pub struct Api {
     pub(in crate::frontend) alt_svc: OnceLock<HeaderValue>,
     /// Set by [`Api::use_threads`].
     threads: OnceLock<Threads>,
+    /// Set on a real node.
+    pub(crate) membership: OnceLock<Membership>,
     /// Set only under `stakehold dev`.
     pub(crate) node_control: OnceLock<NodeControl>,
 }
@@ -123,6 +126,7 @@ impl Api {
             cors_origins: OnceLock::new(),
             alt_svc: OnceLock::new(),
             threads: OnceLock::new(),
+            membership: OnceLock::new(),
             node_control: OnceLock::new(),
             stop,
             limits,

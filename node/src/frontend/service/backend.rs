@@ -16,7 +16,7 @@ use stakehold_actors::{
         types::MarketId,
     },
 };
-use stakehold_raft::{CellId, Cells, Grouping, journal::Page};
+use stakehold_raft::{CellId, Cells, journal::Page, topology::Topology};
 
 /// A node as its front ends see it. Many tasks call it concurrently, so methods must be cheap and must not block.
 ///
@@ -71,8 +71,8 @@ pub trait Backend: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// The division of the cells into Raft groups, if this backend replicates them.
-    fn grouping(&self) -> Option<Grouping> {
+    /// The members and Raft groups, if this backend replicates its cells.
+    fn topology(&self) -> Option<Arc<Topology>> {
         None
     }
 

@@ -23,7 +23,7 @@ use prometheus_client::{
     metrics::MetricType,
     registry::{Registry, Unit},
 };
-use stakehold_raft::Grouping;
+use stakehold_raft::{CellId, topology::Topology};
 
 pub(crate) use self::format::Format;
 use self::{exchange_api::ExchangeApiMetrics, streams::StreamMetrics};
@@ -252,8 +252,8 @@ impl Collector for Counts {
         }
         streams::journals(&mut to, &self.backend.journal_sizes())?;
         node(&mut to, &self.backend.gauges())?;
-        if let Some(grouping) = self.backend.grouping() {
-            groups(&mut to, grouping)?;
+        if let Some(topology) = self.backend.topology() {
+            groups(&mut to, &topology)?;
         }
         to.family(
             "orders_in_memory",
@@ -326,11 +326,12 @@ impl Counts {
     }
 }
 
-fn groups(to: &mut Encoder<'_>, grouping: Grouping) -> fmt::Result {
-    to.gauge("raft_groups", "Raft groups of the cluster, without that of the meta cell", grouping.count().into())?;
+fn groups(to: &mut Encoder<'_>, topology: &Topology) -> fmt::Result {
+    let groups = || topology.groups.range(..CellId::META);
+    to.gauge("raft_groups", "Raft groups of the cluster, without that of the meta cell", groups().count() as i64)?;
     to.family("cell_group", "1 for each cell, labelled with its Raft group", MetricType::Gauge, None, &|encoder| {
-        for group in grouping.all() {
-            for cell in grouping.cells_of(group) {
+        for (group, plan) in groups() {
+            for cell in &plan.cells {
                 let labels = [("cell", cell.to_string()), ("group", group.to_string())];
                 encoder.encode_family(&labels)?.encode_gauge(&1_i64)?;
             }

@@ -14,6 +14,7 @@
 //! - [`follow`]: one subscriber's feed, with definitions and missed trades.
 //! - [`events`]: the event stream.
 //! - [`ticket`]: stream tickets for browsers.
+//! - [`membership`]: lists and changes the cluster's members.
 //! - [`dev`]: stops and starts nodes under `stakehold dev`.
 //! - [`metrics`]: the counters and gauges behind `/metrics`.
 
@@ -28,6 +29,7 @@ pub mod feed;
 pub(crate) mod follow;
 pub mod limits;
 pub(crate) mod login;
+pub(crate) mod membership;
 pub mod metrics;
 pub mod request_id;
 mod ticket;

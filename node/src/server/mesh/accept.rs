@@ -14,7 +14,7 @@ use tokio::sync::{mpsc::error::TrySendError, oneshot};
 use tracing::{debug, warn};
 
 use super::{
-    ALPN_BULK, ALPN_CLIENT, ALPN_HTTP3, ALPN_MESH, Mesh,
+    ALPN_ADMISSION, ALPN_BULK, ALPN_CLIENT, ALPN_HTTP3, ALPN_MESH, Mesh,
     lane::{CloseCode, LaneKind, close, greet},
     tls,
 };
@@ -52,7 +52,8 @@ pub(super) async fn run(mesh: Arc<Mesh>, inbound: Arc<dyn Inbound>) {
                 match alpn.as_slice() {
                     ALPN_MESH => peer(&mesh, connection, LaneKind::Main, &inbound).await,
                     ALPN_BULK => peer(&mesh, connection, LaneKind::Bulk, &inbound).await,
-                    ALPN_CLIENT => client(&mesh, connection),
+                    ALPN_CLIENT => client(&mesh, ALPN_CLIENT, connection),
+                    ALPN_ADMISSION => client(&mesh, ALPN_ADMISSION, connection),
                     ALPN_HTTP3 => hand_over(&mesh, ALPN_HTTP3, connection),
                     _ => close(&connection, CloseCode::Protocol, "unknown protocol"),
                 }
@@ -82,9 +83,7 @@ async fn complete_handshake(incoming: Incoming) -> Option<(Connection, Vec<u8>)>
 /// The known peer that the connection's certificate identifies.
 fn identify(mesh: &Mesh, connection: &Connection) -> Option<NodeId> {
     let chain = connection.peer_identity()?.downcast::<Vec<CertificateDer<'static>>>().ok()?;
-    let cert = chain.first()?;
-    let known = mesh.lanes.get()?.keys().map(|(peer, _)| *peer);
-    known.into_iter().find(|peer| pki::certifies(cert, *peer, mesh.config.cluster))
+    pki::certified_node(chain.first()?, mesh.config.cluster).filter(|peer| mesh.lane(*peer, LaneKind::Main).is_some())
 }
 
 async fn peer(mesh: &Mesh, connection: Connection, kind: LaneKind, inbound: &Arc<dyn Inbound>) {
@@ -111,10 +110,10 @@ async fn peer(mesh: &Mesh, connection: Connection, kind: LaneKind, inbound: &Arc
     }
 }
 
-fn client(mesh: &Mesh, connection: Connection) {
+fn client(mesh: &Mesh, alpn: &[u8], connection: Connection) {
     connection.set_send_window(tls::CLIENT_SEND_WINDOW);
     connection.set_max_concurrent_uni_streams(VarInt::from_u32(0));
-    hand_over(mesh, ALPN_CLIENT, connection);
+    hand_over(mesh, alpn, connection);
 }
 
 fn hand_over(mesh: &Mesh, alpn: &[u8], connection: Connection) {

@@ -112,26 +112,32 @@ impl Dialler {
         self.connect_any(&resolver.resolve(&self.address).await.map_err(DialError::Unresolved)?).await
     }
 
-    /// Tries the addresses in order. Some may be stale or belong to another node.
     pub async fn connect_any(&self, addresses: &[SocketAddr]) -> Result<Connection, DialError> {
-        let mut failed = DialError::Family;
-        let local = self.endpoint.local_addr().ok();
-        for address in addresses.iter().filter(|to| local.is_none_or(|from| supports_family(from.ip(), to.ip()))) {
-            match self.connect(*address).await {
-                Ok(connection) => return Ok(connection),
-                Err(error) => failed = error,
-            }
-        }
-        Err(failed)
+        connect_any(&self.endpoint, &self.tls, &self.name, addresses).await
     }
+}
 
-    async fn connect(&self, address: SocketAddr) -> Result<Connection, DialError> {
-        let connecting = self.endpoint.connect_with(self.tls.clone(), address, &self.name)?;
-        match timeout(ATTEMPT_TIMEOUT, connecting).await {
+/// Tries the addresses in order. Some may be stale or belong to a node with another `name`.
+pub(super) async fn connect_any(
+    endpoint: &Endpoint,
+    tls: &quinn::ClientConfig,
+    name: &str,
+    addresses: &[SocketAddr],
+) -> Result<Connection, DialError> {
+    let connect =
+        async |address| match timeout(ATTEMPT_TIMEOUT, endpoint.connect_with(tls.clone(), address, name)?).await {
             Ok(connected) => Ok(connected.map_err(LaneError::from)?),
             Err(_) => Err(DialError::Silent),
+        };
+    let mut failed = DialError::Family;
+    let local = endpoint.local_addr().ok();
+    for address in addresses.iter().filter(|to| local.is_none_or(|from| supports_family(from.ip(), to.ip()))) {
+        match connect(*address).await {
+            Ok(connection) => return Ok(connection),
+            Err(error) => failed = error,
         }
     }
+    Err(failed)
 }
 
 #[cfg(test)]

@@ -192,6 +192,8 @@ pub(super) struct Lane {
     generation: AtomicU64,
     up: AtomicBool,
     lost: AtomicBool,
+    /// The mesh has dropped this lane.
+    is_shut: AtomicBool,
     #[cfg(test)]
     came_up: tokio::sync::Notify,
     /// Held during [`Inbound::disconnected`], so no method that `Inbound` can call may lock it.
@@ -224,6 +226,7 @@ impl Lane {
             generation: AtomicU64::new(0),
             up: AtomicBool::new(false),
             lost: AtomicBool::new(false),
+            is_shut: AtomicBool::new(false),
             #[cfg(test)]
             came_up: tokio::sync::Notify::new(),
             session: Mutex::new(None),
@@ -283,10 +286,22 @@ impl Lane {
         }
     }
 
-    /// Returns false if the current session belongs to a newer process of the peer.
+    /// Ends the session, and refuses later ones.
+    pub fn shut(&self, inbound: &Arc<dyn Inbound>) {
+        self.is_shut.store(true, Ordering::Release);
+        if let Some(old) = self.session.lock().unwrap_or_else(PoisonError::into_inner).take() {
+            self.end(&old, inbound);
+            close(&old.connection, CloseCode::NotAMember, "this node was removed, or has another address");
+        }
+    }
+
+    /// Returns false if the lane is shut, or the current session belongs to a newer process of the peer.
     fn start(self: &Arc<Self>, greeted: Greeted, inbound: &Arc<dyn Inbound>) -> bool {
         let Greeted { connection, life, send, receive, .. } = greeted;
         let mut slot = self.session.lock().unwrap_or_else(PoisonError::into_inner);
+        if self.is_shut.load(Ordering::Acquire) {
+            return false;
+        }
         if slot.as_ref().is_some_and(|old| old.life > life && old.connection.close_reason().is_none()) {
             warn!(
                 peer = %self.peer, lane = ?self.kind,

@@ -7,12 +7,13 @@
 //!
 //! A peer is identified by its certificate from the cluster's CA. The mesh never interprets frames.
 //!
-//! See [`lane`] for sessions, [`queue`] for send queues, [`frames`] for the wire format and [`tls`] for QUIC tuning.
+//! See [`peers`] for the set of peers, [`lane`] for sessions, [`queue`] for send queues, [`frames`] for the wire format and [`tls`] for QUIC tuning.
 
 mod accept;
 mod dial;
 mod frames;
 mod lane;
+mod peers;
 mod queue;
 mod resolve;
 mod tls;
@@ -21,7 +22,7 @@ use std::{
     collections::BTreeMap,
     io,
     net::{SocketAddr, UdpSocket},
-    sync::{Arc, Mutex, OnceLock, PoisonError},
+    sync::{Arc, Mutex, OnceLock, PoisonError, RwLock},
     time::Duration,
 };
 
@@ -34,11 +35,11 @@ use stakehold_raft::{
 use tokio::sync::mpsc;
 
 use self::lane::{Lane, LaneKind};
-pub(crate) use self::resolve::supports_family;
 pub use self::{
     lane::CloseCode,
     tls::{ALPN_BULK, ALPN_CLIENT, ALPN_HTTP3, ALPN_MESH},
 };
+pub(crate) use self::{resolve::supports_family, tls::ALPN_ADMISSION};
 pub use crate::config::mesh::Limits;
 use crate::identity::{
     ClusterId,
@@ -94,7 +95,8 @@ pub struct Mesh {
     config: MeshConfig,
     credentials: Credentials,
     endpoint: Endpoint,
-    lanes: OnceLock<BTreeMap<(NodeId, LaneKind), Arc<Lane>>>,
+    started: OnceLock<peers::Started>,
+    peers: RwLock<BTreeMap<NodeId, peers::Peer>>,
     /// The front end for each client ALPN.
     clients: Mutex<BTreeMap<&'static [u8], mpsc::Sender<ClientConnection>>>,
 }
@@ -147,8 +149,8 @@ impl Mesh {
         let endpoint = tls::endpoint(&credentials, config.life);
         let endpoint = Endpoint::new_with_abstract_socket(endpoint, Some(server), socket, Arc::new(TokioRuntime))
             .map_err(|error| MeshError::Bind { address: config.listen, error })?;
-        let (lanes, clients) = (OnceLock::new(), Mutex::default());
-        Ok(Arc::new(Self { config, credentials, endpoint, lanes, clients }))
+        let (started, peers, clients) = Default::default();
+        Ok(Arc::new(Self { config, credentials, endpoint, started, peers, clients }))
     }
 
     /// The bound address, with the actual port if 0 was requested.
@@ -182,27 +184,9 @@ impl Mesh {
         groups: Option<u16>,
         inbound: Arc<dyn Inbound>,
     ) -> Result<(), MeshError> {
-        let mut lanes = BTreeMap::new();
-        for peer in peers.keys() {
-            for kind in [LaneKind::Main, LaneKind::Bulk] {
-                lanes.insert((*peer, kind), Arc::new(Lane::new(*peer, kind, groups, &self.config.limits)));
-            }
-        }
-        let main = tls::dialler(&self.credentials, ALPN_MESH)?;
-        let bulk = tls::dialler(&self.credentials, ALPN_BULK)?;
-        for lane in lanes.values().filter(|l| l.peer > self.config.node) {
-            let dialler = dial::Dialler {
-                endpoint: self.endpoint.clone(),
-                tls: if lane.kind == LaneKind::Main { main.clone() } else { bulk.clone() },
-                name: crate::identity::pki::node_name(lane.peer, self.config.cluster),
-                address: peers[&lane.peer].clone(),
-                life: self.config.life,
-                lane: lane.clone(),
-                inbound: inbound.clone(),
-            };
-            tokio::spawn(dialler.run());
-        }
-        assert!(self.lanes.set(lanes).is_ok(), "a mesh is started once");
+        let started = peers::Started::new(&self.credentials, groups, inbound.clone())?;
+        assert!(self.started.set(started).is_ok(), "a mesh is started once");
+        self.set_peers(&peers);
         tokio::spawn(accept::run(self.clone(), inbound));
         Ok(())
     }
@@ -215,6 +199,11 @@ impl Mesh {
     /// As [`accept_clients`](Self::accept_clients), for HTTP/3 connections.
     pub fn accept_http3(&self) -> mpsc::Receiver<ClientConnection> {
         self.accept(ALPN_HTTP3)
+    }
+
+    /// As [`accept_clients`](Self::accept_clients), for joins and introductions.
+    pub(crate) fn accept_admissions(&self) -> mpsc::Receiver<Connection> {
+        self.accept(ALPN_ADMISSION)
     }
 
     fn accept(&self, alpn: &'static [u8]) -> mpsc::Receiver<ClientConnection> {
@@ -234,8 +223,8 @@ impl Mesh {
         let _ = tokio::time::timeout(CLOSE_TIMEOUT, self.endpoint.wait_idle()).await;
     }
 
-    fn lane(&self, peer: NodeId, kind: LaneKind) -> Option<&Arc<Lane>> {
-        self.lanes.get()?.get(&(peer, kind))
+    fn lane(&self, peer: NodeId, kind: LaneKind) -> Option<Arc<Lane>> {
+        Some(self.peers.read().unwrap_or_else(PoisonError::into_inner).get(&peer)?.lane(kind).clone())
     }
 }
 

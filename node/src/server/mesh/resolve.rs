@@ -35,6 +35,14 @@ impl Resolver {
         }
     }
 
+    /// Waits for one lookup, however long it takes.
+    pub async fn resolve_once(address: &str) -> Option<Vec<SocketAddr>> {
+        match address.parse() {
+            Ok(literal) => Some(vec![literal]),
+            Err(_) => look_up(address.to_owned()).await.ok()?.ok(),
+        }
+    }
+
     async fn refresh(&mut self, start: impl FnOnce() -> Lookup) -> Result<Vec<SocketAddr>, String> {
         if let Ok(result) = timeout(WAIT, self.pending.get_or_insert_with(start)).await {
             self.pending = None;

@@ -21,6 +21,8 @@ use crate::identity::pki::{self, Credentials};
 pub const ALPN_MESH: &[u8] = b"stakehold-mesh/1";
 /// Catch-up traffic. It has its own connection because streams of one connection share congestion control.
 pub const ALPN_BULK: &[u8] = b"stakehold-bulk/1";
+/// Joins and introductions.
+pub(crate) const ALPN_ADMISSION: &[u8] = b"stakehold-admission/1";
 /// Clients of the exchange.
 pub const ALPN_CLIENT: &[u8] = b"stakehold-client/1";
 /// Clients of the HTTP API.
@@ -98,7 +100,7 @@ pub(super) fn server(credentials: &Credentials) -> Result<quinn::ServerConfig, M
         .with_protocol_versions(&[&rustls::version::TLS13])
         .and_then(|b| b.with_client_cert_verifier(verifier).with_single_cert(credentials.chain, credentials.key))
         .map_err(|e| MeshError::Tls(e.to_string()))?;
-    tls.alpn_protocols = [ALPN_MESH, ALPN_BULK, ALPN_CLIENT, ALPN_HTTP3].map(<[u8]>::to_vec).into();
+    tls.alpn_protocols = [ALPN_MESH, ALPN_BULK, ALPN_CLIENT, ALPN_HTTP3, ALPN_ADMISSION].map(<[u8]>::to_vec).into();
     // No session resumption: every connection authenticates in full, and connections are long-lived.
     tls.send_tls13_tickets = 0;
     let tls = QuicServerConfig::try_from(tls).map_err(|e| MeshError::Tls(e.to_string()))?;

@@ -9,7 +9,7 @@ use std::{
 use rustix::fs::{Access, access};
 use stakehold_raft::{disk::RealDisk, seam::Clock};
 
-use super::{StartError, credentials, exchange_ports, http_tls, listen};
+use super::{StartError, cluster, credentials, exchange_ports, http_tls, listen};
 use crate::{
     config::Config,
     identity::{self, IdentityError, Standing, founding::FoundingRecord, pki},
@@ -22,6 +22,7 @@ pub(crate) async fn check(config: &Config) -> Result<Vec<String>, StartError> {
     let founding = FoundingRecord::load(&config.founding, config.node)?;
     let (credentials, now) = (credentials(config)?, SystemClock::default().now_ms());
     credentials.check(config.node, founding.cluster, now)?;
+    cluster::authority(config, &founding, now)?;
     if config.tls_http {
         http_tls(&credentials)?;
     }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use stakehold_raft::NodeId;
 
-use super::{NODES_MAX, node_dir};
+use super::node_dir;
 use crate::{
     identity::{
         founding::Founding,
@@ -23,7 +23,7 @@ use crate::{
 /// If a file is missing, invalid or not writable. Every node still has a key that matches its certificate.
 pub fn renew(dir: &Path, now_ms: u64) -> Result<String, String> {
     let nodes: Vec<(NodeId, PathBuf)> =
-        (1..=NODES_MAX).map(|n| (NodeId(n), node_dir(dir, n))).filter(|(_, node)| node.is_dir()).collect();
+        (1..=u16::MAX).map(|n| (NodeId(n), node_dir(dir, n))).filter(|(_, node)| node.is_dir()).collect();
     let Some((first, node)) = nodes.first() else {
         return Err(format!("{} holds no node's directory; choose the --dir of `stakehold init`.", dir.display()));
     };

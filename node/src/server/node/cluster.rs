@@ -1,0 +1,90 @@
+//! The parts of a node's start that let the cluster's members change.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use rustls_pki_types::{CertificateDer, pem::PemObject as _};
+use stakehold_actors::domain::{cell::Cell, format::CATALOGUE};
+use stakehold_raft::{
+    Host, HostConfig, NodeId,
+    host::{Cluster, ClusterConfig},
+    meta::WithMeta,
+    topology::NodeState,
+};
+
+use super::{StartError, read};
+use crate::{
+    config::{Config, keys::Key},
+    frontend::service::membership::Membership,
+    identity::{
+        founding::FoundingRecord,
+        pki::{Authority, Credentials},
+    },
+    sys::world::SystemEntropy,
+};
+
+/// Time for a removed node to save the topology that says so.
+const FAREWELL: Duration = Duration::from_millis(500);
+
+pub(super) fn cluster_config(founding: &FoundingRecord, host: &HostConfig, can_sign: bool) -> ClusterConfig {
+    let topology = founding.joined.as_ref().map(|joined| joined.topology.clone()).unwrap_or_else(|| {
+        let mut topology = host.topology();
+        for (node, member) in founding.members.iter().map(|member| (member.id, member)) {
+            topology.nodes.entry(node).and_modify(|node| {
+                (node.quic, node.http, node.zone) = (member.quic.clone(), member.http.clone(), member.zone.clone());
+            });
+        }
+        topology
+    });
+    let mut config = ClusterConfig::new(topology, CATALOGUE);
+    config.can_sign = can_sign;
+    config
+}
+
+/// The CA, if `tls.ca_key` is set.
+pub(super) fn authority(
+    config: &Config,
+    founding: &FoundingRecord,
+    now_ms: u64,
+) -> Result<Option<Authority>, StartError> {
+    let Some(path) = &config.ca_key else { return Ok(None) };
+    let authority = Authority::renew(founding.cluster, &String::from_utf8_lossy(&read(path)?), now_ms)?;
+    let trial = authority.issue(NodeId(0), &[], now_ms)?;
+    Credentials::from_pem(&read(&config.tls.ca)?, trial.cert_pem.as_bytes(), trial.key_pem.as_bytes())?
+        .check(NodeId(0), founding.cluster, now_ms)
+        .map_err(|_| StartError::WrongCaKey { path: path.display().to_string() })?;
+    Ok(Some(authority))
+}
+
+pub(super) fn membership(config: &Config, cluster: &Arc<Cluster<Cell>>) -> Result<Membership, StartError> {
+    let ca = CertificateDer::from_pem_slice(&read(&config.tls.ca)?).map_err(|e| StartError::Tls(e.to_string()))?;
+    let (cluster, entropy) = (cluster.clone(), Arc::new(SystemEntropy));
+    Ok(Membership { cluster, entropy, ca: ca.to_vec(), settings: shared_settings(config) })
+}
+
+/// The settings that should be equal on all nodes, where they differ from the defaults.
+fn shared_settings(config: &Config) -> BTreeMap<String, String> {
+    let settings = [
+        ("default_non_runners", config.default_non_runners.name().to_owned()),
+        ("currency", config.exchange_api.currency.to_string()),
+        ("final_after_days", (config.final_after_ms.unwrap_or(0) / 86_400_000).to_string()),
+        ("journal_keep_days", config.journal_keep_days.unwrap_or(0).to_string()),
+        ("tls.http", config.tls_http.to_string()),
+        ("mesh.frame_bytes", config.mesh.frame_bytes.to_string()),
+        ("mesh.raft_queue_bytes", config.mesh.raft_queue_bytes.to_string()),
+        ("mesh.request_queue_bytes", config.mesh.request_queue_bytes.to_string()),
+        ("mesh.bulk_queue_bytes", config.mesh.bulk_queue_bytes.to_string()),
+        ("raft.heartbeat_ms", config.raft.heartbeat_ms.to_string()),
+        ("raft.election_min_ms", config.raft.election_min_ms.to_string()),
+        ("raft.election_max_ms", config.raft.election_max_ms.to_string()),
+    ];
+    let differs = |(path, value): &(&str, String)| Key::find(path).is_some_and(|key| key.default != Some(value));
+    settings.into_iter().filter(differs).map(|(path, value)| (path.to_owned(), value)).collect()
+}
+
+/// Resolves shortly after this node has learnt that it was removed.
+pub(super) async fn removed(host: &Host<WithMeta<Cell>>) {
+    let mut changes = host.changes();
+    while host.state() != NodeState::Removed && changes.changed().await.is_ok() {}
+    tracing::info!(node = %host.node(), "removed from the cluster: this node stops, and its directory can be deleted");
+    tokio::time::sleep(FAREWELL).await;
+}
