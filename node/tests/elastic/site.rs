@@ -1,0 +1,218 @@
+//! Nodes as an operator runs them: `init`, `serve` and `serve --join-file`, each in a directory of its own.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    path::{Path, PathBuf},
+    process::{Child, Command, ExitStatus, Output, Stdio},
+    thread,
+};
+
+use http_body_util::{BodyExt as _, Full};
+use hyper::body::Bytes;
+use hyper_util::{
+    client::legacy::{Client, connect::HttpConnector},
+    rt::TokioExecutor,
+};
+use serde_json::{Value, json};
+use stakehold::tools::harness::Ports;
+use tokio::sync::{Mutex, MutexGuard};
+
+use crate::eventually;
+
+pub const PROGRAM: &str = env!("CARGO_BIN_EXE_stakehold");
+
+/// Each test runs up to six nodes, so they take turns.
+pub static ONE_AT_A_TIME: Mutex<()> = Mutex::const_new(());
+
+/// The operator's connection to one node.
+#[derive(Clone)]
+pub struct Api {
+    pub url: String,
+    token: String,
+    client: Client<HttpConnector, Full<Bytes>>,
+}
+
+impl Api {
+    /// The status is 0 if the node did not answer.
+    pub async fn send(&self, method: &str, path: &str, body: &Value) -> (u16, Value) {
+        let request = hyper::Request::builder().method(method).uri(format!("{}{path}", self.url));
+        let request = request.header("authorization", format!("Bearer {}", self.token));
+        let response = match self.client.request(request.body(Full::from(body.to_string())).unwrap()).await {
+            Ok(response) => response,
+            Err(error) => return (0, error.to_string().into()),
+        };
+        let status = response.status().as_u16();
+        match response.collect().await {
+            Ok(body) => (status, serde_json::from_slice(&body.to_bytes()).unwrap_or_default()),
+            Err(error) => (0, error.to_string().into()),
+        }
+    }
+
+    /// Retries until there is a verdict, which must be a success.
+    pub async fn call(&self, method: &str, path: &str, body: Value) -> Value {
+        let mut answer = (0, Value::Null);
+        eventually(path, async || {
+            answer = self.send(method, path, &body).await;
+            (200..500).contains(&answer.0) && answer.0 != 429
+        })
+        .await;
+        assert!(answer.0 < 300, "{path}: {}", answer.1);
+        answer.1
+    }
+
+    pub async fn get(&self, path: &str) -> Value {
+        self.call("GET", path, json!({})).await
+    }
+}
+
+struct Process {
+    child: Option<Child>,
+    http: String,
+    /// Arguments after `--config`.
+    arguments: Vec<String>,
+}
+
+pub struct Site {
+    processes: BTreeMap<u16, Process>,
+    ports: Vec<Ports>,
+    token: String,
+    directory: tempfile::TempDir,
+    _turn: MutexGuard<'static, ()>,
+}
+
+impl Site {
+    /// Founds a cluster of one or three nodes with eight cells, all of which can admit nodes.
+    pub async fn found(nodes: u16) -> Self {
+        let turn = ONE_AT_A_TIME.lock().await;
+        let (directory, ports) = (tempfile::tempdir().unwrap(), Ports::reserve().unwrap());
+        let (first, count) = (ports.first().to_string(), nodes.to_string());
+        let mut init = Command::new(PROGRAM);
+        init.args(["init", "--json", "--cells", "8", "--nodes", &count, "--http-port", &first, "--quic-port", &first]);
+        let made: Value =
+            serde_json::from_slice(&init.arg("--dir").arg(directory.path()).output().unwrap().stdout).unwrap();
+        let process = |n: u16| Process { child: None, http: ports.address(n - 1).to_string(), arguments: Vec::new() };
+        let processes = (1..=nodes).map(|n| (n, process(n))).collect();
+        let token = made["operator_token"].as_str().unwrap().to_owned();
+        let mut site = Self { processes, ports: vec![ports], token, directory, _turn: turn };
+        (1..=nodes).for_each(|node| site.launch(node));
+        for node in 1..=nodes {
+            site.until_ready(node).await;
+        }
+        site
+    }
+
+    pub fn path(&self, name: impl AsRef<Path>) -> PathBuf {
+        self.directory.path().join(name)
+    }
+
+    pub fn log(&self, node: u16) -> PathBuf {
+        self.path(format!("n{node}.log"))
+    }
+
+    pub fn api(&self, node: u16) -> Api {
+        let (url, token) = (format!("http://{}", self.processes[&node].http), self.token.clone());
+        Api { url, token, client: Client::builder(TokioExecutor::new()).build_http() }
+    }
+
+    pub fn running(&self) -> Vec<u16> {
+        self.processes.iter().filter(|(_, process)| process.child.is_some()).map(|(node, _)| *node).collect()
+    }
+
+    fn serve(&self, node: u16) -> Command {
+        let mut serve = Command::new(PROGRAM);
+        serve.arg("serve").arg("--config").arg(self.path(format!("n{node}/node.toml"))).stdin(Stdio::null());
+        serve.arg("--tls-ca-key").arg(self.path("ca.key")).args(&self.processes[&node].arguments);
+        serve.args(["--snapshot-every-entries", "300", "--snapshot-keep-entries", "200"]);
+        serve.args(["--log-level", "info,stakehold_raft::host::cluster=debug"]);
+        serve
+    }
+
+    pub fn launch(&mut self, node: u16) {
+        let log = fs::OpenOptions::new().create(true).append(true).open(self.log(node)).unwrap();
+        let child = self.serve(node).stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap();
+        self.processes.get_mut(&node).unwrap().child = Some(child);
+    }
+
+    /// Starts a node that is expected to refuse, and returns its message.
+    pub fn refusal_of(&self, node: u16) -> String {
+        let Output { status, stderr, .. } = self.serve(node).output().unwrap();
+        assert_eq!(status.code(), Some(1));
+        String::from_utf8(stderr).unwrap()
+    }
+
+    pub async fn token(&self, via: u16, body: Value) -> String {
+        self.api(via).call("POST", "/v1/cluster/join-tokens", body).await["token"].as_str().unwrap().to_owned()
+    }
+
+    /// Gives the directory `n<node>` new ports and a join file. Starts nothing.
+    pub fn prepare(&mut self, node: u16, token: &str, flags: &[&str]) {
+        let (ports, file) = (Ports::reserve().unwrap(), self.path(format!("n{node}.token")));
+        fs::write(&file, format!("{token}\n")).unwrap();
+        let http = ports.address(0).to_string();
+        let arguments = ["--join-file", file.to_str().unwrap(), "--listen-http", &http, "--listen-quic", &http];
+        let arguments = arguments.iter().chain(flags).map(|text| text.to_string()).collect();
+        self.processes.insert(node, Process { child: None, http, arguments });
+        self.ports.push(ports);
+    }
+
+    /// Joins a node, which must get the id `node`.
+    pub async fn join(&mut self, node: u16, token: &str, flags: &[&str]) {
+        self.prepare(node, token, flags);
+        self.launch(node);
+        self.until_ready(node).await;
+        let config = fs::read_to_string(self.path(format!("n{node}/node.toml"))).unwrap();
+        assert!(config.contains(&format!("\nnode = {node}\n")), "{config}");
+    }
+
+    pub async fn until_ready(&mut self, node: u16) {
+        let api = self.api(node);
+        eventually("a node is ready", async || {
+            assert_eq!(self.exit_of(node), None, "{}", fs::read_to_string(self.log(node)).unwrap());
+            api.send("GET", "/readyz", &json!({})).await.0 == 200
+        })
+        .await;
+    }
+
+    pub fn exit_of(&mut self, node: u16) -> Option<ExitStatus> {
+        let child = &mut self.processes.get_mut(&node).unwrap().child;
+        let status = child.as_mut()?.try_wait().unwrap()?;
+        *child = None;
+        Some(status)
+    }
+
+    pub fn kill(&mut self, node: u16) {
+        if let Some(mut child) = self.processes.get_mut(&node).unwrap().child.take() {
+            child.kill().unwrap();
+            child.wait().unwrap();
+        }
+    }
+
+    /// The result of `GET /v1/cluster/nodes` once it has `count` members and nothing is left to move.
+    pub async fn settled(&self, via: u16, count: usize) -> Option<Value> {
+        let (status, list) = self.api(via).send("GET", "/v1/cluster/nodes", &json!({})).await;
+        let members = list["nodes"].as_array()?.iter().filter(|node| node["state"] != "removed").count();
+        (status == 200 && list["settled"] == true && members == count).then_some(list)
+    }
+
+    pub async fn until_settled(&self, via: u16, count: usize) -> Value {
+        let mut list = None;
+        eventually("the moves end", async || {
+            list = self.settled(via, count).await;
+            list.is_some()
+        })
+        .await;
+        list.unwrap()
+    }
+}
+
+impl Drop for Site {
+    fn drop(&mut self) {
+        self.running().into_iter().for_each(|node| self.kill(node));
+        for node in self.processes.keys().filter(|_| thread::panicking()) {
+            let log = fs::read_to_string(self.log(*node)).unwrap_or_default();
+            let lines: Vec<&str> = log.lines().collect();
+            eprintln!("the end of the log of n{node}:\n{}", lines[lines.len().saturating_sub(40)..].join("\n"));
+        }
+    }
+}
