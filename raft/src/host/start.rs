@@ -137,7 +137,10 @@ impl<M: Machine> Host<M> {
             let first_cells = if grouping.group_of(group) == group {
                 Some(grouping.cells_of(group).collect())
             } else {
-                recovered.groups.get(&group.0).and_then(notes::first_cells)
+                // Damage may have taken the note, and the remains of an only replica must not be discarded.
+                let is_damaged = recovered.damaged.contains_key(&group.0) || recovered.lost.is_some();
+                let planned = view.topology.groups.get(&group).filter(|_| is_damaged).map(|plan| &plan.first_cells);
+                recovered.groups.get(&group.0).and_then(notes::first_cells).or_else(|| planned.cloned())
             };
             let Some(first_cells) = first_cells else { continue };
             let others = view.voters_of(group).iter().copied().filter(|node| *node != own);

@@ -136,6 +136,19 @@ async fn a_wiped_founder_finds_its_new_replicas() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_topology_that_the_meta_cell_never_stored_deletes_no_replica() {
+    let rig = Rig::found(Rig::config(1, 3, 1)).await;
+    // As from a node that kept running while the others were restored from a backup.
+    let mut later = (*rig.topology()).clone();
+    later.version += 10;
+    later.groups.get_mut(&CellId(0)).unwrap().voters = vec![NodeId(3)];
+    let replica = rig.host(NodeId(1)).replica(CellId(0)).unwrap();
+    rig.adopt(NodeId(1), later);
+    sleep(Duration::from_secs(20)).await;
+    assert!(!replica.is_retired());
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_newcomer_with_a_slow_clock_does_not_stop_a_lone_node() {
     let mut rig = Rig::found(Rig::config(2, 1, 1)).await;
     rig.base.clocks[&NodeId(1)].ahead_ms.store(5_000, Relaxed);

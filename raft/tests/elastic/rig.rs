@@ -90,6 +90,10 @@ impl Rig {
         self.nodes.lock().unwrap()[&node].host().clone()
     }
 
+    pub fn adopt(&self, node: NodeId, topology: Topology) {
+        self.nodes.lock().unwrap()[&node].adopt(topology);
+    }
+
     pub fn leader(&self, cell: CellId) -> Option<NodeId> {
         leader(&self.nodes, cell).map(|(id, _)| id)
     }

@@ -79,7 +79,10 @@ impl<M: Machine> Cluster<M> {
                 Response::Report(self.report())
             }
             Request::Fetch { known } => newer(*known),
-            Request::Read { known } => self.read_as_leader().await.map_or(Response::Unavailable, |_| newer(*known)),
+            Request::Read { known } => match self.read_as_leader().await {
+                Some(stored) if stored.version >= *known => newer(*known),
+                _ => Response::Unavailable,
+            },
             Request::Change { change, is_dry_run } => match self.change_as_leader(change, *is_dry_run).await {
                 Some(Ok(topology)) => Response::Topology(Some(topology)),
                 Some(Err(refusal)) => Response::Refused(refusal),

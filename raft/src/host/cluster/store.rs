@@ -71,10 +71,12 @@ impl<M: Machine> Cluster<M> {
         }
     }
 
-    /// `None` unless this node leads the meta cell and a topology is stored.
+    /// `None` unless this node leads the meta cell and knows just the stored topology. It may know a later one from a
+    /// node that missed a restore, and no replica must be deleted by that.
     pub(super) async fn read_as_leader(&self) -> Option<Arc<Topology>> {
         self.meta().read_index().await.ok()?;
-        (self.adopt_record() > 0).then(|| self.host.topology())
+        let (stored, known) = (self.adopt_record(), self.host.topology());
+        (stored > 0 && stored == known.version).then_some(known)
     }
 
     /// Stores the topology as the successor of its version. `None` if that has a successor already, or if the outcome

@@ -8,7 +8,7 @@ fn messages_match_the_golden_bytes() {
     let _: fn(Kind) = |kind| match kind {
         // Add any new kind to the list below too.
         Kind::Append | Kind::Vote | Kind::PreVote | Kind::Transfer | Kind::SnapshotChunk => (),
-        Kind::Deliver | Kind::Request | Kind::Join | Kind::Time | Kind::Volume => (),
+        Kind::Deliver | Kind::Request | Kind::Join | Kind::Time | Kind::Volume | Kind::Cluster => (),
     };
     let kinds = [
         Kind::Append,
@@ -21,6 +21,7 @@ fn messages_match_the_golden_bytes() {
         Kind::Join,
         Kind::Time,
         Kind::Volume,
+        Kind::Cluster,
     ];
     check("frames.txt", include_str!("../../../tests/golden/frames.txt"), |lines| {
         for (kind, reply) in kinds.iter().flat_map(|kind| [(*kind, false), (*kind, true)]) {
