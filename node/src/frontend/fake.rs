@@ -2,6 +2,7 @@
 //! It implements no exchange rules.
 
 pub mod journal;
+pub mod members;
 pub mod samples;
 
 use std::{

@@ -15,6 +15,8 @@ type Code = (u16, &'static str);
 
 const DISK_FULL: Code = (507, "DISK_FULL");
 const NOT_FOUND: Code = (404, "NOT_FOUND");
+const CHANGE_REFUSED: Code = (409, "CHANGE_REFUSED");
+const NODE_CHANGE: &[Code] = &[(404, "UNKNOWN_NODE"), CHANGE_REFUSED];
 const CURSOR: &[Code] =
     &[(400, "INVALID_CURSOR"), (409, "CURSOR_MISMATCH"), (410, "CURSOR_TRIMMED"), (503, "NOT_UPGRADED")];
 
@@ -118,6 +120,14 @@ const ROWS: &[Row] = &[
     ("cluster", &[], &[]),
     ("cluster_stats", &[], &[]),
     ("audit", &[], &[]),
+    ("cluster_nodes", &[], &[]),
+    ("create_join_token", &[], NODE_CHANGE),
+    ("revoke_join_tokens", &[], &[CHANGE_REFUSED]),
+    ("drain_node", &[], NODE_CHANGE),
+    ("undrain_node", &[], NODE_CHANGE),
+    ("decommission_node", &[], NODE_CHANGE),
+    ("update_node", &[], NODE_CHANGE),
+    ("update_cluster_settings", &[], &[CHANGE_REFUSED]),
     ("dev_nodes", &[], &[NOT_FOUND]),
     ("dev_stop_node", &[], &[NOT_FOUND, (409, "QUORUM_NEEDED")]),
     ("dev_start_node", &[], &[NOT_FOUND, (409, "START_FAILED")]),

@@ -12,6 +12,7 @@
 //! - [`reads`]: those among them that combine or filter reads.
 //! - [`cluster`]: those for the status and for stopping nodes.
 //! - [`logins`]: those for passwords and keys.
+//! - [`members`]: those that list and change the nodes.
 //! - [`console`]: the web console's files.
 //! - [`openapi`]: the document generated from the route table.
 //! - [`error_codes`]: the errors that each operation can return.
@@ -37,6 +38,7 @@ mod idempotency;
 pub mod input;
 mod lifetime;
 mod logins;
+mod members;
 pub mod openapi;
 pub(super) mod query;
 mod reads;

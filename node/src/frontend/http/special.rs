@@ -16,7 +16,7 @@ use super::{
     answer::{Reply, authenticated},
     call, cluster, idempotency,
     input::Input,
-    logins, openapi, reads,
+    logins, members, openapi, reads,
     routes::{Answer, Special},
     streams::StreamRequest,
 };
@@ -113,6 +113,7 @@ impl Api {
                 _ => Err(Problem::invalid(format!("`seconds` is from 1 to {SECONDS_MAX}."))),
             },
             Special::Status => cluster::status(self, authenticated(context)?).await,
+            Special::Members(route) => Box::pin(members::serve(self, route, &input)).await,
             Special::DevNodes => cluster::control(self, &input, NodeCommand::List).await,
             Special::StopNode => cluster::control(self, &input, NodeCommand::Stop(input.number("node")?)).await,
             Special::StartNode => cluster::control(self, &input, NodeCommand::Start(input.number("node")?)).await,

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use futures::future::BoxFuture;
 use stakehold_actors::domain::cell::Cell;
 use stakehold_raft::{
     host::{Cluster, Overview},
@@ -18,7 +19,7 @@ use crate::{
 const SEEDS_MAX: usize = 8;
 
 pub(crate) struct Membership {
-    pub cluster: Arc<Cluster<Cell>>,
+    pub cluster: Arc<dyn MemberSource>,
     pub entropy: Arc<dyn Entropy>,
     /// The CA's certificate in DER.
     pub ca: Vec<u8>,
@@ -28,15 +29,12 @@ pub(crate) struct Membership {
 
 impl Membership {
     pub async fn overview(&self) -> Overview {
-        let cluster = self.cluster.clone();
-        hop::call(async move { cluster.overview().await }).await
+        self.cluster.clone().overview().await
     }
 
     /// Returns the topology after the change.
     pub async fn change(&self, change: Change, is_dry_run: bool) -> Result<Topology, Refusal> {
-        let cluster = self.cluster.clone();
-        hop::call(async move { if is_dry_run { cluster.dry_run(change).await } else { cluster.change(change).await } })
-            .await
+        self.cluster.clone().change(change, is_dry_run).await
     }
 
     /// Records a new join token, and returns its text.
@@ -58,5 +56,24 @@ impl Membership {
         // The poll takes the new topology to the signers.
         self.overview().await;
         Ok(JoinTokenText { secret, role, seeds, ca: self.ca.clone(), settings: self.settings.clone() }.encode())
+    }
+}
+
+/// The [`Cluster`], callable from any thread. Tests use a fake.
+pub(crate) trait MemberSource: Send + Sync {
+    fn overview(self: Arc<Self>) -> BoxFuture<'static, Overview>;
+
+    fn change(self: Arc<Self>, change: Change, is_dry_run: bool) -> BoxFuture<'static, Result<Topology, Refusal>>;
+}
+
+impl MemberSource for Cluster<Cell> {
+    fn overview(self: Arc<Self>) -> BoxFuture<'static, Overview> {
+        hop::call(async move { Cluster::overview(&self).await })
+    }
+
+    fn change(self: Arc<Self>, change: Change, is_dry_run: bool) -> BoxFuture<'static, Result<Topology, Refusal>> {
+        hop::call(
+            async move { if is_dry_run { self.dry_run(change).await } else { Cluster::change(&self, change).await } },
+        )
     }
 }

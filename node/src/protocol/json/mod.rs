@@ -14,6 +14,7 @@
 //! - [`starting_prices`]: projected and actual starting prices.
 //! - [`order_state`]: an order's state and fills.
 //! - [`cluster`]: status and audit.
+//! - [`members`]: nodes, Raft groups, moves and join tokens.
 //! - [`dev`]: the nodes of `stakehold dev`.
 //! - [`stats`]: recent activity.
 //! - [`events`], [`streams`]: journal records, and the other items of streams.
@@ -40,6 +41,7 @@ pub(crate) mod logins;
 pub mod market_data;
 mod market_list;
 pub mod markets;
+pub(crate) mod members;
 pub mod named;
 mod new_market;
 mod order_state;

@@ -125,3 +125,11 @@ words!(
     "DIRECT" "CROSS" "STARTING_PRICE",
     "A match in the runner's book, a leg of a cross-match, or a match in the auction for the starting price."
 );
+words!(NodeRole, "storage" "edge", "A storage node holds cells. An edge holds none, and serves clients.");
+words!(
+    NodeState,
+    "active" "drained" "leaving" "removed",
+    "A drained node keeps its replicas and declines leadership. A leaving node's replicas are moving away."
+);
+words!(FailureDomain, "zone" "region", "What must not hold a majority of any Raft group.");
+words!(MoveReason, "repair" "leaving" "balance", "Why replicas move, the most urgent reason first.");

@@ -12,6 +12,7 @@ mod dev;
 mod logins;
 mod market_data;
 mod markets;
+mod members;
 mod node;
 mod orders;
 mod streams;
@@ -21,7 +22,7 @@ use hyper::Method;
 use stakehold_actors::api::Request;
 use utoipa::ToSchema;
 
-pub use self::logins::LoginRoute;
+pub use self::{logins::LoginRoute, members::MemberRoute};
 use super::{
     input::{Input, ME},
     openapi::Schemas,
@@ -102,6 +103,7 @@ pub enum Special {
     StartNode,
     Book,
     Login(LoginRoute),
+    Members(MemberRoute),
 }
 
 /// Name and description of a query parameter.
@@ -246,6 +248,14 @@ pub static ROUTES: &[Route] = &[
     cluster::CLUSTER,
     cluster::STATS,
     cluster::AUDIT,
+    members::LIST,
+    members::CREATE_TOKEN,
+    members::REVOKE_TOKENS,
+    members::DRAIN,
+    members::UNDRAIN,
+    members::DECOMMISSION,
+    members::UPDATE,
+    members::CONFIGURE,
     node::LIVEZ,
     node::READYZ,
     node::METRICS,

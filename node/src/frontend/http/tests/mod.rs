@@ -11,6 +11,7 @@ mod fairness;
 mod feeds;
 mod headers;
 mod http3;
+mod members;
 mod messages;
 pub(crate) mod raw;
 mod spellings;
@@ -22,13 +23,14 @@ use tokio_util::sync::CancellationToken;
 
 use super::{routes::Route, server};
 use crate::frontend::{
-    fake::{Counting, Fake, ManualClock},
+    fake::{Counting, Fake, ManualClock, members::FakeMembers},
     service::{Api, limits::Limits},
 };
 
 /// A server on a free port.
 pub(crate) struct Served {
     pub fake: Arc<Fake>,
+    pub members: Arc<FakeMembers>,
     pub api: Arc<Api>,
     pub clock: Arc<ManualClock>,
     pub address: std::net::SocketAddr,
@@ -63,6 +65,8 @@ pub(crate) async fn served_with(limits: Limits) -> Served {
     let api = Api::new(fake.clone(), clock.clone(), Arc::new(Counting::default()), limits, stop.clone());
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
+    let members = FakeMembers::new(clock.clone());
+    api.membership.get_or_init(|| members.membership());
     tokio::spawn(server::serve(listener, None, Arc::clone(&api)));
-    Served { fake, api, clock, address, stop }
+    Served { fake, members, api, clock, address, stop }
 }
