@@ -9,6 +9,7 @@
 //! | [`client`], [`server`] | Clients of a cluster; assembly of one node. Neither imports the other |
 //! | [`frontend`] | The HTTP and QUIC front ends, and the service that they share |
 //! | [`protocol`] | What clients and servers agree on: JSON types, QUIC frames, errors |
+//! | [`forecast`] | Predicts load and the nodes that it needs, as pure functions |
 //! | [`identity`] | Data directory identity, founding record, certificates |
 //! | [`config`] | A node's settings |
 //! | [`sys`] | Allocator, files, signals, clock, runtime |
@@ -20,6 +21,7 @@ pub mod client;
 #[doc(hidden)]
 mod compat;
 pub mod config;
+pub(crate) mod forecast;
 pub mod frontend;
 pub mod identity;
 pub mod protocol;

@@ -88,6 +88,7 @@ const LAYERS: &[Layers] = &[
             &["client", "server"],
             &["frontend"],
             &["protocol"],
+            &["forecast"],
             &["identity"],
             &["config"],
             &["sys"],

@@ -21,6 +21,7 @@ use self::commands::{
     completions::{self, CompletionsArgs},
     ctl::{self, CtlArgs},
     dev::{self, DevCommand},
+    forecast::{self, ForecastCommand},
     health::{self, HealthArgs},
     init::{self, InitCommand},
     replay::{self, ReplayArgs},
@@ -64,6 +65,9 @@ enum Command {
     /// Copy the event stream to another system.
     #[command(subcommand)]
     Sink(SinkCommand),
+    /// Try the traffic forecast on recorded load.
+    #[command(subcommand)]
+    Forecast(ForecastCommand),
     Completions(CompletionsArgs),
 }
 
@@ -88,6 +92,7 @@ pub fn run() -> ExitCode {
         Command::Replay(args) => on_runtime(replay::run(&args)),
         Command::Bench(command) => on_runtime(bench::run_command(&command)),
         Command::Sink(command) => on_runtime(sink::run(&command)),
+        Command::Forecast(command) => forecast::run(&command),
         Command::Completions(args) => completions::run(&args),
     };
     match done {

@@ -1,6 +1,7 @@
 //! Tools that drive a cluster from outside, through [`crate::client`].
 //!
 //! - [`mod@bench`]: the load generator.
+//! - [`backtest`]: replays the forecast over recorded load, without a cluster.
 //! - [`recording`]: reads and generates recorded market streams.
 //! - [`replay`]: plays recordings against a cluster and checks the books.
 //! - [`kafka`]: copies the event stream to a Kafka topic.
@@ -9,6 +10,7 @@
 //! - [`demo`]: the events and markets of `dev`.
 //! - [`harness`]: a local cluster of real processes, for tools and integration tests.
 
+pub(crate) mod backtest;
 pub mod bench;
 pub mod bots;
 pub(crate) mod demo;

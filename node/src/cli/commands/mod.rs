@@ -4,6 +4,7 @@ pub mod bench;
 pub mod completions;
 pub mod ctl;
 pub mod dev;
+pub(crate) mod forecast;
 pub mod health;
 pub mod init;
 pub mod replay;

@@ -27,7 +27,7 @@ mod order_details;
 mod orders;
 mod parse;
 mod selection;
-mod show;
+pub(super) mod show;
 mod starting_price;
 mod stats;
 

@@ -1,0 +1,191 @@
+//! Reads a CSV file in which each row has a time, as spreadsheets and people save it: in UTF-8 or UTF-16, with any
+//! common delimiter and line end, and with titles, comments and blank lines.
+
+use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
+
+use super::values::{self, TIME_FORMS};
+use crate::forecast::Minute;
+
+const DELIMITERS: [u8; 4] = *b",;\t|";
+/// Usual names of the column of times.
+const TIME_NAMES: [&str; 6] = ["time", "timestamp", "minute", "period", "start", "start_utc"];
+/// Later columns are ignored.
+const COLUMNS_MAX: usize = 64;
+/// Rows that decide the delimiter.
+const SAMPLE_ROWS: usize = 20;
+/// Characters of a value that an error repeats.
+const SHOWN_CHARS_MAX: usize = 40;
+
+/// A defect of a file. The message continues a sentence that begins with the file's name.
+pub type Defect = String;
+
+#[derive(Debug)]
+pub struct Table {
+    /// In lower case. Empty if the file has no header.
+    pub header: Vec<String>,
+    pub time_column: usize,
+    pub rows: Vec<(Minute, Row)>,
+}
+
+#[derive(Debug)]
+pub struct Row {
+    pub line: usize,
+    fields: Vec<String>,
+}
+
+impl Table {
+    /// The data begin after a header that names the column of times, or else at the first row with a time or a number.
+    pub fn parse(bytes: &[u8], rows_max: usize) -> Result<Self, Defect> {
+        let text = decode(bytes)?.replace("\r\n", "\n").replace('\r', "\n");
+        let mut table = Self { header: Vec::new(), time_column: 0, rows: Vec::new() };
+        for row in rows(&text, delimiter(&text)) {
+            let row = row?;
+            if table.rows.is_empty() {
+                if !row.is_data() && table.column(&TIME_NAMES).is_none() {
+                    table.header = row.fields().map(str::to_lowercase).collect();
+                    continue;
+                }
+                table.time_column = table.find_time_column(&row)?;
+            }
+            if table.rows.len() == rows_max {
+                return Err(row.defect(&format!("the file has more than {rows_max} rows")));
+            }
+            let time = values::time(row.get(table.time_column));
+            table.rows.push((time.ok_or_else(|| row.expected(table.time_column, TIME_FORMS))?, row));
+        }
+        Ok(table)
+    }
+
+    /// The first column that has one of these names.
+    pub fn column(&self, names: &[&str]) -> Option<usize> {
+        self.header.iter().position(|name| names.contains(&name.as_str()))
+    }
+
+    /// A written time takes precedence, because a large count looks like a Unix time.
+    fn find_time_column(&self, row: &Row) -> Result<usize, Defect> {
+        let columns = |parse: fn(&str) -> Option<Minute>| -> Vec<usize> {
+            (0..row.width()).filter(|column| parse(row.get(*column)).is_some()).collect()
+        };
+        let written = columns(values::written_time);
+        match (if written.is_empty() { columns(values::time) } else { written }).as_slice() {
+            [] => Err(row.expected(row.fields().position(|field| field.contains(':')).unwrap_or(0), TIME_FORMS)),
+            [column] => Ok(*column),
+            _ => self
+                .column(&TIME_NAMES)
+                .ok_or_else(|| row.defect("several columns hold a time; name the right one `time` in the header")),
+        }
+    }
+}
+
+impl Row {
+    pub fn fields(&self) -> impl Iterator<Item = &str> {
+        self.fields.iter().map(String::as_str)
+    }
+
+    /// Empty if the row is shorter.
+    pub fn get(&self, column: usize) -> &str {
+        self.fields.get(column).map_or("", String::as_str)
+    }
+
+    /// The number of fields, without empty ones at the end.
+    pub fn width(&self) -> usize {
+        (0..self.fields.len()).rfind(|column| !self.get(*column).is_empty()).map_or(0, |last| last + 1)
+    }
+
+    pub fn defect(&self, problem: &str) -> Defect {
+        format!("line {}: {problem}", self.line)
+    }
+
+    pub fn expected(&self, column: usize, what: &str) -> Defect {
+        let shown: String = self.get(column).chars().take(SHOWN_CHARS_MAX).collect();
+        self.defect(&format!("{shown:?} is not {what}"))
+    }
+
+    fn has_time(&self) -> bool {
+        self.fields().any(|field| values::time(field).is_some())
+    }
+
+    /// True also for a row with a malformed time, which must not be skipped as a title.
+    fn is_data(&self) -> bool {
+        let has_clock =
+            |field: &str| field.as_bytes().windows(3).any(|text| matches!(text, [b'0'..=b'9', b':', b'0'..=b'9']));
+        let is_numeric = |field: &str| field.contains(char::is_numeric) && !field.contains(char::is_alphabetic);
+        let starts_like_time = |field: &str| field.starts_with(char::is_numeric) && has_clock(field);
+        self.has_time()
+            || self.fields().any(|field| is_numeric(field) || starts_like_time(field))
+            || (self.width() > 1 && self.fields().any(has_clock))
+    }
+}
+
+/// Also removes the quotes that the CSV reader leaves after a space, as in `1, "a"`.
+fn trim(field: &str) -> &str {
+    let field = field.trim();
+    field.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).map_or(field, str::trim)
+}
+
+/// Bytes that are not UTF-8 are replaced: in a legacy encoding they occur only in names.
+fn decode(bytes: &[u8]) -> Result<String, Defect> {
+    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
+        String::from_utf16_lossy(&bytes.as_chunks().0.iter().copied().map(unit).collect::<Vec<_>>())
+    };
+    let text = match bytes {
+        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
+        [0xef, 0xbb, 0xbf, rest @ ..] | rest => String::from_utf8_lossy(rest).into_owned(),
+    };
+    match text.split('\n').position(|line| line.contains('\0')) {
+        Some(index) => Err(format!("line {}: this is not text; save the file as CSV in UTF-8", index + 1)),
+        None => Ok(text),
+    }
+}
+
+/// The delimiter that yields the most times, or else the most fields.
+fn delimiter(text: &str) -> u8 {
+    let score = |delimiter: &u8| {
+        let sample: Vec<Row> = rows(text, *delimiter).take(SAMPLE_ROWS).flatten().collect();
+        (sample.iter().filter(|row| row.has_time()).count(), sample.iter().map(Row::width).sum::<usize>())
+    };
+    DELIMITERS.into_iter().rev().max_by_key(score).expect("there are delimiters")
+}
+
+/// The rows that are neither blank nor comments.
+fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = Result<Row, Defect>> {
+    let mut reader = ReaderBuilder::new().delimiter(delimiter).build();
+    let (mut rest, mut next_line) = (text, 1);
+    let all = std::iter::from_fn(move || {
+        let (fields, length) = read_row(&mut reader, rest.as_bytes())?;
+        let source = rest.split_at(length).0;
+        rest = &rest[length..];
+        // The reader has also consumed the blank lines before the row.
+        let row = Row { line: next_line + source.bytes().take_while(|byte| *byte == b'\n').count(), fields };
+        next_line += source.matches('\n').count();
+        let is_unclosed = source.trim_matches('\n').contains('\n') && source.matches('"').count() % 2 == 1;
+        Some(if is_unclosed { Err(row.defect("a quote is not closed")) } else { Ok(row) })
+    });
+    // `#` alone is the usual title of a column of row numbers.
+    let is_comment = |row: &Row| row.get(0).starts_with('#') && (row.get(0) != "#" || row.width() == 1);
+    all.filter(move |row| !row.as_ref().is_ok_and(|row| row.width() == 0 || is_comment(row)))
+}
+
+/// The fields of the next row, and the number of bytes that it takes.
+fn read_row(reader: &mut Reader, input: &[u8]) -> Option<(Vec<String>, usize)> {
+    let (mut fields, mut field, mut buffer, mut length) = (Vec::new(), Vec::new(), [0; 256], 0);
+    loop {
+        let (result, read, written) = reader.read_field(&input[length..], &mut buffer);
+        length += read;
+        field.extend_from_slice(&buffer[..written]);
+        match result {
+            ReadFieldResult::InputEmpty | ReadFieldResult::OutputFull => {}
+            ReadFieldResult::Field { record_end } => {
+                if fields.len() < COLUMNS_MAX {
+                    fields.push(trim(&String::from_utf8_lossy(&field)).to_owned());
+                }
+                field.clear();
+                if record_end {
+                    return Some((fields, length));
+                }
+            }
+            ReadFieldResult::End => return None,
+        }
+    }
+}
