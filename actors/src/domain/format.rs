@@ -86,5 +86,8 @@ pub const LOGINS: u16 = 11;
 /// A market's orders, trades and verdicts are archived soon after its settlement.
 pub const FILED_WHEN_SETTLED: u16 = 11;
 
+/// Nodes keep the history and the calendar of the traffic forecast in the meta cell.
+pub const FORECAST: u16 = 11;
+
 /// The newest format that this release supports.
 pub const NEWEST: u16 = 11;

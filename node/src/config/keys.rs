@@ -201,6 +201,25 @@ pub const KEYS: &[Key] = &[
         "10000",
         "Milliseconds that a stopping node allows for in-flight requests",
     ),
+    key(
+        "forecast.lead_s",
+        Kind::Integer { min: 1, max: 21_600 },
+        "1800",
+        "Seconds until a new node is usable. The forecast asks for nodes this long before they are needed. Keep all \
+         forecast settings equal on all nodes",
+    ),
+    key(
+        "forecast.quiet_s",
+        Kind::Integer { min: 0, max: 86_400 },
+        "900",
+        "Seconds of lower need before the forecast asks for fewer nodes",
+    ),
+    key("forecast.headroom_percent", Kind::Integer { min: 0, max: 1_000 }, "25", "Capacity to keep above the forecast"),
+    key("forecast.storage_min", Kind::Integer { min: 1, max: 1_000 }, "3", "Fewest storage nodes to ask for"),
+    count("forecast.storage_commands", "60000", "Orders and other writes that one storage node carries in a minute"),
+    key("forecast.edge_min", Kind::Integer { min: 0, max: 1_000 }, "0", "Fewest edge nodes to ask for"),
+    count("forecast.edge_requests", "300000", "Requests that one edge node carries in a minute"),
+    count("forecast.edge_connections", "4000", "Open connections that one edge node carries"),
     key("log.format", Kind::Word(&["text", "json"]), "text", "Log format: text or json"),
     key(
         "log.level",

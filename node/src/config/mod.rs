@@ -4,6 +4,7 @@
 //! founding record instead.
 
 pub mod exchange_api;
+pub mod forecast;
 pub mod keys;
 pub mod mesh;
 pub mod origins;
@@ -93,6 +94,7 @@ pub struct Config {
     /// Threads for client connections. `None` chooses by the number of cores.
     pub frontend_threads: Option<usize>,
     pub drain: Duration,
+    pub forecast: forecast::Forecast,
     pub log: Log,
 }
 
@@ -172,6 +174,7 @@ struct Raw {
     journal_keep_days: u64,
     frontend_threads: String,
     drain_ms: u64,
+    forecast: forecast::Forecast,
     log: Log,
 }
 
@@ -334,6 +337,7 @@ impl Config {
             journal_keep_days: (raw.journal_keep_days > 0).then_some(raw.journal_keep_days),
             frontend_threads: raw.frontend_threads.parse().ok(),
             drain: Duration::from_millis(raw.drain_ms),
+            forecast: raw.forecast,
             log: raw.log,
         })
     }

@@ -3,10 +3,12 @@
 //!
 //! - [`peak`]: predicts the highest load of the coming minutes. Start here.
 //! - [`series`]: load by the minute.
+//! - [`load`]: what a cluster measures.
 //! - [`calendar`]: the start times of events.
 //! - [`sizing`]: converts load to nodes, and delays shrinking.
 
 pub mod calendar;
+pub mod load;
 pub mod peak;
 pub mod series;
 pub mod sizing;

@@ -4,8 +4,10 @@
 //! - [`kernel`]: the cells and the exchange, without front ends; the simulator runs it too.
 //! - [`gateway`]: adapts the exchange to the front ends' `Backend` trait.
 //! - [`mesh`]: the QUIC transport between nodes.
+//! - [`forecast`]: records the load, and decides how many nodes the cluster needs.
 //! - [`logging`]: the process's log output.
 
+mod forecast;
 pub mod gateway;
 pub mod kernel;
 pub mod logging;

@@ -164,6 +164,7 @@ impl Node {
         api.metrics.certificates_end(ends_ms);
         api.allow_origins(config.cors_origins.clone());
         api.announce_http3(quic.port());
+        super::forecast::start(&kernel, &api, config.forecast);
         if let Some(control) = control {
             api.node_control.get_or_init(|| control);
         }

@@ -12,6 +12,7 @@
 //! - [`reads`]: those among them that combine or filter reads.
 //! - [`cluster`]: those for the status and for stopping nodes.
 //! - [`logins`]: those for passwords and keys.
+//! - [`forecast`]: those for the traffic forecast.
 //! - [`console`]: the web console's files.
 //! - [`openapi`]: the document generated from the route table.
 //! - [`error_codes`]: the errors that each operation can return.
@@ -32,6 +33,7 @@ mod cluster;
 pub(super) mod console;
 mod cors;
 mod error_codes;
+mod forecast;
 pub mod http3;
 mod idempotency;
 pub mod input;

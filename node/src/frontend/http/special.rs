@@ -14,7 +14,7 @@ use stakehold_actors::{
 use super::{
     accept,
     answer::{Reply, authenticated},
-    call, cluster, idempotency,
+    call, cluster, forecast, idempotency,
     input::Input,
     logins, openapi, reads,
     routes::{Answer, Special},
@@ -117,6 +117,9 @@ impl Api {
             Special::StopNode => cluster::control(self, &input, NodeCommand::Stop(input.number("node")?)).await,
             Special::StartNode => cluster::control(self, &input, NodeCommand::Start(input.number("node")?)).await,
             Special::Login(route) => Box::pin(logins::serve(self, route, authenticated(context)?, &input)).await,
+            Special::Forecast => forecast::show(self, authenticated(context)?, &input).await,
+            Special::AddCalendarEntry => forecast::add_entry(self, &input).await,
+            Special::RemoveCalendarEntry => forecast::remove_entry(self, &input).await,
             Special::Live => Ok(health(if self.inspect(|api| api.backend.live()).await {
                 Ok(())
             } else {

@@ -26,6 +26,7 @@ use super::{
     effort::Efforts,
     events::Events,
     feed::Feeds,
+    forecast::ForecastSource,
     limits::{Buckets, InFlight, Limits, Permit, Share, Shares},
     login::Logins,
     metrics::Metrics,
@@ -85,6 +86,8 @@ pub struct Api {
     threads: OnceLock<Threads>,
     /// Set only under `stakehold dev`.
     pub(crate) node_control: OnceLock<NodeControl>,
+    /// Set by [`Api::use_forecast`].
+    pub(super) forecast: OnceLock<Arc<dyn ForecastSource>>,
 }
 
 impl std::fmt::Debug for Api {
@@ -124,6 +127,7 @@ impl Api {
             alt_svc: OnceLock::new(),
             threads: OnceLock::new(),
             node_control: OnceLock::new(),
+            forecast: OnceLock::new(),
             stop,
             limits,
             backend,
@@ -226,6 +230,7 @@ impl Api {
     ) -> Result<(api::Response, Details), ApiError> {
         permitted(who, &request)?;
         bounds::check(&request).map_err(ApiError::Invalid)?;
+        self.metrics.count_commands(&request);
         let good_until = self.clock.now_ms() + u64::try_from(self.limits.deadline.as_millis()).unwrap_or(10_000);
         let call_of = move |request| Call { principal: who, request_id, good_until, request };
         let call: BoxFuture<'_, _> = match self.efforts.of(who, &request) {

@@ -1,6 +1,7 @@
 //! Collects and encodes the metrics of the front ends and the backend.
 
 mod exchange_api;
+mod forecast;
 mod format;
 mod logins;
 pub(super) mod streams;
@@ -67,6 +68,7 @@ struct Counts {
     logins: logins::LoginMetrics,
     streams: Arc<StreamMetrics>,
     exchange_api: ExchangeApiMetrics,
+    forecast: forecast::ForecastMetrics,
     threads: OnceLock<Threads>,
     /// Certificate expiry in seconds since the Unix epoch; 0 until set.
     certificates_end: AtomicU64,
@@ -103,6 +105,7 @@ impl Metrics {
             logins: logins::LoginMetrics::default(),
             streams: Arc::default(),
             exchange_api: ExchangeApiMetrics::default(),
+            forecast: forecast::ForecastMetrics::default(),
             threads: OnceLock::new(),
             certificates_end: AtomicU64::new(0),
         });
@@ -247,6 +250,7 @@ impl Collector for Counts {
         self.logins.encode(&mut to)?;
         self.streams.encode(&mut to)?;
         self.exchange_api.encode(&mut to)?;
+        self.forecast.encode(&mut to)?;
         if let Some(threads) = self.threads.get() {
             threads::encode(&mut to, threads)?;
         }

@@ -14,6 +14,7 @@
 //! - [`follow`]: one subscriber's feed, with definitions and missed trades.
 //! - [`events`]: the event stream.
 //! - [`ticket`]: stream tickets for browsers.
+//! - [`forecast`]: access to the traffic forecast.
 //! - [`dev`]: stops and starts nodes under `stakehold dev`.
 //! - [`metrics`]: the counters and gauges behind `/metrics`.
 
@@ -26,6 +27,7 @@ mod effort;
 pub(crate) mod events;
 pub mod feed;
 pub(crate) mod follow;
+pub(crate) mod forecast;
 pub mod limits;
 pub(crate) mod login;
 pub mod metrics;

@@ -16,6 +16,7 @@
 //! - [`cluster`]: status and audit.
 //! - [`dev`]: the nodes of `stakehold dev`.
 //! - [`stats`]: recent activity.
+//! - [`forecast`]: the traffic forecast and its calendar.
 //! - [`events`], [`streams`]: journal records, and the other items of streams.
 //! - [`named`]: schemas of bounded scalars and enumerations.
 //! - [`lenient`], [`time`]: other spellings that requests may use.
@@ -35,6 +36,7 @@ pub mod cleared;
 pub mod cluster;
 pub mod dev;
 pub mod events;
+pub(crate) mod forecast;
 pub(crate) mod lenient;
 pub(crate) mod logins;
 pub mod market_data;

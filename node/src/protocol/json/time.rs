@@ -36,6 +36,10 @@ pub(super) fn optional<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Opt
     deserializer.deserialize_option(Time)
 }
 
+pub(super) fn required<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
+    optional(deserializer)?.ok_or_else(|| D::Error::custom("expected a time"))
+}
+
 struct Time;
 
 impl<'de> Visitor<'de> for Time {

@@ -1,6 +1,6 @@
 //! `stakehold ctl`: the command-line client of a running cluster.
 //!
-//! - [`accounts`], [`logins`], [`markets`], [`orders`], [`cluster`], [`events`]: the commands.
+//! - [`accounts`], [`logins`], [`markets`], [`orders`], [`cluster`], [`events`], [`forecast`]: the commands.
 //! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`], [`book`],
 //!   [`starting_price`]: further commands. [`hook`]: market operations for test harnesses.
 //! - [`parse`]: argument parsers. [`selection`]: shared filters. [`show`]: tables and JSON.
@@ -16,6 +16,7 @@ mod cluster;
 mod dev_nodes;
 mod events;
 mod failure;
+mod forecast;
 mod hook;
 mod invocation;
 mod local_status;
@@ -118,6 +119,9 @@ pub enum CtlCommand {
     Catalogue(catalogue::CatalogueCommand),
     /// Operate markets for a test harness of the Betfair-compatible API: JSON in, JSON out.
     Hook(hook::HookArgs),
+    /// The traffic forecast: desired nodes, and the calendar of expected peaks.
+    #[command(subcommand)]
+    Forecast(forecast::ForecastCommand),
 }
 
 /// Notices about earlier tokens, printed with a new one.
@@ -218,6 +222,7 @@ impl<'a> Session<'a> {
             CtlCommand::Catalogue(command) => catalogue::run(self, command).await,
             CtlCommand::Events(args) => events::execute(self, &args).await,
             CtlCommand::Hook(args) => Ok(hook::run(self, &args).await),
+            CtlCommand::Forecast(command) => forecast::run(self, command).await,
         }
     }
 

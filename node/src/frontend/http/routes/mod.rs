@@ -9,6 +9,7 @@ mod catalogue;
 mod cleared;
 mod cluster;
 mod dev;
+mod forecast;
 mod logins;
 mod market_data;
 mod markets;
@@ -102,6 +103,9 @@ pub enum Special {
     StartNode,
     Book,
     Login(LoginRoute),
+    Forecast,
+    AddCalendarEntry,
+    RemoveCalendarEntry,
 }
 
 /// Name and description of a query parameter.
@@ -246,6 +250,9 @@ pub static ROUTES: &[Route] = &[
     cluster::CLUSTER,
     cluster::STATS,
     cluster::AUDIT,
+    forecast::SHOW,
+    forecast::ADD_ENTRY,
+    forecast::REMOVE_ENTRY,
     node::LIVEZ,
     node::READYZ,
     node::METRICS,

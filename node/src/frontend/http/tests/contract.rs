@@ -134,6 +134,7 @@ pub(super) fn body(name: &str) -> Value {
         "add_key" => json!({"name": "bot"}),
         "set_cap" => json!({"cap": 100_000}),
         "set_discount" => json!({"discount_bp": 2_500}),
+        "add_calendar_entry" => json!({"name": "Final", "start": 1_700_003_600_000_u64, "peak": {"commands": 9}}),
         _ => json!({}),
     }
 }
@@ -169,6 +170,7 @@ async fn every_route_answers_as_the_document_says() {
         let answer = ask(served.address, route.method.as_str(), &path, OPERATOR_TOKEN, &text).await;
         let expected = match route.name {
             "withdraw" => 422,
+            "remove_calendar_entry" => 404,
             name if name.starts_with("dev_") => 404,
             _ => status,
         };

@@ -9,6 +9,7 @@ mod cors;
 mod error_codes;
 mod fairness;
 mod feeds;
+mod forecast;
 mod headers;
 mod http3;
 mod messages;
@@ -22,7 +23,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{routes::Route, server};
 use crate::frontend::{
-    fake::{Counting, Fake, ManualClock},
+    fake::{Counting, Fake, ManualClock, forecast::FakeForecast},
     service::{Api, limits::Limits},
 };
 
@@ -51,6 +52,7 @@ pub(super) fn sample_path(route: &Route) -> String {
         .replace("{event}", "1")
         .replace("{node}", "1")
         .replace("{key}", "1")
+        .replace("{entry}", "1")
 }
 
 pub(crate) async fn served() -> Served {
@@ -61,6 +63,7 @@ pub(crate) async fn served_with(limits: Limits) -> Served {
     let (fake, clock, stop) = (Fake::new(), Arc::new(ManualClock::default()), CancellationToken::new());
     clock.set_to_ms.store(1_700_000_000_000, std::sync::atomic::Ordering::Relaxed);
     let api = Api::new(fake.clone(), clock.clone(), Arc::new(Counting::default()), limits, stop.clone());
+    api.use_forecast(Arc::new(FakeForecast::default()));
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     tokio::spawn(server::serve(listener, None, Arc::clone(&api)));

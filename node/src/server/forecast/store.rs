@@ -1,0 +1,44 @@
+//! This node's access to the forecast's records.
+
+use std::sync::Arc;
+
+use stakehold_actors::{api::ApiError, domain::format};
+use stakehold_raft::{
+    CellId,
+    meta::{Meta, MetaCommand},
+    seam::Clock,
+};
+
+use super::records::{ONLY, Plan, Records as _};
+use crate::server::kernel::Kernel;
+
+#[derive(Clone)]
+pub struct Store {
+    pub kernel: Kernel,
+    pub clock: Arc<dyn Clock>,
+}
+
+impl Store {
+    /// Reads the local replica of the meta cell, which may lag.
+    pub fn read<T>(&self, read: impl FnOnce(&Meta) -> T) -> Result<T, ApiError> {
+        let meta = self.kernel.host.cell(CellId::META).ok_or(ApiError::Unavailable)?;
+        Ok(meta.read(|replica| read(replica.machine().meta())))
+    }
+
+    /// Changes the meta cell through its leader, and returns the record's version.
+    pub async fn write(&self, command: MetaCommand) -> Result<u64, ApiError> {
+        self.kernel.exchange.change_meta(command).await
+    }
+
+    pub fn is_leader(&self) -> bool {
+        self.kernel.host.cell(CellId::META).is_some_and(|meta| meta.is_leader())
+    }
+
+    /// Whether the cluster has reached [`format::FORECAST`]. Until then a node may be rolled back to a release that
+    /// would never prune the records. A node without cells learns it from the plan.
+    pub fn may_write(&self) -> bool {
+        let mut cells = self.kernel.host.cells().filter(|cell| cell.id() != CellId::META);
+        self.read(|meta| meta.version::<Plan>(ONLY) > 0).unwrap_or(false)
+            || cells.any(|cell| cell.read(|replica| replica.machine().cell().format()) >= format::FORECAST)
+    }
+}
