@@ -3,7 +3,7 @@
 //! The prediction is the recent load times the largest of 1, the rise in the daily pattern, and the rise around each
 //! current event. A *rise* is the highest load within the lead time divided by the recent load.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, ops::Range};
 
 use super::{DAY_MINUTES, Minute, calendar::Calendar, series::Series};
 
@@ -11,8 +11,8 @@ use super::{DAY_MINUTES, Minute, calendar::Calendar, series::Series};
 const RECENT_MINUTES: Minute = 3;
 /// The daily pattern is the median of this many days.
 const PATTERN_DAYS: Minute = 7;
-/// A prediction reads no older load.
-pub const HISTORY_MINUTES: Minute = PATTERN_DAYS * DAY_MINUTES + RECENT_MINUTES;
+/// A prediction reads no older load, not even around events.
+pub const HISTORY_MINUTES: Minute = 28 * DAY_MINUTES;
 
 /// An event counts from this long before its start, or from the lead time if that is longer.
 const EVENT_BEFORE_MINUTES: Minute = 60;
@@ -36,6 +36,15 @@ pub fn predict(load: &Series, calendar: &Calendar, now: Minute, lead: Minute) ->
         current.map(move |start| event_rise(past, starts, *start, now, lead))
     });
     Some((recent * events.fold(daily, f64::max)).ceil() as u64)
+}
+
+/// The minutes that predictions from `now` on can read: the last week, and those around the last events of each kind.
+pub fn minutes_needed(calendar: &Calendar, now: Minute, lead: Minute) -> Vec<Range<Minute>> {
+    let (before, after) = (EVENT_BEFORE_MINUTES.max(lead) + RECENT_MINUTES, EVENT_AFTER_MINUTES + lead);
+    let ended = now - HISTORY_MINUTES..now - after;
+    let starts = calendar.by_kind().flat_map(|starts| starts.range(ended.clone()).rev().take(EARLIER_EVENTS));
+    let week = now - PATTERN_DAYS * DAY_MINUTES - RECENT_MINUTES..now;
+    starts.map(|start| start - before..start + after + 1).chain([week]).collect()
 }
 
 /// The mean of the known loads just before `at`.

@@ -16,6 +16,15 @@ impl Series {
         Self { first, loads: loads.into_iter().collect() }
     }
 
+    /// The minutes of a range, of which only some are known.
+    pub fn sparse(minutes: Range<Minute>, known: impl IntoIterator<Item = (Minute, u64)>) -> Self {
+        let mut loads = vec![None; minutes.end.abs_diff(minutes.start) as usize];
+        for (minute, load) in known.into_iter().filter(|(minute, _)| minutes.contains(minute)) {
+            loads[minute.abs_diff(minutes.start) as usize] = Some(load);
+        }
+        Self { first: minutes.start, loads }
+    }
+
     pub fn minutes(&self) -> Range<Minute> {
         self.first..self.first + self.loads.len() as Minute
     }

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use super::{
     calendar::{Calendar, Kind},
-    peak::predict,
+    peak::{minutes_needed, predict},
     series::Series,
     sizing::{NODES_MAX, Stabilizer, nodes_for},
     *,
@@ -74,6 +74,19 @@ fn a_rise_from_no_load_is_limited() {
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
+
+    #[test]
+    fn dropping_the_minutes_that_are_not_needed_changes_no_prediction(
+        old in prop::collection::vec(0..2 * DAY_MINUTES, 1..20),
+        starts_in in -150_i64..120,
+        lead in 1_i64..120,
+    ) {
+        let load = |minute: Minute| 1_000 + minute.cast_unsigned().pow(2) % 9_973;
+        let calendar = football(old.into_iter().chain([NOW + starts_in]));
+        let needed = minutes_needed(&calendar, NOW, lead).into_iter().flatten();
+        let pruned = Series::sparse(0..NOW, needed.filter(|minute| *minute >= 0).map(|minute| (minute, load(minute))));
+        prop_assert_eq!(predict(&pruned, &calendar, NOW, lead), predict(&series(load), &calendar, NOW, lead));
+    }
 
     #[test]
     fn altering_later_load_changes_no_earlier_prediction(

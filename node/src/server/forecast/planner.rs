@@ -1,6 +1,9 @@
 //! The decisions of the meta cell's leader. See [`Planner`].
 
-use std::{collections::BTreeMap, ops::Range};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 use stakehold_raft::meta::MetaCommand;
 
@@ -15,7 +18,7 @@ use crate::{
         calendar::Calendar,
         load::Load,
         minute_of,
-        peak::{HISTORY_MINUTES, predict},
+        peak::{HISTORY_MINUTES, minutes_needed, predict},
         series::Series,
         sizing::{Stabilizer, nodes_for},
     },
@@ -65,12 +68,14 @@ impl Planner {
         let minute = minute_of(now.wall_ms.saturating_sub(REPORT_GRACE_MS));
         let mut history = History { records, edited: BTreeMap::new() };
         let mut chores = Vec::new();
-        // Reading the whole week is too costly for every step.
+        // Reading the whole history is too costly for every step.
         if history.add_reports(minute) || self.predicted.is_none_or(|(at, _)| at != minute) {
             history.add_starts(self.events.iter().flatten(), minute);
-            self.predicted = Some((minute, self.predict(&history, minute)));
+            let hours: Vec<Hour> = history.hours(minute - HISTORY_MINUTES..minute).collect();
+            let calendar = self.calendar(&hours);
+            self.predicted = Some((minute, self.predict(&hours, &calendar, minute)));
             chores.extend(self.show_events(records, now));
-            chores.extend(prune(records, minute, now));
+            chores.extend(prune(records, minutes_needed(&calendar, minute, self.lead_minutes()), minute, now));
         }
 
         let (predicted, announced) = (self.predicted.and_then(|(_, load)| load), self.announced(records, now));
@@ -91,17 +96,15 @@ impl Planner {
         self.settings.lead_s.div_ceil(60).cast_signed()
     }
 
-    fn predict(&self, history: &History<'_, impl Records>, now: Minute) -> Option<Load> {
-        let (minutes, mut actual, mut starts) = (now - HISTORY_MINUTES..now, BTreeMap::new(), Vec::new());
-        for hour in history.hours(&minutes) {
-            actual.extend(hour.actual);
-            starts.extend(hour.starts);
-        }
+    fn calendar(&self, hours: &[Hour]) -> Calendar {
         let scanned = self.events.iter().flatten().map(|event| (minute_of(event.start_ms), event.kind));
-        let calendar: Calendar = starts.into_iter().chain(scanned).collect();
+        hours.iter().flat_map(|hour| &hour.starts).copied().chain(scanned).collect()
+    }
+
+    fn predict(&self, hours: &[Hour], calendar: &Calendar, now: Minute) -> Option<Load> {
         let of = |measure: fn(&Load) -> u64| {
-            let load = Series::new(minutes.start, minutes.clone().map(|minute| actual.get(&minute).map(measure)));
-            predict(&load, &calendar, now, self.lead_minutes())
+            let known = hours.iter().flat_map(|hour| &hour.actual).map(|(minute, load)| (*minute, measure(load)));
+            predict(&Series::sparse(now - HISTORY_MINUTES..now, known), calendar, now, self.lead_minutes())
         };
         Some(Load {
             commands: of(|load| load.commands)?,
@@ -152,9 +155,10 @@ impl Planner {
     }
 }
 
-/// Removes old hours, the reports of silent nodes and ended entries, and whatever a wrong clock wrote far ahead.
-fn prune(records: &impl Records, minute: Minute, now: Now) -> Vec<MetaCommand> {
-    let kept = hour_of(minute - HISTORY_MINUTES)..=hour_of(minute + DAY_MINUTES);
+/// Removes the reports of silent nodes, ended entries, and the hours that are neither needed nor within the next day.
+fn prune(records: &impl Records, mut needed: Vec<Range<Minute>>, minute: Minute, now: Now) -> Vec<MetaCommand> {
+    needed.push(minute..minute + DAY_MINUTES);
+    let kept: BTreeSet<i64> = needed.iter().flat_map(|range| hour_of(range.start)..=hour_of(range.end - 1)).collect();
     let hours = records.keys::<Hour>().filter(|hour| !kept.contains(hour)).map(Hour::remove);
     let is_recent = |report: &Report| report.0.range(minute - REPORT_MINUTES..=minute + 1).next().is_some();
     let reports = records.all().filter(|(_, report)| !is_recent(report)).map(|(node, _)| Report::remove(node));
@@ -173,7 +177,7 @@ impl<R: Records> History<'_, R> {
         self.edited.entry(hour_of(minute)).or_insert_with_key(|hour| self.records.get(*hour).unwrap_or_default())
     }
 
-    fn hours(&self, minutes: &Range<Minute>) -> impl Iterator<Item = Hour> {
+    fn hours(&self, minutes: Range<Minute>) -> impl Iterator<Item = Hour> {
         let hours = hour_of(minutes.start)..=hour_of(minutes.end);
         hours.filter_map(|hour| self.edited.get(&hour).cloned().or_else(|| self.records.get(hour)))
     }

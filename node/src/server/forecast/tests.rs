@@ -161,7 +161,7 @@ fn reports_add_up_even_if_one_is_late_or_forgotten() {
 }
 
 #[test]
-fn an_event_is_predicted_from_one_that_only_the_history_remembers() {
+fn the_history_remembers_the_load_around_an_event_for_four_weeks() {
     let mut rig = Rig::new(SETTINGS);
     rig.planner.set_events(vec![event(10)]);
     assert_eq!(rig.storage_after(0, 1_600), 4, "a first event doubles the load");
@@ -170,9 +170,15 @@ fn an_event_is_predicted_from_one_that_only_the_history_remembers() {
         rig.storage_after(minute, if minute > 10 { 8_000 } else { 1_600 });
     }
     rig.planner = Planner::new(SETTINGS);
-    rig.planner.set_events(vec![event(510)]);
-    rig.report(1, 505, commands(1_000));
-    assert_eq!(rig.step(505).peak, Some(commands(5_000)));
+    for (days, expected) in [(10, 5_000), (29, 2_000)] {
+        let now = days * DAY_MINUTES + 505;
+        rig.planner.set_events(Vec::new());
+        rig.step(now - 100);
+        rig.planner.set_events(vec![event(now + 5)]);
+        rig.report(1, now, commands(1_000));
+        assert_eq!(rig.step(now).peak, Some(commands(expected)), "after {days} days");
+    }
+    assert_eq!(rig.records.get::<Hour>(hour_of(START)), None);
 }
 
 #[test]

@@ -11,8 +11,8 @@ const DELIMITERS: [u8; 4] = *b",;\t|";
 const TIME_NAMES: [&str; 6] = ["time", "timestamp", "minute", "period", "start", "start_utc"];
 /// Later columns are ignored.
 const COLUMNS_MAX: usize = 64;
-/// Rows that decide the delimiter.
-const SAMPLE_ROWS: usize = 20;
+/// Lines that decide the delimiter.
+const SAMPLE_LINES: usize = 100;
 /// Characters of a value that an error repeats.
 const SHOWN_CHARS_MAX: usize = 40;
 
@@ -52,6 +52,9 @@ impl Table {
             }
             let time = values::time(row.get(table.time_column));
             table.rows.push((time.ok_or_else(|| row.expected(table.time_column, TIME_FORMS))?, row));
+        }
+        if table.rows.is_empty() && table.column(&TIME_NAMES).is_none() {
+            return Err(format!("line 1: there is neither a column named `time` nor a row with {TIME_FORMS}"));
         }
         Ok(table)
     }
@@ -142,7 +145,9 @@ fn decode(bytes: &[u8]) -> Result<String, Defect> {
 /// The delimiter that yields the most times, or else the most fields.
 fn delimiter(text: &str) -> u8 {
     let score = |delimiter: &u8| {
-        let sample: Vec<Row> = rows(text, *delimiter).take(SAMPLE_ROWS).flatten().collect();
+        let lines = text.lines().filter(|line| !line.trim().is_empty()).take(SAMPLE_LINES);
+        // Line by line, so that an unclosed quote does not hide the rows after it.
+        let sample: Vec<Row> = lines.flat_map(|line| rows(line, *delimiter)).flatten().collect();
         (sample.iter().filter(|row| row.has_time()).count(), sample.iter().map(Row::width).sum::<usize>())
     };
     DELIMITERS.into_iter().rev().max_by_key(score).expect("there are delimiters")

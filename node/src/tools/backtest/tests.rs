@@ -56,7 +56,7 @@ fn a_trace_reads_the_same_however_it_was_saved() {
         plain.replace("period,count\n", ""),
         format!("sep=;\nExport of 2030-06-02 09:00\n\n{};\n# end", plain.replace(',', ";").replace("1200", "1 200,0")),
         "\"count\", \"time\"\n\n9, \"2030-06-01T15:33Z\"\n7,2030-06-01T15:31Z,\n1200,2030-06-01T15:30Z".into(),
-        "#,at,Requests\n1,1906558200,1200\n2,1906558260,7\n3,1906558380,9\n".into(),
+        "#,at,Requests\n1,1906558200,1.2E+03\n2,1906558260,7\n3,1906558380,9\n".into(),
     ];
     for bytes in texts.map(String::into_bytes).into_iter().chain([utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)]) {
         let expected = Series::new(START, [1_200, 7, 0, 9].map(Some));
@@ -123,6 +123,7 @@ fn a_calendar_has_kinds_only_in_a_column_of_that_name() {
 fn a_calendar_loses_no_event_silently() {
     for (text, expected) in [
         ("start,match\n2030-06-01 15:30,\"A v B\n2030-06-02 15:30,C v D\n", "line 2: a quote is not closed"),
+        ("", "line 1: there is neither a column named `time`"),
         ("start,match\nJun 1st 15:30,A v B\n", "line 2: \"Jun 1st 15:30\" is not a time"),
         ("start,match\n2030-06-01,A v B\n", "line 2: \"2030-06-01\" is not a time"),
         ("start,match\nTBC,A v B\n2030-06-02 15:30,C v D\n", "line 2: \"TBC\" is not a time"),

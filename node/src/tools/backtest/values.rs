@@ -58,13 +58,15 @@ fn unix_time(text: &str) -> Option<Minute> {
     }
 }
 
-/// A whole number. It may end in `.0` or `.00`, and have spaces or apostrophes between its thousands. `1,000` and
-/// `1.000` are refused, because either can mean one or a thousand.
+/// A whole number. It may end in `.0` or `.00`, have an exponent, or have spaces or apostrophes between its thousands.
+/// `1,000` and `1.000` are refused, because either can mean one or a thousand.
 pub fn count(text: &str) -> Result<u64, String> {
     let whole = [".0", ".00", ",0", ",00"].iter().find_map(|zeros| text.strip_suffix(zeros)).unwrap_or(text);
     let groups: Vec<&str> = whole.split([' ', '\u{a0}', '\u{202f}', '\'', '’']).collect();
-    match groups.concat().parse() {
-        Ok(count @ 0..=COUNT_MAX) if groups[1..].iter().all(|group| group.len() == 3) => Ok(count),
-        _ => Err(format!("a count from 0 to {COUNT_MAX}; write it without separators or decimals")),
-    }
+    let count = if text.contains(['e', 'E']) {
+        text.parse().ok().filter(|count: &f64| *count >= 0.0 && count.fract() == 0.0).map(|count| count as u64)
+    } else {
+        groups.concat().parse().ok().filter(|_| groups[1..].iter().all(|group| group.len() == 3))
+    };
+    count.filter(|count| *count <= COUNT_MAX).ok_or_else(|| format!("a count such as 1200, from 0 to {COUNT_MAX}"))
 }
