@@ -28,7 +28,9 @@ use tokio::{
 use tokio_rustls::TlsConnector;
 
 use super::{
-    CONNECT_TIMEOUT, ClientError, Feed, FeedEvent, Target, connect_any, rest,
+    CONNECT_TIMEOUT, ClientError, Feed, FeedEvent, Target, connect_any,
+    failover::{Failover, Repeat},
+    rest,
     sse::Reader,
     target::{checked_token, trim},
     tls,
@@ -50,6 +52,8 @@ const REFUSAL_BYTES_MAX: usize = 1 << 20;
 pub struct HttpClient {
     shared: Arc<Shared>,
     authorization: Option<HeaderValue>,
+    /// Set by [`Self::with_failover`].
+    failover: Option<Arc<Failover>>,
 }
 
 impl std::fmt::Debug for HttpClient {
@@ -61,6 +65,7 @@ impl std::fmt::Debug for HttpClient {
 type Sender = SendRequest<Full<Bytes>>;
 
 struct Shared {
+    url: String,
     /// `host:port`.
     address: String,
     host: HeaderValue,
@@ -92,9 +97,22 @@ impl HttpClient {
         };
         let address = if uri.port().is_some() { authority.to_owned() } else { format!("{authority}:{port}") };
         let host = HeaderValue::from_str(authority).map_err(|_| setup("it is no address"))?;
-        let shared = Arc::new(Shared { address, host, tls, idle: Mutex::default() });
+        let shared = Arc::new(Shared { url: target.http.clone(), address, host, tls, idle: Mutex::default() });
         let token = target.token.as_deref().map(|token| checked_token(token, "The token")).transpose()?;
-        Ok(Self { shared, authorization: None }.with_token(token))
+        Ok(Self { shared, authorization: None, failover: None }.with_token(token))
+    }
+
+    /// A client whose requests, except subscriptions, go to the next target when one cannot be reached. After a lost
+    /// answer they do so only for a read, or a write with a reference.
+    pub(crate) fn with_failover(targets: &[Target]) -> Result<Self, ClientError> {
+        let nodes: Vec<Self> = targets.iter().map(Self::new).collect::<Result<_, _>>()?;
+        let first = nodes.first().cloned().ok_or_else(|| ClientError::Setup("No node is named.".into()))?;
+        Ok(Self { failover: Some(Arc::new(Failover::new(nodes))), ..first })
+    }
+
+    /// The URL of the node that answered last.
+    pub(crate) fn url(&self) -> &str {
+        &self.failover.as_ref().map_or(self, |failover| failover.current()).shared.url
     }
 
     /// One client for each distinct node that the targets name or list, in that order. Never empty.
@@ -124,7 +142,8 @@ impl HttpClient {
             value.set_sensitive(true);
             Some(value)
         });
-        Self { shared: Arc::clone(&self.shared), authorization }
+        let failover = self.failover.as_ref().map(|failover| Arc::new(failover.with_token(token)));
+        Self { shared: Arc::clone(&self.shared), authorization, failover }
     }
 
     /// Sends one request.
@@ -153,8 +172,13 @@ impl HttpClient {
         // JSON cannot express all invalid requests: it would drop the metadata of an unknown runner, for example.
         request.validate().map_err(|invalid| ClientError::Api(invalid.into()))?;
         let is_batch = matches!(request, Request::PlaceBatch(_));
+        let repeat = match (request.is_read(), request.spec().reference) {
+            (true, _) => Repeat::Read,
+            (false, Some(_)) => Repeat::UnderReference,
+            (false, None) => Repeat::Never,
+        };
         let rest::Outgoing { method, path, body, decode } = rest::outgoing(request);
-        let (status, answer) = self.round_trip(method, &path, body.into()).await?;
+        let (status, answer) = self.dispatch(method, &path, body.into(), repeat).await?;
         let response = match status.as_u16() {
             200..300 => decode(&answer),
             status if is_batch => rest::batch_refusal(status, &answer),
@@ -224,6 +248,31 @@ impl HttpClient {
 
     /// Sends a raw request and returns the status and body, whatever the status.
     pub(crate) async fn round_trip(
+        &self,
+        method: Method,
+        path: &str,
+        body: Bytes,
+    ) -> Result<(StatusCode, Bytes), ClientError> {
+        let repeat = if method == Method::GET { Repeat::Read } else { Repeat::Never };
+        self.dispatch(method, path, body, repeat).await
+    }
+
+    async fn dispatch(
+        &self,
+        method: Method,
+        path: &str,
+        body: Bytes,
+        repeat: Repeat,
+    ) -> Result<(StatusCode, Bytes), ClientError> {
+        match &self.failover {
+            // Boxed, so that it does not enlarge the futures of a client for one node.
+            Some(failover) => Box::pin(failover.round_trip(method, path, body, repeat)).await,
+            None => self.attempt(method, path, body).await,
+        }
+    }
+
+    /// One round trip to this client's own node.
+    pub(super) async fn attempt(
         &self,
         method: Method,
         path: &str,

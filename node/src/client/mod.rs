@@ -3,16 +3,18 @@
 //!
 //! - [`target`]: discovers the cluster's address and credentials.
 //! - [`http`]: HTTP/1.1 with keep-alive. [`rest`] maps requests and responses to HTTP.
+//! - `failover`: lets an HTTP client try several nodes.
 //! - [`quic`]: multiplexes requests over one connection.
 //! - [`events`]: follows the event stream across nodes. `sse` parses server-sent events.
 //! - [`tls`]: the trust configuration.
 //! - [`cluster`]: operator requests and feeds across all nodes, for the tools.
 //! - [`LeaderClient`]: sends each call to its market's leader, which [`Leaders`] tracks.
 //!
-//! The clients never retry a request that was sent. A caller that retries must reuse the reference.
+//! The public clients never retry a request that was sent. A caller that retries must reuse the reference.
 
 pub mod cluster;
 pub mod events;
+mod failover;
 pub mod http;
 mod leader_client;
 mod leaders;

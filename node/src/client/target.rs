@@ -20,6 +20,8 @@ pub const INFO_FILE: &str = "info.json";
 pub const SECRETS_FILE: &str = "secrets.json";
 /// The file that holds the demo accounts and their tokens.
 pub const ACCOUNTS_FILE: &str = "accounts.json";
+/// Addresses in one list.
+const URLS_MAX: usize = 64;
 
 /// Addresses and credentials that `dev` writes to `info.json` and `--info FILE` once it is ready.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,21 +81,29 @@ pub struct Sources<'a> {
     pub found: Option<PathBuf>,
 }
 
-impl Target {
-    /// Takes the address from the first of: `--target`, `info.json` in `--data`, `STAKEHOLD_URL`, and `info.json` in
-    /// [`data_dir`]. `STAKEHOLD_TOKEN` and `STAKEHOLD_CA` override the file.
-    ///
-    /// # Errors
-    /// If no address is found, or a value or file is unusable.
-    pub fn discover(target: Option<&str>, data: Option<&Path>) -> Result<Self, ClientError> {
-        Self::from_sources(Sources {
+impl<'a> Sources<'a> {
+    /// The flags, and this process's environment.
+    pub(crate) fn of_process(target: Option<&'a str>, data: Option<&'a Path>) -> Self {
+        Self {
             target,
             data,
             url: variable(URL_VARIABLE),
             token: std::env::var_os(TOKEN_VARIABLE).map(|token| token.to_string_lossy().into_owned()),
             ca: variable(CA_VARIABLE),
             found: Some(data_dir()),
-        })
+        }
+    }
+}
+
+impl Target {
+    /// Takes the address from the first of: `--target`, `info.json` in `--data`, `STAKEHOLD_URL`, and `info.json` in
+    /// [`data_dir`]. `STAKEHOLD_TOKEN` and `STAKEHOLD_CA` override the file. Of several addresses with commas
+    /// between them, it takes the first.
+    ///
+    /// # Errors
+    /// If no address is found, or a value or file is unusable.
+    pub fn discover(target: Option<&str>, data: Option<&Path>) -> Result<Self, ClientError> {
+        Self::from_sources(Sources::of_process(target, data))
     }
 
     /// Like [`Target::discover`], with explicit inputs.
@@ -101,14 +111,34 @@ impl Target {
     /// # Errors
     /// See [`Target::discover`].
     pub fn from_sources(sources: Sources<'_>) -> Result<Self, ClientError> {
+        Ok(Self::all_from_sources(&sources)?.swap_remove(0))
+    }
+
+    /// One target for each address in a list with commas. Without any address, one for each node in `info.json`, the
+    /// default node first. Never empty.
+    pub(crate) fn all_from_sources(sources: &Sources<'_>) -> Result<Vec<Self>, ClientError> {
+        // `--data` takes precedence over `STAKEHOLD_URL`.
+        let Some(list) = sources.target.or(sources.url.as_deref().filter(|_| sources.data.is_none())) else {
+            let default = Self::at(None, sources)?;
+            let others = default.nodes.iter().filter(|node| node.http != default.http);
+            let at =
+                |node: &NodeAddress| Self { http: node.http.clone(), quic: Some(node.quic.clone()), ..default.clone() };
+            return Ok(std::iter::once(default.clone()).chain(others.map(at)).collect());
+        };
+        let urls = split_urls(list);
+        if urls.len() > URLS_MAX {
+            return Err(ClientError::Setup(format!("Give at most {URLS_MAX} addresses, not {}.", urls.len())));
+        }
+        urls.into_iter().map(|url| Self::at(Some(url), sources)).collect()
+    }
+
+    fn at(url: Option<&str>, sources: &Sources<'_>) -> Result<Self, ClientError> {
         // Ignoring an empty token would silently fall back to the operator's token in `info.json`.
         if sources.token.as_deref().is_some_and(|token| trim(token).is_empty()) {
             return Err(ClientError::Setup(format!(
                 "{TOKEN_VARIABLE} is set but empty; give it a token, or unset it."
             )));
         }
-        // `--data` takes precedence over `STAKEHOLD_URL`.
-        let url = sources.target.map(str::to_owned).or(sources.url.filter(|_| sources.data.is_none()));
         let data = sources.data.or(sources.found.as_deref());
         let info = data.map(|data| data.join(INFO_FILE)).filter(|path| path.exists());
         let mut found = match (info, &url) {
@@ -117,13 +147,13 @@ impl Target {
             (None, None) => return Err(no_cluster_error(data)),
         };
         if let Some(url) = url {
-            found.point_at(trim(&url).trim_end_matches('/'))?;
+            found.point_at(url.trim_end_matches('/'))?;
         }
-        if let Some(token) = sources.token {
-            found.token = Some(checked_token(&token, TOKEN_VARIABLE)?.to_owned());
+        if let Some(token) = &sources.token {
+            found.token = Some(checked_token(token, TOKEN_VARIABLE)?.to_owned());
         }
-        if let Some(ca) = sources.ca {
-            found.ca_pem = Some(pem(trim(&ca), Path::new("."))?);
+        if let Some(ca) = &sources.ca {
+            found.ca_pem = Some(pem(trim(ca), Path::new("."))?);
         }
         Ok(found)
     }
@@ -181,6 +211,12 @@ impl Target {
             Some(_) => format!("{url} does not accept the token from {}.", data.join(INFO_FILE).display()),
         })
     }
+}
+
+/// The addresses in a list with commas. A list without any is returned whole, so that its error can quote it.
+pub(crate) fn split_urls(list: &str) -> Vec<&str> {
+    let urls: Vec<&str> = list.split(',').map(trim).filter(|url| !url.is_empty()).collect();
+    if urls.is_empty() { vec![list] } else { urls }
 }
 
 /// Removes what a value picks up when it is read from a file: surrounding white space and a byte order mark.
@@ -275,6 +311,24 @@ mod tests {
         let found = Target::from_sources(sources).unwrap();
         assert_eq!((found.http.as_str(), found.quic.as_deref()), ("http://127.0.0.1:2", Some("127.0.0.1:22")));
         assert_eq!((found.token.as_deref(), found.accounts.len()), (Some("mine"), 1));
+    }
+
+    #[test]
+    fn each_address_of_a_list_gets_only_its_own_credentials() {
+        let dir = tempfile::tempdir().unwrap();
+        let found = Some(data(dir.path()));
+        let all = |url: Option<&str>| {
+            let sources = Sources { url: url.map(Into::into), found: found.clone(), ..Sources::default() };
+            let targets = Target::all_from_sources(&sources).map_err(|error| error.to_string())?;
+            Ok::<_, String>(Vec::from_iter(targets.into_iter().map(|target| (target.http, target.token.is_some()))))
+        };
+        let known = |port: u16| (format!("http://127.0.0.1:{port}"), true);
+        assert_eq!(all(None), Ok(vec![known(1), known(2)]));
+        assert_eq!(all(Some("http://127.0.0.1:2")), Ok(vec![known(2)]));
+        assert_eq!(all(Some("http://x/ , http://localhost:2,\n")), Ok(vec![("http://x".into(), false), known(2)]));
+        assert!(all(Some("http://x,y:80")).unwrap_err().starts_with("\"y:80\" is not an address"));
+        assert!(all(Some(",")).unwrap_err().starts_with("\",\" is not an address"));
+        assert!(all(Some(&"http://x,".repeat(URLS_MAX + 1))).unwrap_err().contains("at most 64"));
     }
 
     #[test]

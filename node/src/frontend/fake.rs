@@ -55,6 +55,16 @@ pub enum Lease {
     BackWithout(Principal),
 }
 
+/// How the market's feeds behave.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum FeedState {
+    Live,
+    /// Open feeds end, and new ones are refused.
+    CutOff,
+    /// New feeds wait.
+    SlowImages,
+}
+
 pub struct Fake {
     pub calls: Mutex<Vec<Call>>,
     /// Scripted outcomes of the next calls; `None` selects the default.
@@ -67,6 +77,8 @@ pub struct Fake {
     pub market: Mutex<MarketView>,
     pub book: Mutex<BookView>,
     deltas: broadcast::Sender<MarketDelta>,
+    pub feed_state: tokio::sync::watch::Sender<FeedState>,
+    pub feeds_opened: AtomicU64,
     pub ready: AtomicBool,
     /// Calls wait while it is set; see [`Fake::hold`].
     held: tokio::sync::watch::Sender<bool>,
@@ -88,6 +100,8 @@ impl Fake {
             market: Mutex::new(market_view()),
             book: Mutex::new(empty_book()),
             deltas: broadcast::channel(64).0,
+            feed_state: tokio::sync::watch::Sender::new(FeedState::Live),
+            feeds_opened: AtomicU64::new(0),
             ready: AtomicBool::new(true),
             held: tokio::sync::watch::Sender::new(false),
         })
@@ -272,8 +286,16 @@ impl Backend for Fake {
                 Err(broadcast::error::RecvError::Closed) => None,
             }
         });
-        let feed = MarketFeed { image: book.clone(), deltas: deltas.boxed() };
-        Box::pin(std::future::ready(Ok(feed)))
+        let (mut state, mut later) = (self.feed_state.subscribe(), self.feed_state.subscribe());
+        let cut_off = async move { later.wait_for(|state| *state == FeedState::CutOff).await.is_ok() };
+        let feed = MarketFeed { image: book.clone(), deltas: deltas.take_until(cut_off).boxed() };
+        self.feeds_opened.fetch_add(1, Ordering::Relaxed);
+        Box::pin(async move {
+            match state.wait_for(|state| *state != FeedState::SlowImages).await.as_deref() {
+                Ok(FeedState::Live) => Ok(feed),
+                _ => Err(ApiError::Unavailable),
+            }
+        })
     }
 
     fn principal(&self, token_hash: &[u8; 32]) -> Option<Principal> {

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use crate::client::{
     ClientError, HttpClient, Target,
-    target::{CA_VARIABLE, URL_VARIABLE, pem},
+    target::{CA_VARIABLE, URL_VARIABLE, pem, split_urls},
 };
 
 /// The default address of `serve`, and of the first node of `dev` and `init`.
@@ -26,7 +26,7 @@ Examples:
   stakehold health --url http://127.0.0.1:8081
   stakehold health --url https://127.0.0.1:8081 --ca cluster/ca.pem")]
 pub struct HealthArgs {
-    /// The node's HTTP address.
+    /// The node's HTTP address. Of a list with commas, the first is checked.
     #[arg(long, env = URL_VARIABLE, default_value = URL)]
     url: String,
     /// The cluster's CA certificate; required for https.
@@ -42,13 +42,13 @@ pub struct HealthArgs {
 /// # Errors
 /// If the node is unreachable or not ready.
 pub async fn run(args: &HealthArgs) -> Result<(), String> {
-    let url = &args.url;
+    let url = split_urls(&args.url)[0];
     let ca_pem = match url.split_once("://") {
         Some(("http", _)) => None,
         Some(("https", _)) => Some(read_ca(args.ca.as_deref())?),
         _ => return Err(format!("{url}: give an address that starts with http:// or https://.")),
     };
-    let target = Target { http: url.clone(), ca_pem, ..Target::default() };
+    let target = Target { http: url.into(), ca_pem, ..Target::default() };
     let client = HttpClient::new(&target).map_err(|error| error.to_string())?;
     let path = if args.live { "/livez" } else { "/readyz" };
     timeout(TIMEOUT, probe(&client, url, path))

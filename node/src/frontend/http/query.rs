@@ -31,7 +31,9 @@ pub(super) enum Kind {
 impl Kind {
     pub fn of(name: &str) -> Self {
         match name {
-            "open" | "heartbeat" | "traded" | "in_play" | "include_final" | "first" | "virtual" => Self::Flag,
+            "open" | "heartbeat" | "traded" | "in_play" | "include_final" | "first" | "virtual" | "cached" => {
+                Self::Flag
+            }
             "from" | "to" => Self::Time,
             "cursor" | "ticket" | "text" => Self::Text,
             "types" | "cells" | "markets" | "events" | "sports" | "competitions" | "countries" | "market_types"

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::{
-    api::{OrdersPage, Request, Response},
+    api::{ApiError, OrdersPage, Request, Response},
     domain::{
         filters::MarketFilter,
+        market_data::DepthView,
         types::{AccountId, EventId, MarketId, OrderId, Refusal},
     },
 };
@@ -16,7 +17,7 @@ use super::{
     input::{Input, Query},
 };
 use crate::{
-    frontend::service::RequestContext,
+    frontend::service::{RequestContext, cached_books::CachedBook},
     protocol::{
         bounds,
         json::{
@@ -81,6 +82,12 @@ pub(super) async fn book(context: &mut RequestContext<'_>, input: &Input<'_>) ->
     let (market, query) = (input.market()?, input.query);
     let (depth, traded) = (query.count("depth"), query.flag("traded"));
     let direct = if query.is_empty() { Request::Book { market } } else { Request::Depth { market, depth, traded } };
+    if query.flag("cached") {
+        direct.validate().map_err(ApiError::from)?;
+        if let Some(book) = cached_book(context, market, query).await? {
+            return Ok(Reply::json(200, &book));
+        }
+    }
     if !query.flag("virtual") || !has_cross_matching(context, market).await? {
         return Ok(reply(context.call(direct).await?.0));
     }
@@ -91,6 +98,24 @@ pub(super) async fn book(context: &mut RequestContext<'_>, input: &Input<'_>) ->
         Response::Depth(view) => Ok(Reply::json(200, &BookDepth::with_virtual(*view, depth))),
         other => Err(unexpected(&other)),
     }
+}
+
+async fn cached_book(
+    context: &mut RequestContext<'_>,
+    market: MarketId,
+    query: Query<'_>,
+) -> Result<Option<BookDepth>, Problem> {
+    if query.flag("traded") {
+        return Err(Problem::invalid("A cached book has no volume by price; leave out `cached` or `traded`."));
+    }
+    let Some(CachedBook { book, definition, age }) = context.cached_book(market).await? else { return Ok(None) };
+    let depth = query.count("depth").map_or(usize::MAX, |depth| depth as usize);
+    let is_virtual = query.flag("virtual") && definition.is_some_and(|state| state.catalogue.flags.cross_matching);
+    let view = DepthView { book, version: 0, last_match_at: None, traded: Vec::new() };
+    let mut book = if is_virtual { BookDepth::with_virtual(view, depth) } else { BookDepth::from(view) };
+    book.truncate(depth);
+    // The feed's definition can be newer than its book, so its version would not describe these prices.
+    Ok(Some(BookDepth { version: None, age_ms: Some(age.as_millis() as u64), ..book }))
 }
 
 async fn has_cross_matching(context: &mut RequestContext<'_>, market: MarketId) -> Result<bool, Problem> {

@@ -22,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     auth::{self, TokenHash},
     backend::Backend,
+    cached_books::CachedBooks,
     dev::NodeControl,
     effort::Efforts,
     events::Events,
@@ -56,6 +57,7 @@ pub struct Api {
     pub entropy: Arc<dyn Entropy>,
     pub limits: Limits,
     pub feeds: Feeds,
+    pub(super) cached_books: CachedBooks,
     pub(crate) events: Events,
     pub metrics: Metrics,
     pub in_flight: InFlight,
@@ -111,6 +113,7 @@ impl Api {
             events: Events::new(backend.journal(), metrics.streams()),
             open_streams: Shares::new(ACCOUNT_STREAMS_MAX),
             feeds: Feeds::new(Arc::clone(&backend)),
+            cached_books: CachedBooks::default(),
             metrics,
             in_flight: InFlight::new(limits.in_flight_max),
             shares: Shares::new(limits.in_flight_max * 3 / 4),

@@ -2,13 +2,14 @@
 
 use stakehold_actors::{
     api::{AccountView, ApiError, Details, Kind, Principal, Request, Response},
-    domain::{catalogue::MarketRow, paging::ROWS_MAX},
-    shell::is_harmless,
+    domain::{catalogue::MarketRow, paging::ROWS_MAX, types::MarketId},
+    shell::{is_harmless, permitted},
 };
 
 use super::{
     Api,
     api::ACCOUNT_STREAMS_MAX,
+    cached_books::CachedBook,
     limits::{Permit, Share},
     login::{LoginError, sessions::Proof},
     ticket,
@@ -172,6 +173,14 @@ impl<'a> RequestContext<'a> {
             self.check(&first_page).await?;
         }
         Ok(self.api.orders_detailed(self.principal(), self.request_id, orders).await?)
+    }
+
+    /// Reads a book from this node's feed, with the checks of [`Request::Book`]. `None` if only the leader can answer.
+    pub async fn cached_book(&mut self, market: MarketId) -> Result<Option<CachedBook>, CallError> {
+        let request = Request::Book { market };
+        self.check(&request).await?;
+        permitted(self.principal(), &request)?;
+        Ok(self.api.cached_book(market).await?)
     }
 
     /// The first catalogue rows, to add to a list of markets that this context has read. They are charged only as

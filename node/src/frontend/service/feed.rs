@@ -16,7 +16,7 @@ use stakehold_actors::{
     api::{ApiError, BookView, MarketDelta},
     domain::{catalogue::MarketState, types::MarketId},
 };
-use tokio::sync::watch;
+use tokio::{sync::watch, time::Instant};
 
 use super::backend::{Backend, Defined, DetailedFeed, Lagged};
 use crate::protocol::book;
@@ -64,6 +64,8 @@ struct State {
     definition: Option<Arc<MarketState>>,
     /// Consecutive changes, ending at `book.sequence`. May be empty.
     ring: VecDeque<Arc<Change>>,
+    /// When the backend's latest image arrived. `None` from a gap until the next one.
+    image_at: Option<Instant>,
     ended: bool,
     /// A subscriber has left in the current [`LINGER`] period.
     was_left: bool,
@@ -129,7 +131,14 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 fn start(backend: &Arc<dyn Backend>, market: MarketId, feed: DetailedFeed) -> Arc<Hub> {
     let (book, definition) = feed.image.clone();
-    let state = State { book, definition, ring: VecDeque::new(), ended: false, was_left: false };
+    let state = State {
+        book,
+        definition,
+        ring: VecDeque::new(),
+        image_at: Some(Instant::now()),
+        ended: false,
+        was_left: false,
+    };
     let hub = Arc::new(Hub { state: Mutex::new(state), changed: watch::Sender::new(()) });
     let (backend, owned) = (Arc::clone(backend), Arc::clone(&hub));
     tokio::spawn(async move {
@@ -147,11 +156,13 @@ async fn forward(backend: &dyn Backend, market: MarketId, mut feed: DetailedFeed
             Err(Lagged) => false,
         };
         if !applied {
+            lock(&hub.state).image_at = None;
             let Ok(new) = backend.feed_detailed(market).await else { return };
             feed = new;
             let mut state = lock(&hub.state);
             (state.book, state.definition) = feed.image.clone();
             state.ring.clear();
+            state.image_at = Some(Instant::now());
             drop(state);
             hub.changed.send_replace(());
         }
@@ -214,6 +225,16 @@ impl Subscription {
     /// The market's latest definition.
     pub(super) fn definition(&self) -> Option<Arc<MarketState>> {
         lock(&self.hub.state).definition.clone()
+    }
+
+    /// The hub's book, and the time since its last change or image. `None` after the feed's end, and during a gap.
+    pub(super) fn latest(&self, now_ms: u64) -> Option<(Defined<BookView>, Duration)> {
+        let state = lock(&self.hub.state);
+        let since_image = state.image_at.filter(|_| !state.ended)?.elapsed();
+        // By the leader's stamp, so that a change which arrives late counts as old.
+        let since_change = state.ring.back().map(|last| Duration::from_millis(now_ms.saturating_sub(last.delta.at)));
+        let age = since_change.map_or(since_image, |since_change| since_change.min(since_image));
+        Some(((state.book.clone(), state.definition.clone()), age))
     }
 
     /// Waits until the hub has reached a sequence number.

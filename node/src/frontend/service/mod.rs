@@ -11,6 +11,7 @@
 //! - [`upload`]: the memory budget for request bodies.
 //! - [`unread`]: the memory budget for responses that clients have not read.
 //! - [`feed`]: fans a market's feed out to its subscribers.
+//! - [`cached_books`]: reads books from those feeds.
 //! - [`follow`]: one subscriber's feed, with definitions and missed trades.
 //! - [`events`]: the event stream.
 //! - [`ticket`]: stream tickets for browsers.
@@ -21,6 +22,7 @@
 mod api;
 pub mod auth;
 pub mod backend;
+pub(crate) mod cached_books;
 mod context;
 pub(crate) mod dev;
 mod effort;

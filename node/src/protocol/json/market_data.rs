@@ -16,7 +16,7 @@ use utoipa::ToSchema;
 
 use super::{all, mirror, named};
 
-/// A Book, with further fields if the request has `depth`, `traded` or `virtual`.
+/// A Book, with further fields if the request has `depth`, `traded`, `virtual` or `cached`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct BookDepth {
     #[schema(value_type = u64)]
@@ -32,6 +32,9 @@ pub struct BookDepth {
     pub version: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_match_at: Option<u64>,
+    /// Only in a cached book: milliseconds since its last change, or since the node last fetched it whole.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub age_ms: Option<u64>,
 }
 
 mirror! {
@@ -67,7 +70,7 @@ impl From<DepthView> for BookDepth {
         let mut traded = traded.into_iter();
         let runners =
             runners.into_iter().map(|runner| RunnerDepth { traded: traded.next(), ..runner.into() }).collect();
-        Self { market, status, in_play, sequence, runners, version: Some(version), last_match_at }
+        Self { market, status, in_play, sequence, runners, version: Some(version), last_match_at, age_ms: None }
     }
 }
 
@@ -88,9 +91,16 @@ impl BookDepth {
         book
     }
 
+    /// Keeps the best `depth` levels of each side.
+    pub(crate) fn truncate(&mut self, depth: usize) {
+        for levels in self.runners.iter_mut().flat_map(|runner| [&mut runner.to_back, &mut runner.to_lay]) {
+            levels.truncate(depth);
+        }
+    }
+
     /// `None` for a plain book.
     pub(crate) fn into_view(self) -> Option<DepthView> {
-        let Self { market, status, in_play, sequence, mut runners, version, last_match_at } = self;
+        let Self { market, status, in_play, sequence, mut runners, version, last_match_at, age_ms: _ } = self;
         let traded = runners.iter_mut().filter_map(|runner| runner.traded.take()).collect();
         let book = BookView { market, status, in_play, sequence, runners: all(runners) };
         Some(DepthView { book, version: version?, last_match_at, traded })

@@ -183,7 +183,7 @@ async fn create(
 async fn first_deposit(session: &Session<'_>, account: AccountId, amount: Minor) -> Result<(), Failure> {
     let reference = session.reference(None);
     let deposit = session.invocation.with_command(&["accounts", "deposit", &account.to_string(), &amount.to_string()]);
-    let retry = deposit.retry(session.url, reference.clone());
+    let retry = deposit.retry(&session.urls, reference.clone());
     let outcome = session.writer().call(Request::Deposit { account, amount, reference }).await;
     outcome.map(drop).map_err(|error| Failure::advise(&error, &session.writes(), Some(retry)))
 }

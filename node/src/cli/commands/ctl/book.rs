@@ -1,5 +1,7 @@
 //! `ctl markets book`.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use clap::Args;
 use hyper::Method;
@@ -7,12 +9,16 @@ use stakehold_actors::{
     api::{MarketView, Request},
     domain::types::{MarketId, Minor},
 };
+use tokio::time::timeout;
 
 use super::{Output, Session, markets::view, parse, show};
 use crate::{
     client::{ClientError, rest},
     protocol::json::market_data::BookDepth,
 };
+
+/// Names come from the market's leader. A cached book is shown without them if the leader is slow or down.
+const NAMES_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Args)]
 pub struct BookArgs {
@@ -25,33 +31,39 @@ pub struct BookArgs {
     /// Include the virtual offers of a market with cross-matching.
     #[arg(long = "virtual")]
     with_virtual: bool,
+    /// Read the book from the node's feed instead of the market's leader, and show its age.
+    #[arg(long)]
+    cached: bool,
 }
 
 pub async fn run(session: &Session<'_>, args: BookArgs) -> Result<Output, ClientError> {
-    let BookArgs { market, depth, with_virtual } = args;
-    let view = view(session, Request::GetMarket { market }).await?;
-    let query = match (with_virtual, depth) {
-        (true, Some(depth)) => format!("?virtual=true&depth={depth}"),
-        (true, None) => "?virtual=true".into(),
-        // Nodes of the first release take no `depth`.
-        (false, _) => String::new(),
+    let BookArgs { market, depth, with_virtual, cached } = args;
+    let view = view(session, Request::GetMarket { market });
+    let view = match cached {
+        true => timeout(NAMES_TIMEOUT, view).await.ok().and_then(Result::ok),
+        false => Some(view.await?),
     };
-    let path = format!("/v1/markets/{market}/book{query}");
+    let parameters = [
+        with_virtual.then(|| "virtual=true".into()),
+        // Nodes of the first release take no `depth`.
+        depth.filter(|_| with_virtual).map(|depth| format!("depth={depth}")),
+        cached.then(|| "cached=true".into()),
+    ];
+    let query = parameters.into_iter().flatten().collect::<Vec<String>>().join("&");
+    let path = format!("/v1/markets/{market}/book{}{query}", if query.is_empty() { "" } else { "?" });
     let mut book: BookDepth = rest::read(&session.client.exchange(Method::GET, &path, Bytes::new()).await?)?;
-    for levels in book.runners.iter_mut().flat_map(|runner| [&mut runner.to_back, &mut runner.to_lay]) {
-        levels.truncate(depth.unwrap_or(usize::MAX));
-    }
-    Ok(Output::with_body(table(&view, &book, depth.unwrap_or(3)), &book))
+    book.truncate(depth.unwrap_or(usize::MAX));
+    Ok(Output::with_body(table(view.as_ref(), &book, depth.unwrap_or(3)), &book))
 }
 
-fn table(view: &MarketView, book: &BookDepth, depth: usize) -> String {
+fn table(view: Option<&MarketView>, book: &BookDepth, depth: usize) -> String {
     let header = ["Runner", "Name", "To back", "To lay", "Last price", "Matched"];
     let mut table = show::table(&header, &["Runner", "Last price", "Matched"]);
     for runner in &book.runners {
-        let name = view.runners.iter().find(|r| r.runner == runner.runner).map(|r| show::short_name(&r.name));
+        let known = view.and_then(|view| view.runners.iter().find(|known| known.runner == runner.runner));
         table.add_row([
             runner.runner.to_string(),
-            name.unwrap_or_default(),
+            known.map(|known| show::short_name(&known.name)).unwrap_or_default(),
             side(&runner.to_back, runner.virtual_to_back.as_deref().unwrap_or_default(), depth),
             side(&runner.to_lay, runner.virtual_to_lay.as_deref().unwrap_or_default(), depth),
             show::maybe(runner.last_price.map(|price| show::price(price.into()))),
@@ -59,7 +71,9 @@ fn table(view: &MarketView, book: &BookDepth, depth: usize) -> String {
         ]);
     }
     let state = show::status(book.status, book.in_play).content();
-    format!("{} ({state}, change {})\n{table}", show::name(&view.summary.name), book.sequence)
+    let title = view.map_or_else(|| format!("Market {}", book.market), |view| show::name(&view.summary.name));
+    let age = book.age_ms.map(|ms| format!(", {ms} ms old")).unwrap_or_default();
+    format!("{title} ({state}, change {}{age})\n{table}", book.sequence)
 }
 
 fn side(levels: &[(u32, Minor)], virtual_parts: &[(u32, Minor)], depth: usize) -> String {

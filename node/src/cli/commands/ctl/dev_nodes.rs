@@ -18,7 +18,7 @@ pub(super) fn number(text: &str) -> Result<u16, String> {
 pub(super) async fn run(session: &Session<'_>, node: u16, action: &str) -> Result<Output, ClientError> {
     let path = format!("/v1/dev/nodes/{node}/{action}");
     let mut answer = session.client.exchange(Method::POST, &path, Bytes::new()).await;
-    for client in HttpClient::for_each_node(std::slice::from_ref(session.target))?.iter().skip(1) {
+    for client in HttpClient::for_each_node(session.targets)?.iter().skip(1) {
         if matches!(answer, Err(ClientError::Unreachable { .. } | ClientError::Lost { .. })) {
             answer = client.exchange(Method::POST, &path, Bytes::new()).await;
         }

@@ -45,12 +45,12 @@ fn cell(text: &str) -> Result<u16, String> {
 }
 
 /// Prints events until the limit, a signal or a permanent error, and then the cursor to resume from.
-pub(super) async fn run(target: &Target, data: &Path, args: &EventsArgs, json: bool) -> ExitCode {
+pub(super) async fn run(targets: &[Target], data: &Path, args: &EventsArgs, json: bool) -> ExitCode {
     // The follower logs its reconnections.
     logging::start(&Log { format: LogFormat::Text, level: "warn".into() }).expect("a valid level");
-    let failure = match print_events(target, args, json).await {
+    let failure = match print_events(targets, args, json).await {
         Ok(()) => return ExitCode::SUCCESS,
-        Err(FollowError::Client(error)) => Failure::plain(&target.explain(error, data)),
+        Err(FollowError::Client(error)) => Failure::plain(&targets[0].explain(error, data)),
         Err(FollowError::Cursor { code, message, oldest }) => Failure::of_cursor(code, message, oldest),
     };
     if !json || cli::tell(show::json(&failure.json())).is_err() {
@@ -59,8 +59,8 @@ pub(super) async fn run(target: &Target, data: &Path, args: &EventsArgs, json: b
     ExitCode::FAILURE
 }
 
-async fn print_events(target: &Target, args: &EventsArgs, json: bool) -> Result<(), FollowError> {
-    let mut follower = connect(target, args).await?;
+async fn print_events(targets: &[Target], args: &EventsArgs, json: bool) -> Result<(), FollowError> {
+    let mut follower = connect(targets, args).await?;
     let leave = signals::leave().map_err(|error| ClientError::Setup(format!("Signals cannot be handled: {error}.")))?;
     let print = |event: Event| cli::write(if json { show::json(&event.json) } else { line(&event) });
     let outcome = tokio::select! {
@@ -85,16 +85,16 @@ pub(super) async fn execute(session: &Session<'_>, args: &EventsArgs) -> Result<
         FollowError::Client(error) => error,
         FollowError::Cursor { message, .. } => ApiError::Invalid(message).into(),
     };
-    let mut follower = connect(session.target, args).await.map_err(plain)?;
+    let mut follower = connect(session.targets, args).await.map_err(plain)?;
     let tell = |event: Event| (session.tell)(&Output { text: line(&event), json: event.json, failed: false });
     follow(&mut follower, args.limit, tell).await.map_err(plain)?.map_err(ClientError::Setup)?;
     let json = serde_json::json!({"cursor": follower.cursor()}).to_string();
     Ok(Output { text: resume_hint(&follower), json, failed: false })
 }
 
-async fn connect(target: &Target, args: &EventsArgs) -> Result<Follower, FollowError> {
+async fn connect(targets: &[Target], args: &EventsArgs) -> Result<Follower, FollowError> {
     let query = Query { cursor: args.cursor.clone(), types: args.types.clone(), cells: args.cells.clone() };
-    let mut follower = Follower::new(std::slice::from_ref(target), &query)?;
+    let mut follower = Follower::new(targets, &query)?;
     follower.connect().await?;
     Ok(follower)
 }

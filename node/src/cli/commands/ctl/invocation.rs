@@ -28,9 +28,11 @@ impl Invocation {
     pub fn retry(&self, url: &str, reference: Reference) -> Retry {
         let end = self.words.iter().position(|word| word == "--").unwrap_or(self.words.len());
         let (mut words, operands) = (self.words[..end].to_vec(), &self.words[end..]);
-        for (flag, value) in [("--target", url), ("--reference", reference.as_str())] {
-            if !words.iter().any(|word| word.to_string_lossy().split('=').next() == Some(flag)) {
-                words.extend([flag.into(), value.into()]);
+        for (names, value) in [(&["--target", "--url"][..], url), (&["--reference"], reference.as_str())] {
+            let is_flag =
+                |word: &OsString| word.to_string_lossy().split('=').next().is_some_and(|w| names.contains(&w));
+            if !words.iter().any(is_flag) {
+                words.extend([names[0].into(), value.into()]);
             }
         }
         let quoted: Vec<String> = words.iter().chain(operands).map(|word| quote(word.as_encoded_bytes())).collect();

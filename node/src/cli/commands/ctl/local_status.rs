@@ -21,7 +21,7 @@ pub(super) async fn read(session: &Session<'_>) -> Option<Output> {
         ["stakehold_leader", "stakehold_halted", "stakehold_trouble"].map(|name| labels(&metrics, name, |v| v == "1"));
     let list = |names: &[&str]| if names.is_empty() { "-".into() } else { show::name(&names.join(", ")) };
     let facts = show::facts(&[
-        ("Node", session.url.into()),
+        ("Node", session.client.url().into()),
         ("State", reason.as_ref().map_or_else(|| "ready".into(), |why| format!("not ready: {}", show::name(why)))),
         ("Replicas", list(&replicas)),
         ("Leads", list(&leads)),
@@ -31,7 +31,7 @@ pub(super) async fn read(session: &Session<'_>) -> Option<Output> {
     let json = json!({
         "error": {"code": "UNAVAILABLE", "message": MESSAGE},
         "node": {
-            "url": session.url, "ready": reason.is_none(), "reason": reason,
+            "url": session.client.url(), "ready": reason.is_none(), "reason": reason,
             "replicas": replicas, "leads": leads, "halted": halted, "troubles": troubles,
         },
     });

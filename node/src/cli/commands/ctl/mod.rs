@@ -42,7 +42,7 @@ use std::{
     time::Duration,
 };
 
-use clap::{Args, Subcommand};
+use clap::{ArgAction, ArgMatches, Args, FromArgMatches, Subcommand};
 use stakehold_actors::{
     api::{Details, Principal, Request, Response},
     domain::types::{AccountId, Reference},
@@ -57,7 +57,7 @@ use crate::{
     cli,
     client::{
         ClientError, HttpClient, Target,
-        target::{KnownAccount, data_dir},
+        target::{KnownAccount, Sources, data_dir},
         unexpected,
     },
     frontend::service::auth,
@@ -69,7 +69,7 @@ use crate::{
 #[command(after_help = format!("\
 The cluster's address comes from the first of: --target, --data, STAKEHOLD_URL, and the info.json that \
 `stakehold dev` wrote in STAKEHOLD_DATA or ./stakehold-data. STAKEHOLD_TOKEN and STAKEHOLD_CA (a PEM file) \
-override info.json.
+override info.json. Of several addresses, ctl uses the first that it can reach.
 
 When the outcome of a write is unknown, ctl prints its reference and the command that retries it safely. \
 {REFERENCE_SCOPE}
@@ -82,8 +82,8 @@ Examples:
   stakehold ctl markets settle 100000001 --winner 1
   stakehold ctl ledger audit --json"))]
 pub struct CtlArgs {
-    /// URL of any node, such as http://127.0.0.1:8081.
-    #[arg(long, global = true, value_name = "URL")]
+    /// URL of any node, such as http://127.0.0.1:8081. Repeat it, or use commas, to name nodes to try in turn.
+    #[arg(long, visible_alias = "url", global = true, value_name = "URL", action = ArgAction::Append)]
     pub target: Option<String>,
     /// Data directory of the `stakehold dev` to act on.
     #[arg(long, global = true, value_name = "DIR")]
@@ -93,6 +93,31 @@ pub struct CtlArgs {
     pub json: bool,
     #[command(subcommand)]
     pub command: CtlCommand,
+}
+
+/// [`CtlArgs`] whose `target` holds the values of all `--target` flags, joined by commas.
+#[derive(Debug)]
+pub(crate) struct CtlLine(pub CtlArgs);
+
+impl FromArgMatches for CtlLine {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let urls = matches.get_many::<String>("target").map(|urls| urls.cloned().collect::<Vec<_>>());
+        Ok(Self(CtlArgs { target: urls.map(|urls| urls.join(",")), ..CtlArgs::from_arg_matches(matches)? }))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        Self::from_arg_matches(matches).map(|line| *self = line)
+    }
+}
+
+impl Args for CtlLine {
+    fn augment_args(command: clap::Command) -> clap::Command {
+        CtlArgs::augment_args(command)
+    }
+
+    fn augment_args_for_update(command: clap::Command) -> clap::Command {
+        CtlArgs::augment_args_for_update(command)
+    }
 }
 
 #[derive(Debug, Subcommand)]
@@ -168,9 +193,11 @@ impl Output {
 
 /// The client and context of one command.
 struct Session<'a> {
-    target: &'a Target,
+    /// Never empty.
+    targets: &'a [Target],
     client: HttpClient,
-    url: &'a str,
+    /// The targets' addresses, joined by commas.
+    urls: String,
     token: &'a str,
     /// The principal that the token claims; not verified.
     principal: Option<Principal>,
@@ -189,18 +216,22 @@ pub type Tell<'a> = dyn Fn(&Output) -> Result<(), String> + 'a;
 
 impl<'a> Session<'a> {
     fn new(
-        target: &'a Target,
+        targets: &'a [Target],
         data: &'a Path,
         entropy: &'a dyn Entropy,
         tell: &'a Tell<'a>,
         invocation: Invocation,
     ) -> Result<Self, ClientError> {
-        let (client, token) = (HttpClient::new(target)?, target.token.as_deref().unwrap_or_default());
-        let (url, principal, accounts) = (target.http.as_str(), auth::claimed(token), target.accounts.as_slice());
+        let client = HttpClient::with_failover(targets)?;
+        let urls = targets.iter().map(|target| target.http.as_str()).collect::<Vec<_>>().join(",");
+        // An address that `info.json` does not list has none of its credentials.
+        let target = targets.iter().find(|target| target.token.is_some()).unwrap_or(&targets[0]);
+        let token = target.token.as_deref().unwrap_or_default();
+        let (principal, accounts) = (auth::claimed(token), target.accounts.as_slice());
         Ok(Self {
-            target,
+            targets,
             client,
-            url,
+            urls,
             token,
             principal,
             data,
@@ -250,7 +281,7 @@ impl<'a> Session<'a> {
 
     /// How to repeat the command, once it has sent a write with a reference.
     fn retry(&self) -> Option<Retry> {
-        self.writes().reference.clone().map(|reference| self.invocation.retry(self.url, reference))
+        self.writes().reference.clone().map(|reference| self.invocation.retry(&self.urls, reference))
     }
 
     /// The reference that was given, or a new one.
@@ -273,15 +304,15 @@ impl<'a> Session<'a> {
 pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
     let json = args.json;
     let tell = |output: &Output| cli::tell(output.render(json));
-    let found = match Target::discover(args.target.as_deref(), args.data.as_deref()) {
-        Ok(target) => {
+    let found = match Target::all_from_sources(&Sources::of_process(args.target.as_deref(), args.data.as_deref())) {
+        Ok(targets) => {
             if let CtlCommand::Events(events) = &args.command {
-                return events::run(&target, &args.data.unwrap_or_else(data_dir), events, json).await;
+                return events::run(&targets, &args.data.unwrap_or_else(data_dir), events, json).await;
             }
             let notice = |retry: &Retry| {
                 let _ = writeln!(std::io::stderr(), "Still waiting for the answer. {}", retry.text());
             };
-            attempt(&target, args, std::env::args_os().collect(), entropy, &tell, &notice).await
+            attempt(&targets, args, std::env::args_os().collect(), entropy, &tell, &notice).await
         }
         Err(error) => Err(Failure::plain(&error)),
     };
@@ -305,7 +336,7 @@ pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
 
 /// Runs the command that was parsed from `words`, and explains its failure. Calls `notice` once if a write is slow.
 async fn attempt(
-    target: &Target,
+    targets: &[Target],
     args: CtlArgs,
     words: Vec<OsString>,
     entropy: &dyn Entropy,
@@ -315,7 +346,7 @@ async fn attempt(
     let globals = args.data.iter().flat_map(|data| [OsString::from("--data"), data.into()]);
     let invocation = Invocation { words, globals: globals.chain(args.json.then(|| "--json".into())).collect() };
     let data = args.data.unwrap_or_else(data_dir);
-    let session = Session::new(target, &data, entropy, tell, invocation).map_err(|error| Failure::plain(&error))?;
+    let session = Session::new(targets, &data, entropy, tell, invocation).map_err(|error| Failure::plain(&error))?;
     let takes_reference = !matches!(args.command, CtlCommand::Hook(_));
     let mut running = pin!(session.execute(args.command));
     let outcome = loop {
@@ -329,7 +360,10 @@ async fn attempt(
     };
     match outcome {
         Ok(output) => Ok(output),
-        Err(error) => Err(Failure::diagnose(&session, &target.explain(error, &data)).await),
+        Err(error) => {
+            let answered = targets.iter().find(|target| target.http == session.client.url()).unwrap_or(&targets[0]);
+            Err(Failure::diagnose(&session, &answered.explain(error, &data)).await)
+        }
     }
 }
 
@@ -345,7 +379,7 @@ pub async fn execute(
     tell: &Tell<'_>,
 ) -> Result<Output, ClientError> {
     let invocation = Invocation { words: Vec::new(), globals: vec!["--data".into(), data.into()] };
-    Session::new(target, data, entropy, tell, invocation)?.execute(command).await
+    Session::new(std::slice::from_ref(target), data, entropy, tell, invocation)?.execute(command).await
 }
 
 /// Formats an error as the API's JSON error object.

@@ -1,5 +1,6 @@
 //! Runs `ctl` command lines against a server with the fake backend.
 
+mod failover;
 mod failures;
 
 use std::cell::RefCell;
@@ -84,6 +85,28 @@ async fn an_order_goes_out_exactly_as_typed() {
     assert!(output.text.contains("12.50 unmatched") && output.text.contains("my-1"), "{}", output.text);
     let json: serde_json::Value = serde_json::from_str(&output.json).unwrap();
     assert_eq!((&json["orders"][0]["size"], output.failed), (&1250.into(), false));
+}
+
+#[tokio::test]
+async fn a_cached_book_is_shown_even_if_the_leader_is_down() {
+    let served = served().await;
+    served.fake.answer_next(Err(ApiError::Unavailable));
+    let text = operator(&served, "markets book 100000001 --cached").await.text;
+    assert!(text.starts_with("Market 100000001 (open, change 10, ") && text.contains(" ms old)"), "{text}");
+}
+
+#[tokio::test]
+async fn a_calendar_entry_is_added_shown_and_removed() {
+    let served = served().await;
+    let added = operator(&served, "forecast add --name Final --start 2023-11-20T15:00Z --commands 9000").await;
+    let entry = serde_json::from_str::<serde_json::Value>(&added.json).unwrap()["entry"].to_string();
+    let shown = operator(&served, "forecast show").await.text;
+    for expected in ["5 desired, 3 now", &entry, "2023-11-20 17:30:00Z", "9000", r"A\u{202e} v B"] {
+        assert!(shown.contains(expected), "no {expected} in\n{shown}");
+    }
+    operator(&served, &format!("forecast remove {entry}")).await;
+    let again = run_line(&served, OPERATOR_TOKEN, &format!("forecast remove {entry}")).await;
+    assert!(again.unwrap_err().to_string().contains("has no entry"));
 }
 
 #[tokio::test]

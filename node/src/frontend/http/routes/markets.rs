@@ -12,6 +12,7 @@ pub(super) const BOOK: Route =
             ("depth", "Price levels on each side. Defaults to all."),
             ("traded", "Adds the traded volume by price."),
             ("virtual", "Includes the virtual offers of a market with cross-matching."),
+            ("cached", "Answers from this node's feed, which may lag, and adds `age_ms`. Excludes `traded`."),
         ])
         .answer::<market_data::BookDepth>();
 

@@ -1,6 +1,7 @@
 //! Tests of the HTTP front end over loopback, against the fake backend. [`raw`] is their client.
 
 mod bad_input;
+mod cached_books;
 mod catalogue;
 mod cluster;
 mod console;
