@@ -1,6 +1,7 @@
 // The screens, their addresses and who may see them.
 
 import { accountDetailScreen, accountsScreen } from "./operator/accounts.js";
+import { forecastScreen } from "./operator/forecast.js";
 import { manageMarketScreen } from "./operator/market.js";
 import { manageMarketsScreen } from "./operator/markets.js";
 import { moneyScreen } from "./operator/money.js";
@@ -18,6 +19,7 @@ import { positionsScreen } from "./trading/positions.js";
 export const ROUTES = [
   { path: "/operator/overview", screen: overviewScreen, role: "operator", tab: "Overview" },
   { path: "/operator/nodes", screen: nodesScreen, role: "operator", tab: "Nodes" },
+  { path: "/operator/forecast", screen: forecastScreen, role: "operator", tab: "Forecast" },
   { path: "/operator/money", screen: moneyScreen, role: "operator", tab: "Money" },
   { path: "/operator/markets", screen: manageMarketsScreen, role: "operator", tab: "Markets" },
   { path: "/operator/markets/(\\d+)", screen: manageMarketScreen, role: "operator" },

@@ -1,10 +1,14 @@
 //! Tests the binary's messages, exit codes and signal handling, with real processes.
 #![expect(clippy::disallowed_methods, reason = "real processes are given real time")]
 
+#[path = "program/cached_books.rs"]
+mod cached_books;
 #[path = "program/catalogue.rs"]
 mod catalogue;
 #[path = "program/dev.rs"]
 mod dev;
+#[path = "program/forecast.rs"]
+mod forecast;
 #[path = "program/groups.rs"]
 mod groups;
 #[path = "program/hook.rs"]

@@ -69,3 +69,16 @@ interface Login {
   locked_until: number | null;
   keys: { key: number; kind: string; name: string; created: number }[];
 }
+
+type MinuteLoad = Record<"commands" | "requests" | "connections", number>;
+type ForecastMinute = { at: number; actual: MinuteLoad | null; forecast: MinuteLoad | null };
+type CalendarEntry = { entry: number; name: string; start: number; end: number; peak: MinuteLoad };
+
+interface Forecast extends Record<"storage" | "edge", { desired: number; current: number }> {
+  lead_s: number;
+  capacity: MinuteLoad;
+  peak: MinuteLoad | null;
+  minutes: ForecastMinute[];
+  entries: CalendarEntry[];
+  events: { event: number; name: string; start: number }[];
+}

@@ -2,6 +2,7 @@
 
 import re
 import signal
+import time
 
 from playwright.sync_api import expect
 
@@ -207,3 +208,17 @@ def test_dev_stops_and_starts_nodes(dev, visit):
     expect(tile(page, "Bets a second")).to_have_text(re.compile("[1-9]"))
     button(page, "Start n1").click()
     expect(page.locator(".health")).to_contain_text("3 of 3 nodes up")
+
+
+def test_a_calendar_entry_raises_the_desired_nodes(cluster, visit):
+    page = visit(cluster, "/operator/forecast")
+    expect(tile(page, "Desired storage nodes")).to_have_text("3")
+    start = time.strftime("%Y-%m-%dT%H:%M", time.localtime(time.time() + 600))
+    act(page, "New entry", "Add entry", {"Name": "<b>Final</b>", "Start": start})
+    expect(page.get_by_role("alert")).to_contain_text("Enter the commands")
+    submit(page, "Add entry", {"Commands": "240,000"})
+    expect(page.get_by_role("group", name="Expected peaks")).to_contain_text("<b>Final</b>")
+    expect(tile(page, "Desired storage nodes")).to_have_text("5")
+    act(page, "Remove", "Remove entry")
+    expect(page.get_by_text("No peak is announced.")).to_be_visible()
+    assert cluster.get("/cluster/forecast")["entries"] == []

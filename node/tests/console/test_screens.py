@@ -19,6 +19,7 @@ SCREENS = {
     "positions": "/positions",
     "account": "/account",
     "nodes": "/operator/nodes",
+    "forecast": "/operator/forecast",
     "money": "/operator/money",
     "operator-markets": "/operator/markets",
     "operator-market": "/operator/markets/{market}",

@@ -31,6 +31,7 @@ pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
     "operator/accounts.js",
     "operator/controls.js",
     "operator/failover.js",
+    "operator/forecast.js",
     "operator/health.js",
     "operator/login.js",
     "operator/market.js",
