@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use tokio::{sync::watch, time::sleep};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep},
+};
 
 use super::{
     TICK, current_nodes, markets,
@@ -17,9 +20,10 @@ use crate::{
 
 /// How far ahead markets are read. It exceeds the longest lead time.
 const LOOK_AHEAD_MS: u64 = 12 * 60 * MINUTE_MS;
-/// Markets are read six times per lead time, within these bounds.
-const SCAN_INTERVAL_MIN: Duration = Duration::from_secs(2);
-const SCAN_INTERVAL_MAX: Duration = Duration::from_secs(300);
+/// After a scan of the markets, the leader pauses this many times as long as it took, within the bounds below.
+const SCAN_PAUSE_FACTOR: u32 = 100;
+const SCAN_PAUSE_MIN: Duration = Duration::from_secs(15);
+const SCAN_PAUSE_MAX: Duration = Duration::from_secs(300);
 
 pub async fn run(store: Store, settings: Settings) {
     loop {
@@ -55,10 +59,11 @@ async fn plan(store: &Store, settings: Settings, mut events: watch::Receiver<Vec
 }
 
 async fn scan(store: &Store, settings: Settings, found: watch::Sender<Vec<Event>>) {
-    let interval = (Duration::from_secs(settings.lead_s) / 6).clamp(SCAN_INTERVAL_MIN, SCAN_INTERVAL_MAX);
+    // A short lead time needs an equally recent calendar.
+    let pause_max = (Duration::from_secs(settings.lead_s) / 6).clamp(TICK, SCAN_PAUSE_MAX);
     let mut was_complete = true;
     loop {
-        let now_ms = store.clock.now_ms();
+        let (began, now_ms) = (Instant::now(), store.clock.now_ms());
         let from_ms = now_ms.saturating_sub(EVENT_AFTER_MINUTES.cast_unsigned() * MINUTE_MS);
         match markets::events(store, from_ms..now_ms + LOOK_AHEAD_MS).await {
             Ok((events, is_complete)) => {
@@ -66,11 +71,11 @@ async fn scan(store: &Store, settings: Settings, found: watch::Sender<Vec<Event>
                     tracing::warn!("the forecast omits some events: there are too many markets to read");
                 }
                 found.send_replace(events);
-                sleep(interval).await;
+                sleep((began.elapsed() * SCAN_PAUSE_FACTOR).max(SCAN_PAUSE_MIN).min(pause_max)).await;
             }
             Err(error) => {
                 tracing::debug!(%error, "the forecast could not read the markets");
-                sleep(interval.min(10 * TICK)).await;
+                sleep(SCAN_PAUSE_MIN.min(pause_max)).await;
             }
         }
     }
