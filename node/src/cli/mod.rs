@@ -19,8 +19,9 @@ use clap::{Parser, Subcommand};
 use self::commands::{
     bench::{self, BenchCommand},
     completions::{self, CompletionsArgs},
-    ctl::{self, CtlArgs},
+    ctl::{self, CtlLine},
     dev::{self, DevCommand},
+    forecast::{self, ForecastCommand},
     health::{self, HealthArgs},
     init::{self, InitCommand},
     replay::{self, ReplayArgs},
@@ -57,13 +58,16 @@ enum Command {
     Dev(DevCommand),
     Init(InitCommand),
     Serve(Box<ServeArgs>),
-    Ctl(Box<CtlArgs>),
+    Ctl(Box<CtlLine>),
     Health(HealthArgs),
     Replay(ReplayArgs),
     Bench(Box<BenchCommand>),
     /// Copy the event stream to another system.
     #[command(subcommand)]
     Sink(SinkCommand),
+    /// Try the traffic forecast on recorded load.
+    #[command(subcommand)]
+    Forecast(ForecastCommand),
     Completions(CompletionsArgs),
 }
 
@@ -83,11 +87,12 @@ pub fn run() -> ExitCode {
         Command::Dev(DevCommand { args, groups }) => dev::run_with(&args, groups),
         Command::Init(InitCommand { args, options }) => init::run_with(&args, &options),
         Command::Serve(args) => serve::run(&args),
-        Command::Ctl(args) => return on_runtime(ctl::run(*args, &SystemEntropy)),
+        Command::Ctl(line) => return on_runtime(ctl::run(line.0, &SystemEntropy)),
         Command::Health(args) => on_runtime(health::run(&args)),
         Command::Replay(args) => on_runtime(replay::run(&args)),
         Command::Bench(command) => on_runtime(bench::run_command(&command)),
         Command::Sink(command) => on_runtime(sink::run(&command)),
+        Command::Forecast(command) => forecast::run(&command),
         Command::Completions(args) => completions::run(&args),
     };
     match done {

@@ -11,22 +11,26 @@
 //! - [`upload`]: the memory budget for request bodies.
 //! - [`unread`]: the memory budget for responses that clients have not read.
 //! - [`feed`]: fans a market's feed out to its subscribers.
+//! - [`cached_books`]: reads books from those feeds.
 //! - [`follow`]: one subscriber's feed, with definitions and missed trades.
 //! - [`events`]: the event stream.
 //! - [`ticket`]: stream tickets for browsers.
 //! - [`membership`]: lists and changes the cluster's members.
+//! - [`forecast`]: access to the traffic forecast.
 //! - [`dev`]: stops and starts nodes under `stakehold dev`.
 //! - [`metrics`]: the counters and gauges behind `/metrics`.
 
 mod api;
 pub mod auth;
 pub mod backend;
+pub(crate) mod cached_books;
 mod context;
 pub(crate) mod dev;
 mod effort;
 pub(crate) mod events;
 pub mod feed;
 pub(crate) mod follow;
+pub(crate) mod forecast;
 pub mod limits;
 pub(crate) mod login;
 pub(crate) mod membership;

@@ -76,6 +76,14 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
         ("raft.heartbeat_ms", config.raft.heartbeat_ms.to_string()),
         ("raft.election_min_ms", config.raft.election_min_ms.to_string()),
         ("raft.election_max_ms", config.raft.election_max_ms.to_string()),
+        ("forecast.lead_s", config.forecast.lead_s.to_string()),
+        ("forecast.quiet_s", config.forecast.quiet_s.to_string()),
+        ("forecast.headroom_percent", config.forecast.headroom_percent.to_string()),
+        ("forecast.storage_min", config.forecast.storage_min.to_string()),
+        ("forecast.storage_commands", config.forecast.storage_commands.to_string()),
+        ("forecast.edge_min", config.forecast.edge_min.to_string()),
+        ("forecast.edge_requests", config.forecast.edge_requests.to_string()),
+        ("forecast.edge_connections", config.forecast.edge_connections.to_string()),
     ];
     let differs = |(path, value): &(&str, String)| Key::find(path).is_some_and(|key| key.default != Some(value));
     settings.into_iter().filter(differs).map(|(path, value)| (path.to_owned(), value)).collect()

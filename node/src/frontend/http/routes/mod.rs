@@ -9,6 +9,7 @@ mod catalogue;
 mod cleared;
 mod cluster;
 mod dev;
+mod forecast;
 mod logins;
 mod market_data;
 mod markets;
@@ -104,6 +105,9 @@ pub enum Special {
     Book,
     Login(LoginRoute),
     Members(MemberRoute),
+    Forecast,
+    AddCalendarEntry,
+    RemoveCalendarEntry,
 }
 
 /// Name and description of a query parameter.
@@ -256,6 +260,9 @@ pub static ROUTES: &[Route] = &[
     members::DECOMMISSION,
     members::UPDATE,
     members::CONFIGURE,
+    forecast::SHOW,
+    forecast::ADD_ENTRY,
+    forecast::REMOVE_ENTRY,
     node::LIVEZ,
     node::READYZ,
     node::METRICS,

@@ -1,6 +1,7 @@
 //! Tests of the HTTP front end over loopback, against the fake backend. [`raw`] is their client.
 
 mod bad_input;
+mod cached_books;
 mod catalogue;
 mod cluster;
 mod console;
@@ -9,6 +10,7 @@ mod cors;
 mod error_codes;
 mod fairness;
 mod feeds;
+mod forecast;
 mod headers;
 mod http3;
 mod members;
@@ -23,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{routes::Route, server};
 use crate::frontend::{
-    fake::{Counting, Fake, ManualClock, members::FakeMembers},
+    fake::{Counting, Fake, ManualClock, forecast::FakeForecast, members::FakeMembers},
     service::{Api, limits::Limits},
 };
 
@@ -53,6 +55,7 @@ pub(super) fn sample_path(route: &Route) -> String {
         .replace("{event}", "1")
         .replace("{node}", "1")
         .replace("{key}", "1")
+        .replace("{entry}", "1")
 }
 
 pub(crate) async fn served() -> Served {
@@ -63,6 +66,7 @@ pub(crate) async fn served_with(limits: Limits) -> Served {
     let (fake, clock, stop) = (Fake::new(), Arc::new(ManualClock::default()), CancellationToken::new());
     clock.set_to_ms.store(1_700_000_000_000, std::sync::atomic::Ordering::Relaxed);
     let api = Api::new(fake.clone(), clock.clone(), Arc::new(Counting::default()), limits, stop.clone());
+    api.use_forecast(Arc::new(FakeForecast::default()));
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let members = FakeMembers::new(clock.clone());
