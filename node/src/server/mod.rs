@@ -5,9 +5,11 @@
 //! - [`gateway`]: adapts the exchange to the front ends' `Backend` trait.
 //! - [`mesh`]: the QUIC transport between nodes.
 //! - [`admission`]: joins, and contact between members that the mesh does not connect.
+//! - [`forecast`]: records the load, and decides how many nodes the cluster needs.
 //! - [`logging`]: the process's log output.
 
 pub(crate) mod admission;
+mod forecast;
 pub mod gateway;
 pub mod kernel;
 pub mod logging;

@@ -192,6 +192,7 @@ impl Node {
         api.announce_http3(quic.port());
         let membership = cluster::membership(&config, &cluster)?;
         api.membership.get_or_init(|| membership);
+        super::forecast::start(&kernel, &api, config.forecast);
         if let Some(control) = control {
             api.node_control.get_or_init(|| control);
         }

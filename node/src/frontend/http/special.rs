@@ -14,9 +14,9 @@ use stakehold_actors::{
 use super::{
     accept,
     answer::{Reply, authenticated},
-    call, cluster, idempotency,
+    call, cluster, forecast, idempotency,
     input::Input,
-    logins, openapi, reads,
+    logins, members, openapi, reads,
     routes::{Answer, Special},
     streams::StreamRequest,
 };
@@ -113,10 +113,14 @@ impl Api {
                 _ => Err(Problem::invalid(format!("`seconds` is from 1 to {SECONDS_MAX}."))),
             },
             Special::Status => cluster::status(self, authenticated(context)?).await,
+            Special::Members(route) => Box::pin(members::serve(self, route, &input)).await,
             Special::DevNodes => cluster::control(self, &input, NodeCommand::List).await,
             Special::StopNode => cluster::control(self, &input, NodeCommand::Stop(input.number("node")?)).await,
             Special::StartNode => cluster::control(self, &input, NodeCommand::Start(input.number("node")?)).await,
             Special::Login(route) => Box::pin(logins::serve(self, route, authenticated(context)?, &input)).await,
+            Special::Forecast => forecast::show(self, authenticated(context)?, &input).await,
+            Special::AddCalendarEntry => forecast::add_entry(self, &input).await,
+            Special::RemoveCalendarEntry => forecast::remove_entry(self, &input).await,
             Special::Live => Ok(health(if self.inspect(|api| api.backend.live()).await {
                 Ok(())
             } else {

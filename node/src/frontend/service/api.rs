@@ -22,10 +22,12 @@ use tokio_util::sync::CancellationToken;
 use super::{
     auth::{self, TokenHash},
     backend::Backend,
+    cached_books::CachedBooks,
     dev::NodeControl,
     effort::Efforts,
     events::Events,
     feed::Feeds,
+    forecast::ForecastSource,
     limits::{Buckets, InFlight, Limits, Permit, Share, Shares},
     login::Logins,
     membership::Membership,
@@ -56,6 +58,7 @@ pub struct Api {
     pub entropy: Arc<dyn Entropy>,
     pub limits: Limits,
     pub feeds: Feeds,
+    pub(super) cached_books: CachedBooks,
     pub(crate) events: Events,
     pub metrics: Metrics,
     pub in_flight: InFlight,
@@ -88,6 +91,8 @@ pub struct Api {
     pub(crate) membership: OnceLock<Membership>,
     /// Set only under `stakehold dev`.
     pub(crate) node_control: OnceLock<NodeControl>,
+    /// Set by [`Api::use_forecast`].
+    pub(super) forecast: OnceLock<Arc<dyn ForecastSource>>,
 }
 
 impl std::fmt::Debug for Api {
@@ -111,6 +116,7 @@ impl Api {
             events: Events::new(backend.journal(), metrics.streams()),
             open_streams: Shares::new(ACCOUNT_STREAMS_MAX),
             feeds: Feeds::new(Arc::clone(&backend)),
+            cached_books: CachedBooks::default(),
             metrics,
             in_flight: InFlight::new(limits.in_flight_max),
             shares: Shares::new(limits.in_flight_max * 3 / 4),
@@ -128,6 +134,7 @@ impl Api {
             threads: OnceLock::new(),
             membership: OnceLock::new(),
             node_control: OnceLock::new(),
+            forecast: OnceLock::new(),
             stop,
             limits,
             backend,
@@ -230,6 +237,7 @@ impl Api {
     ) -> Result<(api::Response, Details), ApiError> {
         permitted(who, &request)?;
         bounds::check(&request).map_err(ApiError::Invalid)?;
+        self.metrics.count_commands(&request);
         let good_until = self.clock.now_ms() + u64::try_from(self.limits.deadline.as_millis()).unwrap_or(10_000);
         let call_of = move |request| Call { principal: who, request_id, good_until, request };
         let call: BoxFuture<'_, _> = match self.efforts.of(who, &request) {

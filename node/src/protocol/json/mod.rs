@@ -14,8 +14,10 @@
 //! - [`starting_prices`]: projected and actual starting prices.
 //! - [`order_state`]: an order's state and fills.
 //! - [`cluster`]: status and audit.
+//! - [`members`]: nodes, Raft groups, moves and join tokens.
 //! - [`dev`]: the nodes of `stakehold dev`.
 //! - [`stats`]: recent activity.
+//! - [`forecast`]: the traffic forecast and its calendar.
 //! - [`events`], [`streams`]: journal records, and the other items of streams.
 //! - [`named`]: schemas of bounded scalars and enumerations.
 //! - [`lenient`], [`time`]: other spellings that requests may use.
@@ -35,11 +37,13 @@ pub mod cleared;
 pub mod cluster;
 pub mod dev;
 pub mod events;
+pub(crate) mod forecast;
 pub(crate) mod lenient;
 pub(crate) mod logins;
 pub mod market_data;
 mod market_list;
 pub mod markets;
+pub(crate) mod members;
 pub mod named;
 mod new_market;
 mod order_state;

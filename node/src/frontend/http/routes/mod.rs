@@ -9,9 +9,11 @@ mod catalogue;
 mod cleared;
 mod cluster;
 mod dev;
+mod forecast;
 mod logins;
 mod market_data;
 mod markets;
+mod members;
 mod node;
 mod orders;
 mod streams;
@@ -21,7 +23,7 @@ use hyper::Method;
 use stakehold_actors::api::Request;
 use utoipa::ToSchema;
 
-pub use self::logins::LoginRoute;
+pub use self::{logins::LoginRoute, members::MemberRoute};
 use super::{
     input::{Input, ME},
     openapi::Schemas,
@@ -102,6 +104,10 @@ pub enum Special {
     StartNode,
     Book,
     Login(LoginRoute),
+    Members(MemberRoute),
+    Forecast,
+    AddCalendarEntry,
+    RemoveCalendarEntry,
 }
 
 /// Name and description of a query parameter.
@@ -246,6 +252,17 @@ pub static ROUTES: &[Route] = &[
     cluster::CLUSTER,
     cluster::STATS,
     cluster::AUDIT,
+    members::LIST,
+    members::CREATE_TOKEN,
+    members::REVOKE_TOKENS,
+    members::DRAIN,
+    members::UNDRAIN,
+    members::DECOMMISSION,
+    members::UPDATE,
+    members::CONFIGURE,
+    forecast::SHOW,
+    forecast::ADD_ENTRY,
+    forecast::REMOVE_ENTRY,
     node::LIVEZ,
     node::READYZ,
     node::METRICS,

@@ -1,6 +1,7 @@
 //! Tests of the HTTP front end over loopback, against the fake backend. [`raw`] is their client.
 
 mod bad_input;
+mod cached_books;
 mod catalogue;
 mod cluster;
 mod console;
@@ -9,8 +10,10 @@ mod cors;
 mod error_codes;
 mod fairness;
 mod feeds;
+mod forecast;
 mod headers;
 mod http3;
+mod members;
 mod messages;
 pub(crate) mod raw;
 mod spellings;
@@ -22,13 +25,14 @@ use tokio_util::sync::CancellationToken;
 
 use super::{routes::Route, server};
 use crate::frontend::{
-    fake::{Counting, Fake, ManualClock},
+    fake::{Counting, Fake, ManualClock, forecast::FakeForecast, members::FakeMembers},
     service::{Api, limits::Limits},
 };
 
 /// A server on a free port.
 pub(crate) struct Served {
     pub fake: Arc<Fake>,
+    pub members: Arc<FakeMembers>,
     pub api: Arc<Api>,
     pub clock: Arc<ManualClock>,
     pub address: std::net::SocketAddr,
@@ -51,6 +55,7 @@ pub(super) fn sample_path(route: &Route) -> String {
         .replace("{event}", "1")
         .replace("{node}", "1")
         .replace("{key}", "1")
+        .replace("{entry}", "1")
 }
 
 pub(crate) async fn served() -> Served {
@@ -61,8 +66,11 @@ pub(crate) async fn served_with(limits: Limits) -> Served {
     let (fake, clock, stop) = (Fake::new(), Arc::new(ManualClock::default()), CancellationToken::new());
     clock.set_to_ms.store(1_700_000_000_000, std::sync::atomic::Ordering::Relaxed);
     let api = Api::new(fake.clone(), clock.clone(), Arc::new(Counting::default()), limits, stop.clone());
+    api.use_forecast(Arc::new(FakeForecast::default()));
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
+    let members = FakeMembers::new(clock.clone());
+    api.membership.get_or_init(|| members.membership());
     tokio::spawn(server::serve(listener, None, Arc::clone(&api)));
-    Served { fake, api, clock, address, stop }
+    Served { fake, members, api, clock, address, stop }
 }
