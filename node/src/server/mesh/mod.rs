@@ -184,7 +184,7 @@ impl Mesh {
         groups: Option<u16>,
         inbound: Arc<dyn Inbound>,
     ) -> Result<(), MeshError> {
-        let started = peers::Started::new(&self.credentials, groups, inbound.clone())?;
+        let started = peers::Started::new(&self.credentials, groups, &inbound)?;
         assert!(self.started.set(started).is_ok(), "a mesh is started once");
         self.set_peers(&peers);
         tokio::spawn(accept::run(self.clone(), inbound));

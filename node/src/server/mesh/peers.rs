@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, PoisonError},
+    sync::{Arc, PoisonError, Weak},
 };
 
 use quinn::Connection;
@@ -36,7 +36,8 @@ impl Peer {
 
 /// What a started mesh needs to add a peer.
 pub(super) struct Started {
-    inbound: Arc<dyn Inbound>,
+    /// Weak, because the host owns the mesh. The task that accepts connections keeps it alive.
+    inbound: Weak<dyn Inbound>,
     groups: Option<u16>,
     main: quinn::ClientConfig,
     bulk: quinn::ClientConfig,
@@ -44,10 +45,10 @@ pub(super) struct Started {
 }
 
 impl Started {
-    pub fn new(credentials: &Credentials, groups: Option<u16>, inbound: Arc<dyn Inbound>) -> Result<Self, MeshError> {
+    pub fn new(credentials: &Credentials, groups: Option<u16>, inbound: &Arc<dyn Inbound>) -> Result<Self, MeshError> {
         let [main, bulk, admission] =
             [ALPN_MESH, ALPN_BULK, ALPN_ADMISSION].map(|alpn| tls::dialler(credentials, alpn));
-        Ok(Self { inbound, groups, main: main?, bulk: bulk?, admission: admission? })
+        Ok(Self { inbound: Arc::downgrade(inbound), groups, main: main?, bulk: bulk?, admission: admission? })
     }
 }
 
@@ -55,23 +56,24 @@ impl Mesh {
     /// Connects to exactly these nodes from now on. A peer with a new address is disconnected first.
     pub(crate) fn set_peers(&self, addresses: &BTreeMap<NodeId, String>) {
         let Some(started) = self.started.get() else { return };
+        let Some(inbound) = started.inbound.upgrade() else { return };
         let gone: Vec<Peer> = {
             let mut peers = self.peers.write().unwrap_or_else(PoisonError::into_inner);
             let gone = peers.extract_if(.., |id, peer| addresses.get(id) != Some(&peer.address));
             let gone = gone.map(|(_, peer)| peer).collect();
             for (id, address) in addresses {
-                peers.entry(*id).or_insert_with(|| self.add_peer(started, *id, address));
+                peers.entry(*id).or_insert_with(|| self.add_peer(started, &inbound, *id, address));
             }
             gone
         };
         // Outside the lock, because the host may send when it hears of a disconnect.
         for peer in gone {
             peer.diallers.iter().for_each(AbortHandle::abort);
-            [peer.main, peer.bulk].iter().for_each(|lane| lane.shut(&started.inbound));
+            [peer.main, peer.bulk].iter().for_each(|lane| lane.shut(&inbound));
         }
     }
 
-    fn add_peer(&self, started: &Started, id: NodeId, address: &str) -> Peer {
+    fn add_peer(&self, started: &Started, inbound: &Arc<dyn Inbound>, id: NodeId, address: &str) -> Peer {
         let lane = |kind| Arc::new(Lane::new(id, kind, started.groups, &self.config.limits));
         let (main, bulk) = (lane(LaneKind::Main), lane(LaneKind::Bulk));
         let dial = |(lane, tls): (&Arc<Lane>, &quinn::ClientConfig)| {
@@ -82,7 +84,7 @@ impl Mesh {
                 address: address.to_owned(),
                 life: self.config.life,
                 lane: lane.clone(),
-                inbound: started.inbound.clone(),
+                inbound: inbound.clone(),
             };
             tokio::spawn(dialler.run()).abort_handle()
         };
