@@ -36,8 +36,10 @@ impl Store {
     /// Whether the cluster has reached [`format::FORECAST`]. Until then a node may be rolled back to a release that
     /// would never prune the records.
     pub fn may_write(&self) -> bool {
-        // The first topology is stored at that format. Even a node without cells has the topology.
+        // A node without cells learns it from the first topology, which is stored shortly after that format is agreed.
         const { assert!(format::FORECAST <= format::CATALOGUE) };
+        let mut cells = self.kernel.host.replicas().filter(|cell| cell.id() != CellId::META);
         self.kernel.exchange.topology().version > 0
+            || cells.any(|cell| cell.read(|replica| replica.machine().cell().format()) >= format::FORECAST)
     }
 }
