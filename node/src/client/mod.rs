@@ -8,6 +8,7 @@
 //! - [`events`]: follows the event stream across nodes. `sse` parses server-sent events.
 //! - [`tls`]: the trust configuration.
 //! - [`cluster`]: operator requests and feeds across all nodes, for the tools.
+//! - `members`: lists and changes the nodes.
 //! - [`LeaderClient`]: sends each call to its market's leader, which [`Leaders`] tracks.
 //!
 //! The public clients never retry a request that was sent. A caller that retries must reuse the reference.
@@ -18,6 +19,7 @@ mod failover;
 pub mod http;
 mod leader_client;
 mod leaders;
+pub(crate) mod members;
 pub mod quic;
 pub mod rest;
 pub(crate) mod sse;

@@ -25,14 +25,11 @@ pub struct FakeMembers {
 }
 
 impl FakeMembers {
-    /// Four founders with four groups.
+    /// Four founders without addresses.
     pub fn new(clock: Arc<dyn Clock>) -> Arc<Self> {
         let mut config = HostConfig::new(Cells::new(4).unwrap(), (1..=4).map(NodeId));
         config.extra = vec![CellId::META];
         let mut topology = Topology { version: 1, ..config.topology() };
-        for (id, node) in &mut topology.nodes {
-            (node.quic, node.http) = (format!("127.0.0.1:{}", id.0), format!("http://127.0.0.1:{}", id.0));
-        }
         topology.groups.get_mut(&CellId::META).unwrap().voters = topology.target()[&CellId::META].clone();
         Arc::new(Self { topology: Mutex::new(topology), silent: Mutex::default(), clock })
     }

@@ -2,7 +2,7 @@
 
 use hyper::StatusCode;
 use stakehold_actors::api::{Request, Response};
-use stakehold_raft::CellId;
+use stakehold_raft::{CellId, NodeId};
 
 use super::{answer::Reply, call, input::Input};
 use crate::{
@@ -26,9 +26,15 @@ pub(super) async fn status(api: &Api, context: &mut RequestContext<'_>) -> Resul
     status.groups = topology.as_ref().map(|topology| topology.groups.range(..CellId::META).count() as u16);
     let group_of = |cell| topology.as_ref()?.groups.iter().find(|(_, plan)| plan.cells.contains(&cell));
     for cell in &mut status.cells {
-        cell.group = cell_name::parse(&cell.cell).and_then(group_of).map(|(group, _)| group.to_string());
+        let group = cell_name::parse(&cell.cell).and_then(group_of);
+        cell.group = group.map(|(group, _)| group.to_string());
+        cell.voters = group.map(|(_, plan)| plan.voters.iter().map(|node| node.0).collect());
         let age_ms = local.iter().find(|here| here.cell == cell.cell && !here.halted).map(|here| here.outbox_age_ms);
         cell.outbox.iter_mut().filter(|outbox| outbox.waiting > 0).for_each(|outbox| outbox.age_ms = age_ms);
+    }
+    for node in &mut status.nodes {
+        let member = topology.as_ref().and_then(|topology| topology.nodes.get(&NodeId(node.node)));
+        (node.role, node.state) = member.map(|member| (member.role, member.state)).unzip();
     }
     Ok(Reply::json(200, &status))
 }

@@ -2,9 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use stakehold_actors::api::{AuditView, CellView, ClusterStatus, LedgerView, NodeView, ReplicaView};
+use stakehold_raft::topology::{NodeRole, NodeState};
 use utoipa::ToSchema;
 
-use super::mirror;
+use super::{mirror, named};
 
 mirror! {
     Node = NodeView {
@@ -18,6 +19,12 @@ mirror! {
         log_bytes: u64,
         version: String,
         note: Option<String>,
+    }
+    optional {
+        #[schema(value_type = Option<named::NodeRole>)]
+        role: Option<NodeRole>,
+        #[schema(value_type = Option<named::NodeState>)]
+        state: Option<NodeState>,
     }
 }
 
@@ -55,6 +62,9 @@ pub struct Cell {
     pub term: u64,
     pub replicas: Vec<Replica>,
     pub outbox: Vec<Outbox>,
+    /// The nodes that vote in its group, whether or not they have reported.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub voters: Option<Vec<u16>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -75,6 +85,7 @@ impl From<ClusterStatus> for Status {
         let cell = |cell: CellView| Cell {
             cell: cell.cell,
             group: None,
+            voters: None,
             leader: cell.leader,
             term: cell.term,
             replicas: cell.replicas.into_iter().map(Into::into).collect(),

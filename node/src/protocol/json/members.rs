@@ -3,7 +3,10 @@
 mod describe;
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::topology::{MoveReason, NodeRole, NodeState, Survive};
+use stakehold_raft::{
+    CellId,
+    topology::{MoveReason, NodeRole, NodeState, Survive},
+};
 use utoipa::ToSchema;
 
 pub(crate) use self::describe::exposed_groups;
@@ -194,6 +197,11 @@ pub struct UpdatePlacementSettings {
 impl Members {
     pub fn node(&self, node: u16) -> Option<&Member> {
         self.nodes.iter().find(|member| member.node == node)
+    }
+
+    /// False if the answering node may be cut off, and its list out of date.
+    pub fn has_meta_leader(&self) -> bool {
+        self.groups.iter().any(|group| group.group == CellId::META.to_string() && group.leader.is_some())
     }
 
     /// The nodes that have not been removed.

@@ -3,8 +3,13 @@
 use clap::Subcommand;
 use comfy_table::{Cell, Color};
 use stakehold_actors::api::{ApiError, AuditView, LedgerView, Request, Response};
+use stakehold_raft::topology::{NodeRole, NodeState};
 
-use super::{Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, dev_nodes, local_status, show, unexpected};
+use super::{
+    Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, dev_nodes, local_status,
+    nodes::placement::{MovesArgs, SetArgs},
+    show, unexpected,
+};
 use crate::{
     client::{
         ClientError,
@@ -46,6 +51,8 @@ pub enum ClusterCommand {
         #[arg(value_parser = dev_nodes::number)]
         node: u16,
     },
+    Set(SetArgs),
+    Moves(MovesArgs),
 }
 
 #[derive(Debug, Subcommand)]
@@ -61,6 +68,8 @@ pub async fn run(session: &Session<'_>, command: ClusterCommand) -> Result<Outpu
         ClusterCommand::Stats { seconds } => super::stats::run(session, seconds).await,
         ClusterCommand::StopNode { node } => dev_nodes::run(session, node, "stop").await,
         ClusterCommand::StartNode { node } => dev_nodes::run(session, node, "start").await,
+        ClusterCommand::Set(args) => args.run(session).await,
+        ClusterCommand::Moves(args) => args.run(session).await,
     }
 }
 
@@ -116,8 +125,11 @@ fn cluster(status: &Status) -> String {
     let header = ["Node", "Incarnation", "State", "Leads", "Fsyncs", "Log bytes", "Version", "Note"];
     let mut nodes = show::table(&header, &["Incarnation", "Leads", "Fsyncs", "Log bytes"]);
     for node in &status.nodes {
+        let (reach, color) = if node.reachable { ("up", Color::Green) } else { ("unreachable", Color::Red) };
+        let role = node.role.filter(|role| *role != NodeRole::Storage).map(show::word);
+        let state = node.state.filter(|state| *state != NodeState::Active).map(show::word);
         let state =
-            if node.reachable { Cell::new("up").fg(Color::Green) } else { Cell::new("unreachable").fg(Color::Red) };
+            Cell::new(Vec::from_iter([Some(reach.into()), role, state].into_iter().flatten()).join(", ")).fg(color);
         nodes.add_row(vec![
             node.node.into(),
             node.incarnation.into(),

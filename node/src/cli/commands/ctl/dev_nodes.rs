@@ -11,7 +11,8 @@ use crate::{
 
 /// Parses `2` or `n2`.
 pub(super) fn number(text: &str) -> Result<u16, String> {
-    text.trim().trim_start_matches(['n', 'N']).parse().map_err(|_| "expected a node such as 2 or n2".into())
+    let text = text.trim();
+    text.strip_prefix(['n', 'N']).unwrap_or(text).parse().map_err(|_| "expected a node such as 2 or n2".into())
 }
 
 /// Tries each known node, because the usual one may be stopped. Both actions are idempotent.

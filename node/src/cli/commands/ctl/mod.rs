@@ -1,12 +1,13 @@
 //! `stakehold ctl`: the command-line client of a running cluster.
 //!
-//! - [`accounts`], [`logins`], [`markets`], [`orders`], [`cluster`], [`events`], [`forecast`]: the commands.
+//! - [`accounts`], [`logins`], [`markets`], [`orders`], [`cluster`], [`nodes`], [`events`], [`forecast`]: the commands.
 //! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`], [`book`],
 //!   [`starting_price`]: further commands. [`hook`]: market operations for test harnesses.
 //! - [`parse`]: argument parsers. [`selection`]: shared filters. [`show`]: tables and JSON.
 //! - [`mod@failure`], [`invocation`]: errors, and the command that retries. [`local_status`]: status without a quorum.
 //!
-//! A command sends its requests and returns an [`Output`]; only [`run`] and [`events::run`] write to the terminal.
+//! A command sends its requests and returns an [`Output`]; only [`run`], [`events::run`] and [`Session::note`] write
+//! to the terminal.
 
 mod accounts;
 mod book;
@@ -24,6 +25,7 @@ mod logins;
 mod market_catalogue;
 mod market_data;
 mod markets;
+mod nodes;
 mod order_details;
 mod orders;
 mod parse;
@@ -147,6 +149,9 @@ pub enum CtlCommand {
     /// The traffic forecast: desired nodes, and the calendar of expected peaks.
     #[command(subcommand)]
     Forecast(forecast::ForecastCommand),
+    /// The members: join tokens, drain, decommission, replace.
+    #[command(subcommand, visible_alias = "node")]
+    Nodes(nodes::NodesCommand),
 }
 
 /// Notices about earlier tokens, printed with a new one.
@@ -254,7 +259,13 @@ impl<'a> Session<'a> {
             CtlCommand::Events(args) => events::execute(self, &args).await,
             CtlCommand::Hook(args) => Ok(hook::run(self, &args).await),
             CtlCommand::Forecast(command) => forecast::run(self, command).await,
+            CtlCommand::Nodes(command) => nodes::run(self, command).await,
         }
+    }
+
+    /// Writes a hint or progress to standard error, where it does not mix with the result.
+    fn note(&self, text: &str) {
+        let _ = writeln!(std::io::stderr(), "{text}");
     }
 
     async fn call(&self, request: Request) -> Result<Response, ClientError> {

@@ -1,5 +1,8 @@
 //! Argument parsers for amounts, prices, percentages and times. Decimals are parsed exactly, without floating point.
 
+use std::time::Duration;
+
+use jiff::{Span, SpanRelativeTo};
 use stakehold_actors::domain::{
     events::Category,
     types::{AccountId, MarketId, MarketStatus, Minor, OrderId, Reference, RunnerId, WinFraction},
@@ -70,6 +73,15 @@ pub fn start(text: &str) -> Result<u64, String> {
         Some(ms) if ms >= PLAUSIBLE_MS.end => Err(format!("that is after 9999; {like}, or in milliseconds")),
         Some(ms) => Ok(ms),
     }
+}
+
+/// Whole seconds from 1 to 365 days, written as `90s`, `1h30m`, `7d` or a number of seconds.
+pub fn duration(text: &str) -> Result<Duration, String> {
+    let of_span = |span: Span| span.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?.try_into().ok();
+    let text = text.trim();
+    let time = text.parse().ok().map(Duration::from_secs).or_else(|| of_span(text.parse().ok()?));
+    time.filter(|time| time.subsec_nanos() == 0 && (1..=365 * 86_400).contains(&time.as_secs()))
+        .ok_or_else(|| "expected whole seconds from 1s to 365d, such as 90s, 10m, 1h30m or 7d".into())
 }
 
 fn number(text: &str, what: &str) -> Result<u64, String> {

@@ -2,6 +2,7 @@
 
 mod failover;
 mod failures;
+mod nodes;
 
 use std::cell::RefCell;
 
