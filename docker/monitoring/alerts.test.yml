@@ -22,3 +22,30 @@ tests:
     interval: 1m
     promql_expr_test:
       - {expr: *firing, eval_time: 2m, exp_samples: [{labels: '{}', value: 1}]}
+  - name: n1 is ready, n2 is cut off with an old list, and n3 is drained
+    interval: 1m
+    input_series:
+      - {series: 'stakehold_leader{instance="n1",cell="c0"}', values: 1x60}
+      - {series: 'stakehold_ready{instance="n1"}', values: 1x60}
+      - {series: 'stakehold_oldest_move_start_seconds{instance="n1"}', values: 0x9 600x40 0x9}
+      - {series: 'stakehold_oldest_move_start_seconds{instance="n2"}', values: 1x60}
+      - {series: 'stakehold_member_absent{instance="n1",member="n2"}', values: 0x39 1x10 0x9}
+      - {series: 'stakehold_member_absent{instance="n2",member="n4"}', values: 1x60}
+      - {series: 'stakehold_concentrated_groups{instance="n1"}', values: 0x9 2x40 0x9}
+      - {series: 'stakehold_concentrated_groups{instance="n2"}', values: 1x60}
+      - {series: 'stakehold_ready{instance="n2"}', values: 0x60}
+      - {series: 'stakehold_active{instance="n2"}', values: 1x60}
+      - {series: 'stakehold_ready{instance="n3"}', values: 0x60}
+      - {series: 'stakehold_active{instance="n3"}', values: 0x60}
+    promql_expr_test:
+      - expr: &alerts count by (alertname, instance, member) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [&not_ready {labels: '{alertname="NodeNotReady",instance="n2"}', value: 1}]
+      - expr: *alerts
+        eval_time: 45m
+        exp_samples:
+          - *not_ready
+          - {labels: '{alertname="MoveDoesNotEnd"}', value: 1}
+          - {labels: '{alertname="NodeAbsent",member="n2"}', value: 1}
+          - {labels: '{alertname="ZoneHoldsMajority"}', value: 1}
+      - {expr: *alerts, eval_time: 55m, exp_samples: [*not_ready]}

@@ -20,15 +20,16 @@ groups:
         for: 15s
         labels: {severity: page}
         annotations:
-          summary: "{{ with $labels.cell }}Cell {{ . }}{{ else }}The cluster{{ end }} takes no bets: no node leads it. Two of three nodes must be up and reach each other."
+          summary: "{{ with $labels.cell }}Cell {{ . }}{{ else }}The cluster{{ end }} takes no bets: no node leads it. A majority of its replicas must be up and reach each other."
       - alert: NodeDown
         expr: up{job="stakehold"} < 1
         for: 30s
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} does not answer. One more, and no bets are taken."
+          summary: "{{ $labels.instance }} does not answer. Start it, or take it off the targets if it was decommissioned."
       - alert: NodeNotReady
-        expr: stakehold_ready < 1
+        # A drained or leaving node is not ready on purpose.
+        expr: stakehold_ready < 1 unless on (instance) stakehold_active == 0
         for: 1m
         labels: {severity: ticket}
         annotations:
@@ -65,3 +66,20 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Messages of cell {{ $labels.cell }} have waited for {{ $value }} s. `stakehold ctl cluster status` shows where to."
+      - alert: MoveDoesNotEnd
+        # A node that is cut off keeps an old list of members, so this and the next two read only ready nodes.
+        expr: time() - min((stakehold_oldest_move_start_seconds > 0) and on (instance) stakehold_ready == 1) > 1800
+        labels: {severity: ticket}
+        annotations:
+          summary: "A replica has been moving for {{ $value | humanizeDuration }}. `stakehold ctl cluster moves` shows what it waits for."
+      - alert: NodeAbsent
+        expr: max without (instance, job) (stakehold_member_absent and on (instance) stakehold_ready == 1) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.member }} has been silent for too long. Start it, or replace or decommission it with `stakehold ctl nodes`."
+      - alert: ZoneHoldsMajority
+        expr: max(stakehold_concentrated_groups and on (instance) stakehold_ready == 1) > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} Raft groups would stop with one zone or region. `stakehold ctl cluster moves` names them."

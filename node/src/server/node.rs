@@ -188,6 +188,7 @@ impl Node {
             Api::new(Arc::new(Gateway(kernel.exchange.clone())), clock, Arc::new(SystemEntropy), limits, stop.clone());
         api.use_threads(&threads);
         api.metrics.certificates_end(ends_ms);
+        tokio::spawn(stop.clone().run_until_cancelled_owned(api.metrics.watch_node(config.node, api.clock.clone())));
         api.allow_origins(config.cors_origins.clone());
         api.announce_http3(quic.port());
         let membership = cluster::membership(&config, &cluster)?;

@@ -4,6 +4,7 @@ mod exchange_api;
 mod forecast;
 mod format;
 mod logins;
+mod members;
 pub(super) mod streams;
 mod threads;
 
@@ -24,7 +25,7 @@ use prometheus_client::{
     metrics::MetricType,
     registry::{Registry, Unit},
 };
-use stakehold_raft::{CellId, topology::Topology};
+use stakehold_raft::{CellId, NodeId, seam::Clock, topology::Topology};
 
 pub(crate) use self::format::Format;
 use self::{exchange_api::ExchangeApiMetrics, streams::StreamMetrics};
@@ -69,6 +70,7 @@ struct Counts {
     streams: Arc<StreamMetrics>,
     exchange_api: ExchangeApiMetrics,
     forecast: forecast::ForecastMetrics,
+    members: members::MemberMetrics,
     threads: OnceLock<Threads>,
     /// Certificate expiry in seconds since the Unix epoch; 0 until set.
     certificates_end: AtomicU64,
@@ -106,6 +108,7 @@ impl Metrics {
             streams: Arc::default(),
             exchange_api: ExchangeApiMetrics::default(),
             forecast: forecast::ForecastMetrics::default(),
+            members: members::MemberMetrics::default(),
             threads: OnceLock::new(),
             certificates_end: AtomicU64::new(0),
         });
@@ -133,6 +136,12 @@ impl Metrics {
 
     pub(super) fn watch_threads(&self, threads: &Threads) {
         self.counts.threads.get_or_init(|| threads.clone());
+    }
+
+    /// Publishes the node's state and load until it is dropped. Run it on the working thread.
+    pub(crate) fn watch_node(&self, own: NodeId, clock: Arc<dyn Clock>) -> impl Future<Output = ()> + use<> {
+        let counts = self.counts.clone();
+        async move { counts.members.watch(own, &*clock).await }
     }
 
     pub(super) fn logins(&self) -> &logins::LoginMetrics {
@@ -258,6 +267,7 @@ impl Collector for Counts {
         node(&mut to, &self.backend.gauges())?;
         if let Some(topology) = self.backend.topology() {
             groups(&mut to, &topology)?;
+            self.members.encode(&mut to, &topology)?;
         }
         to.family(
             "orders_in_memory",
