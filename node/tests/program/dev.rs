@@ -112,3 +112,25 @@ fn settled_markets_are_replaced_and_a_restart_keeps_a_suspension() {
         assert_eq!((find(&dev, event, "SUSPENDED"), find(&dev, event, "OPEN")), (markets, Vec::new()));
     }
 }
+
+#[test]
+fn a_visitor_replaces_a_node_and_dev_starts_again_without_it() {
+    let (data, [first, second, own]) = (tempfile::tempdir().unwrap(), [(); 3].map(|()| Ports::reserve().unwrap()));
+    Dev::start(data.path(), &first).interrupt();
+    // The token must name the new ports.
+    let dev = Dev::start(data.path(), &second);
+    let (token, address) = (data.path().join("join.token"), own.address(0).to_string());
+    std::fs::write(&token, dev.ctl(None, "nodes replace 1").to_string()).unwrap();
+    let mut serve = stakehold(&["serve", "--listen-http", &address, "--listen-quic", &address, "--log-level", "error"]);
+    let _fourth = Running(
+        serve.arg("--join-file").arg(token).arg("--config").arg(data.path().join("n4/node.toml")).spawn().unwrap(),
+    );
+    until("the fourth has joined", || dev.ctl(None, "nodes list")["nodes"][3]["reachable"] == true);
+    assert_eq!(dev.ctl(None, "cluster moves --wait --timeout 3m")["nodes"][0]["state"], "removed");
+    until("n1 has stopped", || std::net::TcpStream::connect(second.address(0)).is_err());
+    until("dev has forgotten n1", || dev.ctl(None, "cluster start-node 2")["nodes"][0]["node"] == 2);
+    dev.interrupt();
+    let dev = Dev::start(data.path(), &second);
+    assert_eq!(Vec::from_iter(dev.info["nodes"].as_array().unwrap().iter().map(|node| &node["id"])), [2, 3]);
+    dev.assert_trades_and_balances(1);
+}

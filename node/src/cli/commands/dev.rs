@@ -1,6 +1,7 @@
 //! `stakehold dev`: a local cluster of three real nodes, with loopback QUIC and real files. It creates demo accounts
 //! and markets, runs bots that move the odds, and prints the command for a first bet.
 
+mod addresses;
 mod demo;
 mod exchange_api;
 mod nodes;
@@ -122,6 +123,9 @@ async fn run_demo(args: &DevArgs, secrets: &nodes::Secrets, cluster: &nodes::Run
     let target = cluster.target(secrets, args)?;
     let client = Client::http(&target).map_err(|e| e.to_string())?;
     cluster.ready(&client, args).await?;
+    if let Err(cause) = addresses::publish(&target).await {
+        logging::print_error(&format!("The cluster has old addresses for these nodes, so a join may fail. {cause}"));
+    }
     let accounts = demo::accounts(&client, &args.data).await?;
     // A cluster that is held at an older format has no logins, and everything else works without them.
     let exchange_api = Access::set_up(&client, &args.data, &cluster.exchange_ports)

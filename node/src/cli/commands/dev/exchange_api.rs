@@ -28,7 +28,7 @@ const ENROL_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[derive(Clone, Copy, Serialize)]
 pub struct ExchangeNode {
-    id: u16,
+    pub id: u16,
     pub port: u16,
     pub stream_port: u16,
 }

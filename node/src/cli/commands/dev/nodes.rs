@@ -172,17 +172,23 @@ pub struct Running {
 }
 
 impl Running {
-    /// Starts all nodes. They drain when `leave` resolves.
+    /// Starts all nodes that have not been decommissioned. They drain when `leave` resolves.
     pub async fn start(args: &DevArgs, ports: &Ports, leave: &Leave) -> Result<Self, String> {
-        let exchange_ports = exchange_api::Ports::choose(args, ports)?;
+        let mut exchange_ports = exchange_api::Ports::choose(args, ports)?;
         let configs = (1..=NODES).map(|n| config(args, n, ports, &exchange_ports)).collect::<Result<Vec<_>, _>>()?;
         let address = |config: &Config| NodeAddress {
             id: config.node.0,
             http: url(config),
             quic: config.listen_quic.to_string(),
         };
-        let nodes = configs.iter().map(address).collect();
-        Ok(Self { nodes, exchange_ports, supervisor: tokio::spawn(Supervisor::start(configs, leave).await?.run()) })
+        let supervisor = Supervisor::start(configs, leave).await?;
+        let nodes: Vec<NodeAddress> = supervisor.configs().map(address).collect();
+        if nodes.is_empty() {
+            let data = args.data.display();
+            return Err(format!("All nodes in {data} were removed from their cluster; move it away to start over."));
+        }
+        exchange_ports.nodes.retain(|ports| nodes.iter().any(|node| node.id == ports.id));
+        Ok(Self { nodes, exchange_ports, supervisor: tokio::spawn(supervisor.run()) })
     }
 
     /// A target with the operator's credentials.
@@ -257,6 +263,10 @@ fn config(args: &DevArgs, n: u16, ports: &Ports, exchange: &exchange_api::Ports)
     ];
     for (peer, (_, quic)) in ports.iter().filter(|(peer, _)| **peer != n) {
         overrides.push(set(format!("peers.n{peer}"), format!("127.0.0.1:{quic}")));
+    }
+    // Without the key the cluster still runs, and admits no node.
+    if let Ok(ca_key) = args.data.join("cluster/ca.key").canonicalize() {
+        overrides.push(set("tls.ca_key".into(), ca_key.display().to_string()));
     }
     let file = args.data.join(format!("cluster/n{n}/node.toml"));
     // Other variables are ignored, because most settings cannot be the same for three nodes.

@@ -1,7 +1,14 @@
 //! Runs each node of `dev` on its own thread and runtime, and stops and starts nodes for the operator. Dropping a
 //! runtime ends all of a node's tasks at once, as a crash does.
 
-use std::{thread, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    thread,
+    time::Duration,
+};
 
 use hyper::StatusCode;
 use tokio::sync::{mpsc, oneshot};
@@ -12,7 +19,10 @@ use crate::{
     config::Config,
     frontend::service::dev::{ControlRequest, NodeCommand, NodeControl},
     protocol::{json::dev::DevNode, problem::Problem},
-    server::{logging, node::Node},
+    server::{
+        logging,
+        node::{Node, StartError},
+    },
     sys::{signals::Leave, world::on_runtime},
 };
 
@@ -32,6 +42,8 @@ struct Member {
     config: Config,
     control: NodeControl,
     thread: Option<NodeThread>,
+    /// Set by its thread once it has been decommissioned.
+    is_removed: Arc<AtomicBool>,
 }
 
 struct NodeThread {
@@ -46,13 +58,23 @@ impl Supervisor {
         let (sender, requests) = mpsc::channel(QUEUED_MAX);
         let member = |config: Config| {
             let control = NodeControl { serving: config.node.0, requests: sender.clone() };
-            Member { config, control, thread: None }
+            Member { config, control, thread: None, is_removed: Arc::default() }
         };
         let mut members: Vec<Member> = configs.into_iter().map(member).collect();
         for started in futures::future::join_all(members.iter_mut().map(|member| member.start(leave))).await {
             started?;
         }
-        Ok(Self { members, requests, leave: leave.clone() })
+        let mut supervisor = Self { members, requests, leave: leave.clone() };
+        supervisor.forget_removed();
+        Ok(supervisor)
+    }
+
+    pub fn configs(&self) -> impl Iterator<Item = &Config> {
+        self.members.iter().map(|member| &member.config)
+    }
+
+    fn forget_removed(&mut self) {
+        self.members.retain(|member| !member.is_removed.load(Ordering::Relaxed));
     }
 
     /// Serves commands until Ctrl-C, then waits for the running nodes to drain.
@@ -73,6 +95,7 @@ impl Supervisor {
     }
 
     async fn serve(&mut self, ControlRequest { serving, command, reply }: ControlRequest) {
+        self.forget_removed();
         let outcome = match command {
             NodeCommand::List => Ok(()),
             NodeCommand::Start(node) => self.start_node(node).await,
@@ -106,7 +129,8 @@ impl Supervisor {
 
     fn index_of(&self, node: u64) -> Result<usize, Problem> {
         self.members.iter().position(|member| u64::from(member.config.node.0) == node).ok_or_else(|| {
-            let message = format!("There is no node {node}; the nodes are 1 to {}.", self.members.len());
+            let nodes = Vec::from_iter(self.configs().map(|config| config.node.to_string())).join(", ");
+            let message = format!("There is no node {node} in this process; it has {nodes}.");
             Problem::new(StatusCode::NOT_FOUND, "NOT_FOUND", message)
         })
     }
@@ -142,12 +166,13 @@ impl Member {
             return Ok(());
         }
         let (config, control, leave) = (self.config.clone(), self.control.clone(), leave.clone());
-        let (id, crash) = (config.node.0, CancellationToken::new());
+        let (id, crash, is_removed) = (config.node.0, CancellationToken::new(), self.is_removed.clone());
         let ((listening, listens), (end, ended), crashed) = (oneshot::channel(), oneshot::channel(), crash.clone());
         let run = move || {
             let mut quiet = None;
             let outcome = on_runtime(async {
-                let outcome = crashed.run_until_cancelled(run_node(config, control, leave, listening)).await;
+                let outcome =
+                    crashed.run_until_cancelled(run_node(config, control, leave, listening, &is_removed)).await;
                 // Tasks would otherwise report each other's end.
                 quiet = Some(tracing::subscriber::set_default(NoSubscriber::default()));
                 outcome
@@ -184,9 +209,16 @@ async fn run_node(
     control: NodeControl,
     leave: Leave,
     listening: oneshot::Sender<()>,
+    is_removed: &AtomicBool,
 ) -> Result<(), String> {
     let id = config.node;
-    let node = Node::start_with(config, Some(control)).await.map_err(|e| e.to_string())?;
+    let node = match Node::start_with(config, Some(control)).await {
+        Err(StartError::Removed { .. }) => {
+            is_removed.store(true, Ordering::Relaxed);
+            return Ok(());
+        }
+        started => started.map_err(|e| e.to_string())?,
+    };
     // The receiver is dropped if `dev` has already failed.
     let _ = listening.send(());
     // All nodes stop together, so suppress their log lines about losing each other.
@@ -198,5 +230,8 @@ async fn run_node(
     node.run(asked).await.map_err(|reason| {
         logging::print_error(&format!("Node {id} may not go on: {reason}. The others do."));
         reason
-    })
+    })?;
+    // Only a removed node stops without being asked.
+    is_removed.store(quiet.is_none(), Ordering::Relaxed);
+    Ok(())
 }
