@@ -4,6 +4,7 @@ import { accountDetailScreen, accountsScreen } from "./operator/accounts.js";
 import { forecastScreen } from "./operator/forecast.js";
 import { manageMarketScreen } from "./operator/market.js";
 import { manageMarketsScreen } from "./operator/markets.js";
+import { membersScreen } from "./operator/members.js";
 import { moneyScreen } from "./operator/money.js";
 import { nodesScreen } from "./operator/nodes.js";
 import { overviewScreen } from "./operator/overview.js";
@@ -19,6 +20,7 @@ import { positionsScreen } from "./trading/positions.js";
 export const ROUTES = [
   { path: "/operator/overview", screen: overviewScreen, role: "operator", tab: "Overview" },
   { path: "/operator/nodes", screen: nodesScreen, role: "operator", tab: "Nodes" },
+  { path: "/operator/members", screen: membersScreen, role: "operator", tab: "Members" },
   { path: "/operator/forecast", screen: forecastScreen, role: "operator", tab: "Forecast" },
   { path: "/operator/money", screen: moneyScreen, role: "operator", tab: "Money" },
   { path: "/operator/markets", screen: manageMarketsScreen, role: "operator", tab: "Markets" },

@@ -2,7 +2,7 @@
 
 import { request } from "../core/api.js";
 import { h } from "../core/dom.js";
-import { count, messageOf, plural } from "../core/format.js";
+import { count, messageOf, plural, word } from "../core/format.js";
 import { badge } from "../ui/parts.js";
 
 /** As in the alert `MoneyStuckBetweenCells`. */
@@ -32,9 +32,17 @@ export const committed = (cell) => Math.max(0, ...cell.replicas.map((replica) =>
  */
 export const hasLeader = (cell) => cell.replicas.some(({ node, halted }) => node === cell.leader && !halted);
 
+/**
+ * False for a replica that is still being copied.
+ * @param {number} node @param {ClusterCell} cell
+ */
+export const votes = (node, { voters }) => voters?.includes(node) ?? true;
+
 /** @param {ClusterNode} node */
-export function nodeBadge({ reachable, note }) {
-  return !reachable ? badge("Down", "bad") : note ? badge("Degraded", "warn") : badge("Up", "good");
+export function nodeBadge({ reachable, note, state = "active" }) {
+  if (!reachable) return badge("Down", "bad");
+  if (state !== "active") return badge(word(state), "warn");
+  return note ? badge("Degraded", "warn") : badge("Up", "good");
 }
 
 /** @param {ClusterCell[]} cells */
@@ -66,7 +74,8 @@ function troubles({ nodes, cells }) {
       (cell) => cell.replicas.some((replica) => replica.node === node && replica.halted));
     inCells("warn", `n${node} is over ${count(LAG_MAX)} entries behind in`,
       "It catches up by itself. If the lag grows, check its disk and links.",
-      (cell) => cell.replicas.some((it) => it.node === node && !it.halted && committed(cell) - it.applied > LAG_MAX));
+      (cell) => votes(node, cell)
+        && cell.replicas.some((it) => it.node === node && !it.halted && committed(cell) - it.applied > LAG_MAX));
   }
   return found;
 }

@@ -6,7 +6,7 @@ import { badge, card, heading } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
 import { failoverPanel } from "./failover.js";
-import { LAG_MAX, committed, hasLeader, health, nodeBadge, readCluster } from "./health.js";
+import { LAG_MAX, committed, hasLeader, health, nodeBadge, readCluster, votes } from "./health.js";
 
 const POLL_MS = 500;
 const CHANGES_MAX = 8;
@@ -18,7 +18,7 @@ function nodeTable(nodes) {
     columns: [
       ["Node", ({ node }) => h("b", "", `n${node}`)],
       ["State", nodeBadge],
-      ["Leads", ({ leads }) => plural(leads, "cell"), "num"],
+      ["Leads", ({ leads, role }) => (role === "edge" ? "Edge" : plural(leads, "cell")), "num"],
       ["Log", (node) => (node.reachable ? `${(node.log_bytes / 2 ** 20).toFixed(1)} MiB` : "–"), "num wide"],
       ["Version", ({ version }) => version || "–"],
       ["Note", ({ note }) => note ?? "–"],
@@ -29,10 +29,10 @@ function nodeTable(nodes) {
 /** @param {ClusterCell} cell @param {ClusterNode} node */
 function replicaState(cell, { node, reachable }) {
   const replica = cell.replicas.find((candidate) => candidate.node === node);
-  if (!replica) return reachable ? h("span", "muted", "–") : h("div", "replica bad", "Down");
+  if (!replica) return reachable || !votes(node, cell) ? h("span", "muted", "–") : h("div", "replica bad", "Down");
   if (replica.halted) return h("details", "bad halted", h("summary", "", "Halted"), replica.halted);
   const lag = Math.max(committed(cell) - replica.applied, 0);
-  const role = cell.leader === node ? "Leader" : "Follower";
+  const role = cell.leader === node ? "Leader" : votes(node, cell) ? "Follower" : "Learner";
   const tone = lag > LAG_MAX ? "warn" : role === "Leader" ? "good" : "muted";
   return h("div", { class: `replica ${tone}`, "data-flash": role },
     h(role === "Leader" ? "b" : "span", "", role), h("small", "", `lag ${count(lag)}`));
@@ -49,7 +49,8 @@ function outbox({ outbox }) {
 /** @param {Cluster} cluster */
 function matrix({ nodes, cells }) {
   /** @type {import("../ui/table.js").Column<ClusterCell>[]} */
-  const replicas = nodes.map((node) => [`n${node.node}`, (cell) => replicaState(cell, node), "replicas"]);
+  const replicas = nodes.filter(({ role }) => role !== "edge")
+    .map((node) => [`n${node.node}`, (cell) => replicaState(cell, node), "replicas"]);
   return h("div", "matrix", table({
     label: "Cells", rows: cells, key: ({ cell }) => cell, none: "No cell has reported.",
     columns: [
@@ -69,6 +70,8 @@ function changeLog() {
   let rows = [];
   /** @type {Set<string> | undefined} */
   let known;
+  /** @type {number[]} */
+  let members = [];
   return (/** @type {Cluster} */ { nodes, cells }) => {
     const facts = [
       ...nodes.map(({ node, reachable }) => `n${node} ${reachable ? "is back" : "stopped answering"}`),
@@ -77,8 +80,15 @@ function changeLog() {
         return hasLeader(cell) ? `n${cell.leader} leads ${name}` : `No leader in ${name}`;
       })),
     ];
-    const added = facts.filter((text) => known && !known.has(text)).map((text) => ({ at: Date.now(), text }));
-    [rows, known] = [[...added, ...rows].slice(0, CHANGES_MAX), new Set(facts)];
+    const now = nodes.map(({ node }) => node);
+    const joined = now.filter((node) => !members.includes(node));
+    const news = [
+      ...joined.map((node) => `n${node} joined`),
+      ...members.filter((node) => !now.includes(node)).map((node) => `n${node} left`),
+      ...facts.filter((text) => !known?.has(text) && !joined.some((node) => text.startsWith(`n${node} `))),
+    ];
+    const added = known ? news.map((text) => ({ at: Date.now(), text })) : [];
+    [rows, known, members] = [[...added, ...rows].slice(0, CHANGES_MAX), new Set(facts), now];
     return table({
       label: "Recent changes", rows, key: ({ at, text }) => at + text, none: "None since you opened this screen.",
       columns: [["Change", ({ text }) => text], ["Seen", ({ at }) => clock(at), "num muted"]],

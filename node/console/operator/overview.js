@@ -63,8 +63,8 @@ function nodesInBrief({ nodes, cells }) {
   return nodes.map((node) => h("div", "node-brief",
     h("div", "row spread",
       h("span", "row", h("b", "", `n${node.node}`), nodeBadge(node)),
-      h("small", "muted", `Leads ${node.leads} of ${plural(cells.length, "cell")}`)),
-    h("div", "cell-strip", cells.map(({ cell, leader }) =>
+      h("small", "muted", node.role === "edge" ? "Edge" : `Leads ${node.leads} of ${plural(cells.length, "cell")}`)),
+    node.role !== "edge" && h("div", "cell-strip", cells.map(({ cell, leader }) =>
       h("i", { class: node.reachable && leader === node.node && "leads", title: cell })))));
 }
 

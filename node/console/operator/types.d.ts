@@ -7,11 +7,14 @@ interface ClusterNode {
   log_bytes: number;
   version: string;
   note: string | null;
+  role?: Member["role"];
+  state?: Member["state"];
 }
 
 interface ClusterCell {
   cell: string;
   group?: string;
+  voters?: number[];
   leader: number | null;
   term: number;
   replicas: { node: number; applied: number; committed: number; halted: string | null }[];
@@ -81,4 +84,38 @@ interface Forecast extends Record<"storage" | "edge", { desired: number; current
   minutes: ForecastMinute[];
   entries: CalendarEntry[];
   events: { event: number; name: string; start: number }[];
+}
+
+interface Member extends Record<"name" | "zone" | "http", string>, Record<"reachable" | "absent" | "can_sign", boolean> {
+  node: number;
+  role: "storage" | "edge";
+  state: "active" | "drained" | "leaving" | "removed";
+  busy_percent: number | null;
+  replicas: number;
+  leads: number;
+}
+
+interface Move {
+  group: string;
+  kind: "move" | "split";
+  reason: string | null;
+  add: number[];
+  remove: number[];
+  cells: string[];
+  cancelled: boolean;
+  began_at: number;
+  stage: string | null;
+}
+
+type JoinToken = { role: Member["role"]; uses: number; expires_at: number; replaces: number | null };
+
+interface Members {
+  settled: boolean;
+  steps_left: number;
+  settings: { replicas: number; survive: string; primary_region: string | null; paused: boolean };
+  nodes: Member[];
+  groups: { group: string; cells: string[]; voters: number[]; leader: number | null; target: number[] }[];
+  moves: Move[];
+  join_tokens: JoinToken[];
+  warnings: string[];
 }

@@ -1,8 +1,12 @@
 """Fixtures of the browser tests: clusters, and pages that fail their test on a script error or CSP violation."""
 
+import itertools
+import os
 import shutil
+from pathlib import Path
 
 import pytest
+from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect, sync_playwright
 
 from exchange import Cluster, run_dev
@@ -67,3 +71,28 @@ def visit(new_page):
         return page
 
     return open_screen
+
+
+@pytest.fixture
+def inspect(tmp_path):
+    """Checks that a page is accessible, wide and narrow in both themes, and saves those images."""
+    directory = Path(os.environ.get("STAKEHOLD_SCREENSHOTS", tmp_path))
+
+    def check(page, name):
+        expect(page.locator("h1")).to_be_visible()
+        expect(page.locator(".loading")).to_have_count(0)
+        findings = []
+        for width, theme in itertools.product((1440, 390), ("light", "dark")):
+            page.set_viewport_size({"width": width, "height": 900})
+            page.emulate_media(color_scheme=theme, reduced_motion="reduce")
+            page.screenshot(path=directory / f"{name}-{width}-{theme}.png", animations="disabled")
+            if page.evaluate("document.documentElement.scrollWidth") > width:
+                findings.append((width, theme, "scrolls sideways"))
+            # The ladders are alike, and their thousands of empty cells would take minutes.
+            skipped = [".ladder + .ladder", ".ladder tbody tr:not(:has(.offer:not(:empty)))"]
+            for violation in Axe().run(page, context={"exclude": skipped}).response["violations"]:
+                if violation["impact"] in ("serious", "critical"):
+                    findings.append((width, theme, violation["id"], violation["nodes"][0]["html"]))
+        assert not findings
+
+    return check

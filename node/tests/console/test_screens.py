@@ -1,12 +1,8 @@
 """Every screen of the demo, wide and narrow, in both themes. STAKEHOLD_SCREENSHOTS names a directory for the images."""
 
-import itertools
-import os
 import re
-from pathlib import Path
 
 import pytest
-from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 
 from exchange import wait_for
@@ -19,6 +15,7 @@ SCREENS = {
     "positions": "/positions",
     "account": "/account",
     "nodes": "/operator/nodes",
+    "members": "/operator/members",
     "forecast": "/operator/forecast",
     "money": "/operator/money",
     "operator-markets": "/operator/markets",
@@ -41,30 +38,6 @@ def market(dev):
         side, levels = ("BACK", "to_lay") if runner["runner"] % 2 else ("LAY", "to_back")
         dev.bet(dev.accounts[0], race, side, runner[levels][-1][0], 1000, runner["runner"])
     return race
-
-
-@pytest.fixture
-def inspect(tmp_path):
-    directory = Path(os.environ.get("STAKEHOLD_SCREENSHOTS", tmp_path))
-
-    def check(page, name):
-        expect(page.locator("h1")).to_be_visible()
-        expect(page.locator(".loading")).to_have_count(0)
-        findings = []
-        for width, theme in itertools.product((1440, 390), ("light", "dark")):
-            page.set_viewport_size({"width": width, "height": 900})
-            page.emulate_media(color_scheme=theme, reduced_motion="reduce")
-            page.screenshot(path=directory / f"{name}-{width}-{theme}.png", animations="disabled")
-            if page.evaluate("document.documentElement.scrollWidth") > width:
-                findings.append((width, theme, "scrolls sideways"))
-            # The ladders are alike, and their thousands of empty cells would take minutes.
-            skipped = [".ladder + .ladder", ".ladder tbody tr:not(:has(.offer:not(:empty)))"]
-            for violation in Axe().run(page, context={"exclude": skipped}).response["violations"]:
-                if violation["impact"] in ("serious", "critical"):
-                    findings.append((width, theme, violation["id"], violation["nodes"][0]["html"]))
-        assert not findings
-
-    return check
 
 
 def test_the_links_of_dev_sign_in(dev, new_page):

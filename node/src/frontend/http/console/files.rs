@@ -36,6 +36,8 @@ pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
     "operator/login.js",
     "operator/market.js",
     "operator/markets.js",
+    "operator/member-forms.js",
+    "operator/members.js",
     "operator/money.js",
     "operator/new-market.js",
     "operator/nodes.js",
