@@ -17,6 +17,7 @@ use std::{
 use clap::{Parser, Subcommand};
 
 use self::commands::{
+    autoscale::{self, AutoscaleArgs},
     bench::{self, BenchCommand},
     completions::{self, CompletionsArgs},
     ctl::{self, CtlLine},
@@ -68,6 +69,7 @@ enum Command {
     /// Try the traffic forecast on recorded load.
     #[command(subcommand)]
     Forecast(ForecastCommand),
+    Autoscale(AutoscaleArgs),
     Completions(CompletionsArgs),
 }
 
@@ -93,6 +95,7 @@ pub fn run() -> ExitCode {
         Command::Bench(command) => on_runtime(bench::run_command(&command)),
         Command::Sink(command) => on_runtime(sink::run(&command)),
         Command::Forecast(command) => forecast::run(&command),
+        Command::Autoscale(args) => on_runtime(autoscale::run(args)),
         Command::Completions(args) => completions::run(&args),
     };
     match done {

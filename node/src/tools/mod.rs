@@ -1,6 +1,7 @@
 //! Tools that drive a cluster from outside, through [`crate::client`].
 //!
 //! - [`mod@bench`]: the load generator.
+//! - [`autoscale`]: starts and decommissions local nodes as the forecast asks.
 //! - [`backtest`]: replays the forecast over recorded load, without a cluster.
 //! - [`recording`]: reads and generates recorded market streams.
 //! - [`replay`]: plays recordings against a cluster and checks the books.
@@ -10,6 +11,7 @@
 //! - [`demo`]: the events and markets of `dev`.
 //! - [`harness`]: a local cluster of real processes, for tools and integration tests.
 
+pub(crate) mod autoscale;
 pub(crate) mod backtest;
 pub mod bench;
 pub mod bots;

@@ -1,6 +1,8 @@
 //! Real processes join and leave a cluster while bets flow.
 
 mod admission;
+mod autoscale;
+mod commands;
 mod growth;
 mod load;
 mod site;

@@ -84,6 +84,12 @@ pub struct Site {
 impl Site {
     /// Founds a cluster of one or three nodes with eight cells, all of which can admit nodes.
     pub async fn found(nodes: u16) -> Self {
+        Self::found_with(nodes, &[]).await
+    }
+
+    /// As [`Self::found`], with further arguments of `serve`.
+    pub async fn found_with(nodes: u16, flags: &[&str]) -> Self {
+        let arguments = || flags.iter().map(|flag| flag.to_string()).collect();
         let turn = ONE_AT_A_TIME.lock().await;
         let (directory, ports) = (tempfile::tempdir().unwrap(), Ports::reserve().unwrap());
         let (first, count) = (ports.first().to_string(), nodes.to_string());
@@ -91,7 +97,7 @@ impl Site {
         init.args(["init", "--json", "--cells", "8", "--nodes", &count, "--http-port", &first, "--quic-port", &first]);
         let made: Value =
             serde_json::from_slice(&init.arg("--dir").arg(directory.path()).output().unwrap().stdout).unwrap();
-        let process = |n: u16| Process { child: None, http: ports.address(n - 1).to_string(), arguments: Vec::new() };
+        let process = |n: u16| Process { child: None, http: ports.address(n - 1).to_string(), arguments: arguments() };
         let processes = (1..=nodes).map(|n| (n, process(n))).collect();
         let token = made["operator_token"].as_str().unwrap().to_owned();
         let mut site = Self { processes, ports: vec![ports], token, directory, _turn: turn };
@@ -113,6 +119,18 @@ impl Site {
     pub fn api(&self, node: u16) -> Api {
         let (url, token) = (format!("http://{}", self.processes[&node].http), self.token.clone());
         Api { url, token, client: Client::builder(TokioExecutor::new()).build_http() }
+    }
+
+    pub fn operator_token(&self) -> &str {
+        &self.token
+    }
+
+    /// The program as the operator's client of one node.
+    pub fn client(&self, via: u16, arguments: &[&str]) -> Command {
+        let mut command = Command::new(PROGRAM);
+        command.args(arguments).env("STAKEHOLD_URL", self.api(via).url).env("STAKEHOLD_TOKEN", &self.token);
+        command.env("STAKEHOLD_DATA", self.path("no-dev")).stdin(Stdio::null());
+        command
     }
 
     pub fn running(&self) -> Vec<u16> {

@@ -1,5 +1,6 @@
 //! One module per subcommand, with its flags, help and implementation.
 
+pub(crate) mod autoscale;
 pub mod bench;
 pub mod completions;
 pub mod ctl;
