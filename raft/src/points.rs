@@ -192,11 +192,13 @@ pub enum Kept {
         last: Option<EntryId>,
         purged: Option<u64>,
     },
+    /// The replica has moved away, and its log is about to be deleted.
+    Deleted,
 }
 
 #[cfg(feature = "simulation")]
 pub use simulated::{
-    Hooks, Witness, applied, applied_in_group, applying, attach, detach, halts, is_miniature, kept, mistake,
+    Hooks, Witness, applied, applied_in_group, applying, attach, detach, halts, is_miniature, kept, members, mistake,
     node_random, now_ms, reached, seldom, split, taken_in, timer, waits,
 };
 
@@ -255,6 +257,8 @@ mod simulated {
         /// Between `applying` and `applied_in_group`: by this entry, `cells` leave the group. They form a group whose
         /// log continues after the entry's term and index.
         fn split(&self, _entry: Witness<'_>, _cells: &BTreeSet<CellId>) {}
+        /// After `applying`: the entry changes the membership. A joint one has two sets of voters.
+        fn members(&self, _entry: Witness<'_>, _voters: &[BTreeSet<RaftId>]) {}
         fn kept(&self, replica: (CellId, RaftId), kept: Kept);
         /// See [`taken_in!`](crate::taken_in).
         fn taken_in(&self, _request: u64) {}
@@ -345,6 +349,12 @@ mod simulated {
     pub fn split(entry: Witness<'_>, cells: &BTreeSet<CellId>) {
         if let Some(hooks) = hooks() {
             hooks.split(entry, cells);
+        }
+    }
+
+    pub fn members(entry: Witness<'_>, voters: &[BTreeSet<RaftId>]) {
+        if let Some(hooks) = hooks() {
+            hooks.members(entry, voters);
         }
     }
 

@@ -22,7 +22,7 @@ use stakehold_actors::{
 };
 
 use self::{
-    faults::{absences, crash_loops, decay, fixed, slow_reads},
+    faults::{absences, crash_loops, decay, fixed, operations, slow_reads},
     workloads::{
         base, bookmakers, catalogue, delay_changes, duplicates, herds, ladders, pollers, products, rushes, stale_reads,
     },
@@ -82,6 +82,7 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
         profile.hurry_elections();
     }
     profile.nodes = wish.nodes.unwrap_or(profile.nodes);
+    profile.founders = profile.founders.map(|founders| founders.min(profile.nodes));
     profile.cells = wish.cells.unwrap_or(profile.cells);
     if let Some(groups) = &mut profile.groups {
         *groups = profile.cells.min(*groups);
@@ -131,6 +132,7 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     steps.extend(upgrade.steps(&profile, &fixed, &mut dice));
     steps.extend(fixed);
     steps.extend(random);
+    steps.extend(operations::steps(&profile, &mut Rng::new(rng::of(seed, &[0xE1A5]))));
     let mut relapse = Rng::new(rng::of(seed, &[0x2E1A]));
     if relapse.percent(profile.relapsing) {
         steps.extend(crash_loops::steps(&profile, &steps, &mut relapse));

@@ -163,6 +163,23 @@ pub const MARKS: &[Mark] = &[
     mark("feed.cell_jumped", "A snapshot took the place of changes that a cell's followers were to see."),
 ];
 
+/// What must be reached when the members change. Only the `elastic` scenario can reach these.
+#[rustfmt::skip]
+pub const ELASTIC_MARKS: &[Mark] = &[
+    mark("cluster.change_refused", "The meta leader refuses a change of the members."),
+    mark("cluster.peer_refused", "A node refuses a request from a removed node or an edge."),
+    mark("move.waits_for_volumes", "A learner has caught up, but lacks archive volumes."),
+    mark("move.promoted_beside_the_leader", "A leaving leader promotes its successor first."),
+    mark("move.handed_over", "A leaving leader hands over to a replica that stays."),
+    mark("move.joint_change_resumed", "A leader completes an interrupted joint change."),
+    mark("move.cancelled", "A leader ends a cancelled move."),
+    mark("move.reported", "A leader reports the end of a move."),
+    mark("move.replica_deleted", "A node deletes a replica that has moved away."),
+    mark("split.done", "A replica creates the group that has split off, from its own state."),
+    mark("split.skipped_by_a_snapshot", "A replica learns of a split from a snapshot, and starts the new group empty."),
+    mark("split.snapshot_deferred", "A snapshot waits until the group that has split off is durable."),
+];
+
 /// What happens seldom, and in a simulation as often as its plan says. None of it is in the pure code of
 /// a cell, whose replicas would differ.
 #[rustfmt::skip]
@@ -208,7 +225,7 @@ mod tests {
 
     #[test]
     fn every_mark_in_the_code_is_listed_and_every_listed_one_is_in_the_code() {
-        assert_eq!(sources::names("reached"), listed(MARKS));
+        assert_eq!(sources::names("reached"), listed(&[MARKS, ELASTIC_MARKS].concat()));
         assert_eq!(sources::names("seldom"), listed(SELDOM));
     }
 }

@@ -6,6 +6,7 @@
 //! change them for other steps.
 
 mod fault;
+mod operation;
 mod tuning;
 
 use std::num::NonZeroU32;
@@ -16,6 +17,7 @@ use stakehold_raft::{Cells, grouping::Grouping};
 
 pub use self::{
     fault::Fault,
+    operation::Operation,
     tuning::{JournalTuning, Pipes, Tuning, USUAL_ELECTION_MS, WHOLE_SNAPSHOTS},
 };
 use crate::museum::catalogue;
@@ -40,6 +42,10 @@ pub struct Setup {
     /// Decides every small choice.
     pub choices: u64,
     pub nodes: u16,
+    /// Makes the cluster elastic: so many nodes found it, and the others can join by an [`Operation`]. None: all nodes
+    /// are founders, and the members are fixed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub founders: Option<u16>,
     pub cells: u16,
     /// The number of Raft groups, in a cluster that is founded in the newest format. None: one per cell, and cells
     /// begin in the first format.
@@ -122,6 +128,12 @@ impl Setup {
         let range = |(least, most): (u64, u64)| least <= most && most <= US_MAX;
         if !(matches!(nodes, 1 | 3..=NODES_MAX) && cells.is_power_of_two() && *cells <= 1_024) {
             return Err(format!("{nodes} nodes and {cells} cells are no cluster"));
+        }
+        if self.founders.is_some_and(|founders| !matches!(founders, 1 | 3..) || founders > *nodes) {
+            return wrong("`founders` is 1, or from 3 to the number of nodes");
+        }
+        if self.founders.is_some() && self.knows < GROUPS_FORMAT {
+            return wrong(&format!("with `founders`, `knows` is at least {GROUPS_FORMAT}"));
         }
         if self.groups.is_some_and(|groups| !(1..=*cells).contains(&groups)) {
             return wrong("`groups` is from 1 to the number of cells");
@@ -327,6 +339,9 @@ impl Plan {
         if let Some(step) = steps.iter().find(stranger) {
             return Err(failed(number, format!("it has {nodes} nodes, and a step names another: {:?}", step.what)));
         }
+        if setup.founders.is_none() && steps.iter().any(|step| matches!(step.what, What::Fault(Fault::Operate(_)))) {
+            return Err(failed(number, "a step changes the members, and the setup has no `founders`".into()));
+        }
         for step in &steps {
             if let What::Fault(fault @ Fault::Retune { heartbeat_ms, election_ms, .. }) = &step.what {
                 let allowed = setup.tuning.allows(*heartbeat_ms, *election_ms);
@@ -398,6 +413,10 @@ mod tests {
         let grouped = |groups, knows| {
             Plan { setup: Setup { groups: Some(groups), knows, ..plan.setup.clone() }, steps: vec![] }.to_string()
         };
+        let elastic = |founders| {
+            let what = What::Fault(Fault::Operate(Operation::Drain { node: 1 }));
+            Plan { setup: Setup { founders, ..plan.setup.clone() }, steps: vec![Step { at: 0, what }] }.to_string()
+        };
         for (text, part) in [
             ("", "it is empty"),
             ("{}", "line 1"),
@@ -408,6 +427,9 @@ mod tests {
             (&grouped(0, format::NEWEST), "`groups` is from 1"),
             (&grouped(5, format::NEWEST), "`groups` is from 1"),
             (&grouped(2, format::FIRST), "with `groups`"),
+            (&elastic(None), "has no `founders`"),
+            (&elastic(Some(2)), "`founders` is 1"),
+            (&elastic(Some(4)), "`founders` is 1"),
             (&text.replacen("\"format\":1", "\"format\":2", 1), "format 2"),
         ] {
             let error = Plan::parse(text).unwrap_err().to_string();

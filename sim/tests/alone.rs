@@ -11,7 +11,7 @@ use std::{collections::BTreeSet, path::Path, process::Command};
 use aho_corasick::AhoCorasick;
 use cargo::tell_nothing;
 use stakehold_sim::{
-    marks::{MARKS, SELDOM},
+    marks::{ELASTIC_MARKS, MARKS, SELDOM},
     museum::catalogue::EXHIBITS,
 };
 
@@ -27,7 +27,8 @@ fn a_node_that_is_built_alone_has_no_point_in_it() {
     let target = std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root.join("target"), Into::into);
     let program = std::fs::read(target.join("debug/stakehold")).expect("it was built just now");
     let names = EXHIBITS.iter().map(|exhibit| exhibit.name);
-    let names: Vec<&str> = names.chain(MARKS.iter().chain(SELDOM).map(|mark| mark.name)).chain([SAID]).collect();
+    let names: Vec<&str> =
+        names.chain(MARKS.iter().chain(ELASTIC_MARKS).chain(SELDOM).map(|mark| mark.name)).chain([SAID]).collect();
     // All names in one pass: the program is a hundred megabytes, and this test is built without optimisation.
     let search = AhoCorasick::new(&names).expect("names are short");
     let found: BTreeSet<&str> =

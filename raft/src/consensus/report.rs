@@ -31,6 +31,9 @@ impl Report {
         };
         let report = Self { replica, at, body, batches: is_shared.then(Vec::new) };
         points::applying(report.entry());
+        if let Entry::Membership(membership) = entry {
+            points::members(report.entry(), membership.get_joint_config());
+        }
         report
     }
 

@@ -19,7 +19,11 @@ use super::{
     run::{Told, What},
     values::{FAILURES, keep, minutes},
 };
-use crate::{cluster::coverage, marks::MARKS, overlay};
+use crate::{
+    cluster::coverage,
+    marks::{ELASTIC_MARKS, MARKS, Mark},
+    overlay,
+};
 
 /// How often whoever has no terminal hears how far it is.
 const TELL_EVERY: Duration = Duration::from_secs(30);
@@ -78,6 +82,8 @@ impl Level {
 
 #[derive(Default)]
 struct Totals {
+    /// The marks that the scenario is meant to reach.
+    wanted: &'static [Mark],
     seeds: u64,
     failed: u64,
     virtual_s: f64,
@@ -100,7 +106,8 @@ pub fn swarm(args: &SwarmArgs) -> Result<u8> {
     overlay::require_for(args.what.bug()?)?;
     let deadline = args.minutes.map(|minutes| began + Duration::from_secs_f64(minutes * 60.0));
     let line = ProgressBar::new_spinner().with_style(ProgressStyle::with_template("{spinner} {msg}")?);
-    let mut totals = Totals::default();
+    let wanted = if args.what.scenario == "elastic" { ELASTIC_MARKS } else { MARKS };
+    let mut totals = Totals { wanted, ..Totals::default() };
     let mut pool = Pool::new(args.jobs);
     let (mut worst, mut told_at) = (OK, began);
     let mut waiting = VecDeque::new();
@@ -147,8 +154,8 @@ pub fn swarm(args: &SwarmArgs) -> Result<u8> {
     let unreached = totals.unreached();
     println!(
         "{} of {} marks reached{}",
-        MARKS.len() - unreached.len(),
-        MARKS.len(),
+        wanted.len() - unreached.len(),
+        wanted.len(),
         match &unreached[..] {
             [] => String::new(),
             names => format!("; not {}", names.join(", ")),
@@ -219,7 +226,7 @@ impl Totals {
 
     /// Marks that no run has reached.
     fn unreached(&self) -> Vec<&'static str> {
-        MARKS.iter().map(|mark| mark.name).filter(|name| !self.marks.contains_key(*name)).collect()
+        self.wanted.iter().map(|mark| mark.name).filter(|name| !self.marks.contains_key(*name)).collect()
     }
 
     fn print_coverage(&self) {
@@ -248,8 +255,8 @@ impl Totals {
             self.bets,
             self.faults,
             self.funded as f64 * 100.0 / self.seeds.max(1) as f64,
-            MARKS.len() - self.unreached().len(),
-            MARKS.len(),
+            self.wanted.len() - self.unreached().len(),
+            self.wanted.len(),
             self.failed,
         )
     }

@@ -22,5 +22,6 @@ pub mod i8_reads;
 pub mod i8_verdicts;
 pub mod outages;
 pub mod overdue;
+pub mod replicas;
 pub mod requests;
 mod sealed;

@@ -154,7 +154,8 @@ pub struct Clients {
     choices: u64,
     /// Of a hundred tries, those that a client may not wait to the end for.
     hang_ups: u64,
-    nodes: u16,
+    /// The nodes that clients ask, in ascending order.
+    pub(super) members: Vec<NodeId>,
     calls: Table<u64, Call>,
     /// Those that are under way, by number.
     attempts: BTreeMap<u64, Attempt>,
@@ -187,7 +188,7 @@ impl Clients {
             tuning: plan.setup.tuning,
             choices: plan.setup.choices,
             hang_ups: plan.setup.hang_ups.into(),
-            nodes: plan.setup.nodes,
+            members: (1..=plan.setup.founders.unwrap_or(plan.setup.nodes)).map(NodeId).collect(),
             calls: Table::default(),
             attempts: BTreeMap::new(),
             given_up: BTreeSet::new(),
@@ -339,7 +340,8 @@ impl Clients {
         self.counts.attempts += 1;
         let attempt = self.counts.attempts;
         call.attempt = attempt;
-        let node = NodeId(1 + (call.planned.node - 1 + (call.attempts - 1) as u16) % self.nodes);
+        let first = self.members.partition_point(|id| id.0 < call.planned.node);
+        let node = self.members[(first + call.attempts as usize - 1) % self.members.len()];
         let patience = call.patience_ms() * 1_000;
         watch.note("ask", Some(node), &[id, call.attempts], || format!("client {}: {request:?}", call.planned.client));
         let asked = self.history.asked(call.planned.client, now, request);

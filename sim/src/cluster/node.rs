@@ -20,6 +20,7 @@ use stakehold_actors::{
     api::{ApiError, Call, Principal, Request, Response},
     domain::{
         cell::Cell,
+        format::CATALOGUE,
         statement::Filing,
         types::{AccountId, MarketId},
     },
@@ -28,13 +29,14 @@ use stakehold_actors::{
 use stakehold_raft::{
     CellId, Cells, HostConfig, NodeId,
     disk::{Faults, MemDisk},
-    host::Role,
+    host::{Cluster, ClusterConfig, Role},
     seam::{Class, Clock, Inbound, World},
     timer,
+    topology::{Change, Refusal, Topology},
 };
 use tokio::{
     runtime::{Builder, EnterGuard, RngSeed, Runtime},
-    task::AbortHandle,
+    task::{AbortHandle, JoinHandle},
     time::Instant,
 };
 
@@ -69,6 +71,7 @@ type Started = (Kernel, Arc<dyn Inbound>);
 #[derive(Default)]
 struct Left {
     started: Mutex<Option<Result<Started, String>>>,
+    cluster: Mutex<Option<Arc<Cluster<Cell>>>>,
     answers: Mutex<Vec<Answer>>,
     fed: Mutex<Vec<(MarketId, Option<FeedEvent>)>>,
     tokens: Mutex<Vec<usize>>,
@@ -232,20 +235,21 @@ impl SimNode {
 
     /// The cells it says it leads.
     pub fn leads(&self) -> Vec<CellId> {
-        let cells = self.kernel().into_iter().flat_map(|kernel| kernel.host.cells());
+        let cells = self.kernel().into_iter().flat_map(|kernel| kernel.host.replicas());
         cells.filter(|group| group.leadership().leading).map(|group| group.id()).collect()
     }
 
     /// Begins a life on what is on the disk.
     pub fn start(&mut self, now_us: u64, choices: u64, config: HostConfig, limits: Limits, record: Record) {
-        self.start_tuned(now_us, choices, None, config, limits, record);
+        self.start_tuned(now_us, choices, (None, None), config, limits, record);
     }
 
+    /// With a first `topology`, the node is elastic.
     pub(super) fn start_tuned(
         &mut self,
         now_us: u64,
         choices: u64,
-        journal: Option<JournalTuning>,
+        (journal, topology): (Option<JournalTuning>, Option<Topology>),
         mut config: HostConfig,
         limits: Limits,
         record: Record,
@@ -280,7 +284,17 @@ impl SimNode {
         let starting = left.clone();
         let cell = move |id, cells| tuned_cell(id, cells, journal);
         runtime.spawn(async move {
-            let started = Kernel::start(world, config, limits, cell).await.map_err(|error| error.to_string());
+            let started = match topology {
+                None => Kernel::start(world, config, limits, cell).await,
+                Some(topology) => {
+                    let configs = (config, ClusterConfig::new(topology, CATALOGUE));
+                    Kernel::start_elastic(world, configs, limits, cell).await.map(|(kernel, cluster, inbound)| {
+                        *lock(&starting.cluster) = Some(cluster);
+                        (kernel, inbound)
+                    })
+                }
+            };
+            let started = started.map_err(|error| error.to_string());
             let kernel = started.as_ref().ok().map(|(kernel, _)| kernel.clone());
             *lock(&starting.started) = Some(started);
             if let Some(kernel) = kernel {
@@ -459,6 +473,17 @@ impl Life {
         Some(self.runtime.as_ref()?.spawn(task(self.kernel()?.exchange.clone())).abort_handle())
     }
 
+    /// Makes the changes in order, up to the first refusal. `None` unless the node is elastic and has started.
+    pub(super) fn change(&self, changes: Vec<Change>) -> Option<JoinHandle<Result<(), Refusal>>> {
+        let cluster = lock(&self.left.cluster).clone()?;
+        Some(self.runtime.as_ref()?.spawn(async move {
+            for change in changes {
+                cluster.change(change).await?;
+            }
+            Ok(())
+        }))
+    }
+
     /// Somebody has a token made for an account, or `only` this one left to it. If that is done, its number is among
     /// those that are taken later. False if the node does not answer yet.
     pub fn token(&self, number: usize, account: AccountId, token: [u8; 32], only: bool) -> bool {
@@ -488,7 +513,7 @@ impl Life {
             // Its clients have time to finish, and it serves them.
             timer::sleep(FAREWELL).await;
             let led =
-                host.cells().filter(|group| group.status().role == Role::Leader).map(|group| group.id()).collect();
+                host.replicas().filter(|group| group.status().role == Role::Leader).map(|group| group.id()).collect();
             host.stop().await;
             *lock(&left.drained) = Some(led);
         });
@@ -579,6 +604,7 @@ impl Life {
             let _inside = runtime.enter();
             self.kernel = None;
             lock(&self.left.started).take();
+            lock(&self.left.cluster).take();
         }
         // What panics while it is torn down has nothing left to say.
         let _ = catch_unwind(AssertUnwindSafe(|| drop(runtime)));

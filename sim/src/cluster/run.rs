@@ -4,6 +4,7 @@
 //! schedules the frames sent. No node can observe the future, and the plan alone determines the run.
 //!
 //! - Each window: `arrivals`, `faults`, `sampling`.
+//! - Elastic clusters: `members`, `operator`.
 //! - Faults with their own checks: `archives`, `backups`, `decay`, `drain`, `majority_loss`, `missing_files`,
 //!   `only_replica`, `throttled`, `versions`.
 //! - Checks on live nodes: `allowed_exits`, `elections`, `followers`, `i7_replicas`, `isolation`, `learners`,
@@ -29,8 +30,10 @@ mod l1_rest;
 mod l1_work;
 mod learners;
 mod majority_loss;
+mod members;
 mod missing_files;
 mod only_replica;
+mod operator;
 mod sampling;
 mod service;
 mod state;
@@ -123,6 +126,9 @@ pub struct Run {
     steps: std::iter::Peekable<std::vec::IntoIter<Step>>,
     watch: Rc<Watch>,
     nodes: BTreeMap<NodeId, SimNode>,
+    /// `None` if the members are fixed.
+    members: Option<members::Members>,
+    operator: operator::Operator,
     wires: Wires,
     clients: Clients,
     /// Until then nothing gets in the way of what is under way, in virtual microseconds.
@@ -158,6 +164,7 @@ pub struct Run {
     journal_check: Option<journals::JournalCheck>,
     undecided: usize,
     ruin: Ruin,
+    /// The voters of each cell, the preferred leader first.
     placement: Placement,
     standing: Standing,
     elections: Elections,
@@ -208,6 +215,7 @@ impl Run {
         watch.asked(|asked| (asked.delays.drift, asked.delays.applied_late) = (drift, setup.seldom > 0));
         watch.asked(|asked| asked.journal_keep_ms = setup.tuning.journal.and_then(|journal| journal.keep_ms));
         let ids: Vec<NodeId> = (1..=setup.nodes).map(NodeId).collect();
+        let founders = &ids[..setup.founders.unwrap_or(setup.nodes).into()];
         let config = HostConfig {
             extra: vec![CellId::META],
             groups: setup.groups,
@@ -218,14 +226,13 @@ impl Run {
             congested_at: CONGESTED_AT,
             snapshot_stall: SNAPSHOT_STALL,
             // Oracles take the placement from here, and that depends on how many replicas there are.
-            ..setup.tuning.applied_to(HostConfig::new(cells, ids.iter().copied()))
+            ..setup.tuning.applied_to(HostConfig::new(cells, founders.iter().copied()))
         };
-        let choice = |what: u64, id: &NodeId| rng::of(setup.choices, &[what, u64::from(id.0)]);
-        let pace = |id: &NodeId| EVEN_PACE - drift + choice(0xD21F, id) % (2 * drift + 1);
-        let node = |id: &NodeId| (*id, SimNode::new(*id, choice(0xD15C, id), pace(id)));
         let mut run = Self {
             steps: plan.steps.clone().into_iter().peekable(),
-            nodes: ids.iter().map(node).collect(),
+            nodes: founders.iter().map(|id| (*id, new_node(&setup, *id))).collect(),
+            members: setup.founders.map(|_| members::Members::new(plan, config.topology())),
+            operator: operator::Operator::default(),
             wires: Wires::new(setup.net, setup.choices, ids.iter().copied()),
             clients: Clients::new(plan),
             calm_until: plan.calm_until(),
@@ -271,8 +278,8 @@ impl Run {
         for (_, fault) in plan.faults().filter(|(at, fault)| *at == 0 && matches!(fault, Fault::Retune { .. })) {
             run.fault(fault);
         }
-        for id in ids {
-            run.start(id);
+        for id in founders {
+            run.start(*id);
         }
         run
     }
@@ -311,12 +318,14 @@ impl Run {
         self.now = to;
         self.watch.now_us.set(to);
         if look(LOOK_US) {
+            self.follow_topology();
             self.look_at_leaders();
             self.look_at_formats();
             self.look_at_ruins();
             self.look_at_newcomers();
         }
         if look(SERVICE_US) {
+            self.tend_operator();
             self.look_at_service();
             self.look_at_who_is_alone();
             self.look_at_throttled();
@@ -421,12 +430,13 @@ impl Run {
         let tuning = self.retuned.get(&id).unwrap_or(&self.setup.tuning);
         let config = tuning.applied_to(HostConfig { format: self.programs.start(id, up), ..self.config.clone() });
         let node = self.nodes.get_mut(&id).expect("a node of the plan");
-        node.start_tuned(self.now, self.setup.choices, self.setup.tuning.journal, config, limits, record);
+        let topology = self.members.as_ref().map(|members| members.first_topology(id));
+        node.start_tuned(self.now, self.setup.choices, (self.setup.tuning.journal, topology), config, limits, record);
     }
 
     /// What the cluster is founded with.
     fn record(&self) -> Record {
-        let members = (1..=self.setup.nodes).map(|n| (NodeId(n), String::new())).collect();
+        let members = (1..=self.founders()).map(|n| (NodeId(n), String::new())).collect();
         let operator_token_hash = TOKEN_HASH.map(|byte| format!("{byte:02x}")).concat();
         Record { operator_token_hash, cluster: "simulated".into(), members }
     }
@@ -457,7 +467,7 @@ impl Run {
     fn run_node(&mut self, id: NodeId, to: u64) {
         // Where few effects or changes are kept, a node misses some of its own.
         let calm = self.work_until().is_some() && !self.setup.is_narrow();
-        let node = self.nodes.get_mut(&id).expect("a node of the plan");
+        let Some(node) = self.nodes.get_mut(&id) else { return };
         let Some(life) = node.life.as_mut().filter(|life| !life.paused) else { return };
         if life.skip(to) {
             return;
@@ -528,6 +538,11 @@ impl Run {
         }
         self.restarts.insert(id, self.now + RESTART_US);
     }
+}
+
+fn new_node(setup: &Setup, id: NodeId) -> SimNode {
+    let (drift, choice) = (u64::from(setup.drift), |what: u64| rng::of(setup.choices, &[what, u64::from(id.0)]));
+    SimNode::new(id, choice(0xD15C), EVEN_PACE - drift + choice(0xD21F) % (2 * drift + 1))
 }
 
 fn usual(setup: &Setup) -> Faults {

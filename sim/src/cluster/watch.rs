@@ -5,6 +5,7 @@
 
 mod clocks;
 mod entries;
+mod groups;
 mod hooks;
 mod shared;
 
@@ -19,11 +20,11 @@ use stakehold_actors::{
     api::{AuditView, Request},
     domain::types::MarketId,
 };
-use stakehold_raft::{CellId, Cells, NodeId, grouping::Grouping, machine::Stamp, points};
+use stakehold_raft::{CellId, Cells, NodeId, machine::Stamp, points};
 use tokio::runtime::TaskMeta;
 use xxhash_rust::xxh3::xxh3_64;
 
-use self::{clocks::Clocks, entries::Log};
+use self::{clocks::Clocks, entries::Log, groups::Groups};
 use super::{
     checks::{
         answers::Answers,
@@ -31,6 +32,7 @@ use super::{
         i8_reads::Reads,
         i8_verdicts::Verdicts,
         overdue::Overdue,
+        replicas::Replicas,
         requests::{Asked, commands_of, once},
     },
     coverage::Coverage,
@@ -99,7 +101,9 @@ pub struct Watch {
     /// Virtual microseconds: the beginning of the window that is being run.
     pub now_us: StdCell<u64>,
     pub node: StdCell<Option<NodeId>>,
-    grouping: Grouping,
+    groups: RefCell<Groups>,
+    is_elastic: bool,
+    replicas: RefCell<Replicas>,
     clock_ms: StdCell<u64>,
     clocks: RefCell<Clocks>,
     mistake: Option<String>,
@@ -187,7 +191,9 @@ impl Watch {
         let watch = Rc::new(Self {
             now_us: StdCell::new(0),
             node: StdCell::new(None),
-            grouping: setup.grouping(),
+            groups: RefCell::new(Groups::new(setup.grouping())),
+            is_elastic: setup.founders.is_some(),
+            replicas: RefCell::default(),
             clock_ms: StdCell::new(0),
             clocks: RefCell::default(),
             mistake: setup.mistake.clone(),
@@ -314,7 +320,20 @@ impl Watch {
 
     /// The number of entries that any replica of the cell's group has applied.
     pub fn committed(&self, cell: CellId) -> u64 {
-        self.committed.borrow().logs.get(&self.grouping.group_of(cell)).map_or(0, Log::next_index)
+        self.committed.borrow().logs.get(&self.group_of(cell)).map_or(0, Log::next_index)
+    }
+
+    /// The cell's Raft group after all committed splits.
+    pub fn group_of(&self, cell: CellId) -> CellId {
+        self.groups.borrow().group_of(cell)
+    }
+
+    fn cells_of(&self, group: CellId) -> Vec<CellId> {
+        self.groups.borrow().cells_of(group)
+    }
+
+    pub fn replicas(&self) -> std::cell::Ref<'_, Replicas> {
+        self.replicas.borrow()
     }
 
     /// Whether a node has found no room, since then, for what it asked again; or a cell for something that may have been
@@ -370,19 +389,20 @@ impl Watch {
 
     /// The node's replica of the cell's group is to halt at its next entry.
     pub fn halt(&self, node: NodeId, cell: CellId) {
-        self.halting.borrow_mut().entry((node, self.grouping.group_of(cell))).or_default();
+        self.halting.borrow_mut().entry((node, self.group_of(cell))).or_default();
     }
 
     /// Every cell of the replicas that have halted, until their nodes end.
     pub fn halted(&self) -> BTreeSet<(NodeId, CellId)> {
         let halting = self.halting.borrow();
         let halted = halting.iter().filter(|(_, halted)| **halted);
-        halted.flat_map(|(&(node, group), _)| self.grouping.cells_of(group).map(move |cell| (node, cell))).collect()
+        halted.flat_map(|(&(node, group), _)| self.cells_of(group).into_iter().map(move |cell| (node, cell))).collect()
     }
 
     /// A node that leads these cells is about to die.
     pub fn died(&self, node: NodeId, leads: &[CellId]) {
         self.full.borrow_mut().remove(&node);
+        self.replicas.borrow_mut().stopped(node);
         self.halting.borrow_mut().retain(|(of, _), halted| *of != node || !*halted);
         let Committed { coverage, books, .. } = &mut *self.committed.borrow_mut();
         coverage.died(books, leads);

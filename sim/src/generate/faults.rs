@@ -9,6 +9,7 @@ pub mod absences;
 pub mod crash_loops;
 pub mod decay;
 pub mod fixed;
+pub mod operations;
 pub mod repeated_data_loss;
 pub mod slow_reads;
 pub mod upgrades;

@@ -15,6 +15,8 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct Profile {
     pub nodes: u16,
+    /// See [`Setup::founders`]. With it, the plan has membership operations.
+    pub founders: Option<u16>,
     pub cells: u16,
     /// See [`Setup::groups`]. A plan with fewer cells gets one group per cell.
     pub groups: Option<u16>,
@@ -161,6 +163,7 @@ impl Profile {
             seed,
             choices,
             nodes: self.nodes,
+            founders: self.founders,
             cells: self.cells,
             groups: self.groups,
             clients: self.clients,

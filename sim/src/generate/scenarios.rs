@@ -1,5 +1,6 @@
 //! The named scenarios. Each sets the cluster's size, the load and the faults.
 
+mod elastic;
 mod groups;
 mod load;
 mod narrow;
@@ -22,7 +23,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 44] = [
+pub const SCENARIOS: [Scenario; 45] = [
     Scenario { name: "swarm", what: "a random subset of all workloads and faults, chosen by the seed", make: swarm },
     Scenario { name: "quiet-day", what: "a few bets and no faults", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets per second and no faults", make: busy_day },
@@ -187,6 +188,11 @@ pub const SCENARIOS: [Scenario; 44] = [
         make: many_nodes,
     },
     Scenario { name: "shared-groups", what: "a swarm whose cells share Raft groups", make: groups::shared_groups },
+    Scenario {
+        name: "elastic",
+        what: "a swarm in which nodes join, drain and leave, replicas move and Raft groups split",
+        make: elastic::elastic,
+    },
 ];
 
 impl Scenario {
@@ -225,6 +231,7 @@ const RICH_AND_POOR: &[i64] = &[2_000, 20_000, 200_000, 2_000_000];
 fn quiet_day(rng: &mut Rng) -> Profile {
     Profile {
         nodes: 3,
+        founders: None,
         cells: 4,
         groups: None,
         clients: 8,
@@ -298,6 +305,7 @@ fn swarm(rng: &mut Rng) -> Profile {
     let faults = KINDS.into_iter().filter(comes).collect();
     Profile {
         nodes: *rng.pick(&[3, 3, 3, 4, 5, 5, 7]),
+        founders: None,
         // Rarely one: nothing travels between cells then, and that is where money is lost.
         cells: match rng.below(30) {
             0 => 1,

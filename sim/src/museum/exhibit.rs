@@ -130,6 +130,8 @@ pub enum Need {
     Relays,
     /// Cells share Raft groups.
     SharedGroups,
+    /// The members change. The plan is that of the `elastic` scenario.
+    Elastic,
 }
 
 /// A mistake that is known.

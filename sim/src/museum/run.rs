@@ -186,6 +186,9 @@ pub fn plan(exhibit: &Exhibit, seed: u64) -> Plan {
     if exhibit.level == Level::Plan {
         return guard(exhibit);
     }
+    if exhibit.needs.contains(&Need::Elastic) {
+        return generate::plan(Scenario::named("elastic").expect("it is a scenario"), seed, &Wish::default());
+    }
     let swarm = Scenario { name: "museum", what: "what an exhibit needs", make: SCENARIOS[0].make };
     let mut plan =
         generate::plan_of(&swarm, seed, &Wish::default(), |profile, rng| furnish(profile, exhibit.needs, rng));

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::Operation;
+
 /// What goes wrong, or right again. Times are in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -185,6 +187,8 @@ pub enum Fault {
     NewDisk {
         node: u16,
     },
+    /// The operator changes the members or their settings.
+    Operate(Operation),
 }
 
 impl Fault {
@@ -218,6 +222,7 @@ impl Fault {
     pub fn nodes(&self) -> Vec<u16> {
         match *self {
             Fault::PowerLossOfAll | Fault::HealAll => Vec::new(),
+            Fault::Operate(ref operation) => operation.node().into_iter().collect(),
             Fault::Cut { from: a, to: b }
             | Fault::Heal { from: a, to: b }
             | Fault::Reset { a, b }

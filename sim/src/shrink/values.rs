@@ -108,6 +108,7 @@ fn fewer_nodes(plan: &mut Plan) -> bool {
         return false;
     }
     plan.setup.nodes = nodes - 1;
+    plan.setup.founders = plan.setup.founders.map(|founders| founders.min(nodes - 1));
     plan.steps.retain_mut(|step| match &mut step.what {
         What::Fault(fault) => fault.nodes().iter().all(|node| *node < nodes),
         What::Call(call) => {

@@ -154,7 +154,8 @@ impl History {
             | Fault::DecayHistories { .. }
             | Fault::DecayOtherHistories { .. }
             | Fault::Wipe { .. }
-            | Fault::NewDisk { .. } => self.faults.push(Span(at, at, "moment", said)),
+            | Fault::NewDisk { .. }
+            | Fault::Operate(_) => self.faults.push(Span(at, at, "moment", said)),
         }
     }
 

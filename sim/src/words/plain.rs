@@ -63,6 +63,7 @@ pub fn fault(fault: &Fault) -> String {
         Fault::BackUp { node } => format!("the disk of n{node} is copied"),
         Fault::RollBack { node } => format!("n{node} gets the copy of its disk back, if the others have all it knew"),
         Fault::NewDisk { node } => format!("n{node} gets an empty disk, if all others are whole"),
+        Fault::Operate(ref operation) => format!("the operator {operation}"),
     }
 }
 

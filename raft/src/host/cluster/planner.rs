@@ -141,7 +141,6 @@ fn log_plan(before: &Topology, after: &Topology) {
             tracing::info!(%group, voters = ?plan.voters, task = ?task.kind, "planned a change of a group");
         }
         if let Some(leader) = plan.leader_by_load.filter(|new| old.and_then(|old| old.leader_by_load) != Some(*new)) {
-            reached!("cluster.leader_moved_by_load");
             tracing::info!(%group, %leader, "chose another preferred leader, to spread the load");
         }
     }

@@ -20,8 +20,10 @@ use crate::{
         membership::{incarnation::later_than, notes},
     },
     ids::{CellId, RaftId},
+    kept,
     machine::Machine,
     meta::WithMeta,
+    points::Kept,
     reached, timer,
     topology::Topology,
     wal::{GroupState, Record},
@@ -177,6 +179,7 @@ impl<M: Machine> Cluster<M> {
             group.retire().await;
             self.host.rejoins.forget(id);
             self.state().stages.remove(&id);
+            kept!((id, group.raft_id), Kept::Deleted);
             notes::write(&self.host.wal, vec![(id, Record::Forget)]).await?;
         }
         self.state().withheld.remove(&id);

@@ -48,6 +48,11 @@ impl Memory {
         self.damaged.insert(node);
     }
 
+    /// The replica may begin without damage to its disk, because it has moved in or split off.
+    pub fn allow_new(&mut self, replica: (CellId, RaftId)) {
+        self.said.entry(replica).or_default();
+    }
+
     /// What the node's replicas have said until now.
     pub fn of(&self, node: NodeId) -> Promises {
         let its = self.said.iter().filter(|((_, replica), _)| replica.node() == node);
@@ -97,6 +102,8 @@ impl Memory {
                     _ => Some((term, index)),
                 });
             }
+            // Its promises stand, in case the same id is used again.
+            Kept::Deleted => {}
             Kept::Opened { vote, last, purged } => {
                 if let Some(before) = said.vote
                     && !vote.is_some_and(|vote| may_follow(&before, &vote))

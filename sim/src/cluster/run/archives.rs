@@ -42,7 +42,7 @@ impl Run {
     /// None, of a node that is down.
     fn volumes(&self, id: NodeId) -> Vec<Volume> {
         let mut volumes = Vec::new();
-        for group in self.nodes[&id].kernel().into_iter().flat_map(|kernel| kernel.host.cells()) {
+        for group in self.nodes[&id].kernel().into_iter().flat_map(|kernel| kernel.host.replicas()) {
             let volume =
                 |history: &History, number| Some(Volume { cell: group.id(), number, hash: history.hash(number)? });
             group.read(|replica| {
@@ -56,7 +56,8 @@ impl Run {
     }
 
     fn is_whole_on(&self, id: NodeId, volume: &Volume) -> bool {
-        self.nodes[&id].disk.contents(&volume.file()).is_some_and(|body| hash(&body) == volume.hash)
+        let body = self.nodes.get(&id).and_then(|node| node.disk.contents(&volume.file()));
+        body.is_some_and(|body| hash(&body) == volume.hash)
     }
 
     /// Some of a node's volumes, or all, are harmed on each replica that `is_hit`. Which, and how, `place` decides.
@@ -106,7 +107,7 @@ impl Run {
             let Some(kernel) = node.kernel() else { continue };
             let is_unharmed = |volume: &_| self.rotten.get(id).is_none_or(|rotten| !rotten.contains(volume));
             let missing = |cell| Some((cell, kernel.host.missing_volume(cell)?)).filter(is_unharmed);
-            if let Some((cell, volume)) = kernel.host.cells().find_map(|group| missing(group.id())) {
+            if let Some((cell, volume)) = kernel.host.replicas().find_map(|group| missing(group.id())) {
                 let message = format!("{id} has lost volume {volume} of the history of {cell}, which it closed itself");
                 self.watch.violated(Violation::new("L1", message));
             }

@@ -3,7 +3,7 @@
 use std::{fmt, sync::atomic::Ordering};
 
 use stakehold_actors::domain::types::Minor;
-use stakehold_raft::{CellId, NodeId, host::Role};
+use stakehold_raft::{NodeId, host::Role};
 
 use super::Run;
 
@@ -31,7 +31,7 @@ impl fmt::Display for Board<'_> {
         for id in run.nodes.keys() {
             self.node(f, *id)?;
         }
-        let groups = run.setup.grouping().all().chain([CellId::META]);
+        let groups = run.cells().filter(|cell| run.watch.group_of(*cell) == *cell);
         let entries: u64 = groups.map(|group| run.watch.committed(group)).sum();
         let between = run.config.cells.all().map(|id| run.watch.books(|books| books.cell(id).totals().transit));
         let between = Minor(i64::try_from(between.sum::<i128>()).unwrap_or(i64::MAX));
@@ -74,7 +74,7 @@ impl Board<'_> {
         write!(f, "{:<4}{doing:<20}  ", id.to_string())?;
         let kernel = node.life.as_ref().and_then(|life| life.kernel());
         for cell in run.cells() {
-            let status = kernel.and_then(|kernel| kernel.host.cell(cell)).map(|group| group.status());
+            let status = kernel.and_then(|kernel| kernel.host.replica(cell)).map(|group| group.status());
             let letter = status.map_or('.', |status| match status.role {
                 _ if status.halted.is_some() => '!',
                 Role::Leader => 'L',

@@ -78,6 +78,7 @@ impl Run {
     fn unhindered(&self) -> bool {
         let runs = |node: &SimNode| node.kernel().is_some_and(|kernel| kernel.host.notices().is_empty());
         !self.leaving.hindered
+            && !self.is_elastic()
             && self.setup.seldom == 0
             && !self.setup.net.has_late_frames()
             && self.nodes.values().all(runs)

@@ -126,7 +126,7 @@ impl Run {
             return None;
         }
         let stood = |cell: CellId, term: u64| {
-            let mut replicas = together.iter().filter_map(|id| self.nodes[id].kernel()?.host.cell(cell));
+            let mut replicas = together.iter().filter_map(|id| self.nodes[id].kernel()?.host.replica(cell));
             replicas.any(|replica| replica.status().term > term)
         };
         let (cell, (leader, term)) =

@@ -66,7 +66,7 @@ impl Entity {
         let Some(kernel) = known.life.as_ref().and_then(|life| life.kernel()) else {
             return format!("{node} is not up\n");
         };
-        let groups = kernel.host.cells().filter(|group| group.id() != CellId::META);
+        let groups = kernel.host.replicas().filter(|group| group.id() != CellId::META);
         let mut found = groups.filter_map(|group| {
             let told = group.read(|replica| self.told(replica.machine().cell()))?;
             Some(format!("{self}, as {node} has applied it in {}{told}", group.id()))

@@ -30,7 +30,11 @@ impl Run {
                 self.faults += 1;
                 self.before_fault(&fault);
                 self.watch.note("fault", None, &[], || format!("{fault:?}"));
-                self.fault(&fault);
+                if self.admit_fault(&fault) {
+                    self.fault(&fault);
+                } else {
+                    self.watch.note("skipped", None, &[], || format!("{fault:?}"));
+                }
             }
         }
     }
@@ -124,10 +128,11 @@ impl Run {
             Fault::RollBack { node } => self.roll_back(NodeId(node)),
             Fault::Wipe { node } => self.wipe(NodeId(node)),
             Fault::NewDisk { node } => {
-                if self.can_spare(NodeId(node)) {
+                if self.is_elastic() || self.can_spare(NodeId(node)) {
                     self.wipe(NodeId(node));
                 }
             }
+            Fault::Operate(ref operation) => self.operate(operation),
         }
     }
 

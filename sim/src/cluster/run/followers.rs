@@ -63,16 +63,16 @@ impl Run {
     /// Who lacks something, of all followers between whom and their leader nothing is in the way.
     fn behind(&self) -> Vec<Behind> {
         let well = |id: NodeId| {
-            let node = &self.nodes[&id];
+            let node = self.nodes.get(&id)?;
             node.kernel().filter(|_| self.runs_at_full_speed(id) && node.disk_keeps_up(self.now))
         };
         let mut behind = Vec::new();
         for (leader, kernel) in self.nodes.keys().filter_map(|id| Some((*id, well(*id)?))) {
-            for group in kernel.host.cells().filter(|group| group.leadership().leading) {
+            for group in kernel.host.replicas().filter(|group| group.leadership().leading) {
                 let (cell, led) = (group.id(), group.status());
                 let lacks = |follower: &RaftId| {
                     let connection = self.wires.open(self.now, leader, follower.node())?;
-                    let status = well(follower.node())?.host.cell(cell)?.status();
+                    let status = well(follower.node())?.host.replica(cell)?.status();
                     let lacks =
                         status.id == *follower && status.role != Role::Stopped && status.applied < led.committed;
                     let (follower, applied, term) = (*follower, status.applied, led.term);

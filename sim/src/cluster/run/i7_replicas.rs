@@ -66,10 +66,10 @@ impl Run {
             let committed = self.watch.committed(*cell);
             let mut made = None;
             for (id, node) in &self.nodes {
-                let Some(group) = node.kernel().and_then(|kernel| kernel.host.cell(*cell)) else { continue };
+                let Some(group) = node.kernel().and_then(|kernel| kernel.host.replica(*cell)) else { continue };
                 let status = group.status();
                 if let Some(halted) = &status.halted
-                    && !self.watch.halted().contains(&(*id, *cell))
+                    && !self.watch.halted().contains(&(*id, group.group()))
                 {
                     self.watch.violated(violation_of(&halted.message));
                 }

@@ -53,7 +53,11 @@ impl Run {
                 continue;
             };
             let silent_us = self.now - node.silent_since;
-            if let Some(what) = says(node, kernel, self.setup.tuning, silent_us, clocks_right) {
+            let needs_no_peer =
+                || self.is_elastic() && kernel.host.replicas().any(|group| group.status().voters == [group.raft_id()]);
+            if let Some(what) = says(node, kernel, self.setup.tuning, silent_us, clocks_right)
+                && !needs_no_peer()
+            {
                 let message = format!("{id}, which has heard nobody for {silent_us} us, says {what}");
                 self.watch.violated(Violation::new("L1", message));
             }

@@ -58,7 +58,7 @@ const AHEAD_MS: u64 = 500;
 
 /// A node that cannot serve, says of a cell or of its clock what is no longer so, still has something to do for a
 /// client, keeps awake what has nothing to do, or on its disk what nobody needs.
-fn busy(id: NodeId, node: &SimNode) -> Option<String> {
+fn busy(id: NodeId, node: &SimNode, voting: &BTreeSet<NodeId>) -> Option<String> {
     let kernel = node.kernel()?;
     let exchange = &kernel.exchange;
     // By the node's own clock.
@@ -67,7 +67,7 @@ fn busy(id: NodeId, node: &SimNode) -> Option<String> {
         return Some(format!("{id} cannot serve: {why}"));
     }
     let missing = |cell| kernel.host.missing_volume(cell).map(|volume| (cell, volume));
-    if let Some((cell, volume)) = kernel.host.cells().find_map(|group| missing(group.id())) {
+    if let Some((cell, volume)) = kernel.host.replicas().find_map(|group| missing(group.id())) {
         return Some(format!("{id} lacks volume {volume} of the history of {cell}"));
     }
     if let Some((cell, told)) = kernel.host.notices().into_iter().next() {
@@ -104,7 +104,7 @@ fn busy(id: NodeId, node: &SimNode) -> Option<String> {
         return Some(format!("{id} says that it does not reach {unreached:?}, and by now it does"));
     }
     // It may yet give way for that.
-    if usize::from(kernel.host.reaches()) + 1 < kernel.host.config().members.len() {
+    if usize::from(kernel.host.reaches()) < voting.iter().filter(|peer| **peer != id).count() {
         return Some(format!("{id} does not trust all of its links, and by now they are well"));
     }
     if log.slow {
@@ -263,6 +263,11 @@ impl Run {
         self.watch.books(|books| books.cells.all().find(|id| books.replica(*id).stamp() > latest))
     }
 
+    /// The nodes that must have a replica of the cell. Members that do not vote in the meta cell learn it.
+    pub(super) fn holders(&self, cell: CellId) -> BTreeSet<NodeId> {
+        self.nodes.keys().copied().filter(|id| cell == CellId::META || self.placement[&cell].contains(id)).collect()
+    }
+
     /// What is not at rest yet, in a sentence.
     fn unrest(&self) -> Option<String> {
         if let Some((cell, known)) = self.programs.behind(self.formats().into_iter()) {
@@ -284,14 +289,18 @@ impl Run {
             if node.life.as_ref().is_some_and(|life| life.leaves) {
                 return Some(format!("{id} leaves"));
             }
-            for group in kernel.host.cells() {
+            for group in kernel.host.replicas() {
                 statuses.entry(group.id()).or_default().push((*id, group.status()));
             }
         }
-        for (cell, replicas) in self.config.placement() {
+        if let Some(why) = self.unfinished_change() {
+            return Some(why);
+        }
+        for (&cell, replicas) in &self.placement {
             let here = statuses.remove(&cell).unwrap_or_default();
-            if here.len() != replicas.len() {
-                return Some(format!("{cell} has replicas on {} nodes, not on {}", here.len(), replicas.len()));
+            let (nodes, holders) = (here.iter().map(|(id, _)| *id).collect::<BTreeSet<_>>(), self.holders(cell));
+            if nodes != holders {
+                return Some(format!("{cell} has replicas on {nodes:?}, not on {holders:?}"));
             }
             if let Some((id, status)) = here.iter().find(|(_, status)| status.halted.is_some()) {
                 return Some(format!("{id} has halted {cell}: {:?}", status.halted));
@@ -303,15 +312,16 @@ impl Run {
                 return Some(format!("{cell} is led by {leader}, and its place is on {:?}", replicas.first()));
             }
             let applied = here[0].1.applied;
-            let replicas: BTreeSet<RaftId> = here.iter().map(|(_, status)| status.id).collect();
+            let (voters, learners): (BTreeSet<RaftId>, BTreeSet<RaftId>) =
+                here.iter().map(|(_, status)| status.id).partition(|id| replicas.contains(&id.node()));
             for (id, status) in &here {
-                if status.role == Role::Learner {
+                if status.role == Role::Learner && voters.contains(&status.id) {
                     return Some(format!("{id} does not vote in {cell} again"));
                 }
                 // No change of members is left half done, and nobody learns who will never vote.
-                if !status.voters.iter().eq(&replicas) || !status.learners.is_empty() {
+                if !status.voters.iter().eq(&voters) || !status.learners.iter().eq(&learners) {
                     return Some(format!(
-                        "{id} knows {:?} as voters of {cell} and {:?} as learners; its replicas are {replicas:?}",
+                        "{id} knows {:?} as voters of {cell} and {:?} as learners; they should be {voters:?} and {learners:?}",
                         status.voters, status.learners
                     ));
                 }
@@ -337,7 +347,8 @@ impl Run {
         if let Some(cell) = self.in_the_future() {
             return Some(format!("the time of {cell} is still ahead of the clocks"));
         }
-        if let Some(why) = self.nodes.iter().find_map(|(id, node)| busy(*id, node)) {
+        let voting = self.placement.values().flatten().copied().collect();
+        if let Some(why) = self.nodes.iter().find_map(|(id, node)| busy(*id, node, &voting)) {
             return Some(why);
         }
         if let Some(why) = self.unfollowed() {

@@ -14,14 +14,14 @@ pub(super) type Voting = BTreeSet<(CellId, RaftId)>;
 impl Run {
     /// What a rebuilt replica has when its cell's leader first counts its vote.
     pub(super) fn look_at_newcomers(&mut self) {
-        let groups = self.nodes.values().filter_map(SimNode::kernel).flat_map(|kernel| kernel.host.cells());
+        let groups = self.nodes.values().filter_map(SimNode::kernel).flat_map(|kernel| kernel.host.replicas());
         let rebuilt: Vec<_> = groups
             .filter(|group| group.raft_id().incarnation() > 0)
             .filter(|group| !self.voting.contains(&(group.id(), group.raft_id())))
             .collect();
         for newcomer in rebuilt {
             let (cell, id) = (newcomer.id(), newcomer.raft_id());
-            let replicas = self.nodes.values().filter_map(|node| node.kernel()?.host.cell(cell));
+            let replicas = self.nodes.values().filter_map(|node| node.kernel()?.host.replica(cell));
             let votes = replicas
                 .filter(|replica| replica.leadership().leading)
                 .any(|leader| leader.status().voters.contains(&id));

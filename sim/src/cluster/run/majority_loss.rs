@@ -38,6 +38,10 @@ impl Ruin {
 impl Run {
     /// A node has lost its disk.
     pub(super) fn emptied(&mut self, id: NodeId) {
+        // An elastic cluster loses only disks that it can spare.
+        if self.is_elastic() {
+            return;
+        }
         self.ruin.emptied.insert(id);
         for (cell, replicas) in self.config.placement() {
             let lost = replicas.iter().filter(|replica| **replica == id || self.is_rebuilding(**replica, cell));
@@ -49,7 +53,7 @@ impl Run {
 
     /// Whether the node has lost its disk, and does not vote in the cell again.
     fn is_rebuilding(&self, id: NodeId, cell: CellId) -> bool {
-        let group = self.nodes[&id].kernel().and_then(|kernel| kernel.host.cell(cell));
+        let group = self.nodes[&id].kernel().and_then(|kernel| kernel.host.replica(cell));
         self.ruin.emptied.contains(&id) && group.is_none_or(|group| group.status().role == Role::Learner)
     }
 
@@ -59,7 +63,7 @@ impl Run {
         let whole = |(cell, replicas): (&CellId, &Vec<NodeId>)| {
             let group = |replica: &NodeId| {
                 let host = &self.nodes[replica].kernel()?.host;
-                host.cell(*cell).filter(|_| host.missing_volume(*cell).is_none())
+                host.replica(*cell).filter(|_| host.missing_volume(*cell).is_none())
             };
             let Some(groups) = replicas.iter().map(group).collect::<Option<Vec<_>>>() else { return false };
             let members: BTreeSet<RaftId> = groups.iter().map(|group| group.raft_id()).collect();
@@ -90,14 +94,14 @@ impl Run {
         }
         for (id, node) in &self.nodes {
             let Some(kernel) = node.kernel() else { return Some(format!("{id} does not run")) };
-            if let Some(group) = kernel.host.cells().find(|group| group.status().halted.is_some()) {
+            if let Some(group) = kernel.host.replicas().find(|group| group.status().halted.is_some()) {
                 return Some(format!("{id} has halted {}", group.id()));
             }
         }
         let placement = self.config.placement();
         let mut whole = placement.keys().filter(|cell| !self.ruin.cells.contains_key(*cell));
         let led = |cell: &CellId| {
-            let groups = self.nodes.values().filter_map(|node| node.kernel()?.host.cell(*cell));
+            let groups = self.nodes.values().filter_map(|node| node.kernel()?.host.replica(*cell));
             groups.into_iter().any(|group| group.status().role == Role::Leader)
         };
         whole.find(|cell| !led(cell)).map(|cell| format!("{cell} has no leader"))

@@ -38,7 +38,7 @@ impl Run {
     /// A node has started: not as a newcomer, if there is nobody to take it in.
     pub(super) fn look_at_only_replica(&self, id: NodeId) {
         let Some(kernel) = self.nodes[&id].kernel().filter(|_| self.is_one_node()) else { return };
-        if let Some(group) = kernel.host.cells().find(|group| group.raft_id().incarnation() > 0) {
+        if let Some(group) = kernel.host.replicas().find(|group| group.raft_id().incarnation() > 0) {
             let message = format!("{id} has thrown away what was left of {}, and nobody else has it", group.id());
             self.watch.violated(Violation::new("Raft", message));
         }

@@ -47,7 +47,7 @@ impl Run {
             if self.look_at_disk(*id, node) {
                 failing.insert(*id, self.failing.get(id).copied().unwrap_or(self.now));
             }
-            for group in kernel.host.cells() {
+            for group in kernel.host.replicas() {
                 let lead = group.leadership();
                 if lead.leading {
                     self.watch.leads(group.id(), lead.term, *id);

@@ -45,12 +45,16 @@ fn runs(node: &SimNode) -> bool {
 
 /// Whether it is in the middle of a hand-over: for that moment the heir knows no leader.
 fn hands_over(node: &SimNode) -> bool {
-    let mut cells = node.kernel().into_iter().flat_map(|kernel| kernel.host.cells());
+    let mut cells = node.kernel().into_iter().flat_map(|kernel| kernel.host.replicas());
     cells.any(|group| group.leadership().leading && !group.is_leader())
 }
 
 impl Run {
     pub(super) fn look_at_service(&mut self) {
+        // These checks, and those of elections, assume a fixed placement.
+        if self.is_elastic() {
+            return;
+        }
         let stragglers = self.stragglers();
         let before = std::mem::replace(&mut self.standing.stragglers, stragglers.clone());
         // Who has caught up is about to be handed back what is his.

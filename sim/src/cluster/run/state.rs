@@ -76,7 +76,7 @@ impl State<'_> {
         }
         writeln!(f)?;
         let Some(kernel) = node.life.as_ref().and_then(|life| life.kernel()) else { return Ok(()) };
-        for group in kernel.host.cells() {
+        for group in kernel.host.replicas() {
             let status = group.status();
             write!(
                 f,
@@ -106,7 +106,7 @@ impl State<'_> {
         if cell == CellId::META {
             return writeln!(f);
         }
-        let group = self.0.setup.grouping().group_of(cell);
+        let group = self.0.watch.group_of(cell);
         if group != cell {
             write!(f, " in the group of {group}")?;
         }

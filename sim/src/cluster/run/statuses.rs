@@ -23,18 +23,19 @@ impl Run {
 
     /// What a status says of a cell and is not so.
     fn wrong_cell(&self, status: &ClusterStatus) -> Option<String> {
-        let placement = self.config.placement();
+        let placement = &self.placement;
         if status.cells.len() != placement.len() {
             return Some(format!("there are {} cells, and there are {}", status.cells.len(), placement.len()));
         }
-        status.cells.iter().zip(placement).find_map(|(view, (cell, nodes))| {
+        status.cells.iter().zip(placement).find_map(|(view, (&cell, nodes))| {
             let (leader, kernel) = nodes.first().map(|node| (node.0, self.nodes[node].kernel()))?;
-            let term = kernel?.host.cell(cell)?.status().term;
+            let term = kernel?.host.replica(cell)?.status().term;
             if (view.cell.as_str(), view.leader, view.term) != (&cell.to_string(), Some(leader), term) {
                 let CellView { cell: of, leader: led, term: was, .. } = view;
                 return Some(format!("{led:?} leads {of} in term {was}, and n{leader} leads {cell} in term {term}"));
             }
             let replicas: BTreeSet<u16> = view.replicas.iter().map(|replica| replica.node).collect();
+            let nodes = self.holders(cell);
             if replicas != nodes.iter().map(|node| node.0).collect() || replicas.len() != view.replicas.len() {
                 return Some(format!("{cell} has replicas on {replicas:?}, and it has on {nodes:?}"));
             }
@@ -58,14 +59,14 @@ impl Run {
         if !status.nodes.iter().map(|view| view.node).eq(self.nodes.keys().map(|node| node.0)) {
             return Some(format!("there are other nodes than there are: {:?}", status.nodes));
         }
-        let placement = self.config.placement();
+        let placement = &self.placement;
         status.nodes.iter().zip(&self.nodes).find_map(|(view, (id, node))| {
             let leads = placement.values().filter(|nodes| nodes.first() == Some(id)).count();
             let host = &node.kernel()?.host;
             let log = host.status().log;
             // Whoever leads has at least voted for itself.
             let least = u64::from(leads > 0);
-            let incarnation = host.cells().map(|group| group.raft_id().incarnation()).max();
+            let incarnation = host.replicas().map(|group| group.raft_id().incarnation()).max();
             let right = view.reachable
                 && view.note.is_none()
                 && view.leads as usize == leads

@@ -30,7 +30,7 @@ impl Run {
     pub(super) fn stragglers(&self) -> Stragglers {
         let mut stragglers = self.watch.halted();
         for (cell, replicas) in self.placement.iter().filter(|_| self.damaged || self.anybody_reads_slowly()) {
-            let status = |id: &NodeId| Some((*id, self.nodes[id].kernel()?.host.cell(*cell)?.status()));
+            let status = |id: &NodeId| Some((*id, self.nodes[id].kernel()?.host.replica(*cell)?.status()));
             let replicas: Vec<_> = replicas.iter().filter_map(status).collect();
             let Some((_, best)) = replicas.iter().max_by_key(|(_, status)| status.committed) else { continue };
             for (id, its) in &replicas {

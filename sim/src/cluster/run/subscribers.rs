@@ -25,7 +25,7 @@ const MISLED_US: u64 = 2_500_000;
 /// Whether the node has no replica that could tell of the market.
 fn is_relayed(node: &SimNode, market: MarketId) -> bool {
     let _inside = node.enter();
-    let group = node.kernel().zip(market.cell()).and_then(|(kernel, cell)| kernel.host.cell(CellId(cell)));
+    let group = node.kernel().zip(market.cell()).and_then(|(kernel, cell)| kernel.host.replica(CellId(cell)));
     group.is_none_or(|group| group.is_halted() || group.is_behind())
 }
 
@@ -75,7 +75,8 @@ impl Run {
         let ids = || self.nodes.keys().copied();
         // What comes late, and keeps coming, looks like what comes in time.
         let late_us = ids().flat_map(|a| ids().map(move |b| (a, b))).map(|(a, b)| self.wires.more_us(a, b)).max();
-        let misled_us = if self.config.replicas > 3 { self.setup.tuning.stretched(MISLED_US) } else { 0 };
+        let misled_us =
+            if self.config.replicas > 3 || self.is_elastic() { self.setup.tuning.stretched(MISLED_US) } else { 0 };
         let missed_us = 2 * self.setup.tuning.election_ms.1 * 1_000 + late_us.unwrap_or_default() + misled_us;
         let pace = EVEN_PACE - u64::from(self.setup.drift);
         let patience_us = |relayed| (missed_us + ENDS_US + u64::from(relayed) * RELAYED_US) * EVEN_PACE / pace;

@@ -74,6 +74,7 @@ impl Run {
         if seems_enough
             || self.throttled.hindered
             || self.is_one_node()
+            || self.is_elastic()
             || self.setup.seldom > 0
             || self.now < since + self.setup.tuning.stretched(NOTICED_US)
         {

@@ -81,7 +81,8 @@ impl Run {
         }
         let mut dice = Rng::new(rng::of(self.setup.choices, &[0x741E, self.now]));
         let id = NodeId(1 + dice.below(u64::from(self.setup.nodes)) as u16);
-        let Some(life) = self.nodes[&id].life.as_ref().filter(|life| !life.paused) else { return };
+        let life = self.nodes.get(&id).and_then(|node| node.life.as_ref());
+        let Some(life) = life.filter(|life| !life.paused) else { return };
         let held = self.theft.held.clone();
         let Held { by_owner, revoked, .. } = lock(&held).clone();
         match by_owner {

@@ -81,7 +81,8 @@ impl Run {
                 let choice = rng::of(self.setup.choices, &[0x70CE, owner as u64, nth as u64]);
                 let due = quarter_us * (nth as u64 + 1) + (choice >> 16) % (quarter_us / 2).max(1);
                 let id = NodeId(1 + (choice % u64::from(self.setup.nodes)) as u16);
-                let Some(life) = self.nodes[&id].life.as_ref().filter(|_| self.now >= due) else { continue };
+                let life = self.nodes.get(&id).and_then(|node| node.life.as_ref());
+                let Some(life) = life.filter(|_| self.now >= due) else { continue };
                 let takes = nth == TAKE_FIRST;
                 let token = hash(owner, if takes { GIVE_SECOND } else { nth });
                 if life.token(owner * WORDS + nth, account(owner), token, takes) {

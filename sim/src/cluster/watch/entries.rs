@@ -32,7 +32,8 @@ type StoredCommand = MetaOr<MetaCommand, Command>;
 /// The committed log of one Raft group.
 #[derive(Default)]
 pub(super) struct Log {
-    /// From index 0 on.
+    /// The index of the first entry. The log of a group that split off continues after the split.
+    first: u64,
     entries: Vec<Fingerprint>,
     /// The result of each step of the newest entries.
     results: VecDeque<Vec<Applied<Cell>>>,
@@ -55,7 +56,7 @@ impl Fingerprint {
 
 impl Log {
     pub fn next_index(&self) -> u64 {
-        self.entries.len() as u64
+        self.first + self.entries.len() as u64
     }
 
     fn push(&mut self, entry: Fingerprint, results: Vec<Applied<Cell>>) {
@@ -69,7 +70,10 @@ impl Log {
     /// Compares a replica with the first one that applied the entry.
     fn compare(&self, entry: &Witness<'_>, steps: &[Witness<'_>], here: &Fingerprint) -> Result<(), Violation> {
         let Witness { cell, term, index, .. } = *entry;
-        let (node, first) = (entry.replica.node(), &self.entries[index as usize]);
+        let node = entry.replica.node();
+        ensure!(index >= self.first, "Raft", "{node} applied entry {index} of {cell}, which precedes its split");
+        let place = (index - self.first) as usize;
+        let first = &self.entries[place];
         ensure!(
             (first.term, first.hash) == (here.term, here.hash),
             "Raft",
@@ -81,7 +85,7 @@ impl Log {
             "I7",
             "entry {index} of {cell} has other steps on {node} than on the first that applied it"
         );
-        let results = self.results.iter().nth_back(self.entries.len() - 1 - index as usize);
+        let results = self.results.iter().nth_back(self.entries.len() - 1 - place);
         steps.iter().zip(results.into_iter().flatten()).try_for_each(|(step, did)| has_result(step, did))
     }
 }
@@ -96,6 +100,23 @@ impl Watch {
         self.note("apply", Some(replica.node()), &numbers, || format!("{cell} {term}.{index}"));
         if let Err(violation) = self.record(entry, steps, fingerprint) {
             self.violated(violation);
+        }
+    }
+
+    /// A replica applies an entry by which `cells` leave the group `entry.cell`.
+    pub(super) fn split_applied(&self, entry: &Witness<'_>, cells: &BTreeSet<CellId>) {
+        let Witness { cell: parent, index, .. } = *entry;
+        let group = *cells.first().expect("a split has cells");
+        let logs = &mut self.committed.borrow_mut().logs;
+        if logs.get(&parent).is_some_and(|log| log.next_index() == index) {
+            self.note_here("split", &[parent.0.into(), group.0.into(), index], || format!("{cells:?} leave {parent}"));
+            logs.insert(group, Log { first: index + 1, ..Log::default() });
+            self.groups.borrow_mut().split(cells);
+            self.replicas.borrow_mut().split(parent, group, index);
+        } else if logs.get(&group).is_none_or(|log| log.first != index + 1) {
+            let message =
+                format!("entry {index} splits {parent} on {}, and did not on the first replica", entry.replica);
+            self.violated(Violation::new("I7", message));
         }
     }
 
@@ -114,7 +135,7 @@ impl Watch {
     }
 
     fn is_shared(&self, group: CellId) -> bool {
-        self.grouping.cells_of(group).count() > 1
+        self.groups.borrow().is_shared(group)
     }
 
     /// The batches that the leader put into an entry.
@@ -133,7 +154,7 @@ impl Watch {
         let (node, next) = (entry.replica.node(), log.next_index());
         if index + 1 >= next {
             let is_leader = committed.leaders.get(&(group, term)) == Some(&node);
-            for cell in self.grouping.cells_of(group) {
+            for cell in self.cells_of(group) {
                 committed.asked.calls.applied(cell, is_leader, index >= next, self.now_us.get());
             }
         }
@@ -165,7 +186,7 @@ impl Watch {
         let unreadable = || Violation::new("Raft", format!("entry {index} of {group} is unreadable"));
         let batches = steps.iter().map(|step| Some((step.cell, decode(step.batch?)?)));
         let batches: Vec<_> = batches.collect::<Option<_>>().ok_or_else(unreadable)?;
-        let shared = self.is_shared(group).then_some(shared::SharedEntry { grouping: self.grouping, group, index });
+        let shared = self.is_shared(group).then(|| shared::SharedEntry { cells: self.cells_of(group), group, index });
         if let Some(shared) = &shared {
             shared.check_steps(&self.proposed(group, bytes).ok_or_else(unreadable)?, &batches)?;
         }
@@ -226,7 +247,7 @@ impl Watch {
         let leader = committed.leaders.get(&(cell, term));
         let full = leader.and_then(|leader| Some((*leader, *self.full.borrow().get(leader)?)));
         let asked = committed.asked.committed(&entry, books, now_us, full);
-        let overdue = committed.overdue.committed(&Entry { cell: self.grouping.group_of(cell), ..entry }, now_us);
+        let overdue = committed.overdue.committed(&Entry { cell: self.group_of(cell), ..entry }, now_us);
         let interrupted = committed.asked.calls.committed(&entry, books, now_us);
         let verdict = committed.oracles.entry(books, &entry);
         verdict.and(asked).and(if self.clocks.borrow().doubtful { Ok(()) } else { overdue.and(interrupted) })

@@ -1,6 +1,6 @@
 //! The observer's implementation of the hooks in [`stakehold_raft::points`].
 
-use std::panic::Location;
+use std::{collections::BTreeSet, panic::Location};
 
 use stakehold_raft::{
     CellId, RaftId,
@@ -62,7 +62,7 @@ impl Hooks for Watch {
         *halted = true;
         self.applying.borrow_mut().entry = None;
         self.note_here("halt", &[u64::from(cell.0)], || {
-            self.grouping.cells_of(cell).map(|cell| cell.to_string()).collect::<Vec<_>>().join(", ")
+            self.cells_of(cell).iter().map(|cell| cell.to_string()).collect::<Vec<_>>().join(", ")
         });
         true
     }
@@ -83,9 +83,31 @@ impl Hooks for Watch {
         self.entry_applied(&entry, steps);
     }
 
-    fn kept(&self, replica: (CellId, RaftId), kept: Kept) {
-        if let Kept::Entries { through: Some(through) } = kept {
-            self.clocks.borrow_mut().kept(self.now_us.get(), replica.0, through);
+    fn split(&self, entry: Witness<'_>, cells: &BTreeSet<CellId>) {
+        self.split_applied(&entry, cells);
+    }
+
+    fn members(&self, entry: Witness<'_>, voters: &[BTreeSet<RaftId>]) {
+        let checked = self.replicas.borrow_mut().committed(entry.cell, entry.index, voters);
+        checked.unwrap_or_else(|violation| self.violated(violation));
+    }
+
+    fn kept(&self, replica @ (group, id): (CellId, RaftId), kept: Kept) {
+        match kept {
+            Kept::Entries { through: Some(through) } => {
+                self.clocks.borrow_mut().kept(self.now_us.get(), group, through)
+            }
+            Kept::Opened { .. } => {
+                if self.replicas.borrow_mut().opened(group, id) && self.is_elastic {
+                    self.memory.borrow_mut().allow_new(replica);
+                }
+            }
+            Kept::Deleted => {
+                self.note_here("delete", &[u64::from(group.0)], || format!("{id} of {group}"));
+                let checked = self.replicas.borrow_mut().deleted(group, id);
+                checked.unwrap_or_else(|violation| self.violated(violation));
+            }
+            Kept::Vote(_) | Kept::Entries { through: None } | Kept::Truncated { .. } => {}
         }
         let heard = self.memory.borrow_mut().hear(replica, kept);
         if let Err(violation) = heard {

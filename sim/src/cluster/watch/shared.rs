@@ -6,7 +6,6 @@
 use stakehold_actors::domain::command::Command;
 use stakehold_raft::{
     CellId,
-    grouping::Grouping,
     replica::{Batch, Item},
 };
 
@@ -18,7 +17,7 @@ use crate::{
 pub(super) type Step = (CellId, Batch<Command>);
 
 pub(super) struct SharedEntry {
-    pub grouping: Grouping,
+    pub cells: Vec<CellId>,
     pub group: CellId,
     pub index: u64,
 }
@@ -55,7 +54,7 @@ impl SharedEntry {
     /// Call it after `books` has applied the last step.
     pub fn check_drained(&self, books: &Books) -> Result<(), Violation> {
         let Self { group, index, .. } = self;
-        for from in self.grouping.cells_of(*group) {
+        for from in self.cells.iter().copied() {
             for (to, waiting, _) in books.replica(from).outbox_depths() {
                 ensure!(
                     waiting == 0 || !self.has(to),
@@ -68,23 +67,19 @@ impl SharedEntry {
     }
 
     fn has(&self, cell: CellId) -> bool {
-        self.grouping.group_of(cell) == self.group
+        self.cells.contains(&cell)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use stakehold_raft::{
-        Cells,
-        replica::{Delivery, Origin},
-    };
+    use stakehold_raft::replica::{Delivery, Origin};
 
     use super::*;
 
     #[test]
     fn steps_are_the_entry_and_then_only_traffic_within_the_group() {
-        let grouping = Grouping::new(Cells::new(4).unwrap(), 2).unwrap();
-        let entry = SharedEntry { grouping, group: CellId(0), index: 1 };
+        let entry = SharedEntry { cells: vec![CellId(0), CellId(2)], group: CellId(0), index: 1 };
         let step = |cell, stamp, item| {
             (CellId(cell), Batch { stamp, origin: Origin::default(), acks: vec![], items: vec![item] })
         };

@@ -1,0 +1,32 @@
+//! The scenario in which the members change.
+
+use super::{journal, long_histories, short_logs, swarm};
+use crate::{
+    generate::{Kind, Profile, Upgrade},
+    rng::Rng,
+};
+
+pub(super) fn elastic(rng: &mut Rng) -> Profile {
+    let mut profile = rng.pick(&[swarm, short_logs, long_histories, journal])(rng);
+    profile.faults.extend([Kind::Kill, Kind::PowerLoss, Kind::Cut]);
+    let founders = *rng.pick(&[1, 1, 3, 3, 3, 4]);
+    let cells: u16 = *rng.pick(&[2, 4, 4, 8]);
+    // Without `groups`, each cell has its own, and the members cannot change until the cells' format is raised.
+    let groups = (cells == 8 || rng.percent(85)).then(|| *rng.pick(&[1, 1, 2, founders]));
+    Profile {
+        nodes: founders.max(2) + 2 + rng.below(3) as u16,
+        founders: Some(founders),
+        cells,
+        groups,
+        accounts: profile.accounts.min(12),
+        rate: profile.rate.min(40),
+        surge: profile.surge.min(5),
+        until_ms: 24_000,
+        // Some faults fall on nodes that are not members at the time.
+        fault_rate: profile.fault_rate * 3 / 2,
+        promise: None,
+        short_handed: 0,
+        upgrade: Some(Upgrade::Over),
+        ..profile
+    }
+}
