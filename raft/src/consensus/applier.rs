@@ -250,6 +250,16 @@ fn next_piece(chunks: &mut Chunks<'_>) -> Option<Vec<u8>> {
     (!piece.is_empty()).then_some(piece)
 }
 
+/// The whole snapshot in memory. Yields after each piece.
+pub(super) async fn serialise(frozen: &dyn Frozen) -> Vec<u8> {
+    let (mut chunks, mut data) = (frozen.snapshot(), Vec::new());
+    while let Some(piece) = next_piece(&mut chunks) {
+        data.extend_from_slice(&piece);
+        tokio::task::yield_now().await;
+    }
+    data
+}
+
 fn halted() -> io::Error {
     io::Error::other("a halted replica has no snapshot")
 }
@@ -260,12 +270,7 @@ impl Builder {
     pub(super) async fn rebuild(mut self) -> Result<Bytes, io::Error> {
         reached!("snapshot.mended_for_a_peer");
         let frozen = self.build().await?;
-        let (mut chunks, mut data) = (frozen.snapshot(), Vec::new());
-        while let Some(piece) = next_piece(&mut chunks) {
-            data.extend_from_slice(&piece);
-            tokio::task::yield_now().await;
-        }
-        Ok(data.into())
+        Ok(serialise(&*frozen).await.into())
     }
 
     /// Writes the snapshot durably and returns the frozen state.

@@ -3,7 +3,7 @@
 use std::io;
 
 use super::{
-    applier::{Builder, Frozen},
+    applier::{Builder, DynReplica, Frozen, serialise},
     codec,
     types::{Membership, RaftVote, SnapshotMeta, StoredMembership},
 };
@@ -15,11 +15,11 @@ use crate::{
     wal::{GroupState, Record},
 };
 
-/// Writes the snapshot durably, waiting for disk space if necessary. Returns the records that begin the log, and the
-/// state that they produce.
+/// Writes the snapshot durably, waiting for disk space if necessary, and installs it in the new replica. Returns the
+/// records that begin the log, and the state that they produce.
 pub(crate) async fn write_first_snapshot(
     split: &Split,
-    own: RaftId,
+    (own, replica): (RaftId, &dyn DynReplica),
     frozen: &dyn Frozen,
     stores: (&SnapshotStore, &Archive),
 ) -> io::Result<(Vec<Record>, GroupState)> {
@@ -27,6 +27,9 @@ pub(crate) async fn write_first_snapshot(
     let voters = Membership::new_with_defaults(vec![split.voters.clone()], []);
     let meta = SnapshotMeta { last_log_id: Some(at), last_membership: StoredMembership::new(Some(at), voters) };
     Builder::save_until_done(split.group(), &meta, frozen, stores).await?;
+    // From memory, so that damage to the new file cannot stop a node that still has the state.
+    let data = serialise(frozen).await;
+    replica.restore(&data).map_err(io::Error::other)?(&meta);
     let (mut id, mut vote) = (Vec::new(), Vec::new());
     codec::put_log_id(&mut id, &at);
     // No replica is elected in this term, since each has voted for itself.

@@ -14,7 +14,7 @@ use crate::{
     machine::Machine,
     meta::WithMeta,
     reached, timer,
-    topology::{Change, GroupPlan, Task, TaskKind, TaskReport},
+    topology::{Change, GroupPlan, NodeState, Task, TaskKind, TaskReport},
 };
 
 const STEP_PAUSE: Duration = Duration::from_millis(100);
@@ -171,13 +171,27 @@ impl<M: Machine> Mover<'_, M> {
         lead::successor(host, self.engine, host.replicas_of(self.group.id()).iter().filter(|id| nodes.contains(id)))
     }
 
+    /// Drained and leaving nodes decline leadership. If no other voter answers, one of them must still take over, or the
+    /// move would never end.
+    fn declining_successor(&self, voters: &BTreeSet<RaftId>) -> Option<RaftId> {
+        let (host, status) = (&self.cluster.host, self.engine.raft_status());
+        let (topology, heard) = (host.topology(), self.engine.heard(host.config.election.1 * 2));
+        let answering = || voters.intersection(&heard).copied();
+        if answering().any(|id| topology.state_of(id.node()) == Some(NodeState::Active)) {
+            return None;
+        }
+        let is_near = |id: &RaftId| status.matched.get(id).is_some_and(|at| at + MAX_LAG >= status.last_log);
+        answering().filter(is_near).max_by_key(|id| status.matched[id])
+    }
+
     /// A leader that is not among `voters` hands over instead, and leaves the change to its successor.
     async fn change_voters(&self, voters: BTreeSet<RaftId>) -> Stage {
         if voters.contains(&self.group.raft_id) {
             self.engine.change_voters(&self.basis, voters, self.group.id() == CellId::META).await?;
             return Ok("changing the voters".into());
         }
-        let to = self.successor(&voters).ok_or("no replica that stays can take over as leader")?;
+        let to = self.successor(&voters).or_else(|| self.declining_successor(&voters));
+        let to = to.ok_or("no replica that stays can take over as leader")?;
         reached!("move.handed_over");
         lead::hand_over(&self.cluster.host, self.group, to).await;
         Ok(format!("handing over to {}", to.node()))

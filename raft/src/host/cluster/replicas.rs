@@ -146,15 +146,17 @@ impl<M: Machine> Cluster<M> {
         reached!("split.skipped_by_a_snapshot", !has_state);
         host.snapshots.forget(id.0).await.map_err(|error| error.to_string())?;
         let (mut first, mut state) = (Vec::new(), GroupState::default());
+        let group = host.new_group(raft_id, &split.cells, &self.make);
         if has_state {
-            let frozen = parent.read_cells(|cells| cells.freeze_departed(split));
-            let written = write_first_snapshot(split, raft_id, &frozen, (&host.snapshots, &host.archive)).await;
+            let (frozen, replica) = (parent.read_cells(|cells| cells.freeze_departed(split)), group.dyn_replica());
+            let stores = (&host.snapshots, &host.archive);
+            let written = write_first_snapshot(split, (raft_id, &*replica), &frozen, stores).await;
             (first, state) = written.map_err(|error| format!("writing the first snapshot of {id}: {error}"))?;
         }
         let own = [notes::of_incarnation(raft_id.incarnation()), notes::of_first_cells(&split.cells)];
         let records = [Record::Forget].into_iter().chain(first).chain(own).map(|record| (id, record));
         notes::write(&host.wal, records.chain([(parent.id(), notes::of_split(id))]).collect()).await?;
-        self.launch(host.new_group(raft_id, &split.cells, &self.make), state).await
+        self.launch(group, state).await
     }
 
     fn is_obsolete(&self, topology: &Topology, group: &Replica<M>) -> bool {

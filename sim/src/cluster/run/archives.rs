@@ -103,10 +103,15 @@ impl Run {
         if self.damaged {
             return;
         }
+        // After a power loss, a node may have deleted a volume by a trim that it has yet to apply again.
+        let is_kept = |&(cell, number): &(CellId, u32)| {
+            number < FIRST_VOLUME
+                || self.watch.books(|books| books.cell(cell).journal()?.history().hash(number)).is_some()
+        };
         for (id, node) in self.nodes.iter().filter(|(id, _)| !self.watch.was_sent_a_snapshot(**id)) {
             let Some(kernel) = node.kernel() else { continue };
             let is_unharmed = |volume: &_| self.rotten.get(id).is_none_or(|rotten| !rotten.contains(volume));
-            let missing = |cell| Some((cell, kernel.host.missing_volume(cell)?)).filter(is_unharmed);
+            let missing = |cell| Some((cell, kernel.host.missing_volume(cell)?)).filter(is_unharmed).filter(is_kept);
             if let Some((cell, volume)) = kernel.host.replicas().find_map(|group| missing(group.id())) {
                 let message = format!("{id} has lost volume {volume} of the history of {cell}, which it closed itself");
                 self.watch.violated(Violation::new("L1", message));

@@ -140,7 +140,8 @@ impl Run {
         self.excuse_elections(&Fault::HealAll);
         self.moved();
         self.watch.halted().into_iter().for_each(|(id, _)| self.end(id, false));
-        for id in self.nodes.keys().copied().collect::<Vec<_>>() {
+        let dead = self.leave_one_dead();
+        for id in self.nodes.keys().copied().filter(|id| Some(*id) != dead).collect::<Vec<_>>() {
             self.nodes[&id].ahead_ms.store(0, Ordering::Relaxed);
             self.disk(id.0, |_| ());
             self.resume(id);
@@ -281,6 +282,9 @@ impl Run {
                 self.clients.unanswered().take(3).map(|call| format!("{:?}", call.request)).collect();
             return Some(format!("{} calls have no answer: {}", self.clients.open(), first.join("; ")));
         }
+        if let Some(why) = self.unfinished_change() {
+            return Some(why);
+        }
         let mut statuses: BTreeMap<CellId, Vec<(NodeId, CellStatus)>> = BTreeMap::new();
         for (id, node) in &self.nodes {
             let Some(kernel) = node.kernel() else {
@@ -292,9 +296,6 @@ impl Run {
             for group in kernel.host.replicas() {
                 statuses.entry(group.id()).or_default().push((*id, group.status()));
             }
-        }
-        if let Some(why) = self.unfinished_change() {
-            return Some(why);
         }
         for (&cell, replicas) in &self.placement {
             let here = statuses.remove(&cell).unwrap_or_default();

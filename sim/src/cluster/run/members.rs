@@ -22,6 +22,9 @@ use crate::{
     plan::{Fault, Operation, Plan},
 };
 
+/// The time that feeds get to find another source after a node is switched off.
+const SWITCH_OVER_US: u64 = 5_000_000;
+
 #[derive(Debug)]
 pub(super) struct Members {
     /// The newest that any node has known.
@@ -32,6 +35,10 @@ pub(super) struct Members {
     has_single_replicas: bool,
     /// The nodes on which a fault has destroyed data.
     victims: BTreeSet<NodeId>,
+    /// A leaving node that stays down when faults stop.
+    dead: Option<NodeId>,
+    /// When a removed node was last switched off.
+    switched_off_us: Option<u64>,
 }
 
 impl Members {
@@ -42,6 +49,8 @@ impl Members {
             topology: Arc::new(founding),
             has_single_replicas: plan.faults().any(is_single),
             victims: BTreeSet::new(),
+            dead: None,
+            switched_off_us: None,
         }
     }
 
@@ -79,6 +88,8 @@ impl Run {
         let joined: Vec<NodeId> =
             topology.members().map(|(id, _)| id).filter(|id| !self.nodes.contains_key(id)).collect();
         members.first_topologies.extend(joined.iter().map(|id| (*id, (*topology).clone())));
+        let revived = members.dead.take_if(|id| topology.state_of(*id) == Some(NodeState::Active));
+        revived.into_iter().for_each(|id| self.start(id));
         for id in joined {
             self.nodes.insert(id, SimNode { member: true, ..new_node(&self.setup, id) });
             self.start(id);
@@ -91,8 +102,22 @@ impl Run {
             self.end(id, false);
             self.restarts.remove(&id);
             self.nodes.remove(&id);
+            self.members.iter_mut().for_each(|members| members.switched_off_us = Some(self.now));
         }
         self.clients.members = self.nodes.keys().copied().collect();
+    }
+
+    /// Chooses a leaving node that is down and that the cluster can spare. It must be removed without ever returning.
+    pub(super) fn leave_one_dead(&mut self) -> Option<NodeId> {
+        let members = self.members.as_ref().filter(|_| self.is_replicated() && self.rotten.is_empty())?;
+        let can_stay_down = |id: &NodeId| {
+            members.topology.state_of(*id) == Some(NodeState::Leaving)
+                && self.nodes[id].life.is_none()
+                && members.victims.iter().all(|victim| victim == id)
+        };
+        let dead = self.nodes.keys().copied().find(can_stay_down)?;
+        self.members.as_mut()?.dead = Some(dead);
+        Some(dead)
     }
 
     /// Whether to inject the fault. One on a node that is not a member is left out, and so is a loss of data that the
@@ -149,6 +174,9 @@ impl Run {
         let topology = self.topology()?;
         if topology.version == 0 {
             return Some("no topology is stored".into());
+        }
+        if self.members.as_ref()?.switched_off_us.is_some_and(|at| self.now < at + SWITCH_OVER_US) {
+            return Some("a node has only just been removed".into());
         }
         if !self.operator.is_idle() {
             return Some("an operation has no answer".into());

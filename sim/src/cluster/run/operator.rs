@@ -60,7 +60,7 @@ impl Run {
         if let Some((task, _)) = self.operator.attempt.take_if(|(task, until)| task.is_finished() || now >= *until) {
             task.abort();
             match task.now_or_never() {
-                Some(Ok(Ok(()))) => self.end_operation("done".into()),
+                Some(Ok(Ok(()))) => self.end_operation("Done.".into()),
                 Some(Ok(Err(refusal))) if refusal.kind != RefusalKind::Unavailable => {
                     self.end_operation(refusal.message)
                 }
@@ -87,6 +87,6 @@ impl Run {
 
     fn end_operation(&mut self, outcome: String) {
         let changes = self.operator.queue.pop_front().unwrap_or_default();
-        self.watch.note("operated", None, &[], || format!("{:?}: {outcome}", changes.last()));
+        self.watch.note("operated", None, &[], || format!("{outcome} ({changes:?})"));
     }
 }

@@ -4,7 +4,7 @@
 
 use stakehold_raft::topology::{NodeRole, SettingsChange, Survive};
 
-use super::QUIET_MS;
+use super::{Kind, QUIET_MS};
 use crate::{
     generate::profile::Profile,
     plan::{Fault, Operation, Step, What},
@@ -63,14 +63,15 @@ impl Schedule<'_> {
         self.operate(ms, Operation::Configure(settings));
     }
 
+    /// Keeps the cluster at three to five storage nodes, for as long as there are unused nodes.
     fn add_operation(&mut self, ms: u64) {
-        let node = *self.rng.pick(&self.storage);
-        let (can_join, is_small) = (self.last_id < self.profile.nodes, self.storage.len() < 3);
+        let (node, size) = (*self.rng.pick(&self.storage), self.storage.len());
+        let can_join = self.last_id < self.profile.nodes;
         let unchanged = SettingsChange::default();
-        match self.rng.below(if can_join && is_small { 8 } else { 20 }) {
-            0..=5 if can_join => self.join(ms, NodeRole::Storage, None),
-            6..=7 if can_join => self.replace(ms, node),
-            8..=9 if can_join => self.join(ms, NodeRole::Edge, None),
+        match self.rng.below(if can_join && size < 3 { 9 } else { 22 }) {
+            0..=6 if can_join && size < 5 => self.join(ms, NodeRole::Storage, None),
+            7..=8 if can_join => self.replace(ms, node),
+            9 if can_join => self.join(ms, NodeRole::Edge, None),
             10..=11 => {
                 let later = ms + self.up_to(5_000);
                 self.operate(ms, Operation::Drain { node });
@@ -95,8 +96,15 @@ impl Schedule<'_> {
                 let zone = zone(self.rng.below(6) as u16);
                 self.operate(ms, Operation::Zone { node, zone });
             }
+            17..=18 if self.may_wipe() => self.at(ms, Fault::NewDisk { node }),
             _ => self.decommission(ms),
         }
+    }
+
+    /// Other losses can stay hidden for long, so that nothing tells whether the cluster can spare a second disk.
+    fn may_wipe(&self) -> bool {
+        let faults = &self.profile.faults;
+        faults.contains(&Kind::Wipe) && faults.iter().all(|kind| *kind == Kind::Wipe || !kind.destroys())
     }
 
     fn join(&mut self, ms: u64, role: NodeRole, replaces: Option<u16>) {
@@ -120,6 +128,10 @@ impl Schedule<'_> {
 
     /// Some are taken back, and the last three storage nodes are usually not allowed to leave.
     fn decommission(&mut self, ms: u64) {
+        let is_useful = self.storage.len() > 3 || !self.edges.is_empty();
+        if !is_useful && self.last_id < self.profile.nodes && self.rng.percent(80) {
+            return self.join(ms, NodeRole::Storage, None);
+        }
         let node = *self.rng.pick(&[&self.storage[..], &self.edges].concat());
         self.operate(ms, Operation::Decommission { node });
         if self.rng.percent(25) {

@@ -9,12 +9,16 @@ use crate::{
 pub(super) fn elastic(rng: &mut Rng) -> Profile {
     let mut profile = rng.pick(&[swarm, short_logs, long_histories, journal])(rng);
     profile.faults.extend([Kind::Kill, Kind::PowerLoss, Kind::Cut]);
+    if rng.percent(40) {
+        profile.faults.retain(|kind| !kind.destroys());
+        profile.faults.push(Kind::Wipe);
+    }
     let founders = *rng.pick(&[1, 1, 3, 3, 3, 4]);
     let cells: u16 = *rng.pick(&[2, 4, 4, 8]);
     // Without `groups`, each cell has its own, and the members cannot change until the cells' format is raised.
     let groups = (cells == 8 || rng.percent(85)).then(|| *rng.pick(&[1, 1, 2, founders]));
     Profile {
-        nodes: founders.max(2) + 2 + rng.below(3) as u16,
+        nodes: founders.max(3) + 3 + rng.below(3) as u16,
         founders: Some(founders),
         cells,
         groups,
@@ -23,7 +27,7 @@ pub(super) fn elastic(rng: &mut Rng) -> Profile {
         surge: profile.surge.min(5),
         until_ms: 24_000,
         // Some faults fall on nodes that are not members at the time.
-        fault_rate: profile.fault_rate * 3 / 2,
+        fault_rate: profile.fault_rate * 2,
         promise: None,
         short_handed: 0,
         upgrade: Some(Upgrade::Over),
