@@ -136,7 +136,7 @@ impl Run {
         }
     }
 
-    fn wrong_clocks(&self) -> usize {
+    pub(super) fn wrong_clocks(&self) -> usize {
         self.nodes.values().filter(|node| !node.has_the_time()).count()
     }
 

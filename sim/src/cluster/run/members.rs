@@ -24,6 +24,8 @@ use crate::{
 
 /// The time that feeds get to find another source after a node is switched off.
 const SWITCH_OVER_US: u64 = 5_000_000;
+/// The time that a former lone voter gets to compare its clock with those of the new voters.
+const CLOCK_POLL_US: u64 = 2_000_000;
 
 #[derive(Debug)]
 pub(super) struct Members {
@@ -39,6 +41,8 @@ pub(super) struct Members {
     dead: Option<NodeId>,
     /// When a removed node was last switched off.
     switched_off_us: Option<u64>,
+    /// When a node last knew of no voter but itself.
+    lone_voter_us: Option<u64>,
 }
 
 impl Members {
@@ -51,6 +55,7 @@ impl Members {
             victims: BTreeSet::new(),
             dead: None,
             switched_off_us: None,
+            lone_voter_us: None,
         }
     }
 
@@ -105,6 +110,23 @@ impl Run {
             self.members.iter_mut().for_each(|members| members.switched_off_us = Some(self.now));
         }
         self.clients.members = self.nodes.keys().copied().collect();
+        self.excuse_lone_voter();
+    }
+
+    /// Only the clocks of voters count, so a lone voter cannot notice that its own is wrong.
+    fn excuse_lone_voter(&mut self) {
+        let wrong = self.wrong_clocks();
+        let Some(members) = &mut self.members else { return };
+        let votes_alone = |node: &SimNode| {
+            let topology = node.kernel().map(|kernel| kernel.host.topology());
+            topology.is_some_and(|topology| topology.groups.values().all(|plan| plan.voters == [node.id]))
+        };
+        if self.nodes.values().any(votes_alone) {
+            members.lone_voter_us = Some(self.now);
+        }
+        if wrong > 0 && members.lone_voter_us.is_some_and(|at| self.now < at + CLOCK_POLL_US) {
+            self.watch.clocks_changed(self.now, wrong, wrong, wrong);
+        }
     }
 
     /// Chooses a leaving node that is down and that the cluster can spare. It must be removed without ever returning.

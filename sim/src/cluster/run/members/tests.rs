@@ -38,7 +38,6 @@ fn finish(mut run: Run) -> Vec<Event> {
 }
 
 #[test]
-#[ignore = "the plan is not validated yet"]
 fn bets_resume_within_five_seconds_of_losing_the_primary_region() {
     const LOSS_S: u64 = 18;
     let region = |node: u16| ["east", "east", "west", "west", "north"][usize::from(node) - 1];
@@ -73,7 +72,6 @@ fn bets_resume_within_five_seconds_of_losing_the_primary_region() {
 }
 
 #[test]
-#[ignore = "the plan is not validated yet"]
 fn an_edge_that_is_cut_off_ends_its_feeds_within_ten_seconds() {
     const CUT_S: u64 = 7;
     let (edge, join) = (NodeId(4), Operation::Join { role: NodeRole::Edge, zone: String::new(), replaces: None });
