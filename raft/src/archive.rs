@@ -7,7 +7,7 @@
 mod volume_set;
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fmt, io,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
@@ -32,6 +32,8 @@ const DIR: &str = "archive";
 pub struct Archive {
     disk: Arc<dyn Disk>,
     present: Arc<Mutex<BTreeMap<Group, VolumeSet>>>,
+    /// Volumes that count as missing, but whose files may still have to be deleted.
+    damaged: Arc<Mutex<BTreeSet<(Group, u32)>>>,
     damage_found: Arc<AtomicU64>,
 }
 
@@ -53,11 +55,15 @@ impl Archive {
                 present.entry(group).or_default().insert(volume);
             }
         }
-        Ok(Self { disk, present: Arc::new(Mutex::new(present)), damage_found: Arc::default() })
+        Ok(Self { disk, present: Arc::new(Mutex::new(present)), damaged: Arc::default(), damage_found: Arc::default() })
     }
 
     fn present(&self) -> MutexGuard<'_, BTreeMap<Group, VolumeSet>> {
         self.present.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn damaged(&self) -> MutexGuard<'_, BTreeSet<(Group, u32)>> {
+        self.damaged.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Writes a volume durably. It always replaces an existing file, since a killed process may have left a directory
@@ -68,6 +74,7 @@ impl Archive {
     pub async fn write(&self, group: Group, volume: u32, body: Bytes) -> io::Result<()> {
         self.disk.replace(&file(group, volume), body).await?;
         self.present().entry(group).or_default().insert(volume);
+        self.damaged().remove(&(group, volume));
         Ok(())
     }
 
@@ -92,6 +99,7 @@ impl Archive {
         };
         // Report the damage once, even with concurrent readers.
         if self.present().entry(group).or_default().remove(volume) {
+            self.damaged().insert((group, volume));
             self.damage_found.fetch_add(1, Ordering::Relaxed);
             tracing::error!("{file} is damaged ({what}): the other replicas are asked for it; look at the disk");
         }
@@ -116,13 +124,17 @@ impl Archive {
 
     /// The groups that have a volume on disk.
     pub fn groups(&self) -> Vec<Group> {
-        self.present().iter().filter(|(_, volumes)| volumes.first_present(0).is_some()).map(|(id, _)| *id).collect()
+        let mut groups: BTreeSet<Group> = self.damaged().iter().map(|(group, _)| *group).collect();
+        groups.extend(self.present().iter().filter_map(|(group, volumes)| volumes.first_present(0).map(|_| *group)));
+        groups.into_iter().collect()
     }
 
     async fn delete(&self, group: Group, from: u32, before: u32) -> io::Result<()> {
         loop {
             let oldest = self.present().get(&group).and_then(|volumes| volumes.first_present(from));
-            let Some(volume) = oldest.filter(|volume| *volume < before) else { return Ok(()) };
+            let damaged = self.damaged().range((group, from)..=(group, u32::MAX)).next().map(|(_, volume)| *volume);
+            let Some(volume) = oldest.into_iter().chain(damaged).find(|volume| *volume < before) else { return Ok(()) };
+            self.damaged().remove(&(group, volume));
             // First, so that a concurrent reader does not report the missing file as damage.
             self.present().entry(group).or_default().remove(volume);
             self.disk.remove(&file(group, volume)).await?;
@@ -212,6 +224,21 @@ mod tests {
         }
         Archive::open(disk.clone()).await.unwrap().trim(7, FIRST_VOLUME + 3).await.unwrap();
         assert_eq!(disk.list("archive").await.unwrap(), ["7-0.volume", "7-3.journal", "8-0.journal"]);
+    }
+
+    #[tokio::test]
+    async fn trimming_deletes_a_damaged_volume() {
+        let disk: Arc<dyn Disk> = Arc::new(MemDisk::new(1).boot());
+        let archive = Archive::open(disk.clone()).await.unwrap();
+        for volume in [FIRST_VOLUME, FIRST_VOLUME + 1] {
+            archive.write(7, volume, body(1)).await.unwrap();
+            assert_eq!(archive.read(7, volume, &hash(&body(2))).await.unwrap(), None);
+        }
+        archive.trim(7, FIRST_VOLUME + 1).await.unwrap();
+        assert_eq!(disk.list("archive").await.unwrap(), ["7-1.journal"]);
+        assert_eq!(archive.groups(), [7]);
+        archive.clear(7).await.unwrap();
+        assert!(disk.list("archive").await.unwrap().is_empty() && archive.groups().is_empty());
     }
 
     #[tokio::test]
