@@ -48,6 +48,20 @@ impl<M: Machine> CellSet<M> {
         Self { is_shared: replicas.len() > 1, replicas, splits, departed, pending }
     }
 
+    /// The cells of a group that may have begun with more.
+    pub fn continuing(replicas: Vec<Replica<M>>, is_shared: bool) -> Self {
+        Self { is_shared, ..Self::new(replicas) }
+    }
+
+    /// Takes out those of `cells` that are here, without recording a split.
+    pub fn remove(&mut self, cells: &BTreeSet<CellId>) -> Vec<Replica<M>> {
+        cells.iter().filter_map(|cell| self.replicas.remove(cell)).collect()
+    }
+
+    pub fn into_replicas(self) -> impl Iterator<Item = Replica<M>> {
+        self.replicas.into_values()
+    }
+
     pub fn is_shared(&self) -> bool {
         self.is_shared
     }

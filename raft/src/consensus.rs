@@ -3,7 +3,7 @@
 //! An [`Engine`] is one Raft group on this node. It proposes encoded batches, applies committed ones to the replica and
 //! handles peers' RPCs. [`config`] explains the openraft settings.
 //!
-//! - Storage: [`log`], [`applier`], [`state`], [`body`].
+//! - Storage: [`log`], [`applier`], [`state`], [`body`], [`shipping`].
 //! - Replication: [`network`], [`probe`], [`backlog`], [`transfer`], [`commit_lag`].
 //! - Leadership: [`leadership`], [`heartbeat`], [`answers`], [`leases`].
 //! - Membership: [`founding`], [`members`], [`offspring`].
@@ -29,6 +29,7 @@ mod probe;
 #[cfg(feature = "simulation")]
 mod report;
 mod runtime;
+mod shipping;
 mod state;
 mod transfer;
 mod types;
@@ -65,7 +66,7 @@ pub(crate) use leases::Leases;
 pub(crate) use log::GroupLog;
 pub(crate) use members::{Basis, MAX_LAG, Members};
 pub(crate) use network::Links;
-pub(crate) use offspring::write_first_snapshot;
+pub(crate) use offspring::{write_first_snapshot, write_seed_snapshot};
 pub(crate) use runtime::with_entropy;
 pub(crate) use state::{LogPosition, Shared, Watched, Watcher, panic_message};
 use types::{Outcome, Payload, Types};
@@ -167,6 +168,8 @@ pub(crate) struct Engine {
     keep_log: u64,
     /// Index of the snapshot up to which a purge was last requested.
     purging: AtomicU64,
+    /// The last entry that a backup's shipper has stored, and when it said so.
+    shipped: Mutex<Option<(u64, Instant)>>,
     /// The last active leader and when it was last seen. Initially this replica and its start time.
     last_leader: Mutex<(RaftId, Instant)>,
     /// The sender of the append with the highest term so far.
@@ -215,6 +218,7 @@ impl Engine {
                 leases,
                 keep_log: timing.keep_log,
                 purging: AtomicU64::new(0),
+                shipped: Mutex::default(),
                 last_leader: Mutex::new((id, Instant::now())),
                 newest_leader: watch::Sender::default(),
                 commit_lag: Mutex::default(),
@@ -275,7 +279,7 @@ impl Engine {
         let mut snapshots = self.raft.watch_snapshot_progress();
         while snapshots.changed().await.is_ok() {
             let upto = snapshots.get().map_or(0, |id| id.index.saturating_sub(self.keep_log));
-            let missed = self.raft_status().is_missed_by(upto, &self.heard(self.election * 2));
+            let missed = self.is_needed(&self.raft_status(), upto);
             if upto > 0 && !missed && self.raft.trigger().purge_log(upto).await.is_err() {
                 return;
             }
@@ -286,7 +290,7 @@ impl Engine {
     /// does nothing while a responsive follower needs those entries. Unresponsive followers get the snapshot later.
     pub async fn compact(&self, urgent: bool) {
         let status = self.raft_status();
-        if !urgent && status.is_missed_by(status.snapshot, &self.heard(self.election * 2)) {
+        if !urgent && self.is_needed(&status, status.snapshot) {
             return;
         }
         let asked = self.purging.swap(status.snapshot, Ordering::Relaxed);
@@ -304,7 +308,12 @@ impl Engine {
     /// Whether a non-urgent [`compact`](Self::compact) would take a snapshot.
     pub fn needs_snapshot(&self) -> bool {
         let status = self.raft_status();
-        !self.can_purge(&status) && !status.is_missed_by(status.snapshot, &self.heard(self.election * 2))
+        !self.can_purge(&status) && !self.is_needed(&status, status.snapshot)
+    }
+
+    /// Whether a responsive follower or a backup's shipper lacks entries up to `upto`.
+    fn is_needed(&self, status: &RaftStatus, upto: u64) -> bool {
+        status.is_missed_by(upto, &self.heard(self.election * 2)) || self.is_unshipped(upto)
     }
 
     fn can_purge(&self, status: &RaftStatus) -> bool {

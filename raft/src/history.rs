@@ -116,6 +116,11 @@ impl History {
         self.hashes.get(volume.checked_sub(self.first)? as usize).copied()
     }
 
+    /// The numbers and hashes of all closed volumes.
+    pub(crate) fn hashes(&self) -> impl Iterator<Item = (u32, VolumeHash)> {
+        (self.first..).zip(self.hashes.iter().copied())
+    }
+
     /// Returns a closed volume if it is still in memory.
     pub fn volume(&self, volume: u32) -> Option<&Bytes> {
         self.unsaved.get(&volume)

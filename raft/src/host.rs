@@ -11,6 +11,7 @@
 //! - `membership` brings back replicas that lost their data.
 //! - `compact` bounds the size of the log.
 //! - `scrub` repairs corruption in the log and snapshots; `volumes` does so for the archive.
+//! - `shipping` serves a backup, and `seed` writes a restored node's data.
 //! - [`formats`] determines the newest format that all nodes support.
 //! - `crate::outbox` delivers messages between cells.
 //!
@@ -33,6 +34,8 @@ mod membership;
 mod requests;
 mod rounds;
 mod scrub;
+mod seed;
+mod shipping;
 mod start;
 mod status;
 mod view;
@@ -71,6 +74,7 @@ pub use group::{Leadership, Proposal};
 use health::{clocks, cpu_lag, reach, round_trips};
 use membership::{incarnation, rejoin};
 pub use requests::Replier;
+pub use seed::{SeedError, seed_node};
 pub use status::{CellStatus, Halted, HostStatus, LogStatus};
 
 use crate::{
@@ -104,6 +108,7 @@ pub struct Host<M: Machine> {
     snapshots: SnapshotStore,
     archive: Archive,
     fetch_latencies: volumes::FetchLatencies,
+    exports: shipping::Exports,
     local: RwLock<Arc<local::Local<M>>>,
     /// The replicas that stay for as long as the host runs.
     permanent: OnceLock<BTreeMap<CellId, Arc<Group<M>>>>,

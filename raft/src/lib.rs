@@ -15,6 +15,7 @@
 //! - `outbox`: delivery of messages between cells.
 //! - [`grouping`] assigns cells to Raft groups at founding, and [`placement`] assigns those to nodes.
 //! - [`topology`]: the members, and the moves and splits that follow when they change. [`meta`] stores it.
+//! - [`backup`]: ships the logs to an object store, and restores a consistent cut.
 //! - [`timer`]: sleeps and timeouts.
 //! - [`points`]: hooks for the simulator.
 //! - [`plain`]: serialisation that rejects trailing bytes.
@@ -23,6 +24,7 @@
 //! openraft type appears in its public API.
 
 mod archive;
+pub mod backup;
 mod cell_set;
 mod consensus;
 pub mod disk;

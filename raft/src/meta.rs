@@ -17,6 +17,9 @@ use crate::{
     plain,
 };
 
+/// The space of the [topology](crate::topology)'s record.
+pub(crate) const TOPOLOGY_SPACE: &str = "cluster";
+
 /// The cluster's initial configuration, which is the meta cell's first command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Founding {
@@ -109,6 +112,15 @@ impl Meta {
             .range(name(space, &[])..)
             .take_while(move |((s, _), _)| s == space)
             .map(|((_, key), record)| (key.as_slice(), record))
+    }
+
+    /// The first state of a cluster that is restored from this one: it is not founded, and has no topology. Of the
+    /// other records it has those whose space and key pass `keep`.
+    #[must_use]
+    pub fn for_new_cluster(&self, keep: impl Fn(&str, &[u8], &Record) -> bool) -> Self {
+        let mut records = self.records.clone();
+        records.retain(|(space, key), record| space != TOPOLOGY_SPACE && keep(space, key, record));
+        Self { founding: None, changes: 0, records }
     }
 
     fn apply(&mut self, command: MetaCommand) -> MetaVerdict {

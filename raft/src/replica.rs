@@ -326,6 +326,17 @@ impl<M: Machine> Replica<M> {
         applied
     }
 
+    /// Changes the machine outside its log, for a restore. `change` gets the cell's time.
+    pub(crate) fn change(&mut self, now: Stamp, change: impl FnOnce(Stamp, &mut M, &mut Out<M>)) {
+        self.stamp = self.stamp.max(now);
+        let mut out = Out::new(BTreeSet::new());
+        change(self.stamp, &mut self.machine, &mut out);
+        self.unacknowledged += out.messages.len();
+        for (to, message) in out.messages {
+            self.out.entry(to).or_default().push(&plain::write(&message, Vec::new()));
+        }
+    }
+
     fn deliver(&mut self, delivery: &Delivery, out: &mut Out<M>) -> Receipt {
         let inbox = self.inn.entry(delivery.from).or_default();
         let before = *inbox;
@@ -407,6 +418,22 @@ impl<M: Machine> Replica<M> {
         self.out.get(&to).map_or(0, Outbox::acked)
     }
 
+    /// The sequence number of the last message for `to`.
+    pub(crate) fn last_sent(&self, to: CellId) -> u64 {
+        self.out.get(&to).map_or(0, |outbox| outbox.last)
+    }
+
+    /// Whether a receiver's watermark and hash fit this cell's end of the stream (invariant I3).
+    pub(crate) fn agrees_with(&self, ack: Ack) -> bool {
+        let Some(outbox) = self.out.get(&ack.by) else { return ack.through == 0 };
+        match ack.through.checked_sub(outbox.acked()) {
+            None => false,
+            // Only the hash of the last message outlives its acknowledgement.
+            Some(0) => !outbox.waiting.is_empty() || outbox.hash == ack.hash,
+            Some(taken) => outbox.waiting.get(taken as usize - 1).is_some_and(|last| last.hash == ack.hash),
+        }
+    }
+
     /// Per peer: (acknowledged by it, last sent to it, watermark from it), for status and oracles.
     pub fn streams(&self) -> BTreeMap<CellId, (u64, u64, u64)> {
         let mut streams: BTreeMap<CellId, (u64, u64, u64)> = BTreeMap::new();
@@ -463,4 +490,4 @@ impl<M: Machine> FrozenReplica<M> {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -23,7 +23,7 @@ pub(crate) struct FrozenCells<M: Machine> {
 }
 
 impl<M: Machine> FrozenCells<M> {
-    pub(super) fn of<'a>(cells: impl Iterator<Item = &'a Replica<M>>, is_shared: bool, splits: &[Split]) -> Self {
+    pub fn of<'a>(cells: impl Iterator<Item = &'a Replica<M>>, is_shared: bool, splits: &[Split]) -> Self {
         let cells = cells.map(|replica| (replica.id(), replica.freeze())).collect();
         Self { cells, is_shared, splits: splits.to_vec() }
     }

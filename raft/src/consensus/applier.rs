@@ -297,7 +297,7 @@ impl Builder {
     }
 
     /// Writes the snapshot, yielding after each piece (a few hundred microseconds of work).
-    async fn save(
+    pub(super) async fn save(
         group: CellId,
         meta: &SnapshotMeta,
         frozen: &dyn Frozen,
@@ -343,7 +343,35 @@ mod tests {
     use std::sync::OnceLock;
 
     use super::*;
-    use crate::disk::{Faults, MemDisk};
+    use crate::{
+        cell_set::{CellSet, Split, Steps},
+        consensus::{Shared, Watched, Watcher},
+        disk::{Faults, MemDisk},
+        ids::NodeId,
+        machine::Stamp,
+        replica::tests::{Counter, cell},
+    };
+
+    impl Watcher<Counter> for () {
+        fn applied(&self, _: LogPosition, _: Steps<Counter>, _: Option<Stamp>) {}
+        fn split(&self) {}
+        fn restored(&self, _: LogPosition) {}
+        fn halted(&self, _: LogPosition, _: String) {}
+    }
+
+    #[tokio::test]
+    async fn a_group_takes_no_snapshot_while_its_log_is_the_only_copy_of_a_split() {
+        let disk = MemDisk::new(1);
+        let snapshots = SnapshotStore::open(Arc::new(disk.boot()), "snapshots").await.unwrap();
+        let archive = Archive::open(Arc::new(disk.boot())).await.unwrap();
+        let (shared, own) = (Arc::new(Shared::new(CellSet::new([cell(0), cell(1)]))), RaftId::new(NodeId(1), 0));
+        let replica = Arc::new(Watched::new((CellId(0), own), shared.clone(), Arc::new(())));
+        let mut applier = Applier::new(CellId(0), replica, (snapshots, archive));
+        shared.write(|cells| cells.split(Split { cells: [CellId(1)].into(), voters: [own].into(), term: 1, index: 5 }));
+        assert!(applier.try_create_snapshot_builder(false).await.is_none());
+        shared.write(|cells| cells.complete_split(CellId(1)));
+        assert!(applier.try_create_snapshot_builder(false).await.is_some());
+    }
 
     /// A replica that only records which snapshot it installed.
     #[derive(Default)]

@@ -26,7 +26,7 @@ use openraft::{
 use tokio::sync::oneshot;
 
 use super::{
-    codec,
+    LogPosition, codec,
     types::{LogId, RaftEntry, RaftVote, Types},
 };
 use crate::{
@@ -154,6 +154,10 @@ impl GroupLog {
     /// Runs a closure on the entries under the lock.
     pub(super) fn with_entries<T>(&self, f: impl FnOnce(&VecDeque<RaftEntry>) -> T) -> T {
         f(&self.mem().entries)
+    }
+
+    pub(super) fn purged(&self) -> Option<LogPosition> {
+        self.mem().purged.map(LogPosition::from)
     }
 
     /// Upper bound on the bytes that this group's entries take in the write-ahead log.

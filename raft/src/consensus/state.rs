@@ -89,6 +89,12 @@ impl<M: Machine> Shared<M> {
         f(&self.lock().cells)
     }
 
+    /// Also passes the last applied entry. `None` if the replica has halted, and its state may be partly updated.
+    pub fn read_applied<R>(&self, f: impl FnOnce(&CellSet<M>, LogPosition) -> R) -> Option<R> {
+        let state = self.lock();
+        (!state.halted).then(|| f(&state.cells, state.applied.map(LogPosition::from).unwrap_or_default()))
+    }
+
     /// For local bookkeeping only: replicated state changes by entries.
     pub fn write(&self, f: impl FnOnce(&mut CellSet<M>)) {
         f(&mut self.lock().cells);

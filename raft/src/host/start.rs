@@ -91,6 +91,7 @@ impl<M: Machine> Host<M> {
             snapshots,
             archive,
             fetch_latencies: volumes::FetchLatencies::default(),
+            exports: Default::default(),
             local: RwLock::default(),
             permanent: OnceLock::new(),
             changes: watch::Sender::new(()),
@@ -247,7 +248,7 @@ impl<M: Machine> Host<M> {
     }
 }
 
-fn wal_config(config: &HostConfig) -> WalConfig {
+pub(super) fn wal_config(config: &HostConfig) -> WalConfig {
     WalConfig {
         dir: config.log_dir.clone(),
         segment_bytes: config.segment_bytes,

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use super::*;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-struct Counter {
+pub(crate) struct Counter {
     cell: u16,
     sum: u64,
     seen: Vec<u64>,
@@ -70,7 +70,7 @@ impl Machine for Counter {
     }
 }
 
-fn cell(n: u16) -> Replica<Counter> {
+pub(crate) fn cell(n: u16) -> Replica<Counter> {
     Replica::new(CellId(n), Counter { cell: n, ..Counter::default() })
 }
 

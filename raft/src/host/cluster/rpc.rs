@@ -104,6 +104,10 @@ impl<M: Machine> Cluster<M> {
         if self.host.topology().version == 0 {
             return None;
         }
+        self.ask_any_peer(node, request, timeout).await
+    }
+
+    async fn ask_any_peer(&self, node: NodeId, request: &Request, timeout: Duration) -> Option<Response> {
         let body = plain::write(request, Vec::new());
         let call = self.host.mesh.call(node, Kind::Cluster, CellId::META.0, |to| to.extend_from_slice(&body));
         plain::read(&timer::timeout(timeout, call).await.ok()?.ok()?).ok()
@@ -124,6 +128,18 @@ impl<M: Machine> Cluster<M> {
         let Response::Topology(newer) = self.ask_meta_leader(&request).await? else { return None };
         newer.into_iter().for_each(|topology| self.host.adopt(topology));
         Some(self.host.topology())
+    }
+
+    /// Asks one node for its report, even before a topology is stored. A peer that predates topologies then drops a
+    /// frame, so this is for a cluster that is believed to be empty.
+    pub async fn report_of(&self, node: NodeId) -> Option<NodeReport> {
+        if node == self.host.world.node {
+            return Some(self.report());
+        }
+        match self.ask_any_peer(node, &Request::Poll(None), self.poll_timeout()).await? {
+            Response::Report(report) => Some(report),
+            _ => None,
+        }
     }
 
     /// The reports of those nodes that answer in time.

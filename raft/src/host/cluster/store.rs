@@ -11,12 +11,11 @@ use crate::{
     host::{Group, HostError},
     ids::CellId,
     machine::Machine,
-    meta::{MetaCommand, MetaOr, MetaVerdict, WithMeta},
+    meta::{MetaCommand, MetaOr, MetaVerdict, TOPOLOGY_SPACE as SPACE, WithMeta},
     seam::Disk,
     topology::Topology,
 };
 
-const SPACE: &str = "cluster";
 const KEY: &[u8] = b"topology";
 const FILE: &str = "topology";
 

@@ -6,7 +6,8 @@ use tokio::sync::oneshot;
 
 use super::RaftGroup;
 use crate::{
-    consensus::Engine,
+    cell_set::CellSet,
+    consensus::{Engine, LogPosition},
     host::{error::ReadError, status::CellStatus},
     ids::{CellId, RaftId},
     machine::Machine,
@@ -89,6 +90,11 @@ impl<M: Machine> RaftGroup<M> {
     /// The index of the last applied entry.
     pub fn applied(&self) -> u64 {
         self.shared.applied().index
+    }
+
+    /// Reads the cells and the last applied entry together. `None` if the replica has halted.
+    pub fn read_applied<R>(&self, read: impl FnOnce(&CellSet<M>, LogPosition) -> R) -> Option<R> {
+        self.shared.read_applied(read)
     }
 
     pub fn status(&self, cell: CellId) -> CellStatus {
