@@ -401,6 +401,11 @@ impl Request {
         Some(OrderKey { account, market: spec.delayed_in()?, reference: spec.reference?.clone(), index: 0 })
     }
 
+    /// Whether the request moves money in a way that a second exchange could repeat or contradict.
+    pub(crate) fn pays_out(&self) -> bool {
+        matches!(self, Self::Withdraw { .. } | Self::Settle { .. } | Self::Resettle { .. } | Self::Finalise { .. })
+    }
+
     /// Whether the request changes nothing, so that its outcome is never unknown.
     pub fn is_read(&self) -> bool {
         self.spec().kind == Kind::Read
@@ -494,6 +499,10 @@ pub enum ApiError {
         "The disk of the node that holds this is full: make room there, and bet again; reads and cancels still work."
     )]
     DiskFull { retry_after_ms: u64 },
+    /// The exchange was restored from a backup, and pays nothing out until the operator resumes it. As with `Busy`,
+    /// this call has no effect.
+    #[error("The exchange was restored from a backup; withdrawals and settlement wait until the operator resumes it.")]
+    Held,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 use super::{ApiError, Response};
 use crate::domain::types::{OrderView, Persistence, Refusal};
 
-/// Shows `MARKET_ON_CLOSE` as `LAPSE`, and a newer refusal as `WRONG_STATE`.
+/// Shows `MARKET_ON_CLOSE` as `LAPSE`, a newer refusal as `WRONG_STATE`, and `Held` as `Unavailable`.
 ///
 /// # Errors
 /// The error of `answer`.
@@ -18,6 +18,7 @@ pub fn for_first_release(mut answer: Result<Response, ApiError>) -> Result<Respo
             reports.iter_mut().filter_map(|report| report.outcome.as_mut().err()).for_each(rewrite_refusal);
         }
         Err(ApiError::Refused(refusal)) => rewrite_refusal(refusal),
+        Err(error @ ApiError::Held) => *error = ApiError::Unavailable,
         _ => {}
     }
     answer

@@ -8,6 +8,7 @@
 //! - Stored verdicts and their eviction: `dedup`, `refusals`.
 //! - The record of all changes: `journal`.
 //! - Reads: [`views`], `audit`, `snapshot`.
+//! - After a restore: `recovery`.
 //! - Memory access: `markets`, `prefetch`.
 
 mod accounts;
@@ -30,6 +31,7 @@ mod markets;
 mod order_details;
 mod orders;
 mod prefetch;
+mod recovery;
 mod refusals;
 mod settle;
 mod snapshot;
@@ -61,6 +63,7 @@ use self::{
 pub use self::{
     archive::Orders,
     heartbeat::{MAX_HEARTBEAT_MS, MIN_HEARTBEAT_MS},
+    recovery::Recovered,
 };
 use super::{
     buckets::Buckets,
@@ -155,7 +158,7 @@ struct Head {
     cells: Cells,
     /// Accounts that one settlement step pays.
     accounts_per_step: u32,
-    /// Number of markets and of orders ever created, from which new ids are derived.
+    /// The numbers of the last market and the last order, from which new ids are derived.
     markets: u64,
     orders: u64,
     /// The markets of each event, in the order of their creation.

@@ -17,7 +17,7 @@ use super::{
     leader::{self, Leaders},
     limits::Limits,
     query::{Queries, fan_out::FanOut, funds::await_credits},
-    replica::{ExchangeMachine, LocalCells},
+    replica::{ExchangeMachine, LocalCells, hold::Hold},
     router::{
         Router,
         call::{LocalHandler, route},
@@ -127,6 +127,9 @@ impl Exchange {
     async fn dispatch(&self, call: &Call) -> Result<(Response, Details), ApiError> {
         permitted(call.principal, &call.request)?;
         call.request.validate()?;
+        if call.request.pays_out() && self.hold().is_some() {
+            return Err(ApiError::Held);
+        }
         let fan_out = FanOut { router: &self.router, local: self, call };
         let response = match call.request {
             Request::ListMarkets => Box::pin(fan_out.markets()).await?,
@@ -339,6 +342,19 @@ impl Exchange {
         self.auth.change_meta(command).await
     }
 
+    /// Set while a restored exchange waits for [`resume`](Self::resume), according to this node's replica.
+    pub fn hold(&self) -> Option<Hold> {
+        Hold::read(&self.router.host)
+    }
+
+    /// Ends the hold. The caller must know that the cluster which was backed up has stopped for good.
+    ///
+    /// # Errors
+    /// As for [`Self::change_meta`].
+    pub async fn resume(&self) -> Result<(), ApiError> {
+        self.auth.change_meta(Hold::end()).await.map(drop)
+    }
+
     /// Whether this node's replica of the meta cell is current. Until then, an unknown token may be valid.
     pub fn knows_tokens(&self) -> bool {
         self.auth.knows_tokens()
@@ -375,6 +391,14 @@ impl Exchange {
         } else {
             Err("no majority has confirmed lately which tokens are good".into())
         }
+    }
+
+    /// Whether every replica that belongs here votes and is current, so that another node may be stopped.
+    ///
+    /// # Errors
+    /// A message that names a group for which this does not hold.
+    pub fn caught_up(&self) -> Result<(), String> {
+        self.router.host.lagging_group().map_or(Ok(()), |group| Err(format!("the replica of {group} is catching up")))
     }
 
     /// Whether a cell of a new cluster still has to be raised to its founding format.

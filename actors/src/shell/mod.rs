@@ -5,7 +5,7 @@
 //! | Modules | Job |
 //! |---|---|
 //! | [`exchange`] | Start-up, and dispatch of client and peer requests. Start here. |
-//! | [`attach`] | Sets up the components' state for each local replica |
+//! | [`attach`], [`recovery`] | Set up the components' state for each local replica, and a restored cluster's |
 //! | [`auth`], [`query`], [`audit`], [`feed`], [`journal`], [`status`] | Tokens, reads, audits, streams, health |
 //! | [`leader`] | Executes writes: admission control, market and wallet actors, their supervisor |
 //! | [`router`] | Finds a cell's leader and retries until the deadline; the peer RPC types |
@@ -25,6 +25,7 @@ mod journal;
 mod leader;
 mod limits;
 mod query;
+pub mod recovery;
 mod replica;
 mod router;
 mod status;
@@ -33,4 +34,5 @@ pub use auth::rights::{is_harmless, permitted};
 pub use exchange::Exchange;
 pub use feed::subscription::{FeedEvent, MarketFeed};
 pub use limits::Limits;
+pub use replica::hold::Hold;
 pub use status::gauges::{CellGauge, LatencyView, Load};

@@ -1,5 +1,6 @@
 //! This node's replica of one cell: reads, proposals and the effects of applied entries.
 
+pub mod hold;
 pub mod metrics;
 
 use std::{

@@ -420,6 +420,7 @@ fn error_encoding_is_stable() {
             "unavailable": ApiError::Unavailable => ApiError::Unavailable,
             "unknown": ApiError::Unknown => ApiError::Unknown,
             "disk full": ApiError::DiskFull { .. } => ApiError::DiskFull { retry_after_ms: 1_000 },
+            "held": ApiError::Held => ApiError::Held,
         });
     });
 }

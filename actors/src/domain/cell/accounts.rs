@@ -172,6 +172,14 @@ impl Cell {
     }
 }
 
+pub(super) fn deposit_content(amount: Minor) -> u64 {
+    content(&Call::Deposit(amount))
+}
+
+pub(super) fn withdrawal_content(amount: Minor) -> u64 {
+    content(&Call::Withdraw(amount))
+}
+
 /// Validates the amount of a deposit or withdrawal.
 fn check_amount(amount: Minor) -> Result<(), Refusal> {
     if amount.is_positive() && amount <= Minor::MAX_AMOUNT { Ok(()) } else { Err(Refusal::InvalidAmount) }

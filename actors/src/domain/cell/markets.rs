@@ -1,5 +1,5 @@
 //! A cell's markets, in a vector. Ids are sequential and markets are never removed, so an id gives the index. Each bet
-//! looks its market up many times.
+//! looks its market up many times. A restore leaves a gap in the ids.
 
 use std::collections::BTreeSet;
 
@@ -9,6 +9,8 @@ use crate::domain::{paging::above, types::MarketId};
 #[derive(Clone, Debug, Default)]
 pub(super) struct Markets {
     slots: Vec<MarketSlot>,
+    /// The number and the index of each market that follows a gap, ascending.
+    runs: Vec<(u64, usize)>,
     /// The markets that are not final, so that searches do not slow down with history.
     live: BTreeSet<MarketId>,
     /// The markets in [`FilingState::Filing`].
@@ -16,14 +18,16 @@ pub(super) struct Markets {
 }
 
 impl Markets {
-    /// The index that the id has in its own cell.
-    fn index_of(id: MarketId) -> Option<usize> {
-        id.number()?.checked_sub(1).and_then(|index| usize::try_from(index).ok())
+    /// The index that the id has in its own cell. An id in a gap gives that of another market.
+    fn index_of(&self, id: MarketId) -> Option<usize> {
+        let number = id.number()?;
+        let (first, index) = self.runs.iter().rfind(|(first, _)| *first <= number).copied().unwrap_or((1, 0));
+        index.checked_add(usize::try_from(number.checked_sub(first)?).ok()?)
     }
 
     /// The slot at the id's index, without checking that the id belongs to this cell.
     pub fn slot_at(&self, id: MarketId) -> Option<&MarketSlot> {
-        self.slots.get(Self::index_of(id)?)
+        self.slots.get(self.index_of(id)?)
     }
 
     pub fn get(&self, id: &MarketId) -> Option<&MarketSlot> {
@@ -31,19 +35,27 @@ impl Markets {
     }
 
     pub fn get_mut(&mut self, id: &MarketId) -> Option<&mut MarketSlot> {
-        self.slots.get_mut(Self::index_of(*id)?).filter(|slot| slot.market.id() == *id)
+        let index = self.index_of(*id)?;
+        self.slots.get_mut(index).filter(|slot| slot.market.id() == *id)
     }
 
-    /// Appends the market if it has the next id, and returns whether it did.
+    /// Appends the market if it has a higher number than all others, and returns whether it did.
     #[must_use]
     pub fn push(&mut self, slot: MarketSlot) -> bool {
-        let next = Self::index_of(slot.market.id()) == Some(self.slots.len());
+        let (number, last) = (slot.market.id().number().unwrap_or(0), self.last_number());
+        let next = number > last;
         if next {
+            self.runs.extend((number > last + 1).then_some((number, self.slots.len())));
             self.live.extend((!slot.market.finalised()).then(|| slot.market.id()));
             self.to_file.extend(matches!(slot.filing, FilingState::Filing(_)).then(|| slot.market.id()));
             self.slots.push(slot);
         }
         next
+    }
+
+    /// 0 if there is no market.
+    pub fn last_number(&self) -> u64 {
+        self.slots.last().and_then(|slot| slot.market.id().number()).unwrap_or(0)
     }
 
     pub fn len(&self) -> usize {

@@ -79,6 +79,11 @@ impl Cell {
         self.markets.get(&market).map(|slot| &*slot.market)
     }
 
+    /// The [number](MarketId::number) of the newest market, or 0.
+    pub(crate) fn last_market_number(&self) -> u64 {
+        self.markets.last_number()
+    }
+
     pub fn market_ids(&self) -> impl ExactSizeIterator<Item = MarketId> + '_ {
         self.markets.iter().map(|slot| slot.market.id())
     }

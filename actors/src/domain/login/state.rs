@@ -84,6 +84,27 @@ impl Logins {
         LoginView { user, profile, keys, sessions, locked_until }
     }
 
+    /// Ends all sessions, and removes the passwords and keys that a `later` state no longer has. Nothing is taken over
+    /// from that state, since the restore may be meant to undo an intruder's changes. Returns the accounts that lose
+    /// their password.
+    pub(in crate::domain) fn revoke_as_in(&mut self, later: Option<&Self>) -> Vec<AccountId> {
+        let mut without_password = Vec::new();
+        for account in self.accounts.iter().map(|(account, _)| *account).collect::<Vec<_>>() {
+            let login = self.login(account);
+            if let Some(later) = later.and_then(|later| later.accounts.get(&account)) {
+                login.keys.retain(|key| later.keys.contains(key));
+                login.last_key = login.last_key.max(later.last_key);
+                let kept = later.password.as_ref().map(|password| password.hash);
+                without_password
+                    .extend(login.password.take_if(|password| Some(password.hash) != kept).map(|_| account));
+            }
+            if let Some(password) = &mut login.password {
+                (password.sessions, password.attempts) = Default::default();
+            }
+        }
+        without_password
+    }
+
     fn login(&mut self, account: AccountId) -> &mut Login {
         if self.accounts.get(&account).is_none() {
             self.accounts.insert(account, Login::default());

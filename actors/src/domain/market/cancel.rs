@@ -54,6 +54,12 @@ impl Market {
         cancelled
     }
 
+    /// The accounts that have unmatched orders, with the number of those.
+    pub(crate) fn accounts_with_unmatched(&self) -> Vec<(AccountId, u64)> {
+        let count = |id| Some((id, self.account(id)?.resting.iter().count() as u64));
+        self.accounts().filter_map(count).filter(|(_, orders)| *orders > 0).collect()
+    }
+
     /// Sets whether the order lapses when the market turns in-play. It keeps its queue position.
     ///
     /// # Errors

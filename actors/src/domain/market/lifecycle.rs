@@ -81,6 +81,12 @@ impl Market {
         Ok(())
     }
 
+    /// Moves the feed sequence and the version `margin` beyond those of this market and of its `later` state.
+    pub(crate) fn skip_sequences(&mut self, later: Option<&Market>, margin: u64) {
+        self.sequence = later.map_or(0, |later| later.sequence).max(self.sequence) + margin;
+        self.extension.version = later.map_or(0, |later| later.extension.version).max(self.extension.version) + margin;
+    }
+
     pub(super) fn enter_play(&mut self, out: &mut Changes) {
         self.in_play = true;
         self.epoch += 1;

@@ -37,7 +37,7 @@ use crate::{
 };
 
 /// Namespace of the meta cell's records that map a token's hash to a [`Principal`].
-const TOKENS: &str = "token";
+pub const TOKENS: &str = "token";
 
 pub struct Auth {
     router: Arc<Router>,

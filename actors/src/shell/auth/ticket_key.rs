@@ -8,7 +8,7 @@ use crate::{
     shell::router::{RETRY_PAUSE, Router},
 };
 
-const SPACE: &str = "key";
+pub const SPACE: &str = "key";
 const NAME: &[u8] = b"ticket";
 
 pub fn read(router: &Router) -> Option<[u8; 32]> {

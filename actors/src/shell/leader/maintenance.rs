@@ -11,7 +11,7 @@ use stakehold_raft::{Machine, meta::MetaOr, reached, timer};
 use super::cell::CellLeader;
 use crate::{
     domain::{cell::Cell, command::Command, types::MarketId},
-    shell::replica::{CellReplica, ExchangeHost, RaftProposal},
+    shell::replica::{CellReplica, ExchangeHost, RaftProposal, hold::Hold},
 };
 
 const FINALISE_EVERY_TICKS: u64 = 10;
@@ -31,7 +31,9 @@ pub async fn run(leader: Arc<CellLeader>, host: Weak<ExchangeHost>) {
             let Some(host) = host.upgrade() else { return };
             // The host's time is checked against its peers, so a clock that jumps a month ahead makes nothing final.
             let now = host.now_ms();
-            if let Some(before) = leader.limits.final_after_ms.and_then(|after| now.checked_sub(after)) {
+            if let Some(before) = leader.limits.final_after_ms.and_then(|after| now.checked_sub(after))
+                && !Hold::may_apply(&host)
+            {
                 finalise_settled(replica, before);
             }
             if let Some(before) = leader.limits.journal_keep_ms.and_then(|keep| now.checked_sub(keep)) {

@@ -32,7 +32,7 @@ struct Term {
     number: u64,
     /// Monotonic clock.
     began_ms: u64,
-    /// Number of markets in the cell when this term began.
+    /// The number of the cell's newest market when this term began.
     markets: u64,
 }
 
@@ -60,7 +60,7 @@ impl Orphans {
     }
 
     pub fn leadership_changed(&self, Leadership { leading, term: number }: Leadership) {
-        let markets = self.replica.read(|cell| cell.market_ids().len() as u64);
+        let markets = self.replica.read(|cell| cell.last_market_number());
         *lock(&self.term) = leading.then(|| Term { number, began_ms: self.replica.monotonic_ms(), markets });
     }
 

@@ -120,7 +120,11 @@ impl Stats {
 /// Whether the cluster is at fault, and not the request.
 fn is_failure(error: &ApiError) -> bool {
     match error {
-        ApiError::Busy { .. } | ApiError::Unavailable | ApiError::Unknown | ApiError::DiskFull { .. } => true,
+        ApiError::Busy { .. }
+        | ApiError::Unavailable
+        | ApiError::Unknown
+        | ApiError::DiskFull { .. }
+        | ApiError::Held => true,
         ApiError::Refused(_) | ApiError::Invalid(_) | ApiError::Forbidden => false,
     }
 }

@@ -1,0 +1,81 @@
+//! Prepares a cell that was restored from a backup. Clients have seen more than the cell has, so nothing in it may act
+//! on its old state, and no id or sequence may be used a second time.
+//!
+//! These methods run outside the log, on the one copy from which all replicas start.
+
+use std::sync::Arc;
+
+use stakehold_raft::{Out, machine::Stamp};
+
+use super::{
+    Cell,
+    accounts::{deposit_content, withdrawal_content},
+};
+use crate::domain::{
+    content::ANY_CONTENT,
+    format,
+    references::{Key, Known, Stored},
+    types::{AccountId, MarketId, MarketStatus, Minor, Reference},
+};
+
+/// The margins by which numbers jump beyond the newest that the backup has, for what was never shipped. Order numbers
+/// have 40 bits, which leaves room for about a thousand restores.
+const ORDERS_JUMP: u64 = 1_000_000_000;
+const MARKETS_JUMP: u64 = 10_000;
+const SEQUENCE_JUMP: u64 = 1_000_000_000;
+
+/// What [`Cell::recover`] has changed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Recovered {
+    pub suspended: Vec<MarketId>,
+    pub orders_cancelled: u64,
+    /// The accounts whose password was changed or removed after the cut. They now have none.
+    pub passwords_removed: Vec<AccountId>,
+}
+
+impl Cell {
+    /// Raises the format, lets all numbers jump, suspends the open markets, cancels all unmatched orders, and ends the
+    /// sessions. `latest` is the newest known state of this cell; credentials that it has revoked are revoked here.
+    pub fn recover(&mut self, stamp: Stamp, latest: Option<&Cell>, out: &mut Out<Self>) -> Recovered {
+        self.with_context(stamp, out, |cell, _| cell.raise(format::NEWEST, stamp));
+        self.head.orders = latest.map_or(0, |cell| cell.head.orders).max(self.head.orders) + ORDERS_JUMP;
+        self.head.markets = latest.map_or(0, |cell| cell.head.markets).max(self.head.markets) + MARKETS_JUMP;
+        let passwords_removed = self.logins.revoke_as_in(latest.map(|cell| &cell.logins));
+        let mut recovered = Recovered { passwords_removed, ..Recovered::default() };
+        for id in self.markets.live_after(None).collect::<Vec<_>>() {
+            let slot = self.markets.get_mut(&id).expect("it was listed");
+            Arc::make_mut(&mut slot.market).skip_sequences(latest.and_then(|cell| cell.market(id)), SEQUENCE_JUMP);
+            let (status, accounts) = (slot.market.status(), slot.market.accounts_with_unmatched());
+            if matches!(status, MarketStatus::Open | MarketStatus::Suspended) {
+                // On a suspended market, this keeps a running reconciliation from reopening it.
+                self.with_context(stamp, out, |cell, ctx| cell.suspend(ctx, id)).expect("the market can be suspended");
+            }
+            recovered.suspended.extend((status == MarketStatus::Open).then_some(id));
+            for (account, orders) in accounts.into_iter().filter(|_| status != MarketStatus::Closed) {
+                self.with_context(stamp, out, |cell, ctx| cell.cancel_all_here(ctx, account, id));
+                recovered.orders_cancelled += orders;
+            }
+        }
+        recovered
+    }
+
+    /// Whether this cell has paid that withdrawal, so that a later command for it was a retry.
+    pub fn has_withdrawn(&self, account: AccountId, amount: Minor, reference: &Reference) -> bool {
+        self.has_receipt(account, reference, withdrawal_content(amount))
+    }
+
+    /// As [`has_withdrawn`](Self::has_withdrawn), for a deposit.
+    pub fn has_deposited(&self, account: AccountId, amount: Minor, reference: &Reference) -> bool {
+        self.has_receipt(account, reference, deposit_content(amount))
+    }
+
+    /// Whether the operator has used this reference for a market of this cell.
+    pub fn has_operator_call(&self, reference: &Reference) -> bool {
+        self.lookup_call(Key::operator(reference), ANY_CONTENT) != Known::New
+    }
+
+    fn has_receipt(&self, account: AccountId, reference: &Reference, content: u64) -> bool {
+        matches!(self.lookup_call(Key::wallet(account, reference), content), Known::Same(Stored::Wallet { .. }))
+    }
+}

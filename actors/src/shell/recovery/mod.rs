@@ -1,0 +1,95 @@
+//! Turns a restored cut into the first state of a new cluster.
+//!
+//! - [`prepare`] changes the cells, before any of their messages is delivered.
+//! - [`LaterActs`] collects what the operator must reconcile.
+//! - [`Hold`] keeps money from leaving until the operator has done so.
+
+mod later;
+
+use stakehold_raft::{
+    CellId, Machine, Out,
+    backup::Cut,
+    machine::Stamp,
+    meta::{Meta, MetaOr, WithMeta},
+    plain,
+};
+
+pub use self::later::{Act, LaterAct, LaterActs};
+use super::{
+    auth::{TOKENS, ticket_key},
+    replica::{ExchangeMachine, hold::Hold},
+};
+use crate::{
+    api::Principal,
+    domain::cell::{Cell, Recovered},
+};
+
+/// What [`prepare`] has changed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Prepared {
+    /// Of all cells.
+    pub cells: Recovered,
+    /// Accounts' tokens that were revoked after the cut.
+    pub tokens_revoked: u64,
+}
+
+/// [Recovers](Cell::recover) every cell, puts the exchange on hold, and then delivers all messages. The meta cell loses
+/// its members, the operator's tokens, the ticket key, and the records in the spaces `forget`.
+///
+/// `latest` is the newest state in the backup, if that is not the cut.
+///
+/// # Errors
+/// If the ledgers do not add up afterwards.
+pub fn prepare(
+    cut: &mut Cut<ExchangeMachine>,
+    latest: Option<&Cut<ExchangeMachine>>,
+    hold: &Hold,
+    now: Stamp,
+    forget: &[&str],
+) -> Result<Prepared, String> {
+    let mut prepared = Prepared::default();
+    cut.change(now, |id, stamp, machine, out| {
+        let latest = latest.and_then(|latest| latest.get(id)).map(|replica| replica.machine());
+        if let WithMeta::Cell(cell) = machine {
+            let done = out.within(|out| cell.recover(stamp, latest.map(WithMeta::cell), out));
+            prepared.cells.suspended.extend(done.suspended);
+            prepared.cells.orders_cancelled += done.orders_cancelled;
+            prepared.cells.passwords_removed.extend(done.passwords_removed);
+            return;
+        }
+        let (meta, revoked) = without_revoked(machine.meta(), latest.map(WithMeta::meta), forget);
+        prepared.tokens_revoked = revoked;
+        *machine = WithMeta::Meta(meta);
+        machine.apply(stamp, MetaOr::Meta(hold.begin()), &mut Out::new([].into()));
+    });
+    audit(cut).map(|()| prepared)
+}
+
+/// Also returns the number of tokens that `latest` has revoked.
+fn without_revoked(meta: &Meta, latest: Option<&Meta>, forget: &[&str]) -> (Meta, u64) {
+    let is_accounts = |value: &[u8]| matches!(plain::read(value), Ok(Principal::Account(_)));
+    let is_revoked = |key: &[u8]| latest.is_some_and(|latest| latest.record(TOKENS, key).is_none());
+    let revoked = meta.records(TOKENS).filter(|(key, record)| is_accounts(&record.value) && is_revoked(key)).count();
+    let meta = meta.for_new_cluster(|space, key, record| match space {
+        TOKENS => is_accounts(&record.value) && !is_revoked(key),
+        _ => space != ticket_key::SPACE && !forget.contains(&space),
+    });
+    (meta, revoked as u64)
+}
+
+/// Delivers all messages, and checks that money is conserved (invariant I1).
+///
+/// # Errors
+/// Names the sum that is not zero.
+pub fn audit(cut: &mut Cut<ExchangeMachine>) -> Result<(), String> {
+    cut.drain()?;
+    let cells = || cut.iter().filter(|replica| replica.id() != CellId::META).map(|replica| replica.machine().cell());
+    if let Some(cell) = cells().find(|cell| cell.totals().sum() != 0) {
+        return Err(format!("I1: the books of {} add up to {}", cell.id(), cell.totals().sum()));
+    }
+    match cells().map(Cell::totals).map(|totals| totals.transit).sum::<i128>() {
+        0 => Ok(()),
+        transit => Err(format!("I1: {transit} is in transit, and no message carries it")),
+    }
+}
