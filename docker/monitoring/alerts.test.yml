@@ -49,3 +49,16 @@ tests:
           - {labels: '{alertname="NodeAbsent",member="n2"}', value: 1}
           - {labels: '{alertname="ZoneHoldsMajority"}', value: 1}
       - {expr: *alerts, eval_time: 55m, exp_samples: [*not_ready]}
+  - name: a restored cluster is resumed, has no backup at first, and then one that stalls while n2 is cut off
+    interval: 1m
+    input_series:
+      - {series: 'stakehold_leader{instance="n1",cell="c0"}', values: 1x100}
+      - {series: 'stakehold_ready{instance="n1"}', values: 1x100}
+      - {series: 'stakehold_restore_held{instance="n1"}', values: 1x39 0x60}
+      - {series: 'stakehold_backup_age_seconds{instance="n1"}', values: _x70 1x19 1+60x10}
+      - {series: 'stakehold_backup_age_seconds{instance="n2"}', values: _x70 1+60x30}
+    promql_expr_test:
+      - {expr: *alerts, eval_time: 35m, exp_samples: [{labels: '{alertname="RestoreNotResumed"}', value: 1}]}
+      - {expr: *alerts, eval_time: 65m, exp_samples: [{labels: '{alertname="NoBackup"}', value: 1}]}
+      - {expr: *alerts, eval_time: 85m, exp_samples: []}
+      - {expr: *alerts, eval_time: 93m, exp_samples: [{labels: '{alertname="BackupIsStale"}', value: 1}]}

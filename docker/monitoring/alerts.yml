@@ -83,3 +83,21 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} Raft groups would stop with one zone or region. `stakehold ctl cluster moves` names them."
+      - alert: BackupIsStale
+        # The youngest, because a node that is cut off keeps an old point.
+        expr: min(stakehold_backup_age_seconds) > 60
+        labels: {severity: page}
+        annotations:
+          summary: "The last restorable point is {{ $value | humanizeDuration }} old. Check `stakehold backup run` and its store."
+      - alert: NoBackup
+        expr: count(stakehold_ready == 1) unless count(stakehold_backup_age_seconds)
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "No backup has reported a restorable point. Start `stakehold backup run`."
+      - alert: RestoreNotResumed
+        expr: min(stakehold_restore_held and on (instance) stakehold_ready == 1) > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The restored exchange pays nothing out. Reconcile it, and run `stakehold ctl cluster resume`."

@@ -15,7 +15,10 @@ use std::{
 };
 
 use serde_json::Value;
-use stakehold::{client::Client, tools::harness::Cluster};
+use stakehold::{
+    client::{Client, HttpClient},
+    tools::harness::Cluster,
+};
 use stakehold_actors::{api::Request, domain::types::AccountId};
 use tokio::time::timeout;
 
@@ -99,6 +102,9 @@ async fn metrics_of_a_node() -> String {
         let create = Request::CreateAccount { account, name: "Ada".into() };
         timeout(LIVENESS, client.call(create)).await.expect("it is answered").unwrap_or_else(|error| panic!("{error}"));
     }
+    // A node has no backup age until one is reported.
+    let (client, report) = (HttpClient::new(&target).unwrap(), r#"{"restorable_at": 1}"#.into());
+    client.exchange(hyper::Method::POST, "/v1/cluster/backup", report).await.unwrap();
     metrics::of(&target.http).await
 }
 

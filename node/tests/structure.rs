@@ -105,7 +105,7 @@ const LAYERS: &[Layers] = &[
         parent: "crate::shell",
         rows: &[
             &["exchange"],
-            &["attach"],
+            &["attach", "recovery"],
             &["auth", "query", "audit", "feed", "journal", "status"],
             &["leader"],
             &["router"],

@@ -4,9 +4,12 @@ import { request } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { count, messageOf, plural, word } from "../core/format.js";
 import { badge } from "../ui/parts.js";
+import { age } from "./backup.js";
 
 /** As in the alert `MoneyStuckBetweenCells`. */
 const STUCK_MS = 30000;
+/** As in the alert `BackupIsStale`. */
+const BACKUP_STALE_MS = 60000;
 const STATUS_TIMEOUT_MS = 4000;
 const NAMES_MAX = 6;
 export const LAG_MAX = 1000;
@@ -52,7 +55,7 @@ function names(cells) {
 }
 
 /** @param {Cluster} cluster */
-function troubles({ nodes, cells }) {
+function troubles({ nodes, cells, backup, hold }) {
   /** @type {Trouble[]} */
   const found = [];
   /** @param {Trouble["tone"]} tone @param {string} what @param {string} remedy @param {(c: ClusterCell) => any} test */
@@ -76,6 +79,14 @@ function troubles({ nodes, cells }) {
       "It catches up by itself. If the lag grows, check its disk and links.",
       (cell) => votes(node, cell)
         && cell.replicas.some((it) => it.node === node && !it.halted && committed(cell) - it.applied > LAG_MAX));
+  }
+  if (backup && backup.age_ms > BACKUP_STALE_MS) {
+    const remedy = "Check that stakehold backup run is running, and read its log.";
+    found.push({ tone: "warn", what: `The last restorable point is ${age(backup.age_ms)} old.`, remedy });
+  }
+  if (hold) {
+    const remedy = "Reconcile the payments, then resume on the overview.";
+    found.push({ tone: "warn", what: "Withdrawals and settlement are on hold after a restore.", remedy });
   }
   return found;
 }

@@ -6,6 +6,7 @@ import { count, money, plural, shortMoney } from "../core/format.js";
 import { chart } from "../ui/chart.js";
 import { card, chip, empty, heading, link, loading, notice, tiles } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
+import { backupInBrief } from "./backup.js";
 import { health, nodeBadge, readCluster } from "./health.js";
 
 const PERIODS_MINUTES = [1, 5, 15];
@@ -71,10 +72,12 @@ function nodesInBrief({ nodes, cells }) {
 /** @type {ConsoleScreen} */
 export function overviewScreen(root, signal) {
   let minutes = PERIODS_MINUTES[0];
-  const [periods, nodes] = [h("div", "row"), h("div", "", loading())];
+  const [periods, nodes, backup] = [h("div", "row"), h("div", "", loading()), h("div", "stack", loading())];
   const charts = CHARTS.map((spec) => activityChart(signal, spec));
   const status = resource(signal, readCluster, (cluster) => {
-    patch(nodes, typeof cluster === "string" ? empty("The status cannot be read.") : nodesInBrief(cluster));
+    const unknown = () => empty("The status cannot be read.");
+    patch(nodes, typeof cluster === "string" ? unknown() : nodesInBrief(cluster));
+    patch(backup, typeof cluster === "string" ? unknown() : backupInBrief(cluster, () => status.refresh()));
     return health(cluster);
   }, POLL_MS);
   const activity = resource(signal, () => get("/cluster/stats", { seconds: minutes * 60 }), (stats) => {
@@ -91,5 +94,6 @@ export function overviewScreen(root, signal) {
   showPeriods();
   root.append(heading("Overview", "", periods), status.element, activity.element,
     h("div", "dashboard",
-      charts.map(({ element }) => element), card("Nodes", nodes, link("All cells", "#/operator/nodes"))));
+      charts.map(({ element }) => element), card("Nodes", nodes, link("All cells", "#/operator/nodes")),
+      card("Backup", backup)));
 }

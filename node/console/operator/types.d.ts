@@ -25,6 +25,8 @@ interface Cluster {
   cluster: string;
   nodes: ClusterNode[];
   cells: ClusterCell[];
+  backup?: { restorable_at: number; age_ms: number };
+  hold?: { cluster: string; restored_to: number };
 }
 
 interface Activity {

@@ -18,14 +18,17 @@ use clap::{Parser, Subcommand};
 
 use self::commands::{
     autoscale::{self, AutoscaleArgs},
+    backup::{self, BackupCommand},
     bench::{self, BenchCommand},
     completions::{self, CompletionsArgs},
     ctl::{self, CtlLine},
     dev::{self, DevCommand},
     forecast::{self, ForecastCommand},
+    found::{self, FoundArgs},
     health::{self, HealthArgs},
     init::{self, InitCommand},
     replay::{self, ReplayArgs},
+    restore::{self, RestoreArgs},
     serve::{self, ServeArgs},
     sink::{self, SinkCommand},
 };
@@ -59,8 +62,13 @@ enum Command {
     Dev(DevCommand),
     Init(InitCommand),
     Serve(Box<ServeArgs>),
+    Found(FoundArgs),
     Ctl(Box<CtlLine>),
     Health(HealthArgs),
+    /// Back up a running cluster to a directory or to S3, and check or prune the backup.
+    #[command(subcommand)]
+    Backup(BackupCommand),
+    Restore(Box<RestoreArgs>),
     Replay(ReplayArgs),
     Bench(Box<BenchCommand>),
     /// Copy the event stream to another system.
@@ -91,6 +99,9 @@ pub fn run() -> ExitCode {
         Command::Serve(args) => serve::run(&args),
         Command::Ctl(line) => return on_runtime(ctl::run(line.0, &SystemEntropy)),
         Command::Health(args) => on_runtime(health::run(&args)),
+        Command::Found(args) => on_runtime(found::run(args)),
+        Command::Backup(command) => on_runtime(backup::run(command)),
+        Command::Restore(args) => on_runtime(restore::run(*args)),
         Command::Replay(args) => on_runtime(replay::run(&args)),
         Command::Bench(command) => on_runtime(bench::run_command(&command)),
         Command::Sink(command) => on_runtime(sink::run(&command)),

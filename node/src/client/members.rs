@@ -93,6 +93,23 @@ impl MemberClient {
         self.post("/settings", settings).await
     }
 
+    pub async fn report_backup(&self, restorable_at: u64) -> Result<(), ClientError> {
+        self.post::<json::Empty>("/backup", &json::backup::BackupReport { restorable_at }).await.map(drop)
+    }
+
+    /// A client with the first target's credentials, for the address of a member.
+    pub fn client_for(&self, url: &str) -> Result<HttpClient, ClientError> {
+        let source = self.nodes().all[0].0.clone();
+        if !may_follow(&source.http, url) {
+            return Err(ClientError::Setup(format!(
+                "The cluster lists a node at {url:?}, to which the token for {} may not go; name a node by the \
+                 address that `ctl nodes list` shows.",
+                source.http
+            )));
+        }
+        HttpClient::new(&Target { http: url.into(), ..source })
+    }
+
     async fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize) -> Result<T, ClientError> {
         self.send(Method::POST, path, json::bytes(body).into()).await
     }

@@ -203,6 +203,13 @@ pub const KEYS: &[Key] = &[
         "Milliseconds that a stopping node allows for in-flight requests",
     ),
     key(
+        "drain_delay_ms",
+        Kind::Integer { min: 0, max: 600_000 },
+        "0",
+        "Milliseconds that a stopping node keeps serving while /readyz fails. Set it above the time that a load \
+         balancer takes to notice",
+    ),
+    key(
         "forecast.lead_s",
         Kind::Integer { min: 1, max: 21_600 },
         "1800",

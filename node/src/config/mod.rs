@@ -96,6 +96,8 @@ pub struct Config {
     /// Threads for client connections. `None` chooses by the number of cores.
     pub frontend_threads: Option<usize>,
     pub drain: Duration,
+    /// How long a stopping node keeps serving after it has stopped being ready.
+    pub drain_delay: Duration,
     pub forecast: forecast::Forecast,
     pub log: Log,
 }
@@ -176,6 +178,7 @@ struct Raw {
     journal_keep_days: u64,
     frontend_threads: String,
     drain_ms: u64,
+    drain_delay_ms: u64,
     forecast: forecast::Forecast,
     log: Log,
 }
@@ -341,6 +344,7 @@ impl Config {
             journal_keep_days: (raw.journal_keep_days > 0).then_some(raw.journal_keep_days),
             frontend_threads: raw.frontend_threads.parse().ok(),
             drain: Duration::from_millis(raw.drain_ms),
+            drain_delay: Duration::from_millis(raw.drain_delay_ms),
             forecast: raw.forecast,
             log: raw.log,
         })

@@ -1,6 +1,7 @@
 //! A fake backend for front-end tests. It records calls, returns plausible views and lets a test publish market deltas.
 //! It implements no exchange rules.
 
+pub mod backup;
 pub mod forecast;
 pub mod journal;
 pub mod members;

@@ -96,6 +96,11 @@ impl ClusterId {
         bytes[..16].copy_from_slice(&self.0.to_le_bytes());
         bytes
     }
+
+    /// The inverse of [`bytes`](Self::bytes), which ignores the padding.
+    pub(crate) fn from_bytes(bytes: [u8; 32]) -> Self {
+        Self(u128::from_le_bytes(*bytes.first_chunk().expect("32 bytes")))
+    }
 }
 
 /// Why a data directory cannot be used. A refused directory is left unchanged.
@@ -320,6 +325,20 @@ pub(crate) fn grant_permit_with(data: &Path, cluster: ClusterId, node: NodeId, g
     let record = Record { cluster, node, groups, founding: false, rejoining: false };
     let text = serde_json::to_vec_pretty(&Stored { format: format_for(groups), record: &record })?;
     files::create(&data.join(PERMIT), &text, files::SECRET)
+}
+
+/// Empties the directory of a stopped node that has received nothing, and grants it the permit. A crash leaves a
+/// directory that can only rejoin, as before.
+pub(crate) fn prepare_to_found(data: &Path, founding: &FoundingRecord, node: NodeId) -> io::Result<()> {
+    for directory in SUBDIRECTORIES.map(|name| data.join(name)) {
+        for name in files::list(&directory)?.unwrap_or_default() {
+            if directory.join(&name).is_file() {
+                files::remove(&directory.join(name))?;
+            }
+        }
+    }
+    ["topology", IDENTITY].into_iter().try_for_each(|name| files::remove(&data.join(name)))?;
+    grant_permit_with(data, founding.cluster, node, founding.groups)
 }
 
 /// Whether a directory holds the identity, the permit or the replicated data of any node.

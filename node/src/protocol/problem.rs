@@ -203,6 +203,7 @@ impl From<ApiError> for Problem {
             ApiError::DiskFull { retry_after_ms } => {
                 Self::new(StatusCode::INSUFFICIENT_STORAGE, "DISK_FULL", message).after(retry_after_ms)
             }
+            ApiError::Held => Self::new(StatusCode::SERVICE_UNAVAILABLE, "HELD", message),
         }
     }
 }
@@ -242,6 +243,7 @@ impl Problem {
             (503, "UNAVAILABLE") => Some(ApiError::Unavailable),
             (_, "OUTCOME_UNKNOWN") => Some(ApiError::Unknown),
             (_, "DISK_FULL") => Some(ApiError::DiskFull { retry_after_ms }),
+            (_, "HELD") => Some(ApiError::Held),
             (_, code) => serde_json::from_value(code.into()).ok().map(ApiError::Refused),
         }
     }

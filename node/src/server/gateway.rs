@@ -137,6 +137,10 @@ impl Backend for Gateway {
         self.0.ready()
     }
 
+    fn caught_up(&self) -> Result<(), String> {
+        self.0.caught_up()
+    }
+
     fn live(&self) -> bool {
         true
     }

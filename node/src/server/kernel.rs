@@ -116,7 +116,11 @@ impl Kernel {
     }
 }
 
-fn machines(cells: Cells, format: u16, cell: impl Fn(CellId, Cells) -> Cell) -> impl Fn(CellId) -> WithMeta<Cell> {
+pub(crate) fn machines(
+    cells: Cells,
+    format: u16,
+    cell: impl Fn(CellId, Cells) -> Cell,
+) -> impl Fn(CellId) -> WithMeta<Cell> {
     move |id| match id {
         CellId::META => WithMeta::Meta(Meta::default()),
         id => WithMeta::Cell(cell(id, cells).knowing(format)),

@@ -6,12 +6,17 @@
 //! - [`mesh`]: the QUIC transport between nodes.
 //! - [`admission`]: joins, and contact between members that the mesh does not connect.
 //! - [`forecast`]: records the load, and decides how many nodes the cluster needs.
+//! - [`backup`]: serves the shipper. [`seed`] writes a restored node's data.
+//! - [`founder`]: serves `stakehold found`.
 //! - [`logging`]: the process's log output.
 
 pub(crate) mod admission;
+pub(crate) mod backup;
 mod forecast;
+mod founder;
 pub mod gateway;
 pub mod kernel;
 pub mod logging;
 pub mod mesh;
 pub mod node;
+pub(crate) mod seed;

@@ -38,6 +38,8 @@ use crate::{
     },
     server::{
         admission::{self, Admission},
+        backup::Backup,
+        founder::NodeFounder,
         gateway::Gateway,
         kernel::{Kernel, Record},
         mesh::{Mesh, MeshConfig, MeshError},
@@ -94,6 +96,7 @@ pub struct Node {
     fate: mpsc::Receiver<String>,
     front: Vec<JoinHandle<()>>,
     threads: Threads,
+    permit_granted: CancellationToken,
 }
 
 impl std::fmt::Debug for Node {
@@ -194,8 +197,14 @@ impl Node {
         let membership = cluster::membership(&config, &cluster)?;
         api.membership.get_or_init(|| membership);
         super::forecast::start(&kernel, &api, config.forecast);
+        api.use_backup(Arc::new(Backup { kernel: kernel.clone(), clock: api.clock.clone() }));
+        let permit_granted = CancellationToken::new();
         if let Some(control) = control {
             api.node_control.get_or_init(|| control);
+        } else if founding.joined.is_none() {
+            let needs_permit = data.standing() == Standing::RejoinOnly;
+            let founder = NodeFounder::new(cluster, founding.base.clone(), needs_permit, permit_granted.clone());
+            api.founder.get_or_init(|| Box::new(founder));
         }
         tokio::spawn(stop.clone().run_until_cancelled_owned(warn_of_expiry(config.node, ends_ms, api.clock.clone())));
         let serving = api.clone();
@@ -212,7 +221,7 @@ impl Node {
         front.extend(exchange_ports.map(|ports| tokio::spawn(exchange_api::serve(ports, api, currency))));
         tokio::spawn(settle(kernel.clone(), data, founding.base));
         tokio::spawn(stop.clone().run_until_cancelled_owned(log_when_ready(config.node, kernel.exchange.clone())));
-        Ok(Self { config, kernel, mesh, http, stop, fate: reasons, front, threads })
+        Ok(Self { config, kernel, mesh, http, stop, fate: reasons, front, threads, permit_granted })
     }
 
     /// The bound HTTP address.
@@ -230,6 +239,11 @@ impl Node {
 
     pub fn exchange(&self) -> &Arc<Exchange> {
         &self.kernel.exchange
+    }
+
+    /// Is cancelled when `stakehold found` has granted this empty node a permit, which takes a restart.
+    pub(crate) fn permit_granted(&self) -> CancellationToken {
+        self.permit_granted.clone()
     }
 
     /// Runs until `leave` resolves or the node is removed, then drains. A fatal error stops the node without a drain.
@@ -257,7 +271,9 @@ impl Node {
     /// served by the new leaders, which this node's exit does not disturb.
     async fn drain(self) {
         tracing::info!(node = %self.config.node, "draining");
-        self.kernel.host.drain(self.config.drain).await;
+        // Readiness fails from now on, and a load balancer needs the delay to notice.
+        let delay = if self.permit_granted.is_cancelled() { Duration::ZERO } else { self.config.drain_delay };
+        tokio::join!(self.kernel.host.drain(self.config.drain), tokio::time::sleep(delay));
         self.stop.cancel();
         for task in self.front {
             // Front ends limit their own drain time; one that panicked has nothing left to finish.
@@ -303,7 +319,7 @@ async fn warn_of_expiry(node: NodeId, ends_ms: u64, clock: Arc<dyn Clock>) {
     }
 }
 
-fn host_config(config: &Config, founding: &FoundingRecord, found: bool) -> HostConfig {
+pub(super) fn host_config(config: &Config, founding: &FoundingRecord, found: bool) -> HostConfig {
     let mut host = HostConfig::new(founding.cells, []);
     host.members = founding.members.iter().map(|member| Member::from(member.id)).collect();
     host.groups = founding.groups;

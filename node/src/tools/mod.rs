@@ -3,6 +3,7 @@
 //! - [`mod@bench`]: the load generator.
 //! - [`autoscale`]: starts and decommissions local nodes as the forecast asks.
 //! - [`backtest`]: replays the forecast over recorded load, without a cluster.
+//! - [`backup`]: copies a cluster to a directory or to S3.
 //! - [`recording`]: reads and generates recorded market streams.
 //! - [`replay`]: plays recordings against a cluster and checks the books.
 //! - [`kafka`]: copies the event stream to a Kafka topic.
@@ -13,6 +14,7 @@
 
 pub(crate) mod autoscale;
 pub(crate) mod backtest;
+pub(crate) mod backup;
 pub mod bench;
 pub mod bots;
 pub(crate) mod demo;

@@ -37,12 +37,12 @@ async fn unsafe_joins_and_departures_are_refused() {
         (&token[..100], &[], "cut short"),
     ] {
         site.prepare(4, token, flags);
-        let refusal = site.refusal_of(4);
-        assert!(refusal.contains(expected), "{refusal}");
+        let (code, refusal) = site.refusal_of(4);
+        assert!(code == Some(1) && refusal.contains(expected), "{refusal}");
     }
     site.join(4, &token, &[]).await;
     site.prepare(5, &token, &[]);
-    assert!(site.refusal_of(5).contains("The join token is spent"));
+    assert!(site.refusal_of(5).1.contains("The join token is spent"));
 
     // As if the node had crashed before it wrote its last file.
     site.kill(4);
@@ -58,7 +58,8 @@ async fn unsafe_joins_and_departures_are_refused() {
     site.until_settled(1, 3).await;
     site.launch(4);
     eventually("the removed node stops", async || site.exit_of(4).is_some()).await;
-    assert!(site.refusal_of(4).contains("n4 was removed from the cluster"));
+    let (code, refusal) = site.refusal_of(4);
+    assert!(code == Some(3) && refusal.contains("n4 was removed from the cluster"), "{refusal}");
 }
 
 #[tokio::test]

@@ -15,7 +15,7 @@ use tokio::{
 use crate::site::Api;
 
 /// Each account sends two calls a second.
-const ACCOUNTS: u64 = 25;
+pub const ACCOUNTS: u64 = 25;
 const ORDERS_PER_CALL: u64 = 10;
 const MARKETS: u64 = 8;
 

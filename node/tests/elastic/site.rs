@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
     process::{Child, Command, ExitStatus, Output, Stdio},
     thread,
+    time::Duration,
 };
 
 use http_body_util::{BodyExt as _, Full};
@@ -16,20 +17,31 @@ use hyper_util::{
 };
 use serde_json::{Value, json};
 use stakehold::tools::harness::Ports;
-use tokio::sync::{Mutex, MutexGuard};
-
-use crate::eventually;
+use tokio::{
+    sync::{Mutex, MutexGuard},
+    time::{sleep, timeout},
+};
 
 pub const PROGRAM: &str = env!("CARGO_BIN_EXE_stakehold");
 
 /// Each test runs up to six nodes, so they take turns.
 pub static ONE_AT_A_TIME: Mutex<()> = Mutex::const_new(());
 
+/// Fails a test that would otherwise hang.
+pub async fn eventually(what: &str, mut holds: impl AsyncFnMut() -> bool) {
+    let wait = async {
+        while !holds().await {
+            sleep(Duration::from_millis(100)).await;
+        }
+    };
+    timeout(Duration::from_secs(240), wait).await.unwrap_or_else(|_| panic!("timed out: {what}"));
+}
+
 /// The operator's connection to one node.
 #[derive(Clone)]
 pub struct Api {
     pub url: String,
-    token: String,
+    pub token: String,
     client: Client<HttpConnector, Full<Bytes>>,
 }
 
@@ -89,23 +101,42 @@ impl Site {
 
     /// As [`Self::found`], with further arguments of `serve`.
     pub async fn found_with(nodes: u16, flags: &[&str]) -> Self {
-        let arguments = || flags.iter().map(|flag| flag.to_string()).collect();
+        let mut init = Command::new(PROGRAM);
+        init.args(["init", "--cells", "8"]);
+        let (mut site, _) = Self::write(init, nodes, flags).await;
+        site.start().await;
+        site
+    }
+
+    /// Has `init` or `restore` write the nodes' directories, and also returns its result. Starts nothing.
+    pub async fn write(mut command: Command, nodes: u16, flags: &[&str]) -> (Self, Value) {
         let turn = ONE_AT_A_TIME.lock().await;
         let (directory, ports) = (tempfile::tempdir().unwrap(), Ports::reserve().unwrap());
         let (first, count) = (ports.first().to_string(), nodes.to_string());
-        let mut init = Command::new(PROGRAM);
-        init.args(["init", "--json", "--cells", "8", "--nodes", &count, "--http-port", &first, "--quic-port", &first]);
-        let made: Value =
-            serde_json::from_slice(&init.arg("--dir").arg(directory.path()).output().unwrap().stdout).unwrap();
-        let process = |n: u16| Process { child: None, http: ports.address(n - 1).to_string(), arguments: arguments() };
+        command.args(["--json", "--nodes", &count, "--http-port", &first, "--quic-port", &first]);
+        // More nodes than reserved ports get a loopback address each.
+        let has_own_hosts = nodes > Ports::COUNT;
+        command.args(["--host", "127.0.0.{node}", "--same-ports"].into_iter().filter(|_| has_own_hosts));
+        let output = command.arg("--dir").arg(directory.path()).output().unwrap();
+        let made: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
+        let process = |n: u16| {
+            let http = made["nodes"][usize::from(n) - 1]["quic"].as_str().unwrap().to_owned();
+            let listen = ["--listen-http", &http, "--listen-quic", &http].into_iter().filter(|_| has_own_hosts);
+            let arguments = listen.chain(flags.iter().copied()).map(String::from).collect();
+            Process { child: None, http, arguments }
+        };
         let processes = (1..=nodes).map(|n| (n, process(n))).collect();
         let token = made["operator_token"].as_str().unwrap().to_owned();
-        let mut site = Self { processes, ports: vec![ports], token, directory, _turn: turn };
-        (1..=nodes).for_each(|node| site.launch(node));
-        for node in 1..=nodes {
-            site.until_ready(node).await;
+        (Self { processes, ports: vec![ports], token, directory, _turn: turn }, made)
+    }
+
+    /// Starts all nodes, and waits until they are ready.
+    pub async fn start(&mut self) {
+        let nodes: Vec<u16> = self.processes.keys().copied().collect();
+        nodes.iter().for_each(|node| self.launch(*node));
+        for node in nodes {
+            self.until_ready(node).await;
         }
-        site
     }
 
     pub fn path(&self, name: impl AsRef<Path>) -> PathBuf {
@@ -152,11 +183,10 @@ impl Site {
         self.processes.get_mut(&node).unwrap().child = Some(child);
     }
 
-    /// Starts a node that is expected to refuse, and returns its message.
-    pub fn refusal_of(&self, node: u16) -> String {
+    /// Starts a node that is expected to refuse, and returns its exit code and message.
+    pub fn refusal_of(&self, node: u16) -> (Option<i32>, String) {
         let Output { status, stderr, .. } = self.serve(node).output().unwrap();
-        assert_eq!(status.code(), Some(1));
-        String::from_utf8(stderr).unwrap()
+        (status.code(), String::from_utf8(stderr).unwrap())
     }
 
     pub async fn token(&self, via: u16, body: Value) -> String {

@@ -35,6 +35,9 @@ pub struct HealthArgs {
     /// Check liveness instead of readiness.
     #[arg(long)]
     live: bool,
+    /// Also require that all replicas on the node vote and are current, as before stopping another node.
+    #[arg(long, conflicts_with = "live")]
+    caught_up: bool,
 }
 
 /// Probes the node once.
@@ -50,7 +53,11 @@ pub async fn run(args: &HealthArgs) -> Result<(), String> {
     };
     let target = Target { http: url.into(), ca_pem, ..Target::default() };
     let client = HttpClient::new(&target).map_err(|error| error.to_string())?;
-    let path = if args.live { "/livez" } else { "/readyz" };
+    let path = match (args.live, args.caught_up) {
+        (true, _) => "/livez",
+        (false, true) => "/readyz?caught_up=1",
+        (false, false) => "/readyz",
+    };
     timeout(TIMEOUT, probe(&client, url, path))
         .await
         .map_err(|_| format!("{url} did not answer within {} seconds.", TIMEOUT.as_secs()))?
@@ -138,14 +145,14 @@ mod tests {
                 stream.write_all(answer.as_bytes()).await.unwrap();
             }
         });
-        let args = HealthArgs { url, ca: None, live: false };
+        let args = HealthArgs { url, ca: None, live: false, caught_up: false };
         run(&args).await.unwrap();
         let busy = run(&args).await.unwrap_err();
         assert!(busy.ends_with("is not ready: /readyz answered HTTP/1.1 503 Service Unavailable."), "{busy}");
         assert!(run(&args).await.unwrap_err().ends_with(" is not ready: no leader for c3."));
         assert!(run(&args).await.unwrap_err().contains("does it have TLS? Try https://127.0.0.1:"));
         assert!(run(&args).await.unwrap_err().ends_with("/readyz answered nothing."));
-        let odd = HealthArgs { url: "ftp://h".into(), ca: None, live: false };
+        let odd = HealthArgs { url: "ftp://h".into(), ca: None, live: false, caught_up: false };
         assert_eq!(run(&odd).await.unwrap_err(), "ftp://h: give an address that starts with http:// or https://.");
     }
 
@@ -183,8 +190,12 @@ mod tests {
         let now = SystemClock::default().now_ms();
         let [ours, others] = [1, 2].map(|number| Ca::create(ClusterId(number), now).unwrap());
         let url = format!("https://{}", ready(&ours, now).await);
-        let asked =
-            |ca: Option<&Ca>| HealthArgs { url: url.clone(), ca: ca.map(|ca| ca.cert_pem.clone()), live: false };
+        let asked = |ca: Option<&Ca>| HealthArgs {
+            url: url.clone(),
+            ca: ca.map(|ca| ca.cert_pem.clone()),
+            live: false,
+            caught_up: false,
+        };
         run(&asked(Some(&ours))).await.unwrap();
         assert!(run(&asked(Some(&others))).await.unwrap_err().contains("does not answer: invalid peer certificate"));
         assert!(run(&asked(None)).await.unwrap_err().contains("--ca"));

@@ -51,6 +51,7 @@ const NUMBER: &str = "{node}";
 /// Replicas per cell, if there are enough nodes.
 const REPLICAS: u16 = 3;
 const NODES_MAX: u16 = 99;
+pub(super) const CELLS: u16 = 16;
 
 /// Write keys, certificates and one configuration per node for a new cluster.
 #[derive(Clone, Debug, Args)]
@@ -97,7 +98,7 @@ pub struct InitArgs {
     #[arg(long = "san", value_name = "NAME")]
     pub sans: Vec<String>,
     /// Number of cells (shards): a power of two, fixed for the life of the cluster.
-    #[arg(long, default_value_t = 16)]
+    #[arg(long, default_value_t = CELLS)]
     pub cells: u16,
     /// Serve the HTTP API with TLS.
     #[arg(long)]
@@ -129,6 +130,9 @@ pub(crate) struct InitOptions {
     pub zones: Vec<String>,
     #[command(flatten)]
     pub exchange: ExchangePorts,
+    // For a restore, which fills the data directories instead.
+    #[arg(skip)]
+    pub without_permit: bool,
 }
 
 impl InitOptions {
@@ -199,14 +203,13 @@ pub fn make(args: &InitArgs, now_ms: u64, entropy: &dyn Entropy) -> Result<Made,
     Ok(Made { founding: founding.base, operator_token })
 }
 
-pub(super) fn make_with(
-    args: &InitArgs,
-    options: &InitOptions,
-    now_ms: u64,
-    entropy: &dyn Entropy,
-) -> Result<NewCluster, String> {
+fn failed(path: &Path, error: std::io::Error) -> String {
+    format!("{} cannot be written: {error}.", path.display())
+}
+
+/// Validates the flags and the directory. Returns the cells and [`FoundingRecord::groups`].
+pub(super) fn check(args: &InitArgs, options: &InitOptions) -> Result<(Cells, Option<u16>), String> {
     let (dir, exchange) = (&args.dir, &options.exchange);
-    let failed = |path: &Path, error: std::io::Error| format!("{} cannot be written: {error}.", path.display());
     let cells = Cells::new(args.cells).map_err(|e| format!("--cells: {e}."))?;
     let groups = options.groups.unwrap_or(args.nodes.min(args.cells));
     let groups = Grouping::new(cells, groups).map_err(|e| format!("--groups: {e}."))?.is_shared().then_some(groups);
@@ -235,16 +238,23 @@ pub(super) fn make_with(
     }
     check_families(args)?;
     match files::is_unused(dir) {
-        Ok(false) => {
-            return Err(format!(
-                "{} is not empty; choose another --dir: what is there may be a cluster's keys, and is not touched.",
-                dir.display()
-            ));
-        }
-        Ok(true) => {}
-        Err(error) => return Err(failed(dir, error)),
+        Ok(false) => Err(format!(
+            "{} is not empty; choose another --dir: what is there may be a cluster's keys, and is not touched.",
+            dir.display()
+        )),
+        Ok(true) => Ok((cells, groups)),
+        Err(error) => Err(failed(dir, error)),
     }
+}
 
+pub(super) fn make_with(
+    args: &InitArgs,
+    options: &InitOptions,
+    now_ms: u64,
+    entropy: &dyn Entropy,
+) -> Result<NewCluster, String> {
+    let (dir, exchange) = (&args.dir, &options.exchange);
+    let (cells, groups) = check(args, options)?;
     let cluster = ClusterId(u128::from(entropy.next_u64()) << 64 | u128::from(entropy.next_u64()));
     let operator_token = new_token(Principal::Operator, entropy);
     let mut members: Vec<Member> = (1..=args.nodes).map(|n| member(args, n)).collect();
@@ -281,7 +291,9 @@ pub(super) fn make_with(
         write(&node.join("founding.json"), &record, files::PUBLIC)?;
         write(&node.join("node.toml"), &annotated(&settings(args, exchange, n)), files::PUBLIC)?;
         let data = node.join("data");
-        grant_permit_with(&data, cluster, NodeId(n), groups).map_err(|error| failed(&data, error))?;
+        if !options.without_permit {
+            grant_permit_with(&data, cluster, NodeId(n), groups).map_err(|error| failed(&data, error))?;
+        }
     }
     Ok(NewCluster { founding, operator_token })
 }
@@ -368,21 +380,24 @@ fn settings(args: &InitArgs, exchange: &ExchangePorts, n: u16) -> BTreeMap<&'sta
 }
 
 fn as_json(args: &InitArgs, made: &NewCluster) -> String {
+    format!("{}\n", json(args, made))
+}
+
+pub(super) fn json(args: &InitArgs, made: &NewCluster) -> serde_json::Value {
     let nodes: Vec<_> = made
         .founding
         .members
         .iter()
         .map(|m| json!({"id": m.id, "config": node_dir(&args.dir, m.id.0).join("node.toml"), "http": m.http, "quic": m.quic}))
         .collect();
-    let all = json!({
+    json!({
         "cluster": made.founding.cluster,
         "cells": made.founding.cells.count(),
         "groups": made.founding.group_count(),
         "operator_token": made.operator_token,
         "ca": args.dir.join("ca.pem"),
         "nodes": nodes,
-    });
-    format!("{all}\n")
+    })
 }
 
 fn as_text(args: &InitArgs, made: &NewCluster) -> String {

@@ -1,13 +1,16 @@
 //! One module per subcommand, with its flags, help and implementation.
 
 pub(crate) mod autoscale;
+pub(crate) mod backup;
 pub mod bench;
 pub mod completions;
 pub mod ctl;
 pub mod dev;
 pub(crate) mod forecast;
+pub(crate) mod found;
 pub mod health;
 pub mod init;
 pub mod replay;
+pub(crate) mod restore;
 pub mod serve;
 pub mod sink;

@@ -2,9 +2,14 @@
 
 mod join;
 
-use std::path::{Path, PathBuf};
+use std::{
+    os::unix::process::CommandExt as _,
+    path::{Path, PathBuf},
+    process,
+};
 
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
+use sd_notify::NotifyState;
 
 use self::join::JoinArgs;
 use crate::{
@@ -13,18 +18,23 @@ use crate::{
         self, Config, Override,
         keys::{KEYS, Key},
     },
+    identity::{self, founding::FoundingRecord},
     server::{
         logging,
-        node::{self, Node},
+        node::{self, Node, StartError},
     },
     sys::{signals, world::on_runtime},
 };
+
+/// The exit code of a node that was removed from its cluster, so that a supervisor does not start it again.
+const REMOVED: i32 = 3;
 
 /// Run one node of a cluster.
 ///
 /// Flags override the environment, which overrides the file. On SIGTERM or Ctrl-C the node transfers leadership,
 /// finishes in-flight requests and exits with 0; a second signal exits immediately. SIGHUP is ignored, unless the node
-/// writes to a terminal: then it stops as on SIGTERM. So does a node that has been decommissioned.
+/// writes to a terminal: then it stops as on SIGTERM. So does a node that has been decommissioned; started again,
+/// it exits with 3.
 ///
 /// A relative path in the file is relative to the file. In a flag or a variable it is relative to the working
 /// directory.
@@ -151,22 +161,53 @@ pub fn run(args: &ServeArgs) -> Result<(), String> {
     if args.check {
         return print(on_runtime(node::check(&config)).map_err(|e| e.to_string())?.join("\n"));
     }
-    on_runtime(async {
-        // Install the handlers first, so that a signal during start-up gives a clean exit.
-        let leave = signals::leave().map_err(|e| format!("Signals cannot be handled: {e}."))?;
-        let data = config.data.clone();
-        let node = tokio::select! {
-            biased;
-            () = leave.clone().asked() => return Ok(()),
-            node = Node::start(config) => node.map_err(|e| e.to_string())?,
-        };
-        node.run(leave.asked()).await.map_err(|reason| {
-            format!(
-                "The node may not go on: {reason}; check the disk that holds {} and start it again.",
-                data.display()
-            )
-        })
-    })
+    if on_runtime(serve(config.clone()))? { restart_as_founder(&config) } else { Ok(()) }
+}
+
+/// Returns whether the node has stopped because `stakehold found` granted it a permit.
+async fn serve(config: Config) -> Result<bool, String> {
+    // Install the handlers first, so that a signal during start-up gives a clean exit.
+    let leave = signals::leave().map_err(|e| format!("Signals cannot be handled: {e}."))?;
+    let data = config.data.clone();
+    let started = tokio::select! {
+        biased;
+        () = leave.clone().asked() => return Ok(false),
+        started = Node::start(config) => started,
+    };
+    if let Err(removed @ StartError::Removed { .. }) = &started {
+        logging::print_error(&removed.to_string());
+        process::exit(REMOVED);
+    }
+    let node = started.map_err(|e| e.to_string())?;
+    // Not only once the cluster is ready: systemd would then wait for the other nodes, and time out.
+    notify(NotifyState::Ready);
+    let permit_granted = node.permit_granted();
+    let stop = async {
+        if permit_granted.run_until_cancelled(leave.asked()).await.is_some() {
+            notify(NotifyState::Stopping);
+        }
+    };
+    node.run(stop).await.map_err(|reason| {
+        format!("The node may not go on: {reason}; check the disk that holds {} and start it again.", data.display())
+    })?;
+    Ok(permit_granted.is_cancelled())
+}
+
+/// Does nothing unless systemd has started the process.
+fn notify(state: NotifyState<'_>) {
+    if let Err(error) = sd_notify::notify(&[state]) {
+        tracing::warn!(%error, "systemd cannot be notified");
+    }
+}
+
+/// Replaces the process, which keeps its id for the supervisor and releases everything that the node held.
+fn restart_as_founder(config: &Config) -> Result<(), String> {
+    let founding = FoundingRecord::load(&config.founding, config.node).map_err(|e| e.to_string())?;
+    identity::prepare_to_found(&config.data, &founding, config.node)
+        .map_err(|error| format!("{} cannot be written: {error}.", config.data.display()))?;
+    let exec = |program| process::Command::new(program).args(std::env::args_os().skip(1)).exec();
+    let error = std::env::current_exe().map_or_else(|error| error, exec);
+    Err(format!("The node has its founding permit, and cannot restart itself ({error}); start it again."))
 }
 
 #[cfg(test)]

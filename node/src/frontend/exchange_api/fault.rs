@@ -132,7 +132,9 @@ impl From<ApiError> for Fault {
             ApiError::Refused(_) | ApiError::Invalid(_) => Code::InvalidInputData,
             // Operations name only the caller's own account, so the session must have ended.
             ApiError::Forbidden => return LoginError::InvalidSession.into(),
-            ApiError::Busy { .. } | ApiError::Unavailable | ApiError::DiskFull { .. } => Code::ServiceBusy,
+            ApiError::Busy { .. } | ApiError::Unavailable | ApiError::DiskFull { .. } | ApiError::Held => {
+                Code::ServiceBusy
+            }
             ApiError::Unknown => Code::TimeoutError,
         };
         Self::new(code, error.to_string())

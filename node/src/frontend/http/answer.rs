@@ -158,7 +158,7 @@ impl Api {
             }
             Act::Special(special) => {
                 // Without the lease, a write fails before any of its preparatory reads.
-                if route.method != Method::GET {
+                if route.method != Method::GET && route.access != Access::Public {
                     authenticated(context.as_mut())?.confirm_token().await?;
                 }
                 Box::pin(self.special(special, route.answer, context.as_mut(), input, headers, identity.as_str()))
@@ -185,7 +185,7 @@ fn ticket(route: &Route, headers: &HeaderMap, query: Option<&str>) -> Result<Opt
 }
 
 /// The token in the `Authorization` header.
-fn bearer(headers: &HeaderMap) -> Result<&str, Problem> {
+pub(super) fn bearer(headers: &HeaderMap) -> Result<&str, Problem> {
     let Some(value) = headers.get(header::AUTHORIZATION) else {
         return Err(Problem::unauthorized("There is no token; send the header `Authorization: Bearer <token>`."));
     };

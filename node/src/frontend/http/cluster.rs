@@ -21,6 +21,9 @@ pub(super) async fn status(api: &Api, context: &mut RequestContext<'_>) -> Resul
         other => return Err(call::unexpected(&other)),
     };
     status.dev = api.node_control.get().map(|_| true);
+    if let Ok(backup) = api.backup() {
+        (status.backup, status.hold) = (backup.status(), backup.hold());
+    }
     let local = api.inspect(|api| api.backend.gauges()).await.cells;
     let topology = api.backend.topology();
     status.groups = topology.as_ref().map(|topology| topology.groups.range(..CellId::META).count() as u16);

@@ -14,6 +14,8 @@ use crate::protocol::problem::Problem;
 type Code = (u16, &'static str);
 
 const DISK_FULL: Code = (507, "DISK_FULL");
+const HELD: Code = (503, "HELD");
+const UNAUTHORIZED: Code = (401, "UNAUTHORIZED");
 const NOT_FOUND: Code = (404, "NOT_FOUND");
 const CHANGE_REFUSED: Code = (409, "CHANGE_REFUSED");
 const NODE_CHANGE: &[Code] = &[(404, "UNKNOWN_NODE"), CHANGE_REFUSED];
@@ -74,10 +76,10 @@ const ROWS: &[Row] = &[
     ("suspend", &[MARKET, &[MarketNotOpen, MarketClosed]], &[]),
     ("in_play", &[MARKET, &[MarketNotOpen, MarketClosed, InvalidDefinition, InPlayNotAllowed]], &[]),
     ("reconcile", &[MARKET, &[MarketNotOpen, MarketClosed, StartingPriceNotAvailable]], &[]),
-    ("settle", &[SETTLEMENT, &[InvalidResult, InvalidRunner, NotReconciled]], &[]),
-    ("resettle", &[SETTLEMENT, &[InvalidResult, InvalidRunner]], &[]),
-    ("void", &[SETTLEMENT], &[]),
-    ("finalise", &[MARKET, &[WrongState]], &[]),
+    ("settle", &[SETTLEMENT, &[InvalidResult, InvalidRunner, NotReconciled]], &[HELD]),
+    ("resettle", &[SETTLEMENT, &[InvalidResult, InvalidRunner]], &[HELD]),
+    ("void", &[SETTLEMENT], &[HELD]),
+    ("finalise", &[MARKET, &[WrongState]], &[HELD]),
     ("remove_runner", &[MARKET, REMOVAL, &[MarketClosed, ReferenceReused]], &[]),
     ("update_market", &[MARKET, &[MarketClosed, InvalidRunner, InvalidDefinition, ReferenceReused]], &[]),
     ("catalogue_events", &[], &[]),
@@ -110,7 +112,7 @@ const ROWS: &[Row] = &[
     ("add_key", &[ACCOUNT], &[]),
     ("revoke_key", &[ACCOUNT], &[]),
     ("deposit", &[WALLET_CHANGE], &[]),
-    ("withdraw", &[WALLET_CHANGE, &[InsufficientFunds]], &[]),
+    ("withdraw", &[WALLET_CHANGE, &[InsufficientFunds]], &[HELD]),
     ("set_cap", &[WALLET_CHANGE], &[]),
     ("set_discount", &[WALLET_CHANGE], &[]),
     ("statement", &[ACCOUNT], &[]),
@@ -131,6 +133,12 @@ const ROWS: &[Row] = &[
     ("forecast", &[], &[]),
     ("add_calendar_entry", &[], &[]),
     ("remove_calendar_entry", &[], &[NOT_FOUND]),
+    ("pull_backup", &[], &[]),
+    ("report_backup", &[], &[]),
+    ("forget_backup", &[], &[]),
+    ("resume", &[], &[]),
+    ("prepare_founding", &[], &[UNAUTHORIZED]),
+    ("commit_founding", &[], &[UNAUTHORIZED, CHANGE_REFUSED]),
     ("dev_nodes", &[], &[NOT_FOUND]),
     ("dev_stop_node", &[], &[NOT_FOUND, (409, "QUORUM_NEEDED")]),
     ("dev_start_node", &[], &[NOT_FOUND, (409, "START_FAILED")]),
@@ -166,7 +174,7 @@ fn implied(route: &Route) -> Vec<Code> {
     if route.access == Access::Operator || route.method != Method::GET || names_account {
         codes.push((403, "FORBIDDEN"));
     }
-    codes.extend([(401, "UNAUTHORIZED"), (503, "UNAVAILABLE"), (504, "OUTCOME_UNKNOWN")]);
+    codes.extend([UNAUTHORIZED, (503, "UNAVAILABLE"), (504, "OUTCOME_UNKNOWN")]);
     // A body is read even if the route has no use for it.
     codes.extend([(408, "BODY_TOO_SLOW"), (413, "BODY_TOO_LARGE")]);
     codes

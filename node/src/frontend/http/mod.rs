@@ -28,6 +28,7 @@
 
 pub(super) mod accept;
 pub mod answer;
+mod backup;
 pub mod body;
 mod call;
 mod cluster;
@@ -35,6 +36,7 @@ pub(super) mod console;
 mod cors;
 mod error_codes;
 mod forecast;
+mod founding;
 pub mod http3;
 mod idempotency;
 pub mod input;

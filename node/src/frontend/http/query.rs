@@ -31,9 +31,8 @@ pub(super) enum Kind {
 impl Kind {
     pub fn of(name: &str) -> Self {
         match name {
-            "open" | "heartbeat" | "traded" | "in_play" | "include_final" | "first" | "virtual" | "cached" => {
-                Self::Flag
-            }
+            "open" | "heartbeat" | "traded" | "in_play" | "include_final" | "first" | "virtual" | "cached"
+            | "caught_up" => Self::Flag,
             "from" | "to" => Self::Time,
             "cursor" | "ticket" | "text" => Self::Text,
             "types" | "cells" | "markets" | "events" | "sports" | "competitions" | "countries" | "market_types"

@@ -14,7 +14,7 @@ use stakehold_actors::{
 use super::{
     accept,
     answer::{Reply, authenticated},
-    call, cluster, forecast, idempotency,
+    backup, call, cluster, forecast, founding, idempotency,
     input::Input,
     logins, members, openapi, reads,
     routes::{Answer, Special},
@@ -121,12 +121,19 @@ impl Api {
             Special::Forecast => forecast::show(self, authenticated(context)?, &input).await,
             Special::AddCalendarEntry => forecast::add_entry(self, &input).await,
             Special::RemoveCalendarEntry => forecast::remove_entry(self, &input).await,
+            Special::Backup(route) => Box::pin(backup::serve(self, route, &input)).await,
+            Special::PrepareFounding => founding::prepare(self, headers).await,
+            Special::CommitFounding => founding::commit(self, headers).await,
             Special::Live => Ok(health(if self.inspect(|api| api.backend.live()).await {
                 Ok(())
             } else {
                 Err("The node has stopped doing its work; restart it.".into())
             })),
-            Special::Ready => Ok(health(self.inspect(|api| api.backend.ready()).await)),
+            Special::Ready => {
+                let is_strict = input.query.get("caught_up") == Some(1);
+                let caught_up = move |api: &Api| if is_strict { api.backend.caught_up() } else { Ok(()) };
+                Ok(health(self.inspect(move |api| api.backend.ready().and_then(|()| caught_up(api))).await))
+            }
             Special::Metrics => {
                 let accept = headers.get(ACCEPT).and_then(|value| value.to_str().ok());
                 let format = accept::metrics_format(accept.unwrap_or_default());

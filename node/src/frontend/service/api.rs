@@ -22,12 +22,14 @@ use tokio_util::sync::CancellationToken;
 use super::{
     auth::{self, TokenHash},
     backend::Backend,
+    backup::BackupSource,
     cached_books::CachedBooks,
     dev::NodeControl,
     effort::Efforts,
     events::Events,
     feed::Feeds,
     forecast::ForecastSource,
+    founding::Founder,
     limits::{Buckets, InFlight, Limits, Permit, Share, Shares},
     login::Logins,
     membership::Membership,
@@ -93,6 +95,10 @@ pub struct Api {
     pub(crate) node_control: OnceLock<NodeControl>,
     /// Set by [`Api::use_forecast`].
     pub(super) forecast: OnceLock<Arc<dyn ForecastSource>>,
+    /// Set by [`Api::use_backup`].
+    pub(super) backup: OnceLock<Arc<dyn BackupSource>>,
+    /// Set on a real node that `stakehold serve` runs.
+    pub(crate) founder: OnceLock<Box<dyn Founder>>,
 }
 
 impl std::fmt::Debug for Api {
@@ -135,6 +141,8 @@ impl Api {
             membership: OnceLock::new(),
             node_control: OnceLock::new(),
             forecast: OnceLock::new(),
+            backup: OnceLock::new(),
+            founder: OnceLock::new(),
             stop,
             limits,
             backend,

@@ -131,6 +131,11 @@ pub trait Backend: Send + Sync + 'static {
     /// Readiness: whether the node should receive traffic. The error gives the reason.
     fn ready(&self) -> Result<(), String>;
 
+    /// Whether all replicas here vote and are current. The error names one that is not.
+    fn caught_up(&self) -> Result<(), String> {
+        Ok(())
+    }
+
     /// Liveness: false means that the process should be restarted.
     fn live(&self) -> bool;
 

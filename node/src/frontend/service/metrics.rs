@@ -1,5 +1,6 @@
 //! Collects and encodes the metrics of the front ends and the backend.
 
+mod backup;
 mod exchange_api;
 mod forecast;
 mod format;
@@ -70,6 +71,7 @@ struct Counts {
     streams: Arc<StreamMetrics>,
     exchange_api: ExchangeApiMetrics,
     forecast: forecast::ForecastMetrics,
+    backup: backup::BackupMetrics,
     members: members::MemberMetrics,
     threads: OnceLock<Threads>,
     /// Certificate expiry in seconds since the Unix epoch; 0 until set.
@@ -108,6 +110,7 @@ impl Metrics {
             streams: Arc::default(),
             exchange_api: ExchangeApiMetrics::default(),
             forecast: forecast::ForecastMetrics::default(),
+            backup: backup::BackupMetrics::default(),
             members: members::MemberMetrics::default(),
             threads: OnceLock::new(),
             certificates_end: AtomicU64::new(0),
@@ -260,6 +263,7 @@ impl Collector for Counts {
         self.streams.encode(&mut to)?;
         self.exchange_api.encode(&mut to)?;
         self.forecast.encode(&mut to)?;
+        self.backup.encode(&mut to)?;
         if let Some(threads) = self.threads.get() {
             threads::encode(&mut to, threads)?;
         }

@@ -16,13 +16,14 @@
 //! - [`events`]: the event stream.
 //! - [`ticket`]: stream tickets for browsers.
 //! - [`membership`]: lists and changes the cluster's members.
-//! - [`forecast`]: access to the traffic forecast.
+//! - [`forecast`], [`backup`], [`founding`]: access to the traffic forecast, the backup and `stakehold found`.
 //! - [`dev`]: stops and starts nodes under `stakehold dev`.
 //! - [`metrics`]: the counters and gauges behind `/metrics`.
 
 mod api;
 pub mod auth;
 pub mod backend;
+pub(crate) mod backup;
 pub(crate) mod cached_books;
 mod context;
 pub(crate) mod dev;
@@ -31,6 +32,7 @@ pub(crate) mod events;
 pub mod feed;
 pub(crate) mod follow;
 pub(crate) mod forecast;
+pub(crate) mod founding;
 pub mod limits;
 pub(crate) mod login;
 pub(crate) mod membership;

@@ -5,7 +5,10 @@ use stakehold_actors::api::{AuditView, CellView, ClusterStatus, LedgerView, Node
 use stakehold_raft::topology::{NodeRole, NodeState};
 use utoipa::ToSchema;
 
-use super::{mirror, named};
+use super::{
+    backup::{BackupStatus, RestoreHold},
+    mirror, named,
+};
 
 mirror! {
     Node = NodeView {
@@ -78,6 +81,12 @@ pub struct Status {
     /// True under `stakehold dev`, whose nodes can be stopped and started. Otherwise absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dev: Option<bool>,
+    /// Absent unless a backup has reported.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<BackupStatus>,
+    /// Present from a restore until the operator resumes the exchange.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hold: Option<RestoreHold>,
 }
 
 impl From<ClusterStatus> for Status {
@@ -97,6 +106,8 @@ impl From<ClusterStatus> for Status {
             cells: status.cells.into_iter().map(cell).collect(),
             groups: None,
             dev: None,
+            backup: None,
+            hold: None,
         }
     }
 }

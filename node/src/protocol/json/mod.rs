@@ -17,6 +17,7 @@
 //! - [`members`]: nodes, Raft groups, moves and join tokens.
 //! - [`dev`]: the nodes of `stakehold dev`.
 //! - [`stats`]: recent activity.
+//! - [`backup`], [`founding`]: the backup's state and resuming, and `stakehold found`.
 //! - [`forecast`]: the traffic forecast and its calendar.
 //! - [`events`], [`streams`]: journal records, and the other items of streams.
 //! - [`named`]: schemas of bounded scalars and enumerations.
@@ -29,6 +30,7 @@ use utoipa::ToSchema;
 use super::problem::Problem;
 
 pub mod accounts;
+pub mod backup;
 pub mod batches;
 pub mod books;
 pub mod catalogue;
@@ -38,6 +40,7 @@ pub mod cluster;
 pub mod dev;
 pub mod events;
 pub(crate) mod forecast;
+pub(crate) mod founding;
 pub(crate) mod lenient;
 pub(crate) mod logins;
 pub mod market_data;

@@ -24,12 +24,19 @@ use std::{sync::Arc, time::Duration};
 
 use stakehold_raft::topology::NodeRole;
 
-use self::{records::Sizes, source::Source, store::Store};
+use self::{
+    records::{Plan, Report, Sizes, Stored as _},
+    source::Source,
+    store::Store,
+};
 use super::kernel::Kernel;
 use crate::{config::forecast::Forecast as Settings, frontend::service::Api};
 
 /// Time between samples of the load, and between the leader's decisions.
 const TICK: Duration = Duration::from_secs(1);
+
+/// The spaces whose records describe the present nodes, and not the load.
+pub const NODE_SPACES: [&str; 2] = [Report::SPACE, Plan::SPACE];
 
 /// Starts the forecast on the working thread. It ends when the front ends stop.
 pub fn start(kernel: &Kernel, api: &Arc<Api>, settings: Settings) {

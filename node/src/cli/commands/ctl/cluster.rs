@@ -6,7 +6,7 @@ use stakehold_actors::api::{ApiError, AuditView, LedgerView, Request, Response};
 use stakehold_raft::topology::{NodeRole, NodeState};
 
 use super::{
-    Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, dev_nodes, local_status,
+    Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, backup, dev_nodes, local_status,
     nodes::placement::{MovesArgs, SetArgs},
     show, unexpected,
 };
@@ -53,6 +53,14 @@ pub enum ClusterCommand {
     },
     Set(SetArgs),
     Moves(MovesArgs),
+    /// Let a restored exchange pay out again: withdrawals, settlement and finalising.
+    Resume {
+        /// The id of the cluster that was backed up. Naming it confirms that it has stopped for good.
+        #[arg(long, value_name = "OLD_ID")]
+        stopped: String,
+    },
+    /// Forget the last restorable point, which ends its alert. For backups that have ended on purpose.
+    ForgetBackup,
 }
 
 #[derive(Debug, Subcommand)]
@@ -70,6 +78,8 @@ pub async fn run(session: &Session<'_>, command: ClusterCommand) -> Result<Outpu
         ClusterCommand::StartNode { node } => dev_nodes::run(session, node, "start").await,
         ClusterCommand::Set(args) => args.run(session).await,
         ClusterCommand::Moves(args) => args.run(session).await,
+        ClusterCommand::Resume { stopped } => backup::resume(session, stopped).await,
+        ClusterCommand::ForgetBackup => backup::forget(session).await,
     }
 }
 
@@ -148,7 +158,7 @@ fn cluster(status: &Status) -> String {
     for cell in &status.cells {
         cells.add_row(row(cell));
     }
-    format!("Cluster {}\n\n{nodes}\n\n{cells}", status.cluster)
+    format!("Cluster {}{}\n\n{nodes}\n\n{cells}", status.cluster, backup::status_lines(status))
 }
 
 fn row(cell: &CellStatus) -> Vec<Cell> {

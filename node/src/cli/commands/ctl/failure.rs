@@ -87,7 +87,8 @@ impl Failure {
                 | ApiError::Invalid(_)
                 | ApiError::Forbidden
                 | ApiError::Busy { .. }
-                | ApiError::DiskFull { .. },
+                | ApiError::DiskFull { .. }
+                | ApiError::Held,
             )
             | ClientError::Unauthorized(_)
             | ClientError::Unreachable { .. }
@@ -142,6 +143,7 @@ fn code(error: &ClientError) -> String {
         ClientError::Api(ApiError::Forbidden) => "FORBIDDEN".into(),
         ClientError::Api(ApiError::Busy { .. }) => "BUSY".into(),
         ClientError::Api(ApiError::DiskFull { .. }) => "DISK_FULL".into(),
+        ClientError::Api(ApiError::Held) => "HELD".into(),
         ClientError::Api(ApiError::Unavailable) | ClientError::Unreachable { .. } => "UNAVAILABLE".into(),
         ClientError::Api(ApiError::Unknown) | ClientError::Lost { .. } | ClientError::TimedOut { .. } => {
             "OUTCOME_UNKNOWN".into()

@@ -10,6 +10,7 @@
 //! to the terminal.
 
 mod accounts;
+mod backup;
 mod book;
 mod catalogue;
 mod cleared;
@@ -28,7 +29,7 @@ mod markets;
 mod nodes;
 mod order_details;
 mod orders;
-mod parse;
+pub(super) mod parse;
 mod selection;
 pub(super) mod show;
 mod starting_price;

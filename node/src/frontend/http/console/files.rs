@@ -29,6 +29,7 @@ pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
     "main.js",
     "operator/account-forms.js",
     "operator/accounts.js",
+    "operator/backup.js",
     "operator/controls.js",
     "operator/failover.js",
     "operator/forecast.js",

@@ -4,12 +4,14 @@
 //! [`Input`] to a [`Request`]. The others are named in [`Special`] and handled in [`special`](super::special).
 
 mod accounts;
+mod backup;
 mod batches;
 mod catalogue;
 mod cleared;
 mod cluster;
 mod dev;
 mod forecast;
+mod founding;
 mod logins;
 mod market_data;
 mod markets;
@@ -23,7 +25,7 @@ use hyper::Method;
 use stakehold_actors::api::Request;
 use utoipa::ToSchema;
 
-pub use self::{logins::LoginRoute, members::MemberRoute};
+pub use self::{backup::BackupRoute, logins::LoginRoute, members::MemberRoute};
 use super::{
     input::{Input, ME},
     openapi::Schemas,
@@ -108,6 +110,9 @@ pub enum Special {
     Forecast,
     AddCalendarEntry,
     RemoveCalendarEntry,
+    Backup(BackupRoute),
+    PrepareFounding,
+    CommitFounding,
 }
 
 /// Name and description of a query parameter.
@@ -263,6 +268,12 @@ pub static ROUTES: &[Route] = &[
     forecast::SHOW,
     forecast::ADD_ENTRY,
     forecast::REMOVE_ENTRY,
+    backup::PULL,
+    backup::REPORT,
+    backup::FORGET,
+    backup::RESUME,
+    founding::PREPARE,
+    founding::COMMIT,
     node::LIVEZ,
     node::READYZ,
     node::METRICS,

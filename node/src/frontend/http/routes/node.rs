@@ -11,6 +11,7 @@ pub(super) const LIVEZ: Route =
 
 pub(super) const READYZ: Route =
     route(Method::GET, "/readyz", "readyz", "Whether the node is ready for traffic", Act::Special(Special::Ready))
+        .query(&[("caught_up", "Also require that all replicas here vote and are current, as a rollout must.")])
         .public()
         .text("text/plain");
 

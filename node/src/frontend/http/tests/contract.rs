@@ -135,6 +135,8 @@ pub(super) fn body(name: &str) -> Value {
         "set_cap" => json!({"cap": 100_000}),
         "set_discount" => json!({"discount_bp": 2_500}),
         "add_calendar_entry" => json!({"name": "Final", "start": 1_700_003_600_000_u64, "peak": {"commands": 9}}),
+        "report_backup" => json!({"restorable_at": 1_700_000_000_000_u64}),
+        "resume" => json!({"stopped": crate::frontend::fake::backup::OLD_CLUSTER}),
         _ => json!({}),
     }
 }
@@ -171,6 +173,7 @@ async fn every_route_answers_as_the_document_says() {
         let expected = match route.name {
             "withdraw" => 422,
             "remove_calendar_entry" => 404,
+            "prepare_founding" | "commit_founding" => 401,
             name if name.starts_with("dev_") => 404,
             _ => status,
         };

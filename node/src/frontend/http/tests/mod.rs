@@ -1,5 +1,6 @@
 //! Tests of the HTTP front end over loopback, against the fake backend. [`raw`] is their client.
 
+mod backup;
 mod bad_input;
 mod cached_books;
 mod catalogue;
@@ -25,7 +26,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{routes::Route, server};
 use crate::frontend::{
-    fake::{Counting, Fake, ManualClock, forecast::FakeForecast, members::FakeMembers},
+    fake::{Counting, Fake, ManualClock, backup::FakeBackup, forecast::FakeForecast, members::FakeMembers},
     service::{Api, limits::Limits},
 };
 
@@ -67,6 +68,7 @@ pub(crate) async fn served_with(limits: Limits) -> Served {
     clock.set_to_ms.store(1_700_000_000_000, std::sync::atomic::Ordering::Relaxed);
     let api = Api::new(fake.clone(), clock.clone(), Arc::new(Counting::default()), limits, stop.clone());
     api.use_forecast(Arc::new(FakeForecast::default()));
+    api.use_backup(Arc::new(FakeBackup::default()));
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let members = FakeMembers::new(clock.clone());

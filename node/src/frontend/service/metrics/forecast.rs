@@ -14,8 +14,8 @@ use stakehold_actors::api::{Kind, Request};
 use super::{Encoder, Metrics};
 use crate::{forecast::load::Load, frontend::service::forecast::ForecastSource};
 
-/// Routes that monitoring polls. Their requests are not load.
-const PROBES: [&str; 4] = ["livez", "readyz", "metrics", "forecast"];
+/// Routes that monitoring and the backup poll. Their requests are not load.
+const PROBES: [&str; 7] = ["livez", "readyz", "metrics", "forecast", "pull_backup", "report_backup", "cluster_nodes"];
 
 #[derive(Default)]
 pub(super) struct ForecastMetrics {
