@@ -46,6 +46,9 @@ pub struct Setup {
     /// are founders, and the members are fixed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub founders: Option<u16>,
+    /// Whether a shipper backs the cluster up, and the backup is restored at rest.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub backup: bool,
     pub cells: u16,
     /// The number of Raft groups, in a cluster that is founded in the newest format. None: one per cell, and cells
     /// begin in the first format.

@@ -4,7 +4,7 @@
 //! schedules the frames sent. No node can observe the future, and the plan alone determines the run.
 //!
 //! - Each window: `arrivals`, `faults`, `sampling`.
-//! - Elastic clusters: `members`, `operator`.
+//! - Elastic clusters: `members`, `operator`. Backups: `shipper`.
 //! - Faults with their own checks: `archives`, `backups`, `decay`, `drain`, `majority_loss`, `missing_files`,
 //!   `only_replica`, `throttled`, `versions`.
 //! - Checks on live nodes: `allowed_exits`, `elections`, `followers`, `i7_replicas`, `isolation`, `learners`,
@@ -36,6 +36,7 @@ mod only_replica;
 mod operator;
 mod sampling;
 mod service;
+mod shipper;
 mod state;
 mod statuses;
 mod stragglers;
@@ -129,6 +130,8 @@ pub struct Run {
     /// `None` if the members are fixed.
     members: Option<members::Members>,
     operator: operator::Operator,
+    /// `None` if the plan has no backup.
+    shipping: Option<shipper::Shipping>,
     wires: Wires,
     clients: Clients,
     /// Until then nothing gets in the way of what is under way, in virtual microseconds.
@@ -233,6 +236,7 @@ impl Run {
             nodes: founders.iter().map(|id| (*id, new_node(&setup, *id))).collect(),
             members: setup.founders.map(|_| members::Members::new(plan, config.topology())),
             operator: operator::Operator::default(),
+            shipping: setup.backup.then(|| shipper::Shipping::new(setup.choices)),
             wires: Wires::new(setup.net, setup.choices, ids.iter().copied()),
             clients: Clients::new(plan),
             calm_until: plan.calm_until(),
@@ -319,6 +323,7 @@ impl Run {
         self.watch.now_us.set(to);
         if look(LOOK_US) {
             self.follow_topology();
+            self.tend_shipper();
             self.look_at_leaders();
             self.look_at_formats();
             self.look_at_ruins();

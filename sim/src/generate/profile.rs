@@ -17,6 +17,8 @@ pub struct Profile {
     pub nodes: u16,
     /// See [`Setup::founders`]. With it, the plan has membership operations.
     pub founders: Option<u16>,
+    /// See [`Setup::backup`].
+    pub backup: bool,
     pub cells: u16,
     /// See [`Setup::groups`]. A plan with fewer cells gets one group per cell.
     pub groups: Option<u16>,
@@ -164,6 +166,7 @@ impl Profile {
             choices,
             nodes: self.nodes,
             founders: self.founders,
+            backup: self.backup,
             cells: self.cells,
             groups: self.groups,
             clients: self.clients,

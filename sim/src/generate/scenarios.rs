@@ -23,7 +23,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 45] = [
+pub const SCENARIOS: [Scenario; 46] = [
     Scenario { name: "swarm", what: "a random subset of all workloads and faults, chosen by the seed", make: swarm },
     Scenario { name: "quiet-day", what: "a few bets and no faults", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets per second and no faults", make: busy_day },
@@ -193,6 +193,11 @@ pub const SCENARIOS: [Scenario; 45] = [
         what: "a swarm in which nodes join, drain and leave, replicas move and Raft groups split",
         make: elastic::elastic,
     },
+    Scenario {
+        name: "backup",
+        what: "an elastic swarm that is backed up throughout, and restored to random times",
+        make: elastic::backup,
+    },
 ];
 
 impl Scenario {
@@ -232,6 +237,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
     Profile {
         nodes: 3,
         founders: None,
+        backup: false,
         cells: 4,
         groups: None,
         clients: 8,
@@ -306,6 +312,7 @@ fn swarm(rng: &mut Rng) -> Profile {
     Profile {
         nodes: *rng.pick(&[3, 3, 3, 4, 5, 5, 7]),
         founders: None,
+        backup: false,
         // Rarely one: nothing travels between cells then, and that is where money is lost.
         cells: match rng.below(30) {
             0 => 1,

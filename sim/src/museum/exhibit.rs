@@ -132,6 +132,8 @@ pub enum Need {
     SharedGroups,
     /// The members change. The plan is that of the `elastic` scenario.
     Elastic,
+    /// The cluster is backed up. The plan is that of the `backup` scenario.
+    Backup,
 }
 
 /// A mistake that is known.

@@ -186,8 +186,9 @@ pub fn plan(exhibit: &Exhibit, seed: u64) -> Plan {
     if exhibit.level == Level::Plan {
         return guard(exhibit);
     }
-    if exhibit.needs.contains(&Need::Elastic) {
-        return generate::plan(Scenario::named("elastic").expect("it is a scenario"), seed, &Wish::default());
+    let own_scenarios = [(Need::Elastic, "elastic"), (Need::Backup, "backup")];
+    if let Some((_, name)) = own_scenarios.iter().find(|(need, _)| exhibit.needs.contains(need)) {
+        return generate::plan(Scenario::named(name).expect("it is a scenario"), seed, &Wish::default());
     }
     let swarm = Scenario { name: "museum", what: "what an exhibit needs", make: SCENARIOS[0].make };
     let mut plan =

@@ -98,6 +98,7 @@ impl Run {
                     node.ahead_ms.store(ahead_ms, Ordering::Relaxed);
                 }
                 self.watch.clocks_changed(self.now, self.wrong_clocks(), were, self.nodes.len());
+                self.excuse_lone_voter();
             }
             Fault::FailWrite { node, after } => self.disk(node, |faults| faults.fail_write = Some(after)),
             Fault::FailSync { node, after } => self.disk(node, |faults| faults.fail_sync = Some(after)),

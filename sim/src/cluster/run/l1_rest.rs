@@ -167,7 +167,7 @@ impl Run {
             }
             return false;
         }
-        match self.unrest().or_else(|| self.check_journals()) {
+        match self.unrest().or_else(|| self.check_journals()).or_else(|| self.check_backup()) {
             // Whoever follows is told of the last change in one of the next windows.
             None if self.audited.len() == self.nodes.len() && !self.all_told() && !over => false,
             None if self.audited.len() < self.nodes.len() => {

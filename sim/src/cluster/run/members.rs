@@ -114,7 +114,7 @@ impl Run {
     }
 
     /// Only the clocks of voters count, so a lone voter cannot notice that its own is wrong.
-    fn excuse_lone_voter(&mut self) {
+    pub(super) fn excuse_lone_voter(&mut self) {
         let wrong = self.wrong_clocks();
         let Some(members) = &mut self.members else { return };
         let votes_alone = |node: &SimNode| {

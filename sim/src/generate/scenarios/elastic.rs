@@ -1,4 +1,4 @@
-//! The scenario in which the members change.
+//! The scenarios in which the members change.
 
 use super::{journal, long_histories, short_logs, swarm};
 use crate::{
@@ -33,4 +33,9 @@ pub(super) fn elastic(rng: &mut Rng) -> Profile {
         upgrade: Some(Upgrade::Over),
         ..profile
     }
+}
+
+pub(super) fn backup(rng: &mut Rng) -> Profile {
+    let profile = elastic(rng);
+    Profile { backup: true, until_ms: 14_000, ..profile }
 }

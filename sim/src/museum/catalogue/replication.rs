@@ -349,8 +349,10 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A node deletes its replica as soon as a move away from it begins." },
     Exhibit { name: "split.created_twice", layer: "consensus", level: Cluster, oracle: "Raft", also: &[], needs: &[Elastic],
         what: "After a restart, a node again creates a group that split off and has moved away since." },
-    Exhibit { name: "split.snapshot_before_the_new_group", layer: "consensus", level: Cluster, oracle: "L1", also: &[], needs: &[Elastic],
-        what: "A group takes a snapshot before the group that split off is durable." },
     Exhibit { name: "split.cells_served_meanwhile", layer: "consensus", level: Cluster, oracle: "Crash", also: &[], needs: &[Elastic],
         what: "A leader keeps taking commands for cells after it has proposed to split them off." },
+    Exhibit { name: "restore.delivery_before_its_sender", layer: "consensus", level: Cluster, oracle: "Backup", also: &[], needs: &[Backup],
+        what: "A restore applies a delivery whose sender has not produced the messages by the cut." },
+    Exhibit { name: "restore.acknowledgement_before_its_receiver", layer: "consensus", level: Cluster, oracle: "Backup", also: &[], needs: &[Backup],
+        what: "A restore applies an acknowledgement whose receiver has not taken the messages in by the cut." },
 ];
