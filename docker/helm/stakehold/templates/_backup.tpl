@@ -1,0 +1,58 @@
+{{/* The pod of a `stakehold backup` command. Takes (list $ "run") or (list $ "prune"). */}}
+{{- define "stakehold.backupPod" -}}
+{{- $ := first . }}
+{{- $command := last . }}
+{{- $backup := $.Values.backup }}
+{{- include "stakehold.pod" $ }}
+{{- with $backup.serviceAccountName }}
+serviceAccountName: {{ quote . }}
+{{- end }}
+containers:
+  - name: {{ $command }}
+    {{- include "stakehold.container" $ | nindent 4 }}
+    resources: {{- toYaml $backup.resources | nindent 6 }}
+    args:
+      - backup
+      - {{ $command }}
+      - {{ $backup.s3.url | default "/backup/store" | quote }}
+      {{- if $backup.s3.cloudIdentity }}
+      - --cloud-identity
+      {{- end }}
+      {{- if eq $command "prune" }}
+      - --keep={{ $backup.prune.keep }}
+      {{- end }}
+    {{- with $backup.s3.keysSecret }}
+    envFrom:
+      - secretRef: {name: {{ quote . }}}
+    {{- end }}
+    env:
+      {{- if eq $command "run" }}
+      - {name: STAKEHOLD_URL, value: {{ include "stakehold.founderUrls" $ | quote }}}
+      {{- include "stakehold.operatorEnv" $ | nindent 6 }}
+      {{- end }}
+      {{- with $backup.s3.region }}
+      - {name: AWS_REGION, value: {{ quote . }}}
+      {{- end }}
+      {{- with $backup.s3.endpoint }}
+      - {name: AWS_ENDPOINT_URL, value: {{ quote . }}}
+      {{- end }}
+      {{- if $backup.s3.caConfigMap }}
+      - {name: SSL_CERT_FILE, value: /etc/stakehold/bundle/ca-certificates.crt}
+      {{- end }}
+    volumeMounts:
+      {{- if $backup.claim }}
+      - {name: backup, mountPath: /backup}
+      {{- end }}
+      {{- if $backup.s3.caConfigMap }}
+      - {name: bundle, mountPath: /etc/stakehold/bundle, readOnly: true}
+      {{- end }}
+volumes:
+  {{- with $backup.claim }}
+  - name: backup
+    persistentVolumeClaim: {claimName: {{ quote . }}}
+  {{- end }}
+  {{- with $backup.s3.caConfigMap }}
+  - name: bundle
+    configMap: {name: {{ quote . }}}
+  {{- end }}
+{{- end }}

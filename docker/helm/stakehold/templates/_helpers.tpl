@@ -1,0 +1,70 @@
+{{/* Names and fragments that several workloads share. `component` templates take (list $ COMPONENT). */}}
+
+{{- define "stakehold.selector" -}}
+app.kubernetes.io/name: stakehold
+app.kubernetes.io/instance: {{ (first .).Release.Name }}
+app.kubernetes.io/component: {{ last . }}
+{{- end }}
+
+{{- define "stakehold.labels" -}}
+{{ include "stakehold.selector" . }}
+app.kubernetes.io/managed-by: {{ (first .).Release.Service }}
+{{- end }}
+
+{{/* The DNS domain of a component's pods. */}}
+{{- define "stakehold.domain" -}}
+{{- $ := first . -}}
+{{ $.Release.Name }}-{{ last . }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}
+{{- end }}
+
+{{- define "stakehold.serviceHost" -}}
+{{ .Release.Name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{/* The founders' URLs, separated by commas. */}}
+{{- define "stakehold.founderUrls" -}}
+{{- $scheme := ternary "https" "http" .Values.tls }}
+{{- $domain := include "stakehold.domain" (list . "storage") }}
+{{- range $index := until (int .Values.founders) }}
+{{- if $index }},{{ end }}{{ $scheme }}://{{ $.Release.Name }}-storage-{{ add1 $index }}.{{ $domain }}:{{ $.Values.ports.http }}
+{{- end }}
+{{- end }}
+
+{{- define "stakehold.pod" -}}
+# The variables of a Service named stakehold would look like settings.
+enableServiceLinks: false
+automountServiceAccountToken: false
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "stakehold.container" -}}
+image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  readOnlyRootFilesystem: true
+  allowPrivilegeEscalation: false
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* The environment of a command that acts as the operator. */}}
+{{- define "stakehold.operatorEnv" -}}
+- name: STAKEHOLD_TOKEN
+  valueFrom:
+    secretKeyRef: {name: {{ .Release.Name }}-operator, key: token}
+- name: STAKEHOLD_CA
+  valueFrom:
+    secretKeyRef: {name: {{ .Release.Name }}-founders, key: ca.pem}
+{{- end }}

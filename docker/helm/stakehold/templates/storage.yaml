@@ -1,0 +1,63 @@
+{{- /*
+Founders and later storage nodes are one StatefulSet, because two would roll at the same time and stop two voters.
+
+Pod K keeps its files in /node/nK. For a founder, that directory is mounted from the Secret. For any other pod it lies
+on the volume, where the join writes them. The Secret's keys are mounted by name, so no pod can get a founding permit.
+*/}}
+{{- $this := list . "storage" }}
+{{- $founders := untilStep 1 (int (add1 .Values.founders)) 1 }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .Release.Name }}-storage
+  labels: {{- include "stakehold.labels" $this | nindent 4 }}
+spec:
+  {{- include "stakehold.nodeSet" $this | nindent 2 }}
+  template:
+    metadata: {{- include "stakehold.nodeMetadata" $this | nindent 6 }}
+    spec:
+      {{- include "stakehold.nodePod" $this | nindent 6 }}
+      containers:
+        - name: stakehold
+          args:
+            - serve
+            - --config=/node/n$(POD_INDEX)/node.toml
+            {{- if .Values.admitNodes }}
+            - --tls-ca-key=/etc/stakehold/ca/ca.key
+            {{- end }}
+            {{- include "stakehold.joinArgs" $this | nindent 12 }}
+          {{- include "stakehold.nodeContainer" $this | nindent 10 }}
+            - name: POD_INDEX
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
+          volumeMounts:
+            - {name: node, mountPath: /node}
+            {{- range $founders }}
+            - {name: n{{ . }}, mountPath: /node/n{{ . }}, readOnly: true}
+            {{- end }}
+            {{- if .Values.admitNodes }}
+            - {name: ca, mountPath: /etc/stakehold/ca, readOnly: true}
+            {{- end }}
+            - {name: join, mountPath: /etc/stakehold/join, readOnly: true}
+      volumes:
+        {{- range $founders }}
+        - name: n{{ . }}
+          secret:
+            secretName: {{ $.Release.Name }}-founders
+            defaultMode: 0440
+            items:
+              - {key: ca.pem, path: ca.pem}
+              - {key: founding.json, path: founding.json}
+              - {key: n{{ . }}.node.toml, path: node.toml}
+              - {key: n{{ . }}.node.pem, path: node.pem}
+              - {key: n{{ . }}.node.key, path: node.key}
+        {{- end }}
+        {{- if .Values.admitNodes }}
+        - name: ca
+          secret:
+            secretName: {{ .Release.Name }}-founders
+            defaultMode: 0440
+            items:
+              - {key: ca.key, path: ca.key}
+        {{- end }}
+        {{- include "stakehold.joinVolume" $this | nindent 8 }}

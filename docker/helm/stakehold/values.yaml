@@ -1,0 +1,97 @@
+# docs/operations/kubernetes.md describes the installation and the Secrets that it needs.
+
+image:
+  repository: stakehold
+  # Defaults to the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# These must agree with `stakehold init`, and cannot change afterwards.
+founders: 3
+tls: true
+clusterDomain: cluster.local
+ports:
+  http: 8080
+  quic: 9080
+
+# "[::]" for pods with IPv6 addresses.
+listen: 0.0.0.0
+
+# Run `stakehold found` after `helm install`. Turn it off if a tool runs install hooks on every sync.
+found: true
+
+# Give the storage pods the CA's key, without which no node can join.
+admitNodes: true
+
+# How long a stopping node keeps serving while its endpoint is withdrawn, and then finishes requests in flight.
+drainDelayMs: 5000
+drainMs: 10000
+
+# Settings of all nodes, with _ for the dot, such as `limits_account_rate: 500`.
+settings:
+  log_format: json
+
+storage:
+  # Pods beyond the founders join with a token. Decommission a node before you lower this.
+  replicas: 3
+  # Keep the number of replicas that an autoscaler has set.
+  autoscaled: false
+  volume:
+    size: 50Gi
+    # Empty for the default class.
+    className: ""
+  # DoNotSchedule needs a zone label on the machines.
+  zoneSpread: DoNotSchedule
+  resources:
+    requests:
+      cpu: "1"
+      memory: 2Gi
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
+edge:
+  replicas: 0
+  autoscaled: false
+  volume:
+    size: 2Gi
+    className: ""
+  zoneSpread: ScheduleAnyway
+  resources:
+    requests:
+      cpu: 500m
+      memory: 512Mi
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
+# The Service for clients, named after the release.
+service:
+  # storage or edge
+  component: storage
+  type: ClusterIP
+  annotations: {}
+
+backup:
+  enabled: false
+  # Set either `claim`, an existing PersistentVolumeClaim, or `s3.url`.
+  claim: ""
+  s3:
+    # s3://BUCKET/PREFIX
+    url: ""
+    region: ""
+    # Empty for AWS.
+    endpoint: ""
+    # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+    keysSecret: ""
+    # Use the role of `serviceAccountName` instead of keys.
+    cloudIdentity: false
+    # A ConfigMap with the key ca-certificates.crt. The image has no CA bundle, so https needs one.
+    caConfigMap: ""
+  serviceAccountName: ""
+  resources: {}
+  prune:
+    enabled: true
+    schedule: "30 4 * * *"
+    keep: 7d
