@@ -1,0 +1,222 @@
+"""Installs the chart on a real control plane, and runs its pods as local processes."""
+
+import json
+import shutil
+import ssl
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
+
+import pytest
+import yaml
+
+from bettor import Bettor, status, trusting
+from control_plane import ControlPlane, Namespace, self_signed
+from kubelet import Kubelet
+from local import DOCKER, HTTP_PORT, QUIC_PORT, Processes, eventually, init, is_restorable, refusal, run
+
+CHART = DOCKER / "helm/stakehold"
+FOUNDERS = [f"bets-storage-{node}" for node in (1, 2, 3)]
+
+
+class Release:
+    """The release `bets`, with the Secrets that docs/operations/kubernetes.md describes."""
+
+    def __init__(self, kubelet, directory):
+        self.kubelet, self.namespace = kubelet, kubelet.namespace
+        domain = f"{self.namespace.name}.svc.cluster.local"
+        names = ["--host", f"bets-storage-{{node}}.bets-storage.{domain}", "--san", f"bets.{domain}"]
+        self.token = init(kubelet.program, directory, *names, "--same-ports", "--tls")["operator_token"]
+        self.ca = directory / "ca.pem"
+        self.service = f"https://bets.{domain}:{HTTP_PORT}"
+        self.namespace.create("secrets", yaml.safe_load(run(CHART / "secret.sh", "bets", directory)))
+        self.namespace.create_secret("bets-operator", token=self.token)
+
+    def helm(self, verb, *words):
+        return ["helm", verb, "bets", *words, "--kubeconfig", self.namespace.kubeconfig, "-n", self.namespace.name]
+
+    def install(self, *flags):
+        return self.helm("install", CHART, f"--set=ports.http={HTTP_PORT},ports.quic={QUIC_PORT}", *flags)
+
+    def upgrade(self, values):
+        return self.helm("upgrade", CHART, "--reuse-values", f"--set={values}")
+
+    def ctl(self, *words):
+        """Runs `stakehold ctl` as a pod would, through the clients' Service."""
+        variables = {"STAKEHOLD_URL": self.service, "STAKEHOLD_TOKEN": self.token, "STAKEHOLD_CA": self.ca.read_text()}
+        return run(*self.kubelet.command([], "ctl", *words), env=variables)
+
+    def wait_for(self, component, replicas):
+        """Waits for what `kubectl rollout status` does."""
+
+        def is_rolled_out():
+            nodes = self.namespace.get(f"statefulsets/bets-{component}")
+            wanted = dict.fromkeys(["replicas", "readyReplicas", "updatedReplicas"], replicas)
+            return (wanted | {"observedGeneration": nodes["metadata"]["generation"]}).items() <= nodes["status"].items()
+
+        eventually(is_rolled_out)
+
+    def url(self, pod):
+        return f"https://{eventually(lambda: self.kubelet.pods.get(pod)).address}:{HTTP_PORT}"
+
+    def bettor(self):
+        self.wait_for("storage", 3)
+        return Bettor(self.url(FOUNDERS[0]), self.token, trusting(self.ca))
+
+    def founding_logs(self):
+        return {log: log.read_text() for log in self.kubelet.processes.logs.glob("bets-found-*.log")}
+
+    def log(self, prefix):
+        return "".join(log.read_text() for log in self.kubelet.processes.logs.glob(f"{prefix}*.log"))
+
+    def uninstall(self):
+        run(*self.helm("uninstall"))
+        eventually(lambda: not self.kubelet.pods and all(p.poll() is not None for p in self.kubelet.processes.started))
+
+    def prune(self):
+        """Runs the CronJob now."""
+        job = self.namespace.get("cronjobs/bets-prune")["spec"]["jobTemplate"]
+        self.namespace.create("jobs", job | {"metadata": {"name": "prune-now"}})
+
+
+@pytest.fixture(scope="module")
+def control_plane(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("control-plane")
+    with Processes(directory) as processes:
+        yield ControlPlane(directory, processes)
+
+
+@pytest.fixture
+def release(control_plane, program, tmp_path, processes):
+    with Kubelet(Namespace(control_plane), program, tmp_path, processes) as kubelet:
+        yield Release(kubelet, tmp_path / "cluster")
+
+
+@pytest.mark.parametrize(
+    ("values", "message"),
+    [
+        ("tls=false", "`stakehold init` recorded https://"),
+        ("founders=5,storage.replicas=5", "Check its --host, --nodes"),
+        ("ports.quic=9999", "ports.quic is 9999"),
+    ],
+)
+def test_values_that_contradict_init_are_refused(release, values, message):
+    assert message in refusal(*release.install(f"--set={values}"))
+
+
+def test_an_install_founds_a_cluster_and_an_upgrade_restarts_one_pod_at_a_time(release):
+    run(*release.install())
+    assert "is founded on 3 nodes" in release.log("bets-found")
+    bettor = release.bettor()
+    bettor.bet()
+
+    # This pod is the first to restart, and has to be rebuilt before the rollout may continue.
+    process = release.kubelet.pods[FOUNDERS[2]].process
+    release.kubelet.claim(f"node-{FOUNDERS[2]}").rename(release.kubelet.claim("lost"))
+    run(*release.upgrade("settings.limits_account_rate=3000"))
+    release.wait_for("storage", 3)
+    assert process.returncode == 0
+    deletions = [deletion for deletion in release.kubelet.deletions if deletion[0] in FOUNDERS]
+    assert deletions == [(pod, []) for pod in reversed(FOUNDERS)]
+    assert "no setting" not in release.log("bets-storage")
+
+    bettor.http.base_url = release.url(FOUNDERS[2])
+    bettor.bet()
+    bettor.check()
+
+
+def test_wiped_volumes_found_nothing(release):
+    run(*release.install())
+    release.bettor().bet()
+    release.uninstall()
+    claims = [release.kubelet.claim(f"node-{pod}") for pod in FOUNDERS]
+    assert all(release.namespace.get(f"persistentvolumeclaims/{claim.name}") for claim in claims)
+
+    def check_that_nothing_serves():
+        for url in map(release.url, FOUNDERS):
+            assert eventually(lambda url=url: status(f"{url}/readyz", trusting(release.ca))) == 503
+
+    # A new install runs `found` again.
+    for claim in claims[:2]:
+        shutil.rmtree(claim)
+    run(*release.install())
+    assert "exists already: n3 has its data" in release.log("bets-found")
+    check_that_nothing_serves()
+    release.uninstall()
+
+    # With all volumes empty, only an install may run it.
+    for claim in claims:
+        shutil.rmtree(claim)
+    before = release.founding_logs()
+    run(*release.install("--no-hooks"))
+    run(*release.upgrade("storage.volume.className="))
+    run(*release.helm("rollback", "1"))
+    check_that_nothing_serves()
+    assert release.founding_logs() == before and not release.namespace.get("jobs")["items"]
+
+
+def test_pods_join_with_pool_tokens_and_storage_shrinks_only_after_a_decommission(release):
+    run(*release.install())
+    bettor = release.bettor()
+    bettor.bet()
+    release.namespace.create_secret("bets-join-edge", token=release.ctl("nodes", "token", "--edge", "--pool", "5"))
+    release.namespace.create_secret("bets-join-storage", token=release.ctl("nodes", "token", "--pool", "5"))
+    run(*release.upgrade("edge.replicas=1,service.component=edge,storage.autoscaled=true"))
+    # As an autoscaler does. An upgrade must not undo it.
+    release.namespace.patch("statefulsets/bets-storage/scale", {"spec": {"replicas": 4}}).raise_for_status()
+    run(*release.upgrade("backup.prune.keep=8d"))
+    release.wait_for("storage", 4)
+    release.wait_for("edge", 1)
+    members = bettor.members()
+    assert (members["bets-storage-4"]["role"], members["bets-edge-1"]["role"]) == ("storage", "edge")
+    assert not [name for name, _ in release.kubelet.deletions if name in FOUNDERS]
+
+    shrink = [*release.upgrade("storage.autoscaled=false,storage.replicas=3"), "--force-conflicts"]
+    assert "decommission bets-storage-4" in refusal(*shrink)
+    release.ctl("nodes", "decommission", "bets-storage-4")
+    pod = "pods/bets-storage-4"
+    state = {"terminated": {"exitCode": 3, "startedAt": None, "finishedAt": None}}
+    eventually(lambda: release.namespace.get(pod)["status"]["containerStatuses"][0]["state"] == state)
+    run(*shrink)
+    release.wait_for("storage", 3)
+
+    bettor.http.base_url = release.url("bets-edge-1")
+    bettor.bet()
+    bettor.check()
+
+
+def test_the_backup_is_written_to_a_claim_and_pruned(release, program):
+    run(*release.install("--set=backup.enabled=true,backup.claim=disk"))
+    release.bettor().bet()
+    store = release.kubelet.claim("disk") / "store"
+    eventually(lambda: is_restorable(program, store))
+    release.prune()
+    eventually(lambda: release.namespace.get("jobs/prune-now")["status"].get("succeeded"))
+    assert "objects were deleted" in release.log("prune-now")
+    run(program, "backup", "verify", store)
+
+
+def test_a_backup_pod_reaches_s3_over_https_with_its_keys_and_bundle(release, tmp_path):
+    requests = []
+
+    class Bucket(BaseHTTPRequestHandler):
+        def do_GET(self):
+            requests.append((self.path, self.headers["Authorization"]))
+            self.send_error(403)
+
+    key, cert = tmp_path / "s3.key", tmp_path / "s3.pem"
+    self_signed(key, cert, "127.0.0.1")
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(cert, key)
+    release.namespace.create_secret("keys", AWS_ACCESS_KEY_ID="test-id", AWS_SECRET_ACCESS_KEY="test-secret")
+    bundle = {"metadata": {"name": "bundle"}, "data": {"ca-certificates.crt": cert.read_text()}}
+    release.namespace.create("configmaps", bundle)
+    with HTTPServer(("127.0.0.1", 0), Bucket) as server:
+        server.socket = tls.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        s3 = {"url": "s3://backups/bets", "region": "north", "keysSecret": "keys", "caConfigMap": "bundle"}
+        s3["endpoint"] = f"https://127.0.0.1:{server.server_port}"
+        run(*release.install("--set=found=false,backup.enabled=true", f"--set-json=backup.s3={json.dumps(s3)}"))
+        release.prune()
+        path, authorization = eventually(lambda: requests)[0]
+        server.shutdown()
+    assert path.startswith("/backups") and "Credential=test-id/" in authorization and "/north/" in authorization
