@@ -94,7 +94,9 @@ class Kubelet:
         if pod.process is None:
             self.start(pod, container)
         code = pod.process.poll()
-        pod.is_ready = code is None and self.probe(pod, container)
+        was_ready, pod.is_ready = pod.is_ready, code is None and self.probe(pod, container)
+        if pod.is_ready != was_ready:
+            self.publish_names()
         restarts = spec["restartPolicy"] == "Always"
         state = {"running": {}} if code is None else {"terminated": {"exitCode": code}}
         report = {
