@@ -85,8 +85,8 @@ def test_a_rolling_restart_fails_no_call(program, tmp_path, processes):
         eventually(lambda: attempt(*health).returncode == 0)
 
     nodes = {node: start(node, old_program or program) for node in NODES}
-    for node in NODES:
-        wait_until_caught_up(node)
+    # An older program does not know `caught_up`.
+    eventually(lambda: all(status(f"{n['http']}/readyz", trusting(cluster["ca"])) == 200 for n in cluster["nodes"]))
     proxy = Proxy(directory, host, processes, {})
     bettor, is_done = Bettor(proxy.url, cluster["operator_token"], proxy.tls), threading.Event()
     bettor.bet()
