@@ -110,7 +110,7 @@ const LAYERS: &[Layers] = &[
             &["leader"],
             &["router"],
             &["replica"],
-            &["failure", "limits"],
+            &["failure", "limits", "trace"],
         ],
     },
 ];

@@ -1,6 +1,11 @@
 //! One node's exchange: starts the components, and dispatches client and peer requests to them.
 
-use std::{collections::BTreeMap, fmt, pin::pin, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    fmt,
+    pin::pin,
+    sync::{Arc, OnceLock},
+};
 
 use futures::future::BoxFuture;
 use stakehold_raft::{
@@ -29,10 +34,11 @@ use super::{
         stats::Stats,
         troubles::troubles,
     },
+    trace::{Span, SpanContext, Tracer},
 };
 use crate::{
     api::{
-        ApiError, BookView, Call, Details, Principal, Request, Response,
+        ApiError, BookView, Call, Details, Principal, Request, RequestId, Response,
         journal::{JournalError, JournalRead},
         stats::ClusterStats,
     },
@@ -56,6 +62,7 @@ pub struct Exchange {
     journals: Journals,
     status: Status,
     stats: Stats,
+    tracer: OnceLock<Arc<dyn Tracer>>,
 }
 
 /// Start-up and dispatch. Rare branches are boxed, because they would enlarge the future of every bet.
@@ -82,6 +89,7 @@ impl Exchange {
             feeds,
             journals: Journals::new(router.clone(), replicas.clone()),
             stats: Stats::new(router.clone()),
+            tracer: OnceLock::new(),
             status: Status::new(router.clone(), replicas.clone()),
             router,
             replicas,
@@ -157,13 +165,16 @@ impl Exchange {
         Ok((response, Details::default()))
     }
 
-    /// As [`Exchange::call_detailed`], and counts the call in the [statistics](Self::stats).
+    /// As [`Exchange::call_detailed`], but counts the call in the [statistics](Self::stats) and may trace it.
     ///
     /// # Errors
     /// As for [`Exchange::call`].
     pub async fn call_counted(self: &Arc<Self>, call: Call) -> Result<(Response, Details), ApiError> {
         let begun = self.stats.begin(&call.request);
-        let outcome = self.call_detailed(call).await;
+        let outcome = match self.tracer.get() {
+            Some(tracer) if tracer.sample() => Box::pin(self.call_traced(tracer, call)).await,
+            _ => self.call_detailed(call).await,
+        };
         self.stats.finish(begun, outcome.as_ref().map(|(response, _)| response));
         outcome
     }
@@ -222,10 +233,48 @@ impl Exchange {
             R::Login(ref request) => {
                 Box::pin(leader::logins::serve(&self.leaders, request)).await.map(PeerResponse::Login)
             }
+            R::Traced { parent, ref request } => self.serve_traced(parent, request).await,
             R::Stats { from, to } => Ok(PeerResponse::Stats(self.stats.local(from..to))),
             R::Status => Ok(PeerResponse::Status(Box::pin(self.status.report()).await)),
             R::Follow { cell, after } => Box::pin(self.feeds.serve_relay(cell, after)).await,
         }
+    }
+}
+
+/// Traces.
+impl Exchange {
+    /// Traces the calls that `tracer` samples, and this node's part in those of other nodes. Later calls have no effect.
+    pub fn use_tracer(&self, tracer: Arc<dyn Tracer>) {
+        self.tracer.get_or_init(|| tracer);
+    }
+
+    async fn call_traced(
+        self: &Arc<Self>,
+        tracer: &Arc<dyn Tracer>,
+        call: Call,
+    ) -> Result<(Response, Details), ApiError> {
+        let request_id = RequestId(call.request_id);
+        // Only the variant's name: the fields are the customer's data.
+        let operation: String = format!("{:?}", call.request).chars().take_while(char::is_ascii_alphabetic).collect();
+        let attributes = vec![("stakehold.request_id", request_id.to_string()), ("stakehold.operation", operation)];
+        let span = Span::root(tracer, attributes);
+        let traced = async {
+            let trace_id = SpanContext::current().map_or(0, |context| context.trace_id);
+            tracing::info!(%request_id, trace_id = %format_args!("{trace_id:032x}"), "tracing a call");
+            self.call_detailed(call).await
+        };
+        let outcome = span.clone().scope(traced).await;
+        span.record(&outcome);
+        outcome
+    }
+
+    fn serve_traced<'a>(&'a self, parent: SpanContext, body: &'a [u8]) -> BoxFuture<'a, Result<PeerResponse, Failure>> {
+        let span = self.tracer.get().map(|tracer| Span::remote_child(tracer, parent)).unwrap_or_default();
+        Box::pin(async move {
+            let response = span.clone().scope(self.serve_peer(body)).await;
+            span.record(&response);
+            response
+        })
     }
 }
 

@@ -10,7 +10,7 @@
 //! | [`leader`] | Executes writes: admission control, market and wallet actors, their supervisor |
 //! | [`router`] | Finds a cell's leader and retries until the deadline; the peer RPC types |
 //! | [`replica`] | Reads from and proposes to one local cell |
-//! | [`failure`], [`limits`] | The shared error type and settings |
+//! | [`failure`], [`limits`], [`trace`] | The shared error type, settings and spans |
 //!
 //! Nothing here is durable. All durable state is in the cells' logs, so actors that overlap during a leader change
 //! are harmless.
@@ -29,6 +29,7 @@ pub mod recovery;
 mod replica;
 mod router;
 mod status;
+pub mod trace;
 
 pub use auth::rights::{is_harmless, permitted};
 pub use exchange::Exchange;

@@ -228,6 +228,20 @@ pub const KEYS: &[Key] = &[
     key("forecast.edge_min", Kind::Integer { min: 0, max: 1_000 }, "0", "Fewest edge nodes to ask for"),
     count("forecast.edge_requests", "300000", "Requests that one edge node carries in a minute"),
     count("forecast.edge_connections", "4000", "Open connections that one edge node carries"),
+    key(
+        "otlp.endpoint",
+        Kind::Text,
+        "",
+        "URL of an OpenTelemetry collector for traces and logs over HTTP, such as http://127.0.0.1:4318; off if empty",
+    ),
+    key("otlp.headers_file", Kind::Path, "", "File of headers for the collector, one `Name: value` to a line"),
+    key(
+        "otlp.sample_one_in",
+        Kind::Integer { min: 0, max: 1_000_000_000 },
+        "1000",
+        "Trace one in this many of the calls that this node receives; 0 starts no traces",
+    ),
+    key("otlp.logs", Kind::Boolean, "true", "Send the log to the collector too"),
     key("log.format", Kind::Word(&["text", "json"]), "text", "Log format: text or json"),
     key(
         "log.level",

@@ -8,6 +8,7 @@ pub mod forecast;
 pub mod keys;
 pub mod mesh;
 pub mod origins;
+pub mod otlp;
 
 use std::{
     collections::BTreeMap,
@@ -99,6 +100,7 @@ pub struct Config {
     /// How long a stopping node keeps serving after it has stopped being ready.
     pub drain_delay: Duration,
     pub forecast: forecast::Forecast,
+    pub otlp: otlp::Otlp,
     pub log: Log,
 }
 
@@ -180,6 +182,7 @@ struct Raw {
     drain_ms: u64,
     drain_delay_ms: u64,
     forecast: forecast::Forecast,
+    otlp: otlp::RawOtlp,
     log: Log,
 }
 
@@ -346,6 +349,7 @@ impl Config {
             drain: Duration::from_millis(raw.drain_ms),
             drain_delay: Duration::from_millis(raw.drain_delay_ms),
             forecast: raw.forecast,
+            otlp: raw.otlp.check(base)?,
             log: raw.log,
         })
     }

@@ -17,9 +17,12 @@ use std::{
 use tracing_subscriber::{
     EnvFilter,
     fmt::{self, time::FormatTime as _, writer::BoxMakeWriter},
+    layer::SubscriberExt as _,
+    util::SubscriberInitExt as _,
 };
 
 use self::queue::Queue;
+use super::otlp::logs::OtlpLayer;
 use crate::config::{Log, LogFormat};
 
 /// Maximum size of the queued lines; further ones are dropped.
@@ -73,8 +76,15 @@ pub fn start(log: &Log) -> Result<(), LogError> {
         .log_internal_errors(false);
     // Fails only if a subscriber is already installed, as when several nodes share a process.
     let _ = match log.format {
-        LogFormat::Text => lines.with_target(false).try_init(),
-        LogFormat::Json => lines.json().flatten_event(true).with_current_span(true).with_span_list(false).try_init(),
+        LogFormat::Text => lines.with_target(false).finish().with(OtlpLayer).try_init(),
+        LogFormat::Json => lines
+            .json()
+            .flatten_event(true)
+            .with_current_span(true)
+            .with_span_list(false)
+            .finish()
+            .with(OtlpLayer)
+            .try_init(),
     };
     Ok(())
 }

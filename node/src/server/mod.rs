@@ -8,7 +8,7 @@
 //! - [`forecast`]: records the load, and decides how many nodes the cluster needs.
 //! - [`backup`]: serves the shipper. [`seed`] writes a restored node's data.
 //! - [`founder`]: serves `stakehold found`.
-//! - [`logging`]: the process's log output.
+//! - [`logging`]: the process's log output. [`otlp`] exports it, and traces.
 
 pub(crate) mod admission;
 pub(crate) mod backup;
@@ -19,4 +19,5 @@ pub mod kernel;
 pub mod logging;
 pub mod mesh;
 pub mod node;
+mod otlp;
 pub(crate) mod seed;

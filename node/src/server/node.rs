@@ -43,6 +43,7 @@ use crate::{
         gateway::Gateway,
         kernel::{Kernel, Record},
         mesh::{Mesh, MeshConfig, MeshError},
+        otlp::{self, Exporter},
     },
     sys::{
         descriptors, files,
@@ -84,6 +85,8 @@ pub enum StartError {
     WrongCaKey { path: String },
     #[error("{node} was removed from the cluster; to use this machine again, join it with an empty directory.")]
     Removed { node: NodeId },
+    #[error("The OTLP export cannot start: {0}.")]
+    Otlp(String),
 }
 
 /// A running node.
@@ -97,6 +100,7 @@ pub struct Node {
     front: Vec<JoinHandle<()>>,
     threads: Threads,
     permit_granted: CancellationToken,
+    exporter: Option<Exporter>,
 }
 
 impl std::fmt::Debug for Node {
@@ -122,6 +126,7 @@ impl Node {
         let clock = Arc::new(SystemClock::default());
         let now = clock.now_ms();
         let authority = cluster::authority(&config, &founding, now)?;
+        let exporter = otlp::open(&config, &founding.cluster.to_string()).map_err(StartError::Otlp)?;
         let listener = listen(config.listen_http).await.map_err(|error| prefer_lock_error(&config, error))?;
         let http =
             listener.local_addr().map_err(|error| StartError::HttpBind { address: config.listen_http, error })?;
@@ -190,6 +195,9 @@ impl Node {
         let api =
             Api::new(Arc::new(Gateway(kernel.exchange.clone())), clock, Arc::new(SystemEntropy), limits, stop.clone());
         api.use_threads(&threads);
+        if let Some(exporter) = &exporter {
+            otlp::connect(exporter, &config, &kernel.exchange, &api);
+        }
         api.metrics.certificates_end(ends_ms);
         tokio::spawn(stop.clone().run_until_cancelled_owned(api.metrics.watch_node(config.node, api.clock.clone())));
         api.allow_origins(config.cors_origins.clone());
@@ -221,7 +229,7 @@ impl Node {
         front.extend(exchange_ports.map(|ports| tokio::spawn(exchange_api::serve(ports, api, currency))));
         tokio::spawn(settle(kernel.clone(), data, founding.base));
         tokio::spawn(stop.clone().run_until_cancelled_owned(log_when_ready(config.node, kernel.exchange.clone())));
-        Ok(Self { config, kernel, mesh, http, stop, fate: reasons, front, threads, permit_granted })
+        Ok(Self { config, kernel, mesh, http, stop, fate: reasons, front, threads, permit_granted, exporter })
     }
 
     /// The bound HTTP address.
@@ -283,6 +291,9 @@ impl Node {
         self.mesh.close().await;
         self.threads.stop();
         tracing::info!(node = %self.config.node, "stopped");
+        if let Some(exporter) = self.exporter {
+            exporter.flush().await;
+        }
     }
 }
 

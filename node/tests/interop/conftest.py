@@ -4,10 +4,11 @@ import itertools
 import json
 import os
 import signal
+import socket
 import subprocess
 import time
 import uuid
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import httpx
@@ -89,6 +90,10 @@ class Cluster:
             assert source.response.status_code == 200, source.response.read()
             yield source.iter_sse()
 
+    def log(self, node):
+        """What the `serve` process with this index has logged."""
+        return (self.data / f"n{node + 1}.log").read_text()
+
     def command(self, *words):
         """The command line of a subcommand that acts on this cluster."""
         return [self.program, *words, "--data", self.data]
@@ -116,6 +121,52 @@ def cluster(tmp_path_factory):
                     yield running
             finally:
                 dev.kill()
+
+
+def free_ports(count):
+    """The first of `count` consecutive ports that are free for TCP and UDP, below the ephemeral range."""
+    for first in range(21_000 + os.getpid() % 100 * 20, 25_000, count):
+        with ExitStack() as sockets:
+            try:
+                for port, kind in itertools.product(range(first, first + count), (socket.SOCK_STREAM, socket.SOCK_DGRAM)):
+                    sockets.enter_context(socket.socket(type=kind)).bind(("127.0.0.1", port))
+            except OSError:
+                continue
+            return first
+    pytest.fail("no ports are free")
+
+
+@pytest.fixture(scope="session")
+def serve_cluster(tmp_path_factory):
+    """Starts one `serve` process for each list of flags."""
+    program = Path(os.environ["STAKEHOLD_BIN"]).resolve()
+
+    @contextmanager
+    def start(flags):
+        directory, port = tmp_path_factory.mktemp("serve") / "cluster", str(free_ports(len(flags)))
+        init = [program, "init", "--json", "--dir", directory, "--nodes", str(len(flags)), "--cells", str(Cluster.cells)]
+        made = json.loads(subprocess.check_output([*init, "--http-port", port, "--quic-port", port], env={}))
+        urls = [f"http://127.0.0.1:{int(port) + at}" for at in range(len(flags))]
+        info = {"operator_token": made["operator_token"], "http": urls[0], "nodes": [{"http": url} for url in urls]}
+        with ExitStack() as stack:
+            stack.enter_context(pytest.MonkeyPatch.context()).setenv("no_proxy", "127.0.0.1")
+            for node, more in enumerate(flags, 1):
+                serve = [program, "serve", "--config", directory / f"n{node}/node.toml", "--log-format", "json", *more]
+                log = stack.enter_context((directory / f"n{node}.log").open("w"))
+                stack.callback(stack.enter_context(subprocess.Popen(serve, stderr=log, env={})).kill)
+            running = Cluster(program, directory, info)
+            stack.enter_context(running.http)
+
+            def check_ready():
+                try:
+                    running.check_ready()
+                except httpx.TransportError as error:
+                    raise AssertionError(running.log(0)) from error
+
+            eventually(check_ready)
+            yield running
+
+    return start
 
 
 @pytest.fixture

@@ -24,6 +24,7 @@ use crate::{
             retry::{self, Operation},
             rpc::{PeerRequest, PeerResponse},
         },
+        trace::Span,
     },
 };
 
@@ -35,7 +36,8 @@ pub fn request<'a>(
     request_id: u64,
 ) -> impl Future<Output = Result<(), Failure>> {
     let cell = leaders.router.wallet_cell(fund.instruction.account());
-    retry::at_leader(&leaders.router, cell, Funding { leaders, batch, cell, fund, request_id, in_doubt: false })
+    let funding = Funding { leaders, batch, cell, fund, request_id, in_doubt: false };
+    Span::start("funding", cell).scope(retry::at_leader(&leaders.router, cell, funding))
 }
 
 /// Makes one attempt at the fundings of one call, which share an account and a deadline. `funds` must not be empty.
@@ -81,6 +83,7 @@ pub async fn serve_all(
         // They queue for capacity one by one. Running out of tokio's cooperative budget would reorder them.
         return Ok(unconstrained(join_all(funds.iter().map(|fund| serve(leaders, cell, fund, request_id)))).await);
     };
+    let _span = Span::start("commit", cell);
     let commands = funds.iter().map(|fund| command(leader, fund)).zip(permits);
     let verdicts = leader.ask_wallet(first.instruction.account(), commands);
     let mut results = Vec::with_capacity(funds.len());
@@ -101,6 +104,7 @@ pub async fn serve(leaders: &Leaders, cell: CellId, fund: &Fund, request_id: u64
     })?;
     // The disk may have filled while the funding was queued.
     leaders.check_disk_space()?;
+    let _span = Span::start("commit", cell);
     let verdict = leader.ask_wallet(fund.instruction.account(), [(command(leader, fund), permit)]).remove(0);
     verdict.await.map(|verdict| log_commit(&verdict, cell, fund, request_id))
 }

@@ -122,7 +122,7 @@ impl MarketActor {
             let mut task = Box::new(OrderTask::new(
                 leaders.clone(),
                 self.replica.clone(),
-                context,
+                context.clone(),
                 instruction,
                 sequencer,
                 permit,
@@ -136,7 +136,7 @@ impl MarketActor {
             }
         }
         if let Some(sender) = sender {
-            self.tasks.push(Box::pin(sender.map(|()| None)));
+            self.tasks.push(Box::pin(context.span.scope(sender).map(|()| None)));
         }
     }
 

@@ -28,19 +28,20 @@ use crate::{
         types::{Minor, Refusal},
         wallet::MAX_BALANCE,
     },
-    shell::{failure::Failure, replica::CellReplica},
+    shell::{failure::Failure, replica::CellReplica, trace::Span},
 };
 
 /// Orders at the head of a batch that skip the wallet if they need no money, so that a hedge works while it is down.
 const DIRECT_ORDERS: u16 = 8;
 
 /// What an order inherits from its call.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub struct CallContext {
     pub request_id: u64,
     /// For a retry, the time of the gateway's first attempt, which another leader may have accepted.
     pub first_sent: Option<Stamp>,
     pub good_until: Stamp,
+    pub(in crate::shell) span: Span,
 }
 
 /// A future that the market actor polls. It holds the order's permit and its place in the batch until dropped.
@@ -58,6 +59,7 @@ pub struct OrderTask {
     fundings: Option<FundingBatch>,
     /// The market holds money for the order, but not enough.
     is_short: bool,
+    span: Span,
 }
 
 impl OrderTask {
@@ -71,7 +73,7 @@ impl OrderTask {
         permit: Permit,
         fundings: Option<FundingBatch>,
     ) -> Self {
-        let CallContext { request_id, first_sent, good_until } = context;
+        let CallContext { request_id, first_sent, good_until, span } = context;
         taken_in!(request_id);
         let key = instruction.key();
         let (admission, delay_ms) = replica.read(|cell| {
@@ -86,11 +88,14 @@ impl OrderTask {
             (admission.unwrap_or(unseen), delay_ms)
         });
         let order = InFlightOrder::new(instruction, delay_ms, admission.good_until);
-        Self { leaders, replica, request_id, order, key, admission, permit, sequencer, fundings, is_short: false }
+        let span = span.child("order", replica.id);
+        Self { leaders, replica, request_id, order, key, admission, permit, sequencer, fundings, is_short: false, span }
     }
 
     pub async fn run(&mut self) -> OrderResult {
-        let result = self.decide().await;
+        let span = std::mem::take(&mut self.span);
+        let result = span.clone().scope(self.decide()).await;
+        span.record(&result);
         // Money that the market already holds may still decide the order.
         let result = result.map_err(|failure| failure.or_unknown_if(self.is_short));
         let (request_id, accepted) = (RequestId(self.request_id), result.as_ref().map(Result::is_ok));
@@ -124,6 +129,7 @@ impl OrderTask {
             return Ok(outcome);
         }
         if self.order.delay_ms > 0 {
+            let _span = Span::start("bet_delay", self.replica.id);
             // No money moves before the delay is over.
             self.permit.begin_delay();
             timer::sleep(Duration::from_millis(self.order.delay_ms)).await;
@@ -230,6 +236,7 @@ impl OrderTask {
                 let command =
                     Command::Execute { instruction: self.order.instruction.clone(), admission: self.admission };
                 let proposal = self.replica.enqueue(command)?;
+                let _span = Span::start("commit", self.replica.id);
                 self.sequencer.ordered();
                 match self.replica.verdict(proposal).await? {
                     Verdict::Accepted(order) => return Ok(Ok(order)),
@@ -273,6 +280,7 @@ impl OrderTask {
     }
 
     async fn until_decided(&self, decision: oneshot::Receiver<Decision>) -> Result<Decision, Failure> {
+        let _span = Span::start("commit", self.replica.id);
         if self.replica.group.is_retired() {
             // No verdict will arrive here.
             return Err(Failure::UNKNOWN);

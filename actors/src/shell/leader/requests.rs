@@ -26,7 +26,7 @@ use crate::{
         options::MarketOptions,
         types::{AccountId, EventId, MarketId, Refusal},
     },
-    shell::{failure::Failure, router::POLL_PAUSE},
+    shell::{failure::Failure, router::POLL_PAUSE, trace::Span},
 };
 
 /// A market has no id until it is created, so creations and events go through the actor with this key.
@@ -40,7 +40,8 @@ pub async fn serve(
     call: &Call,
     first_sent: Option<Stamp>,
 ) -> Result<Response, Failure> {
-    let context = CallContext { request_id: call.request_id, first_sent, good_until: call.good_until };
+    let (request_id, span) = (call.request_id, Span::current());
+    let context = CallContext { request_id, first_sent, good_until: call.good_until, span };
     if let Some(what) = formats::newer_feature(&call.request) {
         Box::pin(formats::require(&leader.replica, CATALOGUE, what)).await?;
     }
@@ -224,6 +225,7 @@ async fn serve_command(leaders: &Leaders, leader: &CellLeader, request: Request)
         | R::Audit => unreachable!("orders and reads are dispatched earlier"),
     };
     let replica = &leader.replica;
+    let _span = Span::start("commit", replica.id);
     match target {
         Event(event) => verdicts::with_event(leader.market_command(NEW_MARKET, command).await?, replica, event),
         Market(market) => verdicts::with_market(leader.market_command(market, command).await?, replica, market),

@@ -17,11 +17,12 @@ use tokio::time::Instant;
 
 use self::{
     outages::{Outage, Outages},
-    rpc::{PeerRequest, PeerResponse, decode, encode},
+    rpc::{PeerRequest, PeerResponse, decode, encode_traced},
 };
 use super::{
     failure::{BUSY, Failure},
     replica::ExchangeHost,
+    trace::SpanContext,
 };
 use crate::{
     api::{ApiError, RoutingKey},
@@ -120,7 +121,24 @@ impl Router {
     /// or with `Unknown` if it may have been executed.
     pub async fn request(&self, node: NodeId, request: &PeerRequest, deadline: u64) -> Result<PeerResponse, Failure> {
         let deadline = Instant::now() + self.time_until(deadline);
-        match self.host.request(node, |frame| encode(request, frame), deadline).await {
+        let mut parent = SpanContext::current();
+        loop {
+            match self.request_once(node, request, parent, deadline).await {
+                // The peer's release has no traces.
+                Err(failure) if parent.is_some() && failure == Failure::unsupported_request() => parent = None,
+                result => return result,
+            }
+        }
+    }
+
+    async fn request_once(
+        &self,
+        node: NodeId,
+        request: &PeerRequest,
+        parent: Option<SpanContext>,
+        deadline: Instant,
+    ) -> Result<PeerResponse, Failure> {
+        match self.host.request(node, |frame| encode_traced(request, parent, frame), deadline).await {
             Ok(body) => match decode(&body) {
                 Some(PeerResponse::Failed(failure)) => Err(failure),
                 response => response.ok_or(Failure::UNAVAILABLE),

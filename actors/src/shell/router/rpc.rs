@@ -14,7 +14,7 @@ use crate::{
         command::{AuditPart, Fund},
         login::{LoginOutcome, LoginRequest},
     },
-    shell::failure::Failure,
+    shell::{failure::Failure, trace::SpanContext},
 };
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -47,6 +47,8 @@ pub enum PeerRequest {
     Login(LoginRequest),
     /// From format 11 on: the fundings of one call, in order.
     FundAll { cell: CellId, funds: Vec<Fund>, request_id: u64 },
+    /// Another request, encoded, that is part of a traced call.
+    Traced { parent: SpanContext, request: Vec<u8> },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -109,6 +111,14 @@ pub struct CellReport {
 /// Appends a message to the frame.
 pub fn encode<T: Serialize>(message: &T, frame: &mut Vec<u8>) {
     *frame = plain::write(message, std::mem::take(frame));
+}
+
+/// As [`encode`], inside a [`PeerRequest::Traced`] if there is a parent span.
+pub fn encode_traced(request: &PeerRequest, parent: Option<SpanContext>, frame: &mut Vec<u8>) {
+    match parent {
+        Some(parent) => encode(&PeerRequest::Traced { parent, request: plain::write(request, Vec::new()) }, frame),
+        None => encode(request, frame),
+    }
 }
 
 pub fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Option<T> {

@@ -6,6 +6,7 @@ mod forecast;
 mod format;
 mod logins;
 mod members;
+pub(crate) mod otlp;
 pub(super) mod streams;
 mod threads;
 
@@ -74,6 +75,7 @@ struct Counts {
     backup: backup::BackupMetrics,
     members: members::MemberMetrics,
     threads: OnceLock<Threads>,
+    otlp: OnceLock<Arc<otlp::OtlpCounts>>,
     /// Certificate expiry in seconds since the Unix epoch; 0 until set.
     certificates_end: AtomicU64,
 }
@@ -113,6 +115,7 @@ impl Metrics {
             backup: backup::BackupMetrics::default(),
             members: members::MemberMetrics::default(),
             threads: OnceLock::new(),
+            otlp: OnceLock::new(),
             certificates_end: AtomicU64::new(0),
         });
         let mut registry = Registry::with_prefix("stakehold");
@@ -264,6 +267,7 @@ impl Collector for Counts {
         self.exchange_api.encode(&mut to)?;
         self.forecast.encode(&mut to)?;
         self.backup.encode(&mut to)?;
+        self.otlp.get().map_or(Ok(()), |otlp| otlp.encode(&mut to))?;
         if let Some(threads) = self.threads.get() {
             threads::encode(&mut to, threads)?;
         }

@@ -13,7 +13,10 @@ use super::{StartError, cluster, credentials, exchange_ports, http_tls, listen};
 use crate::{
     config::Config,
     identity::{self, IdentityError, Standing, founding::FoundingRecord, pki},
-    server::mesh::{MeshError, supports_family},
+    server::{
+        mesh::{MeshError, supports_family},
+        otlp,
+    },
     sys::world::SystemClock,
 };
 
@@ -23,6 +26,7 @@ pub(crate) async fn check(config: &Config) -> Result<Vec<String>, StartError> {
     let (credentials, now) = (credentials(config)?, SystemClock::default().now_ms());
     credentials.check(config.node, founding.cluster, now)?;
     cluster::authority(config, &founding, now)?;
+    otlp::open(config, &founding.cluster.to_string()).map_err(StartError::Otlp)?;
     if config.tls_http {
         http_tls(&credentials)?;
     }

@@ -100,6 +100,7 @@ fn request_encoding_is_stable() {
             "stats": PeerRequest::Stats { .. } => PeerRequest::Stats { from: 1, to: 2 },
             "login": PeerRequest::Login(_) => PeerRequest::Login(LoginRequest::View(AccountId(7))),
             "fund all": PeerRequest::FundAll { .. } => PeerRequest::FundAll { cell: CELL, funds: vec![fund()], request_id: 5 },
+            "traced": PeerRequest::Traced { .. } => PeerRequest::Traced { parent: SpanContext { trace_id: 1, span_id: 2 }, request: vec![4] },
         });
     });
 }
