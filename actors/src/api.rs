@@ -21,15 +21,8 @@ pub use self::{
     compat::for_first_release,
     spec::{Access, Kind, Retry, RoutingKey, Spec},
 };
-pub use crate::domain::{
-    batch::NewOrder,
-    command::WhichOrder,
-    views::{
-        AccountSummary, AccountView, BookView, Few, LevelChange, MarketDelta, MarketSummary, MarketView, OrdersPage,
-        RunnerBook, RunnerView, StatementLine, Trade, WalletReceipt,
-    },
-};
 use crate::domain::{
+    admin::{Actor, ApprovalId, Roles, StaffId},
     batch::{Amendments, Batch, BatchOutcome},
     catalogue::{MarketRow, MarketState, MarketUpdate},
     cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
@@ -47,6 +40,14 @@ use crate::domain::{
         Reference, Refusal, RunnerId,
     },
 };
+pub use crate::domain::{
+    batch::NewOrder,
+    command::WhichOrder,
+    views::{
+        AccountSummary, AccountView, BookView, Few, LevelChange, MarketDelta, MarketSummary, MarketView, OrdersPage,
+        RunnerBook, RunnerView, StatementLine, Trade, WalletReceipt,
+    },
+};
 
 /// The authenticated caller, which the gateway derives from the token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -55,6 +56,18 @@ pub enum Principal {
     Operator,
     /// May read and change only its own orders and wallet.
     Account(AccountId),
+    /// May do what the roles allow, and never bet.
+    Staff { staff: StaffId, roles: Roles },
+}
+
+impl Principal {
+    pub fn actor(self) -> Actor {
+        match self {
+            Self::Operator => Actor::Operator,
+            Self::Account(account) => Actor::Account(account),
+            Self::Staff { staff, .. } => Actor::Staff(staff),
+        }
+    }
 }
 
 /// Formats a call's id as the sixteen hex digits that appear in logs and in the response header.
@@ -406,6 +419,12 @@ impl Request {
         matches!(self, Self::Withdraw { .. } | Self::Settle { .. } | Self::Resettle { .. } | Self::Finalise { .. })
     }
 
+    /// Whether the request is recorded as an act, or subject to the four-eyes policy.
+    pub fn is_administrative(&self) -> bool {
+        let spec = self.spec();
+        (spec.access == Access::Operator && spec.kind != Kind::Read) || matches!(self, Self::Withdraw { .. })
+    }
+
     /// Whether the request changes nothing, so that its outcome is never unknown.
     pub fn is_read(&self) -> bool {
         self.spec().kind == Kind::Read
@@ -503,6 +522,13 @@ pub enum ApiError {
     /// this call has no effect.
     #[error("The exchange was restored from a backup; withdrawals and settlement wait until the operator resumes it.")]
     Held,
+    /// The four-eyes policy has stored the call for a second person. Once that person has decided, a retry with the same
+    /// reference returns the outcome.
+    #[error("This needs a second person's approval, and waits as approval {approval}.")]
+    ApprovalRequired { approval: ApprovalId },
+    /// The session's login is more than five minutes old. The call has no effect.
+    #[error("This needs a login within the last five minutes; log in again.")]
+    FreshLoginRequired,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,6 +5,7 @@
 //!
 //! Raft, disks, real actors and timers exist only at the cluster level.
 
+mod approvals;
 mod catalogue;
 mod clients;
 mod logins;
@@ -128,7 +129,11 @@ fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {
     }
     let run = Run::new(seed, watch);
     if run.has_products && watch == Watch::All {
-        logins::episode(seed).map_err(|violation| Failure { seed, step: 0, violation })?;
+        logins::episode(seed).and_then(|()| approvals::episode(seed)).map_err(|violation| Failure {
+            seed,
+            step: 0,
+            violation,
+        })?;
     }
     run.run(seed, steps)
 }

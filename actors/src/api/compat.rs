@@ -3,7 +3,8 @@
 use super::{ApiError, Response};
 use crate::domain::types::{OrderView, Persistence, Refusal};
 
-/// Shows `MARKET_ON_CLOSE` as `LAPSE`, a newer refusal as `WRONG_STATE`, and `Held` as `Unavailable`.
+/// Shows `MARKET_ON_CLOSE` as `LAPSE`, a newer refusal as `WRONG_STATE`, `Held` as `Unavailable` and
+/// `FreshLoginRequired` as `Forbidden`. A call that waits for approval is `Unknown`, since it may still take effect.
 ///
 /// # Errors
 /// The error of `answer`.
@@ -19,6 +20,8 @@ pub fn for_first_release(mut answer: Result<Response, ApiError>) -> Result<Respo
         }
         Err(ApiError::Refused(refusal)) => rewrite_refusal(refusal),
         Err(error @ ApiError::Held) => *error = ApiError::Unavailable,
+        Err(error @ ApiError::ApprovalRequired { .. }) => *error = ApiError::Unknown,
+        Err(error @ ApiError::FreshLoginRequired) => *error = ApiError::Forbidden,
         _ => {}
     }
     answer

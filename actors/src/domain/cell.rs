@@ -2,6 +2,7 @@
 //!
 //! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`.
 //! - Market commands: `orders`, `batch`, `cancel`, `lifecycle`, `settle`.
+//! - Administration: `acts`, `approvals`, `admin`.
 //! - Moving markets to the history: `filing`, `filed_reads`, `archive`.
 //! - Events, searches and reports: `catalogue`, `order_details`, `cleared`.
 //! - All money movement: `apply_context`.
@@ -12,7 +13,10 @@
 //! - Memory access: `markets`, `prefetch`.
 
 mod accounts;
+mod acts;
+mod admin;
 mod apply_context;
+mod approvals;
 mod archive;
 mod audit;
 mod batch;
@@ -66,6 +70,7 @@ pub use self::{
     recovery::Recovered,
 };
 use super::{
+    admin::AdminState,
     buckets::Buckets,
     command::{Command, Effect, Message, Verdict},
     deadlines::{Deadline, Deadlines},
@@ -141,6 +146,7 @@ pub struct Cell {
     results: Buckets<AccountId, Results>,
     locator: Arc<OrderLocator>,
     logins: Logins,
+    admin: AdminState,
     /// This and the next are empty before [`format::BETTING_PRODUCTS`].
     expiries: Buckets<AccountId, Expiry>,
     cross: CrossIncome,
@@ -224,6 +230,7 @@ impl Cell {
             results: Buckets::default(),
             locator: Arc::default(),
             logins: Logins::default(),
+            admin: AdminState::default(),
             expiries: Buckets::default(),
             cross: CrossIncome::default(),
             verdicts: Verdicts::default(),
@@ -340,6 +347,9 @@ impl Cell {
                 self.begin_reconciliation(ctx, market, Market::reconcile)
             }
             Command::Login(command) => self.change_login(ctx.stamp, *command),
+            Command::By(attributed) => self.attributed(ctx, *attributed),
+            Command::Admin(_) => Err(Refusal::WrongState),
+            Command::Decide(decision) => self.decide_approval(ctx, *decision),
             Command::Marker { audit } => {
                 self.start_audit(ctx, audit);
                 Ok(Verdict::Done)
@@ -457,6 +467,8 @@ impl Machine for Cell {
                 Message::Left { market, accounts } => cell.left(market, &accounts),
                 Message::Marker { audit } => cell.marker(ctx, from, audit),
                 Message::CancelTakenIn { account } => cell.cancel_admitted(ctx, account),
+                Message::Policy(policy) => cell.learn_policy(policy),
+                Message::Standing { account, standing } => cell.learn_standing(account, standing),
             }
         });
     }
@@ -484,6 +496,7 @@ impl Machine for Cell {
                 Deadline::Reconciliation(market) => cell.reconciliation_step(ctx, market),
                 Deadline::Seal(market) => cell.seal(ctx, market),
                 Deadline::FilingStep => cell.filing_step(ctx),
+                Deadline::Approval(approval) => cell.approval_due(ctx, approval),
             });
         }
     }

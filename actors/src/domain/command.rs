@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, machine::Stamp};
 
 use super::{
+    admin::{AdminCommand, Approval, ApprovalId, Attributed, Decision, Policy, Standing},
     batch::{Amendments, Batch},
     catalogue::{MarketState, MarketUpdate},
     content::content,
@@ -342,6 +343,12 @@ pub enum Command {
     },
     /// Before format 11, this gives `WRONG_STATE`.
     Login(Box<LoginCommand>),
+    /// Runs an administrative command and records it, or stores it for approval. Before format 11, this gives
+    /// `WRONG_STATE`.
+    By(Box<Attributed>),
+    /// Outside [`Command::By`], this gives `WRONG_STATE`.
+    Admin(Box<AdminCommand>),
+    Decide(Box<Decision>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -399,6 +406,12 @@ pub enum Verdict {
         expired_at: Option<Stamp>,
     },
     Login(LoginOutcome),
+    /// For `By`: the command waits for a second person. Not stored under its reference.
+    ApprovalRequired(ApprovalId),
+    /// For `Decide`.
+    Decided(Box<Approval>),
+    /// The actor lacks the role, or the credential has ended. Nothing changed.
+    Forbidden,
 }
 
 /// A message between cells. The receiver can always apply it, so no business rule blocks a stream.
@@ -422,6 +435,10 @@ pub enum Message {
     /// Wallet to market, [from format 9 on](super::format::WALLET_TELLS_ITS_MEANS): an instruction that it could not
     /// pay for, and the account's [means](super::wallet::Wallet::means) at that moment.
     Unpaid { funded: Funded, means: Minor },
+    /// The [cell of the staff](super::admin::HOME) to every other cell.
+    Policy(Policy),
+    /// Wallet to every other cell.
+    Standing { account: AccountId, standing: Standing },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

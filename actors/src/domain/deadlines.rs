@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
 use super::{
+    admin::ApprovalId,
     references::Key,
     types::{AccountId, MarketId},
 };
@@ -32,6 +33,8 @@ pub enum Deadline {
     Seal(MarketId),
     /// The next step of filing the sealed markets.
     FilingStep,
+    /// A proposal expires, or takes effect unopposed.
+    Approval(ApprovalId),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

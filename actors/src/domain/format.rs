@@ -83,6 +83,9 @@ pub const BETTING_PRODUCTS: u16 = 11;
 /// A cell keeps [logins](super::login).
 pub const LOGINS: u16 = 11;
 
+/// A cell keeps [staff, approvals, acts and restrictions on accounts](super::admin).
+pub const ADMIN: u16 = 11;
+
 /// A market's orders, trades and verdicts are archived soon after its settlement.
 pub const FILED_WHEN_SETTLED: u16 = 11;
 

@@ -6,6 +6,7 @@
 //! - Entities: a [`cell`] holds each [`wallet`], [`login`] and [`market`], and a [`ledger`].
 //! - Trading: [`ladder`], [`book`], [`position`], `reserve`, [`settlement`], [`batch`], [`cross`],
 //!   [`starting_price`] with its `auction`.
+//! - Staff, approvals and the record of acts: [`admin`].
 //! - Orders in flight: [`funding`], [`deadlines`], `interruptions`.
 //! - Deduplication: [`references`], [`content`].
 //! - Archive: [`statement`], [`filed_orders`], [`filed_details`], [`filed_answers`], [`filed_trades`], [`filed_tree`],
@@ -16,6 +17,7 @@
 //! iteration over a randomly seeded map. The domain imports nothing from the rest of this crate. Invariants I1 to I9
 //! are listed in `docs/architecture.md`, section 3.
 
+pub mod admin;
 mod auction;
 pub mod batch;
 mod bet_result;

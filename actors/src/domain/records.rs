@@ -6,6 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
+    admin::Act,
     catalogue::MarketState,
     events::Event,
     ledger::{Account, Checkpoint, Posting},
@@ -56,6 +57,8 @@ pub enum Record {
     },
     /// An event's record after a change.
     Event(Box<Event>),
+    /// An administrative act, a proposal of one, or the end of a proposal.
+    Act(Box<Act>),
 }
 
 /// One side of a match. It does not name the other side.

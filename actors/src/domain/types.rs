@@ -311,6 +311,19 @@ pub enum Refusal {
     Reconciling,
     /// Only a void result is accepted while orders wait for the starting price.
     NotReconciled,
+    AccountBlocked,
+    AccountClosed,
+    WithdrawalsHeld,
+    /// The command was proposed under this reference, and was rejected or expired.
+    ApprovalRejected,
+    UnknownApproval,
+    ApprovalDecided,
+    OwnProposal,
+    TooManyApprovals,
+    UnknownStaff,
+    StaffExists,
+    TooManyStaff,
+    TooFewAdmins,
 }
 
 impl Refusal {
@@ -380,6 +393,22 @@ impl Refusal {
             Refusal::StartingPriceBinding => "An order at the starting price cannot be cancelled or changed.",
             Refusal::Reconciling => "The market is working out its starting prices; try again in a moment.",
             Refusal::NotReconciled => "Orders wait for the starting price; reconcile the market first, or void it.",
+            Refusal::AccountBlocked => "The account is blocked; contact support.",
+            Refusal::AccountClosed => "The account is closed.",
+            Refusal::WithdrawalsHeld => {
+                "Withdrawals are held for 24 hours after a reset or the use of a recovery code; use a new reference then."
+            }
+            Refusal::ApprovalRejected => {
+                "This was rejected, or not approved in time; propose it under a new reference."
+            }
+            Refusal::UnknownApproval => "There is no such approval; list the approvals to see which there are.",
+            Refusal::ApprovalDecided => "This proposal has already been decided or has expired.",
+            Refusal::OwnProposal => "Another person must approve your proposal.",
+            Refusal::TooManyApprovals => "Too many proposals wait for approval; try again when some are decided.",
+            Refusal::UnknownStaff => "There is no such member of staff; list the staff to see who there is.",
+            Refusal::StaffExists => "This user name belongs to a member of staff; reset that login instead.",
+            Refusal::TooManyStaff => "The exchange has 1,000 members of staff, which is the limit.",
+            Refusal::TooFewAdmins => "Four eyes needs two admins who have each enrolled a second factor.",
             Refusal::MarketFinal => {
                 "The market is final and takes nothing any more; the list of the account's orders there says what came of them."
             }

@@ -25,7 +25,7 @@ use super::{
     replica::{ExchangeMachine, LocalCells, hold::Hold},
     router::{
         Router,
-        call::{LocalHandler, route},
+        call::{LocalHandler, route, route_because},
         rpc::{PeerRequest, PeerResponse, decode, encode},
     },
     status::{
@@ -43,6 +43,7 @@ use crate::{
         stats::ClusterStats,
     },
     domain::{
+        admin::{AdminOutcome, AdminRequest},
         catalogue::MarketState,
         cell::Cell,
         login::{LoginOutcome, LoginRequest},
@@ -116,7 +117,7 @@ impl Exchange {
     /// # Errors
     /// See [`ApiError`].
     pub async fn call(self: &Arc<Self>, call: Call) -> Result<Response, ApiError> {
-        self.dispatch(&call).await.map(|(response, _)| response)
+        self.dispatch(&call, None).await.map(|(response, _)| response)
     }
 
     /// As [`Exchange::call`], with the response's details.
@@ -124,15 +125,19 @@ impl Exchange {
     /// # Errors
     /// As for [`Exchange::call`].
     pub async fn call_detailed(self: &Arc<Self>, call: Call) -> Result<(Response, Details), ApiError> {
-        let (response, mut details) = self.dispatch(&call).await?;
+        self.respond(call, None).await
+    }
+
+    async fn respond(&self, call: Call, reason: Option<&str>) -> Result<(Response, Details), ApiError> {
+        let (response, mut details) = self.dispatch(&call, reason).await?;
         if let (Request::Statement { account, .. }, Response::Statement { lines }) = (&call.request, &response) {
-            let fan_out = FanOut { router: &self.router, local: &**self, call: &call };
+            let fan_out = FanOut { router: &self.router, local: self, call: &call };
             details.settlements = Box::pin(fan_out.settlements(*account, lines)).await;
         }
         Ok((response, details))
     }
 
-    async fn dispatch(&self, call: &Call) -> Result<(Response, Details), ApiError> {
+    async fn dispatch(&self, call: &Call, reason: Option<&str>) -> Result<(Response, Details), ApiError> {
         permitted(call.principal, &call.request)?;
         call.request.validate()?;
         if call.request.pays_out() && self.hold().is_some() {
@@ -159,21 +164,32 @@ impl Exchange {
             Request::GetFunds { account } => Box::pin(fan_out.funds(account)).await?,
             ref request => {
                 let cell = self.router.cell_of(request.spec().key)?;
-                return route(&self.router, self, cell, call).await;
+                let reason = reason.filter(|_| request.is_administrative());
+                return route_because(&self.router, self, cell, call, reason).await;
             }
         };
         Ok((response, Details::default()))
     }
 
-    /// As [`Exchange::call_detailed`], but counts the call in the [statistics](Self::stats) and may trace it.
+    /// The entry for front ends. As [`Exchange::call_detailed`], but it counts the call in the
+    /// [statistics](Self::stats) and may trace it. An administrative call is subject to the four-eyes policy, and is
+    /// recorded as an act.
     ///
     /// # Errors
     /// As for [`Exchange::call`].
     pub async fn call_counted(self: &Arc<Self>, call: Call) -> Result<(Response, Details), ApiError> {
+        self.call_because(call, "").await
+    }
+
+    /// As [`Exchange::call_counted`], with a reason for the record of acts.
+    ///
+    /// # Errors
+    /// As for [`Exchange::call`].
+    pub async fn call_because(&self, call: Call, reason: &str) -> Result<(Response, Details), ApiError> {
         let begun = self.stats.begin(&call.request);
         let outcome = match self.tracer.get() {
-            Some(tracer) if tracer.sample() => Box::pin(self.call_traced(tracer, call)).await,
-            _ => self.call_detailed(call).await,
+            Some(tracer) if tracer.sample() => Box::pin(self.call_traced(tracer, call, reason)).await,
+            _ => self.respond(call, Some(reason)).await,
         };
         self.stats.finish(begun, outcome.as_ref().map(|(response, _)| response));
         outcome
@@ -200,7 +216,15 @@ impl Exchange {
     /// # Errors
     /// See [`ApiError`].
     pub async fn login(&self, request: LoginRequest) -> Result<LoginOutcome, ApiError> {
-        leader::logins::request(&self.leaders, &request).await.map_err(Failure::into_api)
+        leader::direct::request(&self.leaders, &request).await.map_err(Failure::into_api)
+    }
+
+    /// Reads or changes staff, policy, approvals or restrictions. As for a login, the gateway checks the rights.
+    ///
+    /// # Errors
+    /// See [`ApiError`]. A change with an unknown outcome is not retried.
+    pub async fn admin(&self, request: AdminRequest) -> Result<AdminOutcome, ApiError> {
+        leader::direct::request(&self.leaders, &request).await.map_err(Failure::into_api)
     }
 
     /// The default deadline of a call that begins now, in milliseconds since the Unix epoch.
@@ -212,9 +236,12 @@ impl Exchange {
         use PeerRequest as R;
         let Some(request) = &decode(body) else { return Err(Failure::unsupported_request()) };
         match *request {
-            R::Call { cell, ref call } => self.serve(cell, call, None).await.map(PeerResponse::from),
+            R::Call { cell, ref call } => self.serve(cell, call, None, None).await.map(PeerResponse::from),
+            R::CallBecause { cell, ref call, ref reason } => {
+                Box::pin(self.serve(cell, call, None, Some(reason))).await.map(PeerResponse::from)
+            }
             R::CallAgain { cell, ref call, first_sent } => {
-                self.serve(cell, call, Some(first_sent)).await.map(PeerResponse::from)
+                self.serve(cell, call, Some(first_sent), None).await.map(PeerResponse::from)
             }
             R::Fund { cell, ref fund, request_id } => {
                 leader::funding::serve(&self.leaders, cell, fund, request_id).await.map(|()| PeerResponse::Funding)
@@ -231,7 +258,10 @@ impl Exchange {
             R::WholeAudit { within_ms } => Box::pin(self.auditor.coordinate(within_ms)).await.map(PeerResponse::from),
             R::Journal { cell, read } => Box::pin(self.journals.serve(cell, read)).await.map(PeerResponse::Journal),
             R::Login(ref request) => {
-                Box::pin(leader::logins::serve(&self.leaders, request)).await.map(PeerResponse::Login)
+                Box::pin(leader::direct::serve(&self.leaders, request)).await.map(PeerResponse::Login)
+            }
+            R::Admin(ref request) => {
+                Box::pin(leader::direct::serve(&self.leaders, request)).await.map(PeerResponse::Admin)
             }
             R::Traced { parent, ref request } => self.serve_traced(parent, request).await,
             R::Stats { from, to } => Ok(PeerResponse::Stats(self.stats.local(from..to))),
@@ -249,9 +279,10 @@ impl Exchange {
     }
 
     async fn call_traced(
-        self: &Arc<Self>,
+        &self,
         tracer: &Arc<dyn Tracer>,
         call: Call,
+        reason: &str,
     ) -> Result<(Response, Details), ApiError> {
         let request_id = RequestId(call.request_id);
         // Only the variant's name: the fields are the customer's data.
@@ -261,7 +292,7 @@ impl Exchange {
         let traced = async {
             let trace_id = SpanContext::current().map_or(0, |context| context.trace_id);
             tracing::info!(%request_id, trace_id = %format_args!("{trace_id:032x}"), "tracing a call");
-            self.call_detailed(call).await
+            self.respond(call, Some(reason)).await
         };
         let outcome = span.clone().scope(traced).await;
         span.record(&outcome);
@@ -284,6 +315,7 @@ impl LocalHandler for Exchange {
         cell: CellId,
         call: &Call,
         first_sent: Option<Stamp>,
+        reason: Option<&str>,
     ) -> Result<(Response, Details), Failure> {
         let work = pin!(async {
             let leader = &self.leaders.local.live(cell)?;
@@ -297,7 +329,7 @@ impl LocalHandler for Exchange {
             if call.request.is_read() {
                 return Box::pin(self.queries.serve(&leader.replica, &call.request)).await;
             }
-            let served = leader::requests::serve(&self.leaders, leader, call, first_sent).await;
+            let served = leader::requests::serve(&self.leaders, leader, call, first_sent, reason).await;
             self.queries.complete_write(&self.leaders, leader, &call.request, served).await
         });
         leader::deadline::enforce(&self.leaders, cell, call, work).await
@@ -478,6 +510,11 @@ impl Exchange {
     /// The number of orders that each local cell has not archived.
     pub fn orders_in_memory(&self) -> Vec<(CellId, u64)> {
         self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::orders_in_memory))).collect()
+    }
+
+    /// The number of proposals that wait for approval in each local cell.
+    pub fn pending_approvals(&self) -> Vec<(CellId, u64)> {
+        self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::pending_approvals))).collect()
     }
 
     /// Time from proposal to verdict, over all cells that this node has led.

@@ -31,7 +31,7 @@ mod router;
 mod status;
 pub mod trace;
 
-pub use auth::rights::{is_harmless, permitted};
+pub use auth::rights::{ACCOUNT_READERS, is_harmless, permitted, scope_for};
 pub use exchange::Exchange;
 pub use feed::subscription::{FeedEvent, MarketFeed};
 pub use limits::Limits;

@@ -1,5 +1,6 @@
 //! The catalogue, order details, cleared markets, betting products and their journal records, on one pure cell.
 
+mod admin;
 mod cleared;
 mod filing;
 mod markets;

@@ -421,6 +421,9 @@ fn error_encoding_is_stable() {
             "unknown": ApiError::Unknown => ApiError::Unknown,
             "disk full": ApiError::DiskFull { .. } => ApiError::DiskFull { retry_after_ms: 1_000 },
             "held": ApiError::Held => ApiError::Held,
+            "approval required": ApiError::ApprovalRequired { .. } =>
+                ApiError::ApprovalRequired { approval: stakehold_actors::domain::admin::ApprovalId(1_061) },
+            "fresh login required": ApiError::FreshLoginRequired => ApiError::FreshLoginRequired,
         });
     });
 }

@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 use stakehold_actors::{
     api::WhichOrder,
     domain::{
+        admin::{Actor, AdminCommand, ApprovalId, Attributed, Decision, Roles, StaffId},
         cell::Cell,
         command::{Command, Fund},
-        login::{LoginAction, LoginCommand},
+        login::{Asker, Holder, LoginAction, LoginCommand},
         options::{MarketOptions, NonRunners},
         types::{EventId, MarketDefinition, MarketResult, Minor, Persistence, RunnerDefinition, RunnerId, WinFraction},
     },
@@ -132,7 +133,24 @@ fn command_encoding_is_stable() {
                 Command::RenewHeartbeat { account: ACCOUNT, timeout_ms: 10_000, nonce: 9 },
             "reconcile": Command::Reconcile { .. } => Command::Reconcile { market: MARKET },
             "login": Command::Login(_) =>
-                Command::Login(Box::new(LoginCommand { account: ACCOUNT, action: LoginAction::RemoveKey { id: 3 } })),
+                Command::Login(Box::new(LoginCommand {
+                    holder: Holder::Account(ACCOUNT),
+                    asker: Asker::Token,
+                    action: LoginAction::RemoveKey { id: 3 },
+                })),
+            "by": Command::By(_) => Command::By(Box::new(Attributed {
+                actor: Actor::Staff(StaffId(300)),
+                reason: "why".into(),
+                command: Command::Open { market: MARKET },
+            })),
+            "admin": Command::Admin(_) => Command::Admin(Box::new(AdminCommand::ReleaseHold { account: ACCOUNT })),
+            "decide": Command::Decide(_) => Command::Decide(Box::new(Decision {
+                approval: ApprovalId(1_061),
+                actor: Actor::Staff(StaffId(300)),
+                roles: Roles::ALL,
+                approves: true,
+                reason: "why".into(),
+            })),
         });
     });
 }

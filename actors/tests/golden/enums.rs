@@ -3,6 +3,7 @@
 use stakehold_actors::{
     api::{Principal, WhichOrder},
     domain::{
+        admin::{ApprovalId, Roles, StaffId},
         command::{CollectKind, CreditKind, IndexedReplacement, Instruction},
         deadlines::Deadline,
         ledger::{Account, Posting},
@@ -49,6 +50,8 @@ fn enum_encoding_is_stable() {
             InvalidReduction InvalidAmount InvalidDefinition AccountExists ReferenceReused WrongState OrderDone
             InvalidFactor MarketFinal RemovalNotAllowed UnknownEvent InPlayNotAllowed PersistenceNotAllowed
             StartingPriceNotAvailable StartingPriceBinding Reconciling NotReconciled
+            AccountBlocked AccountClosed WithdrawalsHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
+            TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins
         });
         unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed Reconciled });
         unit_variants!(lines, FillKind { Direct Cross StartingPrice });
@@ -80,6 +83,7 @@ fn enum_encoding_is_stable() {
         variants!(lines, Principal {
             "operator": Principal::Operator => Principal::Operator,
             "principal of an account": Principal::Account(_) => Principal::Account(ACCOUNT),
+            "principal of staff": Principal::Staff { .. } => Principal::Staff { staff: StaffId(300), roles: Roles::ALL },
         });
     });
 }
@@ -133,6 +137,7 @@ fn stored_state_encoding_is_stable() {
             "reconciliation": Deadline::Reconciliation(_) => Deadline::Reconciliation(MARKET),
             "seal": Deadline::Seal(_) => Deadline::Seal(MARKET),
             "filing step": Deadline::FilingStep => Deadline::FilingStep,
+            "approval": Deadline::Approval(_) => Deadline::Approval(ApprovalId(1_061)),
         });
         // Ledger checkpoints hash this encoding, so it can never change.
         variants!(lines, Account {

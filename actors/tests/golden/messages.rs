@@ -2,6 +2,7 @@
 //! sender did.
 
 use stakehold_actors::domain::{
+    admin::{Policy, Standing},
     command::{CollectKind, CollectLine, CreditKind, CreditLine, Funded, Message},
     types::{AccountId, Minor, Refusal},
 };
@@ -53,6 +54,9 @@ fn message_encoding_is_stable() {
             "marker": Message::Marker { .. } => Message::Marker { audit: 300 },
             "cancel taken in": Message::CancelTakenIn { .. } => Message::CancelTakenIn { account: ACCOUNT },
             "unpaid": Message::Unpaid { .. } => Message::Unpaid { funded: unpaid(), means: Minor(1_000) },
+            "policy": Message::Policy(_) =>
+                Message::Policy(Policy { four_eyes: true, payment_threshold: Minor(1), market_threshold: Minor(2) }),
+            "standing": Message::Standing { .. } => Message::Standing { account: ACCOUNT, standing: Standing::Closed },
         });
     });
 }

@@ -1,6 +1,7 @@
 //! What a cell stores for good: its journal's records and archived order details.
 
 use stakehold_actors::domain::{
+    admin::{Act, ActKey, ActOutcome, Actor, ApprovalId, Deed, StaffId},
     filed_details::UnsettledBet,
     filed_orders::Sheet,
     ledger::{Account, Checkpoint, Posting},
@@ -49,6 +50,23 @@ fn record_encoding_is_stable() {
                 Record::Account { account: ACCOUNT, cap: Some(Minor(9_000)), discount_bp: 2_500 },
             "cut": Record::Cut { .. } => Record::Cut { audit: 300, checkpoint },
             "event": Record::Event(_) => Record::Event(samples::event()),
+            "act": Record::Act(_) => Record::Act(Box::new(Act {
+                key: ActKey { at: 1_700_000_000_000, cell: stakehold_raft::CellId(37), number: 9 },
+                actor: Actor::Operator,
+                reason: "why".into(),
+                deed: Deed {
+                    action: "deposit".into(),
+                    account: Some(ACCOUNT),
+                    market: None,
+                    staff: None,
+                    amount: Some(Minor(900)),
+                    reference: Some(crate::reference("deposit-1")),
+                    detail: String::new(),
+                },
+                outcome: ActOutcome::Done,
+                approval: Some(ApprovalId(1_061)),
+                decider: Some((Actor::Staff(StaffId(300)), "seen".into())),
+            })),
         });
         lines.value("details", &Sheet::Details(vec![UnsettledBet { detail: samples::detail(), rounded_off: 7 }]));
     });

@@ -4,7 +4,7 @@ import { h } from "../core/dom.js";
 import { badge, card } from "../ui/parts.js";
 import { disclosure, example, fields, inline, property, prose, resolve } from "./schema.js";
 
-const OPERATOR_ONLY = "Needs the operator's token.";
+const OPERATOR_ONLY = "Needs the operator's token, or staff whose role allows it.";
 const PLACES = { path: "Path parameters", query: "Query parameters", header: "Headers" };
 /** @type {Record<string, import("../ui/parts.js").Tone>} */
 const TONES = { GET: "good", POST: "back", PUT: "warn", DELETE: "bad" };

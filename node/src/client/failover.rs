@@ -29,8 +29,8 @@ impl Failover {
         Self { nodes, current: AtomicUsize::new(0) }
     }
 
-    pub fn with_token(&self, token: Option<&str>) -> Self {
-        let nodes = self.nodes.iter().map(|node| node.with_token(token)).collect();
+    pub fn map(&self, change: impl Fn(&HttpClient) -> HttpClient) -> Self {
+        let nodes = self.nodes.iter().map(change).collect();
         Self { nodes, current: self.current.load(Relaxed).into() }
     }
 

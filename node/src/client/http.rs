@@ -17,6 +17,7 @@ use hyper::{
 };
 use hyper_util::rt::TokioIo;
 use rustls_pki_types::ServerName;
+use serde::{Serialize, de::DeserializeOwned};
 use stakehold_actors::{
     api::{Details, Request, Response},
     domain::types::{AccountId, MarketId},
@@ -35,7 +36,7 @@ use super::{
     target::{checked_token, trim},
     tls,
 };
-use crate::protocol::json::{Empty, accounts, books, cluster};
+use crate::protocol::json::{Empty, accounts, acts::REASON, books, cluster};
 
 /// Longer than a node's longest response time, including a bet delay.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(95);
@@ -52,6 +53,8 @@ const REFUSAL_BYTES_MAX: usize = 1 << 20;
 pub struct HttpClient {
     shared: Arc<Shared>,
     authorization: Option<HeaderValue>,
+    /// Set by [`Self::with_reason`].
+    reason: Option<HeaderValue>,
     /// Set by [`Self::with_failover`].
     failover: Option<Arc<Failover>>,
 }
@@ -99,7 +102,7 @@ impl HttpClient {
         let host = HeaderValue::from_str(authority).map_err(|_| setup("it is no address"))?;
         let shared = Arc::new(Shared { url: target.http.clone(), address, host, tls, idle: Mutex::default() });
         let token = target.token.as_deref().map(|token| checked_token(token, "The token")).transpose()?;
-        Ok(Self { shared, authorization: None, failover: None }.with_token(token))
+        Ok(Self { shared, authorization: None, reason: None, failover: None }.with_token(token))
     }
 
     /// A client whose requests, except subscriptions, go to the next target when one cannot be reached. After a lost
@@ -142,8 +145,37 @@ impl HttpClient {
             value.set_sensitive(true);
             Some(value)
         });
-        let failover = self.failover.as_ref().map(|failover| Arc::new(failover.with_token(token)));
-        Self { shared: Arc::clone(&self.shared), authorization, failover }
+        let failover = self.failover.as_ref().map(|failover| Arc::new(failover.map(|node| node.with_token(token))));
+        Self { authorization, failover, ..self.clone() }
+    }
+
+    /// A client whose administrative calls are recorded with this reason.
+    #[must_use]
+    pub(crate) fn with_reason(&self, text: &str) -> Self {
+        let escape =
+            |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).into() } else { format!("%{byte:02X}") };
+        let reason = HeaderValue::from_str(&text.bytes().map(escape).collect::<String>()).ok();
+        let failover = self.failover.as_ref().map(|failover| Arc::new(failover.map(|node| node.with_reason(text))));
+        Self { reason, failover, ..self.clone() }
+    }
+
+    /// Sends JSON, or nothing for `None`, and reads the JSON of a successful response.
+    pub(crate) async fn json<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<impl Serialize>,
+    ) -> Result<T, ClientError> {
+        let body = body.map(|body| serde_json::to_vec(&body).expect("plain data")).unwrap_or_default();
+        rest::read(&self.exchange(method, path, body.into()).await?)
+    }
+
+    pub(crate) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
+        self.json(Method::GET, path, None::<Empty>).await
+    }
+
+    pub(crate) async fn delete(&self, path: &str) -> Result<Empty, ClientError> {
+        self.json(Method::DELETE, path, None::<Empty>).await
     }
 
     /// Sends one request.
@@ -357,6 +389,9 @@ impl HttpClient {
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
         if let Some(authorization) = &self.authorization {
             headers.insert(AUTHORIZATION, authorization.clone());
+        }
+        if let Some(reason) = &self.reason {
+            headers.insert(REASON, reason.clone());
         }
         if let Some(last) = last_event {
             headers.insert("last-event-id", HeaderValue::from(last));

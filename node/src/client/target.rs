@@ -204,6 +204,7 @@ impl Target {
         let ClientError::Unauthorized(_) = error else { return error };
         let url = &self.http;
         ClientError::Unauthorized(match &self.token {
+            Some(token) if token.starts_with("sh_ses_") => "The session has ended; use `stakehold ctl login`.".into(),
             None => format!("No token is known for {url}; set {TOKEN_VARIABLE}."),
             Some(_) if variable(TOKEN_VARIABLE).is_some() => {
                 format!("{url} does not accept the token from {TOKEN_VARIABLE}.")

@@ -25,6 +25,8 @@ pub enum Kind {
     AutoOrCount {
         max: usize,
     },
+    /// IP networks: one text with commas, or an array in the file.
+    Networks,
 }
 
 /// One setting.
@@ -88,6 +90,25 @@ pub const KEYS: &[Key] = &[
         "",
         "Origins whose web pages may call the HTTP API, separated by commas, such as https://app.example.org; * \
          allows all",
+    ),
+    key(
+        "trusted_proxies",
+        Kind::Networks,
+        "",
+        "Addresses or networks of the proxies whose X-Forwarded-For header is believed, separated by commas",
+    ),
+    key(
+        "passkey_origin",
+        Kind::Text,
+        "",
+        "The origin at which people sign in with passkeys, such as https://exchange.example.org; localhost if empty",
+    ),
+    key("login_threads", Kind::Integer { min: 1, max: 32 }, "1", "Threads that check passwords and passkeys"),
+    key(
+        "limits.connections_per_address",
+        Kind::Integer { min: 0, max: 1_000_000_000 },
+        "0",
+        "Maximum client connections from one address that is not a trusted proxy; 0 is no limit",
     ),
     bytes("limits.body_bytes", "1048576", "Maximum request body size; larger requests get 413"),
     count(

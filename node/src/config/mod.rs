@@ -3,6 +3,7 @@
 //! [`keys`] lists all settings. Values that the whole cluster must agree on (members, cells, replicas) belong in the
 //! founding record instead.
 
+pub mod access;
 pub mod exchange_api;
 pub mod forecast;
 pub mod keys;
@@ -74,6 +75,7 @@ pub struct Config {
     pub tls_http: bool,
     /// Origins whose web pages may call the HTTP API.
     pub cors_origins: Origins,
+    pub access: access::Access,
     pub exchange_api: ExchangeApi,
     /// Overrides of the members' addresses.
     pub peers: BTreeMap<NodeId, String>,
@@ -116,6 +118,7 @@ pub struct TlsFiles {
 pub struct Limits {
     pub body_bytes: usize,
     pub connections: usize,
+    pub connections_per_address: usize,
     pub in_flight: usize,
     pub in_flight_per_connection: u32,
     pub account_rate: u32,
@@ -165,6 +168,9 @@ struct Raw {
     listen: RawListen,
     tls: RawTls,
     cors_origins: String,
+    trusted_proxies: String,
+    passkey_origin: String,
+    login_threads: usize,
     currency: String,
     #[serde(default)]
     peers: BTreeMap<String, String>,
@@ -327,6 +333,12 @@ impl Config {
             tls_http: raw.tls.http,
             cors_origins: Origins::parse(&raw.cors_origins)
                 .map_err(|(entry, expected)| wrong("cors_origins", format!("{entry:?}"), expected))?,
+            access: access::Access {
+                trusted_proxies: access::trusted_proxies(&raw.trusted_proxies)?,
+                connections_per_address: raw.limits.connections_per_address,
+                login_threads: raw.login_threads,
+                passkey_origin: access::passkey_origin(&raw.passkey_origin)?,
+            },
             exchange_api,
             peers,
             limits: raw.limits,
@@ -441,6 +453,7 @@ fn expected(kind: Kind) -> String {
         Kind::Boolean => "true or false".into(),
         Kind::Word(words) => words.join(" or "),
         Kind::Origins => "origins in quotes, in an array or separated by commas".into(),
+        Kind::Networks => "networks in quotes, in an array or separated by commas".into(),
     }
 }
 
@@ -449,8 +462,8 @@ fn check_value(key: &Key, found: &Value, origin: &str) -> Result<Value, ConfigEr
     let fits = match (key.kind, found) {
         (Kind::Text | Kind::Path, Value::String(text)) => !text.is_empty() || key.default == Some(""),
         (Kind::Integer { min, max }, Value::Integer(n)) => (min..=max).contains(n),
-        (Kind::Boolean, Value::Boolean(_)) | (Kind::Origins, Value::String(_)) => true,
-        (Kind::Origins, Value::Array(entries)) if entries.iter().all(Value::is_str) => {
+        (Kind::Boolean, Value::Boolean(_)) | (Kind::Origins | Kind::Networks, Value::String(_)) => true,
+        (Kind::Origins | Kind::Networks, Value::Array(entries)) if entries.iter().all(Value::is_str) => {
             return Ok(entries.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(",").into());
         }
         (Kind::Word(words), Value::String(text)) => words.contains(&text.as_str()),
@@ -474,7 +487,7 @@ fn value(key: &Key, text: &str, origin: &str) -> Result<Value, ConfigError> {
     let parsed = match key.kind {
         Kind::Integer { .. } | Kind::AutoOrCount { .. } => text.parse().ok().map(Value::Integer),
         Kind::Boolean => text.parse().ok().map(Value::Boolean),
-        Kind::Text | Kind::Path | Kind::Word(_) | Kind::Origins => None,
+        Kind::Text | Kind::Path | Kind::Word(_) | Kind::Origins | Kind::Networks => None,
     };
     check_value(key, &parsed.unwrap_or_else(|| Value::String(text.into())), origin)
 }

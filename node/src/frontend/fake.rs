@@ -2,6 +2,7 @@
 //! It implements no exchange rules.
 
 pub mod backup;
+mod cell;
 pub mod forecast;
 pub mod journal;
 pub mod members;
@@ -23,14 +24,19 @@ use stakehold_actors::{
         ReplicaView, Request, Response, RunnerBook, RunnerView, StatementLine, WalletReceipt, stats::ClusterStats,
     },
     domain::{
-        login::{LoginOutcome, LoginRequest, Logins},
+        admin::{AdminOutcome, AdminRequest},
+        cell::Cell,
+        login::{LoginOutcome, LoginRequest},
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderId, OrderView, Persistence,
             Reference, Refusal, RunnerDefinition, RunnerId, Side,
         },
     },
 };
-use stakehold_raft::seam::{Clock, Entropy};
+use stakehold_raft::{
+    Cells,
+    seam::{Clock, Entropy},
+};
 use tokio::sync::broadcast;
 
 use crate::{
@@ -73,8 +79,8 @@ pub struct Fake {
     next: Mutex<VecDeque<Option<Result<Response, ApiError>>>>,
     tokens: Mutex<BTreeMap<[u8; 32], Principal>>,
     pub lease: Mutex<Lease>,
-    /// `None` while their cell is down.
-    pub logins: Mutex<Option<Logins>>,
+    /// A real cell for logins and administration. `None` while it is down.
+    pub cell: Mutex<Option<Cell>>,
     accounts: Mutex<BTreeMap<AccountId, String>>,
     pub market: Mutex<MarketView>,
     pub book: Mutex<BookView>,
@@ -97,7 +103,7 @@ impl Fake {
             next: Mutex::default(),
             tokens: Mutex::new(tokens),
             lease: Mutex::new(Lease::Held),
-            logins: Mutex::new(Some(Logins::default())),
+            cell: Mutex::new(Some(cell::new())),
             accounts: Mutex::new(BTreeMap::from([(ADA, "Ada".into())])),
             market: Mutex::new(market_view()),
             book: Mutex::new(empty_book()),
@@ -247,12 +253,17 @@ impl Fake {
 
 impl Backend for Fake {
     fn login(&self, request: LoginRequest) -> BoxFuture<'_, Result<LoginOutcome, ApiError>> {
-        let outcome = self.logins.lock().unwrap().as_mut().map(|logins| match request {
-            LoginRequest::Change(command) => logins.apply(ManualClock::default().now_ms(), *command),
-            LoginRequest::Owner(name) => LoginOutcome::Owner(logins.owner(name)),
-            LoginRequest::View(account) => LoginOutcome::View(Box::new(logins.view(account))),
-        });
-        Box::pin(std::future::ready(outcome.ok_or(ApiError::Unavailable)))
+        let outcome = self.cell.lock().unwrap().as_mut().map(|cell| cell::login(cell, request));
+        Box::pin(std::future::ready(outcome.unwrap_or(Err(ApiError::Unavailable))))
+    }
+
+    fn admin(&self, request: AdminRequest) -> BoxFuture<'_, Result<AdminOutcome, ApiError>> {
+        let outcome = self.cell.lock().unwrap().as_mut().map(|cell| cell::admin(cell, request));
+        Box::pin(std::future::ready(outcome.unwrap_or(Err(ApiError::Unavailable))))
+    }
+
+    fn cells(&self) -> Option<Cells> {
+        Cells::new(1).ok()
     }
 
     fn call(&self, call: Call) -> BoxFuture<'static, Result<Response, ApiError>> {

@@ -162,7 +162,8 @@ async fn all_front_ends_reject_alike() {
 
         if let Call(request) = operation {
             let node = bridged(limits()).await;
-            let caller = RequestContext::authenticate(&node.served.api, token, 0).await.unwrap().caller();
+            let caller =
+                RequestContext::authenticate(&node.served.api, token, [127, 0, 0, 1].into(), 0).await.unwrap().caller();
             let attempt = async { RequestContext::resume(&node.served.api, caller, 1)?.call(request).await };
             let (outcome, made) = under(&node, conditions, attempt).await;
             assert_eq!((outcome.err().map(quic::wire_error), made), expected, "service: {case}");
@@ -173,7 +174,7 @@ async fn all_front_ends_reject_alike() {
 #[tokio::test]
 async fn a_prepayment_counts_towards_one_call_whose_cost_is_capped_at_the_burst() {
     let served = served_with(limits()).await;
-    let mut context = RequestContext::authenticate(&served.api, ADA_TOKEN, 0).await.unwrap();
+    let mut context = RequestContext::authenticate(&served.api, ADA_TOKEN, [127, 0, 0, 1].into(), 0).await.unwrap();
     let expensive = Request::Statement { account: ADA, before: None, limit: 1_000 };
     assert!(expensive.spec().cost > BURST);
     context.prepay(1).unwrap();
@@ -187,7 +188,7 @@ async fn a_prepayment_counts_towards_one_call_whose_cost_is_capped_at_the_burst(
 async fn bets_leave_the_last_slots_to_cancels() {
     let served = served_with(Limits { in_flight_max: 32, ..Limits::default() }).await;
     let is_busy = async |request: &Request| {
-        let mut context = RequestContext::authenticate(&served.api, ADA_TOKEN, 0).await.unwrap();
+        let mut context = RequestContext::authenticate(&served.api, ADA_TOKEN, [127, 0, 0, 1].into(), 0).await.unwrap();
         matches!(context.call(request.clone()).await, Err(CallError::Api(ApiError::Busy { .. })))
     };
     let reference = Reference::new("r").unwrap();

@@ -330,6 +330,12 @@ impl Credentials {
     }
 }
 
+/// The cluster that a CA's certificate names.
+pub(crate) fn cluster_of(ca: &CertificateDer<'_>) -> Option<ClusterId> {
+    let (_, ca) = parse_x509_certificate(ca).ok()?;
+    ca.subject().iter_common_name().next()?.as_str().ok()?.strip_suffix(" CA")?.parse().ok()
+}
+
 /// The node that a certificate identifies. It must already be verified against the cluster's CA.
 pub(crate) fn certified_node(cert: &CertificateDer<'_>, cluster: ClusterId) -> Option<NodeId> {
     let number = |name: &String| name.strip_prefix('n')?.split('.').next()?.parse().ok().map(NodeId);

@@ -35,11 +35,21 @@ pub enum EventType {
     Event,
     Account,
     Cut,
+    Act,
 }
 
 impl EventType {
-    pub const ALL: [Self; 8] =
-        [Self::Open, Self::Post, Self::Order, Self::Fill, Self::Market, Self::Event, Self::Account, Self::Cut];
+    pub const ALL: [Self; 9] = [
+        Self::Open,
+        Self::Post,
+        Self::Order,
+        Self::Fill,
+        Self::Market,
+        Self::Event,
+        Self::Account,
+        Self::Cut,
+        Self::Act,
+    ];
 
     pub fn of(record: &Record) -> Self {
         match record {
@@ -51,6 +61,7 @@ impl EventType {
             Record::Event(_) => Self::Event,
             Record::Account { .. } => Self::Account,
             Record::Cut { .. } => Self::Cut,
+            Record::Act(_) => Self::Act,
         }
     }
 
@@ -64,6 +75,7 @@ impl EventType {
             Self::Event => "event",
             Self::Account => "account",
             Self::Cut => "cut",
+            Self::Act => "act",
         }
     }
 

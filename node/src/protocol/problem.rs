@@ -6,6 +6,7 @@ use hyper::StatusCode;
 use stakehold_actors::{
     api::ApiError,
     domain::{
+        admin::ApprovalId,
         batch::BatchRefusal,
         ladder::Tick,
         starting_price::LIABILITY_MIN,
@@ -59,9 +60,12 @@ impl Problem {
 
     pub fn refused(refusal: Refusal) -> Self {
         let status = match refusal {
-            Refusal::UnknownAccount | Refusal::UnknownMarket | Refusal::UnknownOrder | Refusal::UnknownEvent => {
-                StatusCode::NOT_FOUND
-            }
+            Refusal::UnknownAccount
+            | Refusal::UnknownMarket
+            | Refusal::UnknownOrder
+            | Refusal::UnknownEvent
+            | Refusal::UnknownApproval
+            | Refusal::UnknownStaff => StatusCode::NOT_FOUND,
             Refusal::MarketNotOpen
             | Refusal::MarketSuspended
             | Refusal::MarketClosed
@@ -79,6 +83,16 @@ impl Problem {
             | Refusal::StartingPriceBinding
             | Refusal::Reconciling
             | Refusal::NotReconciled
+            | Refusal::AccountBlocked
+            | Refusal::AccountClosed
+            | Refusal::WithdrawalsHeld
+            | Refusal::ApprovalRejected
+            | Refusal::ApprovalDecided
+            | Refusal::OwnProposal
+            | Refusal::TooManyApprovals
+            | Refusal::StaffExists
+            | Refusal::TooManyStaff
+            | Refusal::TooFewAdmins
             | Refusal::MarketFinal => StatusCode::CONFLICT,
             Refusal::Busy => StatusCode::SERVICE_UNAVAILABLE,
             Refusal::InvalidRunner
@@ -156,6 +170,7 @@ impl Problem {
                 reference: self.reference.as_ref().map(|r| r.as_str().into()),
                 retry_after_ms: self.retry_after_ms,
                 index: None,
+                approval: None,
             },
         }
     }
@@ -204,6 +219,8 @@ impl From<ApiError> for Problem {
                 Self::new(StatusCode::INSUFFICIENT_STORAGE, "DISK_FULL", message).after(retry_after_ms)
             }
             ApiError::Held => Self::new(StatusCode::SERVICE_UNAVAILABLE, "HELD", message),
+            ApiError::ApprovalRequired { .. } => Self::new(StatusCode::CONFLICT, "APPROVAL_REQUIRED", message),
+            ApiError::FreshLoginRequired => Self::new(StatusCode::FORBIDDEN, "FRESH_LOGIN_REQUIRED", message),
         }
     }
 }
@@ -244,6 +261,8 @@ impl Problem {
             (_, "OUTCOME_UNKNOWN") => Some(ApiError::Unknown),
             (_, "DISK_FULL") => Some(ApiError::DiskFull { retry_after_ms }),
             (_, "HELD") => Some(ApiError::Held),
+            (_, "APPROVAL_REQUIRED") => Some(ApiError::ApprovalRequired { approval: ApprovalId(detail.approval?) }),
+            (_, "FRESH_LOGIN_REQUIRED") => Some(ApiError::FreshLoginRequired),
             (_, code) => serde_json::from_value(code.into()).ok().map(ApiError::Refused),
         }
     }

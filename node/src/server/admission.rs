@@ -1,5 +1,5 @@
 //! The protocol for nodes that the mesh does not connect yet: a new node joins, or two members that know different
-//! topologies introduce themselves.
+//! topologies introduce themselves. It also takes a new operator's token from the holder of the CA's key.
 //!
 //! It has its own ALPN on the mesh's port. A connection carries one postcard [`Request`] and one [`Response`]: append
 //! variants only.
@@ -7,6 +7,7 @@
 mod answer;
 mod introduce;
 mod join;
+mod recover;
 
 use std::time::Duration;
 
@@ -14,8 +15,10 @@ use quinn::{Connection, VarInt};
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{NodeId, plain, topology::NodeRole};
 
-pub(crate) use self::{answer::Admission, introduce::keep_peers, join::join};
+pub(crate) use self::{answer::Admission, introduce::keep_peers, join::join, recover::recover_token};
 
+/// No node has this id, and no member hands out a certificate for it. One therefore proves possession of the CA's key.
+const CA_HOLDER: NodeId = NodeId(0);
 /// A topology of the largest cluster takes about 250 kB.
 const MESSAGE_BYTES_MAX: usize = 1 << 19;
 /// A join may wait through an election of the meta cell.
@@ -26,6 +29,8 @@ enum Request {
     Join(Application),
     /// From a node with a certificate: its encoded topology.
     Introduce(Vec<u8>),
+    /// From [`CA_HOLDER`]: the hash of a new operator's token.
+    RecoverToken([u8; 32]),
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -55,6 +60,7 @@ enum Response {
     TryAgain(String, Vec<String>),
     /// The encoded topology of the node that was introduced to.
     Topology(Vec<u8>),
+    TokenStored,
 }
 
 #[derive(Serialize, Deserialize)]

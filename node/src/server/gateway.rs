@@ -13,12 +13,13 @@ use stakehold_actors::{
         stats::ClusterStats,
     },
     domain::{
+        admin::{AdminOutcome, AdminRequest},
         login::{LoginOutcome, LoginRequest},
         types::MarketId,
     },
     shell::{Exchange, FeedEvent},
 };
-use stakehold_raft::{CellId, journal::Page, topology::Topology};
+use stakehold_raft::{CellId, Cells, journal::Page, topology::Topology};
 
 use crate::{
     frontend::service::backend::{
@@ -39,6 +40,11 @@ impl Backend for Gateway {
     fn call_detailed(&self, call: Call) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
         let exchange = self.0.clone();
         hop::call(async move { exchange.call_counted(call).await })
+    }
+
+    fn call_because(&self, call: Call, reason: &str) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
+        let (exchange, reason) = (self.0.clone(), reason.to_owned());
+        hop::call(async move { exchange.call_because(call, &reason).await })
     }
 
     fn feed(&self, market: MarketId) -> BoxFuture<'static, Result<MarketFeed, ApiError>> {
@@ -90,6 +96,19 @@ impl Backend for Gateway {
     fn login(&self, request: LoginRequest) -> BoxFuture<'_, Result<LoginOutcome, ApiError>> {
         let exchange = self.0.clone();
         hop::call(async move { exchange.login(request).await })
+    }
+
+    fn admin(&self, request: AdminRequest) -> BoxFuture<'_, Result<AdminOutcome, ApiError>> {
+        let exchange = self.0.clone();
+        hop::call(async move { exchange.admin(request).await })
+    }
+
+    fn cells(&self) -> Option<Cells> {
+        self.0.cluster().map(|(_, cells)| cells)
+    }
+
+    fn pending_approvals(&self) -> Vec<(CellId, u64)> {
+        self.0.pending_approvals()
     }
 
     fn ticket_key(&self) -> Option<[u8; 32]> {

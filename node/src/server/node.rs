@@ -187,20 +187,27 @@ impl Node {
         let stop = CancellationToken::new();
         let keep_peers = admission::keep_peers(cluster.clone(), mesh.clone(), config.peers.clone());
         tokio::spawn(stop.clone().run_until_cancelled_owned(keep_peers));
-        let admission =
-            Admission { cluster: cluster.clone(), founding: founding.clone(), authority, clock: clock.clone() };
-        tokio::spawn(stop.clone().run_until_cancelled_owned(Arc::new(admission).serve(mesh.accept_admissions())));
         let threads = Threads::start(config.frontend_threads).await.map_err(StartError::Threads)?;
         let limits = http_limits(&config, &threads);
         let api =
             Api::new(Arc::new(Gateway(kernel.exchange.clone())), clock, Arc::new(SystemEntropy), limits, stop.clone());
         api.use_threads(&threads);
+        let admission = Admission {
+            cluster: cluster.clone(),
+            founding: founding.clone(),
+            authority,
+            clock: api.clock.clone(),
+            exchange: kernel.exchange.clone(),
+            api: api.clone(),
+        };
+        tokio::spawn(stop.clone().run_until_cancelled_owned(Arc::new(admission).serve(mesh.accept_admissions())));
         if let Some(exporter) = &exporter {
             otlp::connect(exporter, &config, &kernel.exchange, &api);
         }
         api.metrics.certificates_end(ends_ms);
         tokio::spawn(stop.clone().run_until_cancelled_owned(api.metrics.watch_node(config.node, api.clock.clone())));
         api.allow_origins(config.cors_origins.clone());
+        api.use_access(config.access.clone());
         api.announce_http3(quic.port());
         let membership = cluster::membership(&config, &cluster)?;
         api.membership.get_or_init(|| membership);

@@ -5,7 +5,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use stakehold_actors::{api::ApiError, domain::types::AccountId};
 
 use crate::{
-    client::{Client, ClientError, http::HttpClient, rest},
+    client::{Client, ClientError, http::HttpClient},
     identity::{client_certificate, pki::Issued},
     protocol::json::{
         Empty,
@@ -37,11 +37,11 @@ impl LoginClient<'_> {
     }
 
     pub async fn add_app_key(&self, name: &str, app_key: Option<String>) -> Result<AddedKey, ClientError> {
-        self.send(Method::POST, "keys", Some(AddKey { name: name.into(), app_key, certificate: None })).await
+        self.send(Method::POST, "keys", Some(AddKey { name: name.into(), app_key, ..AddKey::default() })).await
     }
 
     pub async fn add_certificate(&self, name: &str, pem: &str) -> Result<AddedKey, ClientError> {
-        let body = AddKey { name: name.into(), app_key: None, certificate: Some(pem.into()) };
+        let body = AddKey { name: name.into(), certificate: Some(pem.into()), ..AddKey::default() };
         self.send(Method::POST, "keys", Some(body)).await
     }
 
@@ -61,8 +61,7 @@ impl LoginClient<'_> {
         route: &str,
         body: Option<impl Serialize>,
     ) -> Result<T, ClientError> {
-        let body = body.map(|body| serde_json::to_vec(&body).expect("plain data")).unwrap_or_default();
-        rest::read(&self.client.exchange(method, &format!("/v1/accounts/{}/{route}", self.account), body.into()).await?)
+        self.client.json(method, &format!("/v1/accounts/{}/{route}", self.account), body).await
     }
 }
 

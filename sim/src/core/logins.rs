@@ -5,14 +5,10 @@
 use stakehold_actors::domain::{
     command::{Command, Verdict},
     format,
-    login::{Digest, LoginAction, LoginCommand, LoginOutcome, Network, PasswordHash, UserName},
+    login::{Asker, Digest, Holder, LoginAction, LoginCommand, LoginOutcome, Network, PasswordHash, UserName},
     types::AccountId,
 };
-use stakehold_raft::{
-    CellId, Cells,
-    machine::Stamp,
-    replica::{Batch, Item, Origin, Outcome},
-};
+use stakehold_raft::{CellId, Cells, machine::Stamp};
 
 use super::world::World;
 use crate::{
@@ -68,10 +64,10 @@ impl Model {
                     Some(self.failures(network)).filter(|failures| now >= locked_until(failures))?.push(now);
                     push_capped(&mut self.attempts, (attempt, network), 16);
                 }
-                return Some(LoginOutcome::Challenge { hash, certificates: vec![] });
+                return Some(LoginOutcome::Challenge { hash, certificates: vec![], factors: vec![] });
             }
             LoginAction::Finish { session, .. } if self.sessions.iter().any(|(open, _)| *open == session) => {}
-            LoginAction::Finish { attempt, session } => {
+            LoginAction::Finish { attempt, session, .. } => {
                 let (_, network) = self.attempts.extract_if(.., |(id, _)| *id == attempt).next()?;
                 self.failures(network).clear();
                 self.networks.retain(|known| *known != network);
@@ -116,16 +112,8 @@ fn action(rng: &mut Rng, step: u64) -> LoginAction {
         4 => LoginAction::Disable,
         5..50 => LoginAction::End { session },
         50..200 => LoginAction::KeepAlive { session },
-        200..600 if step % 500 < 300 => LoginAction::Finish { attempt, session },
+        200..600 if step % 500 < 300 => LoginAction::Finish { attempt, session, factor: None, idles: false },
         _ => LoginAction::Begin { name: user.key(), network: Network::V4(u32::from(session.0[0] % 12)), attempt },
-    }
-}
-
-fn commit(world: &mut World, stamp: Stamp, command: Command) -> Option<Verdict> {
-    let batch = Batch { stamp, origin: Origin::default(), acks: vec![], items: vec![Item::Command(command)] };
-    match world.commit(CELL, &batch).1.outcomes.into_iter().next()? {
-        Outcome::Verdict(verdict) => Some(verdict),
-        _ => None,
     }
 }
 
@@ -136,20 +124,20 @@ fn commit(world: &mut World, stamp: Stamp, command: Command) -> Option<Verdict> 
 pub(super) fn episode(seed: u64) -> Result<(), Violation> {
     let mut rng = Rng::new(rng::of(seed, &[LOGINS]));
     let (mut world, mut model, mut now) = (World::new(Cells::new(1).expect("a power of two")), Model::default(), 1);
-    commit(&mut world, now, Command::Raise { format: format::NEWEST });
-    commit(&mut world, now, Command::CreateAccount { account: ACCOUNT, name: "u".into() });
+    world.command(CELL, now, Command::Raise { format: format::NEWEST });
+    world.command(CELL, now, Command::CreateAccount { account: ACCOUNT, name: "u".into() });
     for step in 0..COMMANDS {
         // Whole minutes often meet the end of a lock-out or a session exactly.
         now += if rng.below(200) == 0 { DAY_MS - 5 * MINUTE_MS } else { rng.below(3) * MINUTE_MS };
         let action = action(&mut rng, step);
         let must = Some(Verdict::Login(model.apply(now, action.clone()).unwrap_or(LoginOutcome::Denied)));
-        let command = LoginCommand { account: ACCOUNT, action: action.clone() };
-        let is = commit(&mut world, now, Command::Login(Box::new(command)));
+        let command = LoginCommand { holder: Holder::Account(ACCOUNT), asker: Asker::Node, action: action.clone() };
+        let is = world.command(CELL, now, Command::Login(Box::new(command)));
         ensure!(is == must, "Reference", "{action:?} at {now} is answered {is:?} and must be {must:?}");
         if rng.percent(1) {
             world.restart(CELL)?;
         }
-        let view = world.books.cell(CELL).login(ACCOUNT).unwrap_or_default();
+        let view = world.books.cell(CELL).login(Holder::Account(ACCOUNT)).unwrap_or_default();
         let sessions: Vec<_> = view.sessions.iter().rev().map(|session| (session.hash, session.expires)).collect();
         let free_at = model.failures.iter().map(|failures| locked_until(failures)).fold(now, Stamp::max);
         let agree = sessions == model.sessions && view.locked_until.max(now) == free_at;

@@ -2,12 +2,17 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use stakehold_actors::domain::{cell::Cell, command::Command, statement::Filing, types::AccountId};
+use stakehold_actors::domain::{
+    cell::Cell,
+    command::{Command, Verdict},
+    statement::Filing,
+    types::AccountId,
+};
 use stakehold_raft::{
     CellId, Cells, Machine,
     ids::kind,
     plain,
-    replica::{Applied, Batch, FrozenReplica, Replica},
+    replica::{Applied, Batch, FrozenReplica, Item, Origin, Outcome, Replica},
 };
 
 use crate::{
@@ -73,6 +78,19 @@ impl World {
             self.freeze(id);
         }
         (index, applied)
+    }
+
+    /// Commits an entry with one item, and returns the verdict if it is a command.
+    pub fn item(&mut self, id: CellId, stamp: u64, item: Item<Command>) -> Option<Verdict> {
+        let batch = Batch { stamp, origin: Origin::default(), acks: vec![], items: vec![item] };
+        match self.commit(id, &batch).1.outcomes.into_iter().next()? {
+            Outcome::Verdict(verdict) => Some(verdict),
+            _ => None,
+        }
+    }
+
+    pub fn command(&mut self, id: CellId, stamp: u64, command: Command) -> Option<Verdict> {
+        self.item(id, stamp, Item::Command(command))
     }
 
     /// Whether a deadline of the cell has come.

@@ -161,6 +161,9 @@ impl<'a> Facts<'a> {
             | Command::PutEvent { .. }
             | Command::TrimJournal { .. }
             | Command::Login(_)
+            | Command::By(_)
+            | Command::Admin(_)
+            | Command::Decide(_)
             | Command::Raise { .. } => {}
         }
     }
@@ -175,7 +178,7 @@ impl<'a> Facts<'a> {
             Message::CancelAll { account, market } => self.stake(*market, *account),
             Message::Left { accounts, .. } => self.accounts.extend_from_slice(accounts),
             Message::CancelTakenIn { account } => self.accounts.push(*account),
-            Message::Marker { .. } => {}
+            Message::Marker { .. } | Message::Policy(_) | Message::Standing { .. } => {}
         }
     }
 

@@ -68,7 +68,12 @@ fn value(message: &Message) -> i128 {
         Message::Funded(funded) | Message::Unpaid { funded, .. } => i128::from(funded.amount.0),
         Message::Credits { lines, .. } => lines.iter().map(|line| i128::from(line.amount.0)).sum(),
         Message::Collect { lines, .. } => -lines.iter().map(|line| i128::from(line.amount.0)).sum::<i128>(),
-        Message::CancelAll { .. } | Message::CancelTakenIn { .. } | Message::Left { .. } | Message::Marker { .. } => 0,
+        Message::CancelAll { .. }
+        | Message::CancelTakenIn { .. }
+        | Message::Left { .. }
+        | Message::Marker { .. }
+        | Message::Policy(_)
+        | Message::Standing { .. } => 0,
     }
 }
 

@@ -347,5 +347,7 @@ fn name(refusal: Refusal) -> &'static str {
         Conflict AccountCap MarketCap EventCap InsufficientFunds Cancelled Expired Busy InvalidResult
         InvalidReduction InvalidAmount InvalidDefinition AccountExists ReferenceReused WrongState OrderDone
         InvalidFactor MarketFinal RemovalNotAllowed UnknownEvent InPlayNotAllowed PersistenceNotAllowed
-        StartingPriceNotAvailable StartingPriceBinding Reconciling NotReconciled)
+        StartingPriceNotAvailable StartingPriceBinding Reconciling NotReconciled
+        AccountBlocked AccountClosed WithdrawalsHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
+        TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins)
 }

@@ -5,6 +5,7 @@ use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
+    admin::Direction,
     command::Verdict,
     content::content,
     format,
@@ -54,6 +55,7 @@ impl Cell {
         let stamp = ctx.stamp;
         self.wallet_call(stamp, account, reference, &Call::Deposit(amount), amount, |cell| {
             check_amount(amount)?;
+            cell.admin.check_payment(stamp, account, Direction::Deposit)?;
             let split = cell
                 .wallets
                 .change(account, |wallet| {
@@ -82,6 +84,7 @@ impl Cell {
         let stamp = ctx.stamp;
         self.wallet_call(stamp, account, reference, &Call::Withdraw(amount), amount, |cell| {
             check_amount(amount)?;
+            cell.admin.check_payment(stamp, account, Direction::Withdrawal)?;
             cell.wallets
                 .change(account, |wallet| {
                     wallet.take(amount)?;
@@ -181,6 +184,6 @@ pub(super) fn withdrawal_content(amount: Minor) -> u64 {
 }
 
 /// Validates the amount of a deposit or withdrawal.
-fn check_amount(amount: Minor) -> Result<(), Refusal> {
+pub(super) fn check_amount(amount: Minor) -> Result<(), Refusal> {
     if amount.is_positive() && amount <= Minor::MAX_AMOUNT { Ok(()) } else { Err(Refusal::InvalidAmount) }
 }

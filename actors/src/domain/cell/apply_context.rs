@@ -112,6 +112,8 @@ impl Message {
             | Message::CancelAll { .. }
             | Message::Left { .. }
             | Message::Marker { .. }
+            | Message::Policy(_)
+            | Message::Standing { .. }
             | Message::CancelTakenIn { .. } => 0,
         }
     }

@@ -109,7 +109,7 @@ impl Cell {
         }
     }
 
-    fn cancel_in_all(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId) {
+    pub(super) fn cancel_in_all(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId) {
         if self.format >= format::CANCELS_EVERYWHERE {
             self.cancel_admitted(ctx, account);
             let (own, cells) = (self.head.id, self.head.cells);

@@ -1,13 +1,14 @@
-//! The cell's [logins](crate::domain::login).
+//! The cell's [logins](crate::domain::login), and their effects on accounts and on the record of acts.
 
 use stakehold_raft::machine::Stamp;
 
 use super::Cell;
 use crate::domain::{
+    admin::{ActOutcome, Deed, HOLD_MS, Standing},
     command::Verdict,
     format,
-    login::{LoginAction, LoginCommand, LoginView, NameKey},
-    types::{AccountId, Refusal},
+    login::{Asker, FactorUse, Holder, LoginAction, LoginCommand, LoginOutcome, LoginQuery, LoginView},
+    types::Refusal,
 };
 
 impl Cell {
@@ -15,19 +16,75 @@ impl Cell {
         if self.format < format::LOGINS {
             return Err(Refusal::WrongState);
         }
-        // A name's cell is not its account's.
-        if !matches!(command.action, LoginAction::ClaimName(_)) && self.wallets.get(command.account).is_none() {
-            return Err(Refusal::UnknownAccount);
+        let LoginCommand { holder, ref asker, ref action } = command;
+        // A name's cell is not its holder's.
+        if !matches!(action, LoginAction::ClaimName(_)) {
+            self.require_holder(holder)?;
         }
-        Ok(Verdict::Login(self.logins.apply(now, command)))
+        let act = match asker {
+            Asker::Admin { actor, reason } => Deed::of_login(holder, action)
+                .map(|deed| self.new_act(now, *actor, reason.clone(), deed, ActOutcome::Done)),
+            Asker::Node if self.is_barred(holder) => return Ok(Verdict::Login(LoginOutcome::Denied)),
+            Asker::Token | Asker::Session(_) if self.is_barred(holder) => return Ok(Verdict::Forbidden),
+            Asker::Node | Asker::Token | Asker::Session(_) => None,
+        };
+        if !self.logins.accepts(now, holder, asker) {
+            return Ok(Verdict::Forbidden);
+        }
+        let is_recovery = matches!(
+            action,
+            LoginAction::Redeem { .. } | LoginAction::Finish { factor: Some(FactorUse::RecoveryCode(_)), .. }
+        );
+        let outcome = self.logins.apply(now, command);
+        if outcome != LoginOutcome::Denied {
+            if is_recovery {
+                self.hold_withdrawals(now, holder);
+            }
+            act.into_iter().for_each(|act| self.record_act(act));
+        }
+        Ok(Verdict::Login(outcome))
     }
 
-    /// `None` for an unknown account.
-    pub fn login(&self, account: AccountId) -> Option<LoginView> {
-        self.wallets.get(account).map(|_| self.logins.view(account))
+    fn is_barred(&self, holder: Holder) -> bool {
+        matches!(holder, Holder::Account(account) if self.admin.standing(account) != Standing::Active)
     }
 
-    pub fn owner_of(&self, name: NameKey) -> Option<AccountId> {
-        self.logins.owner(name)
+    pub(super) fn hold_withdrawals(&mut self, now: Stamp, holder: Holder) {
+        if let Holder::Account(account) = holder {
+            self.admin.restrictions(account).held_until = now.saturating_add(HOLD_MS);
+        }
+    }
+
+    pub(super) fn require_holder(&self, holder: Holder) -> Result<(), Refusal> {
+        match holder {
+            Holder::Account(account) => self.wallets.get(account).map(drop).ok_or(Refusal::UnknownAccount),
+            Holder::Staff(staff) => self.admin.staff.get(&staff).map(drop).ok_or(Refusal::UnknownStaff),
+        }
+    }
+
+    /// # Errors
+    /// If the holder is unknown.
+    pub fn login(&self, holder: Holder) -> Result<LoginView, Refusal> {
+        self.require_holder(holder)?;
+        let view = self.logins.view(holder);
+        Ok(match holder {
+            Holder::Account(account) => {
+                LoginView { standing: self.admin.standing(account), held_until: self.admin.held_until(account), ..view }
+            }
+            Holder::Staff(staff) => {
+                let user = self.admin.staff.get(&staff).map(|member| member.user.clone());
+                LoginView { user, roles: self.roles_of(staff), ..view }
+            }
+        })
+    }
+
+    /// # Errors
+    /// If the holder is unknown.
+    pub fn query_login(&self, query: LoginQuery) -> Result<LoginOutcome, Refusal> {
+        Ok(match query {
+            LoginQuery::Owner(name) => LoginOutcome::Owner(self.logins.owner(name)),
+            LoginQuery::View(holder) => LoginOutcome::View(Box::new(self.login(holder)?)),
+            LoginQuery::Enrolment(holder) => LoginOutcome::Enrolment(self.logins.enrolment(holder)),
+        })
     }
 }

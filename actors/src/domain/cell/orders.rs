@@ -184,6 +184,7 @@ impl Cell {
             reached!("order.expired");
             return Err(Refusal::Expired.into());
         }
+        self.admin.standing(account).require_active()?;
         if admission.cancel_epoch < self.cancel_epoch(slot, account) {
             reached!("order.cancelled_on_its_way");
             return Err(Refusal::Cancelled.into());

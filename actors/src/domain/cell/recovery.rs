@@ -10,10 +10,13 @@ use stakehold_raft::{Out, machine::Stamp};
 use super::{
     Cell,
     accounts::{deposit_content, withdrawal_content},
+    apply_context::ApplyContext,
 };
 use crate::domain::{
+    admin::StaffId,
     content::ANY_CONTENT,
     format,
+    login::Holder,
     references::{Key, Known, Stored},
     types::{AccountId, MarketId, MarketStatus, Minor, Reference},
 };
@@ -22,6 +25,7 @@ use crate::domain::{
 /// have 40 bits, which leaves room for about a thousand restores.
 const ORDERS_JUMP: u64 = 1_000_000_000;
 const MARKETS_JUMP: u64 = 10_000;
+const APPROVALS_JUMP: u64 = 10_000;
 const SEQUENCE_JUMP: u64 = 1_000_000_000;
 
 /// What [`Cell::recover`] has changed.
@@ -32,6 +36,8 @@ pub struct Recovered {
     pub orders_cancelled: u64,
     /// The accounts whose password was changed or removed after the cut. They now have none.
     pub passwords_removed: Vec<AccountId>,
+    /// The same for staff.
+    pub staff_passwords_removed: Vec<StaffId>,
 }
 
 impl Cell {
@@ -41,8 +47,14 @@ impl Cell {
         self.with_context(stamp, out, |cell, _| cell.raise(format::NEWEST, stamp));
         self.head.orders = latest.map_or(0, |cell| cell.head.orders).max(self.head.orders) + ORDERS_JUMP;
         self.head.markets = latest.map_or(0, |cell| cell.head.markets).max(self.head.markets) + MARKETS_JUMP;
-        let passwords_removed = self.logins.revoke_as_in(latest.map(|cell| &cell.logins));
-        let mut recovered = Recovered { passwords_removed, ..Recovered::default() };
+        let mut recovered = Recovered::default();
+        for holder in self.logins.revoke_as_in(latest.map(|cell| &cell.logins)) {
+            match holder {
+                Holder::Account(account) => recovered.passwords_removed.push(account),
+                Holder::Staff(staff) => recovered.staff_passwords_removed.push(staff),
+            }
+        }
+        self.with_context(stamp, out, |cell, ctx| cell.recover_admin(ctx, latest));
         for id in self.markets.live_after(None).collect::<Vec<_>>() {
             let slot = self.markets.get_mut(&id).expect("it was listed");
             Arc::make_mut(&mut slot.market).skip_sequences(latest.and_then(|cell| cell.market(id)), SEQUENCE_JUMP);
@@ -58,6 +70,28 @@ impl Cell {
             }
         }
         recovered
+    }
+
+    /// Expires the proposals, and applies what `latest` has taken away: roles, and accounts' good standing.
+    fn recover_admin(&mut self, ctx: &mut ApplyContext<'_>, latest: Option<&Cell>) {
+        self.expire_approvals(ctx.stamp);
+        let later = latest.unwrap_or(self).admin.clone();
+        if self.admin.policy.four_eyes || later.policy.four_eyes {
+            Arc::make_mut(&mut self.admin.approvals).skip_ids(&later.approvals, APPROVALS_JUMP);
+        }
+        for (id, staff) in Arc::make_mut(&mut self.admin.staff) {
+            staff.roles = later.staff.get(id).map_or(staff.roles, |later| staff.roles.common(later.roles));
+        }
+        for (&account, restrictions) in later.accounts.iter() {
+            if self.wallets.get(account).is_none() {
+                continue;
+            }
+            let own = self.admin.restrictions(account);
+            own.held_until = own.held_until.max(restrictions.held_until);
+            if restrictions.standing.is_relaxed_by(own.standing) {
+                self.set_standing(ctx, account, restrictions.standing);
+            }
+        }
     }
 
     /// Whether this cell has paid that withdrawal, so that a later command for it was a retry.

@@ -19,7 +19,8 @@
 //! wallets' refusals; journal                           format 11
 //! buckets of events, of results; order locator         format 11
 //! buckets of heartbeat expiries; cross income          format 11
-//! logins                                               format 11
+//! has logins (bit 0), has administration (bit 1) u8    format 11
+//! logins; administration                               if flagged
 //! ```
 //!
 //! The parts are concatenated postcard values, except for verdicts. Before format 3 those are buckets. Since then they
@@ -36,6 +37,7 @@ use super::{
     markets::Markets,
 };
 use crate::domain::{
+    admin::AdminState,
     buckets::Buckets,
     filed_details::DetailTree,
     format,
@@ -51,6 +53,8 @@ use crate::domain::{
 const VERSION_PLAIN: u8 = 3;
 /// Version byte that is followed by the format.
 const VERSION_WITH_FORMAT: u8 = 4;
+const HAS_LOGINS: u8 = 1;
+const HAS_ADMIN: u8 = 2;
 /// Maximum chunk size in bytes.
 const MAX_CHUNK: usize = 256 * 1024;
 
@@ -104,8 +108,15 @@ impl Cell {
         let products = (format >= format::BETTING_PRODUCTS)
             .then(|| self.expiries.chunks().chain(iter::once_with(|| bytes(&self.cross))));
         let tail = tail.chain(products.into_iter().flatten());
-        let tail = tail.chain((format >= format::LOGINS).then(|| self.logins.chunks()).into_iter().flatten());
+        let tail = tail.chain((format >= format::LOGINS).then(|| self.optional_chunks()).into_iter().flatten());
         Box::new(parts.chain(tail).flat_map(split_chunk))
+    }
+
+    fn optional_chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
+        let logins = (!self.logins.is_empty()).then(|| self.logins.chunks());
+        let admin = (!self.admin.is_empty()).then(|| self.admin.chunks());
+        let flags = logins.as_ref().map_or(0, |_| HAS_LOGINS) | admin.as_ref().map_or(0, |_| HAS_ADMIN);
+        iter::once(vec![flags]).chain(logins.into_iter().flatten()).chain(admin.into_iter().flatten())
     }
 
     fn verdict_chunks(&self, by_market: bool) -> Chunks<'_> {
@@ -210,8 +221,11 @@ impl Cell {
             expiries = Buckets::read(rest).map_err(|e| format!("the snapshot's heartbeats are unreadable: {e}"))?;
             cross = take(rest, "income from cross-matching")?;
         }
-        let logins = if format >= format::LOGINS { Logins::read(rest) } else { Ok(Logins::default()) };
+        let flags: u8 = if format >= format::LOGINS { take(rest, "flags")? } else { 0 };
+        let logins = if flags & HAS_LOGINS > 0 { Logins::read(rest) } else { Ok(Logins::default()) };
         let logins = logins.map_err(|e| format!("the snapshot's logins are unreadable: {e}"))?;
+        let admin = if flags & HAS_ADMIN > 0 { AdminState::read(rest) } else { Ok(AdminState::default()) };
+        let admin = admin.map_err(|e| format!("the snapshot's administration is unreadable: {e}"))?;
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));
         }
@@ -231,6 +245,7 @@ impl Cell {
             events,
             results,
             logins,
+            admin,
             locator,
             expiries,
             cross,

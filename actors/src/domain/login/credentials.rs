@@ -1,10 +1,14 @@
-//! The values that a login stores. Secrets are stored as hashes, which `Debug` does not print.
+//! The values that a login stores. `Debug` prints neither secrets nor their hashes.
 
-use core::{fmt, net::IpAddr};
+use core::{
+    fmt,
+    net::{IpAddr, Ipv4Addr, Ipv6Addr},
+};
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
 
+use super::IDLE_MS;
 use crate::domain::{
     buckets::Keyed,
     validation::{self, InvalidField},
@@ -38,7 +42,7 @@ impl UserName {
     }
 }
 
-/// The BLAKE3 hash of a session token, an application key or a certificate.
+/// The BLAKE3 hash of a token, a key, a code or a certificate.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Digest(pub [u8; 32]);
 
@@ -51,6 +55,16 @@ impl Digest {
 impl fmt::Debug for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Digest(…)")
+    }
+}
+
+/// Bytes that a node needs in the clear, such as a TOTP seed.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Secret(pub Vec<u8>);
+
+impl fmt::Debug for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Secret(…)")
     }
 }
 
@@ -87,6 +101,15 @@ pub enum Network {
     V6(u64),
 }
 
+impl fmt::Display for Network {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Self::V4(prefix) => write!(f, "{}/24", Ipv4Addr::from_bits(prefix << 8)),
+            Self::V6(prefix) => write!(f, "{}/64", Ipv6Addr::from_bits(u128::from(prefix) << 64)),
+        }
+    }
+}
+
 impl From<IpAddr> for Network {
     fn from(address: IpAddr) -> Self {
         match address.to_canonical() {
@@ -96,36 +119,22 @@ impl From<IpAddr> for Network {
     }
 }
 
-/// Neither kind grants anything without the password.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "UPPERCASE")]
-pub enum KeyKind {
-    Application,
-    Certificate,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Key {
-    /// Counts from 1 within the account, and is never reused.
-    pub id: u32,
-    pub kind: KeyKind,
-    pub name: String,
-    pub created: Stamp,
-    pub hash: Digest,
-}
-
-impl Key {
-    /// # Errors
-    /// If the name is not one short line.
-    pub fn validate_name(name: &str) -> Result<(), InvalidField> {
-        validation::name("name", name)
-    }
-}
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Session {
+    /// Counts from 1 within the login.
+    pub id: u32,
     pub hash: Digest,
+    pub created: Stamp,
     pub expires: Stamp,
+    /// The last recorded use, if the session ends when it is idle.
+    pub used: Option<Stamp>,
+    pub network: Network,
+}
+
+impl Session {
+    pub fn ends(&self) -> Stamp {
+        self.used.map_or(self.expires, |used| used.saturating_add(IDLE_MS).min(self.expires))
+    }
 }
 
 /// Labels that describe an account's holder. They affect nothing.

@@ -22,7 +22,10 @@ use tokio::sync::{Mutex, Notify};
 use super::MostlyOne;
 use crate::{
     api::ApiError,
-    domain::{command::Command, login::LoginAction},
+    domain::{
+        command::Command,
+        login::{Asker, LoginAction},
+    },
     shell::{failure::BUSY, limits::Limits},
 };
 
@@ -50,16 +53,20 @@ impl Priority {
         match command {
             Command::Execute { .. } => Self::NewOrder,
             Command::Fund(_) => Self::Funding,
-            Command::Login(login) => match login.action {
-                LoginAction::ClaimName(_)
-                | LoginAction::SetPassword { .. }
-                | LoginAction::SetProfile(_)
-                | LoginAction::Disable
-                | LoginAction::RemoveKey { .. } => Self::Operator,
-                // Shedding `Finish` would leave a correct password counted as a failure.
-                LoginAction::Finish { .. } | LoginAction::End { .. } => Self::Other,
-                LoginAction::Begin { .. } | LoginAction::KeepAlive { .. } | LoginAction::AddKey { .. } => Self::Login,
+            Command::Login(login) => match (&login.asker, &login.action) {
+                (Asker::Admin { .. }, _) => Self::Operator,
+                // Shedding `Finish` would leave a correct password counted as a failure. The others revoke something.
+                (
+                    _,
+                    LoginAction::Pause { .. }
+                    | LoginAction::Finish { .. }
+                    | LoginAction::End { .. }
+                    | LoginAction::EndSessions { .. }
+                    | LoginAction::RemoveKey { .. },
+                ) => Self::Other,
+                (Asker::Node | Asker::Token | Asker::Session(_), _) => Self::Login,
             },
+            Command::By(attributed) => Self::of(&attributed.command),
             Command::Withdraw { .. }
             | Command::Heartbeat { .. }
             | Command::RenewHeartbeat { .. }
@@ -86,6 +93,8 @@ impl Priority {
             | Command::Finalise { .. }
             | Command::Marker { .. }
             | Command::TrimJournal { .. }
+            | Command::Admin(_)
+            | Command::Decide(_)
             | Command::Raise { .. } => Self::Operator,
         }
     }

@@ -1,103 +1,68 @@
-//! Takes a [`LoginRequest`] to its cell's leader, and serves it there.
+//! Serves a [`LoginRequest`].
 
-use std::{pin::pin, time::Duration};
+use stakehold_raft::{CellId, Cells};
 
-use stakehold_raft::{CellId, NodeId};
-
-use super::{Leaders, formats};
+use super::{
+    admin::COMMON_ACTOR,
+    cell::CellLeader,
+    direct::{Direct, Repeat},
+    formats,
+};
 use crate::{
+    api::ApiError,
     domain::{
         command::{Command, Verdict},
         format::LOGINS,
-        login::{LoginAction, LoginOutcome, LoginRequest},
-        types::Refusal,
+        login::{Holder, LoginAction, LoginOutcome, LoginRequest},
     },
     shell::{
         failure::Failure,
-        router::{
-            RETRY_PAUSE,
-            budget::RetryBudget,
-            retry::{Operation, at_leader},
-            rpc::{PeerRequest, PeerResponse},
-        },
+        router::rpc::{PeerRequest, PeerResponse},
     },
 };
 
-/// The gateway's side.
-pub async fn request(leaders: &Leaders, request: &LoginRequest) -> Result<LoginOutcome, Failure> {
-    let router = &leaders.router;
-    let (cell, deadline) = (request.cell(router.cells), router.default_deadline());
-    at_leader(router, cell, LoginCall { leaders, cell, request, deadline, in_doubt: false }).await
-}
+impl Direct for LoginRequest {
+    type Outcome = LoginOutcome;
 
-/// The leader's side.
-pub async fn serve(leaders: &Leaders, request: &LoginRequest) -> Result<LoginOutcome, Failure> {
-    leaders.router.with_deadline(leaders.router.default_deadline(), pin!(execute(leaders, request))).await
-}
+    fn target(&self, cells: Cells) -> Result<CellId, Failure> {
+        Ok(self.cell(cells))
+    }
 
-async fn execute(leaders: &Leaders, request: &LoginRequest) -> Result<LoginOutcome, Failure> {
-    let leader = &leaders.local.live(request.cell(leaders.router.cells))?;
-    let replica = &leader.replica;
-    match request {
-        LoginRequest::Change(command) => {
-            formats::require(replica, LOGINS, "A login").await?;
-            match leader.wallet_command(command.account, Command::Login(command.clone())).await? {
-                Verdict::Login(outcome) => Ok(outcome),
-                Verdict::Refused(refusal) => Err(refusal.into()),
-                other => unreachable!("a login was answered with {other:?}"),
+    fn repeat(&self) -> Repeat {
+        let Self::Change(command) = self else { return Repeat::Read };
+        match command.action {
+            LoginAction::SetPassword { .. } | LoginAction::SetProfile(_) | LoginAction::SetRecoveryCodes(_) => {
+                Repeat::Never
+            }
+            _ => Repeat::Idempotent,
+        }
+    }
+
+    fn to_peer(&self) -> PeerRequest {
+        PeerRequest::Login(self.clone())
+    }
+
+    fn outcome(response: PeerResponse) -> Option<LoginOutcome> {
+        if let PeerResponse::Login(outcome) = response { Some(outcome) } else { None }
+    }
+
+    async fn execute(&self, leader: &CellLeader) -> Result<LoginOutcome, Failure> {
+        let replica = &leader.replica;
+        match self {
+            Self::Change(command) => {
+                formats::require(replica, LOGINS, "A login").await?;
+                let actor = if let Holder::Account(account) = command.holder { account } else { COMMON_ACTOR };
+                match leader.wallet_command(actor, Command::Login(command.clone())).await? {
+                    Verdict::Login(outcome) => Ok(outcome),
+                    Verdict::Refused(refusal) => Err(refusal.into()),
+                    Verdict::Forbidden => Err(ApiError::Forbidden.into()),
+                    other => unreachable!("a login was answered with {other:?}"),
+                }
+            }
+            Self::Read(query) => {
+                replica.read_barrier().await?;
+                Ok(replica.read(|cell| cell.query_login(*query))?)
             }
         }
-        LoginRequest::Owner(name) => {
-            replica.read_barrier().await?;
-            Ok(LoginOutcome::Owner(replica.read(|cell| cell.owner_of(*name))))
-        }
-        LoginRequest::View(account) => {
-            replica.read_barrier().await?;
-            Ok(LoginOutcome::View(Box::new(replica.read(|cell| cell.login(*account)).ok_or(Refusal::UnknownAccount)?)))
-        }
-    }
-}
-
-struct LoginCall<'a> {
-    leaders: &'a Leaders,
-    cell: CellId,
-    request: &'a LoginRequest,
-    deadline: u64,
-    /// An earlier attempt may have taken effect.
-    in_doubt: bool,
-}
-
-impl Operation for LoginCall<'_> {
-    type Output = LoginOutcome;
-
-    async fn attempt(&self, leader: NodeId) -> Result<LoginOutcome, Failure> {
-        let router = &self.leaders.router;
-        if leader == router.world.node {
-            return serve(self.leaders, self.request).await;
-        }
-        let request = PeerRequest::Login(self.request.clone());
-        match router.while_leading(self.cell, leader, pin!(router.request(leader, &request, self.deadline))).await? {
-            PeerResponse::Login(outcome) => Ok(outcome),
-            _ => Err(Failure::UNAVAILABLE),
-        }
-    }
-
-    fn on_failure(&mut self, failure: Failure, _: &mut RetryBudget<'_>) -> Result<Duration, Failure> {
-        if failure != Failure::UNKNOWN {
-            return Err(failure.or_unknown_if(self.in_doubt));
-        }
-        if let LoginRequest::Change(command) = self.request {
-            // A late repeat could undo a newer change, and restore a password that has been withdrawn.
-            if matches!(command.action, LoginAction::SetPassword { .. } | LoginAction::SetProfile(_)) {
-                return Err(failure);
-            }
-            self.in_doubt = true;
-        }
-        Ok(RETRY_PAUSE)
-    }
-
-    fn before_retry(&mut self, budget: &mut RetryBudget<'_>) -> Result<(), Failure> {
-        let is_over = self.leaders.router.now_ms() >= self.deadline || budget.is_exhausted();
-        if is_over { Err(Failure::UNAVAILABLE.or_unknown_if(self.in_doubt)) } else { Ok(()) }
     }
 }

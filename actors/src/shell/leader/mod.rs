@@ -3,10 +3,12 @@
 //! [`requests`] turns a call into commands or orders. They pass [`admission`] control and go to a [`market`] or
 //! [`wallet`] actor of the cell's [`CellLeader`]. Each order runs as an [`order`] task, which gets its money through
 //! [`funding`]. [`actor`] runs the actors on ractor, and [`supervisor`] activates and restarts them.
+//! [`direct`] carries the node's own requests, for [`logins`] and [`admin`].
 //!
 //! ractor's mailboxes are unbounded, so a caller takes a permit before it sends a message.
 
 mod actor;
+mod admin;
 mod admission;
 mod arrival;
 mod backlog;
@@ -16,12 +18,13 @@ mod command;
 mod creation;
 pub mod deadline;
 mod decisions;
+pub mod direct;
 mod formats;
 pub mod funding;
 mod funding_batch;
 mod in_flight;
 pub mod instructions;
-pub mod logins;
+mod logins;
 pub mod maintenance;
 mod market;
 mod order;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use stakehold_raft::{machine::Stamp, timer};
 
 use super::{
-    Leaders, MostlyOne,
+    Leaders, MostlyOne, admin,
     admission::{self, Permit, Priority},
     backlog::BacklogPermit,
     cancel,
@@ -18,7 +18,7 @@ use super::{
     reply, verdicts,
 };
 use crate::{
-    api::{Call, PlaceReport, Request, Response},
+    api::{Call, PlaceReport, Principal, Request, Response},
     domain::{
         batch::Batch,
         command::{Command, Instruction, Verdict},
@@ -39,6 +39,7 @@ pub async fn serve(
     leader: &CellLeader,
     call: &Call,
     first_sent: Option<Stamp>,
+    reason: Option<&str>,
 ) -> Result<Response, Failure> {
     let (request_id, span) = (call.request_id, Span::current());
     let context = CallContext { request_id, first_sent, good_until: call.good_until, span };
@@ -72,7 +73,7 @@ pub async fn serve(
             verdicts::of_batch(replies.remove(0).await?, &leader.replica, batch)
         }
         // Boxed: this rare branch would enlarge the future of every order.
-        ref request => Box::pin(serve_command(leaders, leader, request.clone())).await,
+        ref request => Box::pin(serve_command(leaders, leader, request.clone(), call.principal, reason)).await,
     }
 }
 
@@ -142,7 +143,13 @@ enum Target {
     Event(EventId),
 }
 
-async fn serve_command(leaders: &Leaders, leader: &CellLeader, request: Request) -> Result<Response, Failure> {
+async fn serve_command(
+    leaders: &Leaders,
+    leader: &CellLeader,
+    request: Request,
+    principal: Principal,
+    reason: Option<&str>,
+) -> Result<Response, Failure> {
     use Request as R;
     use Target::{Account, Event, Market, Reconciled, Wallet};
     let (target, command) = match request {
@@ -223,6 +230,10 @@ async fn serve_command(leaders: &Leaders, leader: &CellLeader, request: Request)
         | R::Trades { .. }
         | R::Status
         | R::Audit => unreachable!("orders and reads are dispatched earlier"),
+    };
+    let command = match reason {
+        Some(reason) => admin::attribute(leader, principal.actor(), reason, command).await?,
+        None => command,
     };
     let replica = &leader.replica;
     let _span = Span::start("commit", replica.id);

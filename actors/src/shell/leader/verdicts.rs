@@ -2,7 +2,7 @@
 
 use super::in_flight::OrderVerdict;
 use crate::{
-    api::Response,
+    api::{ApiError, Response},
     domain::{
         batch::Batch,
         command::{Instruction, Verdict},
@@ -19,6 +19,8 @@ pub fn plain(verdict: Verdict) -> Result<Response, Failure> {
         Verdict::Wallet(receipt) => Ok(Response::Wallet(receipt)),
         Verdict::Order(order) | Verdict::Accepted(order) => Ok(Response::Order(order)),
         Verdict::Heartbeat { expired_at } => Ok(Response::Heartbeat { expired_at }),
+        Verdict::ApprovalRequired(approval) => Err(ApiError::ApprovalRequired { approval }.into()),
+        Verdict::Forbidden => Err(ApiError::Forbidden.into()),
         other => unreachable!("a plain command was answered with {other:?}"),
     }
 }
@@ -68,7 +70,6 @@ pub fn all_or_unknown<T>(results: Vec<Result<T, Failure>>) -> Result<Vec<T>, Fai
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::ApiError;
 
     #[test]
     fn a_partly_executed_batch_has_an_unknown_outcome() {

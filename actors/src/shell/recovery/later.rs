@@ -12,6 +12,7 @@ use stakehold_raft::{
 
 use crate::{
     domain::{
+        admin::{ActOutcome, ApprovalId},
         cell::Cell,
         command::{Command, Verdict},
         types::{AccountId, MarketId, MarketResult, Minor, Reference, RunnerId},
@@ -40,14 +41,32 @@ pub enum Act {
 
 /// Collects each act once, without refusals and retries.
 #[derive(Debug, Default)]
-pub struct LaterActs(BTreeMap<(CellId, Option<AccountId>, Reference), LaterAct>);
+pub struct LaterActs {
+    acts: BTreeMap<(CellId, Option<AccountId>, Reference), LaterAct>,
+    proposals: BTreeMap<ApprovalId, Command>,
+    /// Approvals without a known verdict. Their proposals may be older than the cut.
+    approved: Vec<(ApprovalId, Stamp)>,
+}
 
 impl LaterActs {
     pub fn observe(&mut self, Executed { cell, stamp, command, verdict }: Executed<ExchangeMachine>) {
         let MetaOr::Cell(command) = command else { return };
-        if matches!(verdict, Some(MetaOr::Cell(Verdict::Refused(_)))) {
-            return;
+        let command = if let Command::By(attributed) = command { attributed.command } else { command };
+        let is_confirmed = verdict.is_some();
+        match (command, verdict) {
+            (_, Some(MetaOr::Cell(Verdict::Refused(_) | Verdict::Forbidden))) => {}
+            (_, Some(MetaOr::Cell(Verdict::Decided(approval)))) => {
+                if approval.outcome == ActOutcome::Done {
+                    self.add(cell, stamp, approval.command, true);
+                }
+            }
+            (command, Some(MetaOr::Cell(Verdict::ApprovalRequired(id)))) => drop(self.proposals.insert(id, command)),
+            (Command::Decide(decision), _) if decision.approves => self.approved.push((decision.approval, stamp)),
+            (command, _) => self.add(cell, stamp, command, is_confirmed),
         }
+    }
+
+    fn add(&mut self, cell: CellId, at: Stamp, command: Command, is_confirmed: bool) {
         let (owner, reference, act) = match command {
             Command::Deposit { account, amount, reference } => {
                 (Some(account), reference, Act::Deposit { account, amount })
@@ -63,11 +82,17 @@ impl LaterActs {
             _ => return,
         };
         let key = (cell, owner, reference.clone());
-        self.0.entry(key).or_insert(LaterAct { at: stamp, reference, act, is_confirmed: verdict.is_some() });
+        self.acts.entry(key).or_insert(LaterAct { at, reference, act, is_confirmed });
     }
 
     /// The acts that the cut lacks, oldest first.
-    pub fn missing_from(self, cut: &Cut<ExchangeMachine>) -> Vec<LaterAct> {
+    pub fn missing_from(mut self, cut: &Cut<ExchangeMachine>) -> Vec<LaterAct> {
+        for (id, at) in std::mem::take(&mut self.approved) {
+            let in_cut = || Some(cut.get(id.cell())?.machine().cell().approval(id)?.command.clone());
+            if let Some(command) = self.proposals.remove(&id).or_else(in_cut) {
+                self.add(id.cell(), at, command, false);
+            }
+        }
         let is_known = |cell: &Cell, LaterAct { reference, act, .. }: &LaterAct| match *act {
             Act::Deposit { account, amount } => cell.has_deposited(account, amount, reference),
             Act::Withdrawal { account, amount } => cell.has_withdrawn(account, amount, reference),
@@ -77,7 +102,7 @@ impl LaterActs {
         };
         let is_missing = |cell, act: &LaterAct| cut.get(cell).is_none_or(|cell| !is_known(cell.machine().cell(), act));
         let mut acts: Vec<_> =
-            self.0.into_iter().filter_map(|((cell, ..), act)| is_missing(cell, &act).then_some(act)).collect();
+            self.acts.into_iter().filter_map(|((cell, ..), act)| is_missing(cell, &act).then_some(act)).collect();
         acts.sort_by_key(|act| act.at);
         acts
     }

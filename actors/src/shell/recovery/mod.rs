@@ -56,6 +56,7 @@ pub fn prepare(
             prepared.cells.suspended.extend(done.suspended);
             prepared.cells.orders_cancelled += done.orders_cancelled;
             prepared.cells.passwords_removed.extend(done.passwords_removed);
+            prepared.cells.staff_passwords_removed.extend(done.staff_passwords_removed);
             return;
         }
         let (meta, revoked) = without_revoked(machine.meta(), latest.map(WithMeta::meta), forget);

@@ -23,12 +23,14 @@ pub const RESPONSE_GRACE_MS: u64 = 600;
 
 /// Serves calls for the cells that this node leads.
 pub trait LocalHandler: Sync {
-    /// `first_sent` is set on the retry of a bet, as in [`PeerRequest::CallAgain`].
+    /// `first_sent` is set on the retry of a bet, as in [`PeerRequest::CallAgain`]. With a `reason`, which may be empty,
+    /// the call is recorded as an act.
     fn serve(
         &self,
         cell: CellId,
         call: &Call,
         first_sent: Option<Stamp>,
+        reason: Option<&str>,
     ) -> impl Future<Output = Result<(Response, Details), Failure>> + Send;
 }
 
@@ -39,6 +41,17 @@ pub fn route<'a>(
     cell: CellId,
     call: &'a Call,
 ) -> impl Future<Output = Result<(Response, Details), ApiError>> {
+    route_because(router, local, cell, call, None)
+}
+
+/// As [`route`], with the `reason` of [`LocalHandler::serve`].
+pub fn route_because<'a>(
+    router: &'a Router,
+    local: &'a impl LocalHandler,
+    cell: CellId,
+    call: &'a Call,
+    reason: Option<&'a str>,
+) -> impl Future<Output = Result<(Response, Details), ApiError>> {
     let spec = call.request.spec();
     let is_idempotent = spec.retry == Retry::Idempotent;
     let first_sent = (spec.kind == Kind::Bet).then(|| router.now_ms());
@@ -47,6 +60,7 @@ pub fn route<'a>(
         local,
         cell,
         call,
+        reason,
         kind: spec.kind,
         is_idempotent,
         first_sent,
@@ -61,6 +75,7 @@ struct RoutedCall<'a, H> {
     local: &'a H,
     cell: CellId,
     call: &'a Call,
+    reason: Option<&'a str>,
     kind: Kind,
     is_idempotent: bool,
     /// Sent only with retries, so that clock skew affects no order while the leader stays the same.
@@ -71,18 +86,21 @@ struct RoutedCall<'a, H> {
 }
 
 impl<H> RoutedCall<'_, H> {
-    /// Sends the call to a peer, without `first_sent` if the peer's release does not support it.
+    /// Sends the call to a peer, without `first_sent` and the reason if the peer's release does not support them.
     async fn forward(&self, node: NodeId, mut first_sent: Option<Stamp>) -> Result<PeerResponse, Failure> {
-        let Self { router, cell, call, .. } = *self;
+        let Self { router, cell, call, mut reason, .. } = *self;
         // The bet delay extends the deadline, and only the leader knows the current delay.
         let extension_ms = if self.kind == Kind::Bet { BET_DELAY_MAX_MS + RESPONSE_GRACE_MS } else { 0 };
         loop {
-            let request = match first_sent {
-                Some(first_sent) => PeerRequest::CallAgain { cell, call: call.clone(), first_sent },
-                None => PeerRequest::Call { cell, call: call.clone() },
+            let request = match (first_sent, reason) {
+                (Some(first_sent), _) => PeerRequest::CallAgain { cell, call: call.clone(), first_sent },
+                (None, Some(reason)) => PeerRequest::CallBecause { cell, call: call.clone(), reason: reason.into() },
+                (None, None) => PeerRequest::Call { cell, call: call.clone() },
             };
             match router.request(node, &request, call.good_until.saturating_add(extension_ms)).await {
-                Err(failure) if first_sent.is_some() && failure == Failure::unsupported_request() => first_sent = None,
+                Err(failure) if (first_sent, reason) != (None, None) && failure == Failure::unsupported_request() => {
+                    (first_sent, reason) = (None, None);
+                }
                 result => return result,
             }
         }
@@ -95,7 +113,7 @@ impl<H: LocalHandler> Operation for RoutedCall<'_, H> {
     async fn attempt(&self, leader: NodeId) -> Result<Self::Output, Failure> {
         let first_sent = self.first_sent.filter(|_| self.is_retry);
         if leader == self.router.world.node {
-            return self.local.serve(self.cell, self.call, first_sent).await;
+            return self.local.serve(self.cell, self.call, first_sent, self.reason).await;
         }
         let forwarded = pin!(self.forward(leader, first_sent));
         let response = if self.is_idempotent {

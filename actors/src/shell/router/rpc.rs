@@ -10,6 +10,7 @@ use crate::{
         stats::Counts,
     },
     domain::{
+        admin::{AdminOutcome, AdminRequest},
         catalogue::MarketState,
         command::{AuditPart, Fund},
         login::{LoginOutcome, LoginRequest},
@@ -49,6 +50,10 @@ pub enum PeerRequest {
     FundAll { cell: CellId, funds: Vec<Fund>, request_id: u64 },
     /// Another request, encoded, that is part of a traced call.
     Traced { parent: SpanContext, request: Vec<u8> },
+    /// An administrative call, to be recorded with its principal and this reason.
+    CallBecause { cell: CellId, call: Call, reason: String },
+    /// For the leader of the request's cell.
+    Admin(AdminRequest),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -72,6 +77,7 @@ pub enum PeerResponse {
     Login(LoginOutcome),
     /// One result for each funding of a [`PeerRequest::FundAll`].
     Fundings(Vec<Result<(), Failure>>),
+    Admin(AdminOutcome),
 }
 
 impl From<(Response, Details)> for PeerResponse {

@@ -125,6 +125,10 @@ fn is_failure(error: &ApiError) -> bool {
         | ApiError::Unknown
         | ApiError::DiskFull { .. }
         | ApiError::Held => true,
-        ApiError::Refused(_) | ApiError::Invalid(_) | ApiError::Forbidden => false,
+        ApiError::Refused(_)
+        | ApiError::Invalid(_)
+        | ApiError::Forbidden
+        | ApiError::ApprovalRequired { .. }
+        | ApiError::FreshLoginRequired => false,
     }
 }

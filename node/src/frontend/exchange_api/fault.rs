@@ -136,6 +136,8 @@ impl From<ApiError> for Fault {
                 Code::ServiceBusy
             }
             ApiError::Unknown => Code::TimeoutError,
+            // No operation pays out or changes a credential that grants anything.
+            ApiError::ApprovalRequired { .. } | ApiError::FreshLoginRequired => Code::UnexpectedError,
         };
         Self::new(code, error.to_string())
     }
@@ -144,10 +146,10 @@ impl From<ApiError> for Fault {
 impl From<CallError> for Fault {
     fn from(error: CallError) -> Self {
         match error {
-            CallError::InvalidToken | CallError::InvalidTicket | CallError::RevokedToken => {
+            CallError::InvalidToken | CallError::InvalidTicket | CallError::RevokedToken | CallError::LoginDenied => {
                 LoginError::InvalidSession.into()
             }
-            CallError::RateLimited { .. } | CallError::TooManyFeeds { .. } => {
+            CallError::RateLimited { .. } | CallError::TooManyFeeds { .. } | CallError::TooManyFailures => {
                 Self::new(Code::TooManyRequests, error.to_string())
             }
             CallError::Api(error) => error.into(),

@@ -12,7 +12,7 @@ use crate::frontend::{
     http::query::unescape,
     service::{
         Api,
-        login::{Attempt, LoginError},
+        login::{Attempt, Code, LoginError, Step},
     },
 };
 
@@ -86,11 +86,17 @@ async fn log_in(api: &Api, address: IpAddr, certificate: Option<&[u8]>, head: &P
         || form.trim_end_matches(['\r', '\n']).split('&').chain(head.uri.query().unwrap_or_default().split('&'));
     let field = |prefix| pairs().find_map(|pair| pair.strip_prefix(prefix)).and_then(unescape).ok_or(BAD_INPUT);
     let (user, password) = (field("username=")?, field("password=")?);
-    api.log_in(Attempt { user: &user, password: &password, certificate, address }).await.map_err(|error| match error {
-        LoginError::Denied | LoginError::InvalidSession | LoginError::InvalidAppKey => "INVALID_USERNAME_OR_PASSWORD",
-        LoginError::TooManyAttempts => "TEMPORARY_BAN_TOO_MANY_REQUESTS",
-        LoginError::Api(_) => INTERNAL_ERROR,
-    })
+    let address = api.client_address(address, &head.headers);
+    let attempt =
+        Attempt { user: &user, password: &password, code: Code::Appended, certificate, address, idles: false };
+    match api.log_in(attempt).await {
+        Ok(Step::Session { token, .. }) => Ok(token),
+        Err(LoginError::Denied | LoginError::InvalidSession | LoginError::InvalidAppKey) => {
+            Err("INVALID_USERNAME_OR_PASSWORD")
+        }
+        Err(LoginError::TooManyAttempts) => Err("TEMPORARY_BAN_TOO_MANY_REQUESTS"),
+        Err(LoginError::Api(_)) | Ok(Step::FactorDue { .. }) => Err(INTERNAL_ERROR),
+    }
 }
 
 fn of_session(token: &str, outcome: Result<(), LoginError>) -> Outcome {

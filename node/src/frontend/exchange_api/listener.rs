@@ -5,16 +5,14 @@ use std::{net::IpAddr, sync::Arc, time::Duration};
 use hyper_util::{rt::TokioExecutor, server::conn::auto};
 use tokio::{
     net::{TcpListener, TcpStream},
-    sync::{Mutex, OwnedSemaphorePermit, Semaphore},
-    time::{Interval, MissedTickBehavior},
+    sync::{Mutex, Semaphore},
+    time::Interval,
 };
 use tokio_rustls::TlsAcceptor;
 
 use super::{endpoints, identity::Peer, state::State, stream};
 use crate::frontend::{http::server, service::Api};
 
-/// Handshakes per second on both ports together. Further connections wait in the kernel's backlog.
-const HANDSHAKE_RATE_MAX: u32 = 500;
 /// Time for the handshake, and again for the first request.
 const SILENCE_MAX: Duration = Duration::from_secs(15);
 /// Time between requests. Clients expect three minutes, and a shorter time would close connections that they reuse.
@@ -33,12 +31,10 @@ pub(crate) struct Listeners {
 pub(crate) async fn serve(listeners: Listeners, api: Arc<Api>, currency: String) {
     let mut protocol = server::protocol(&api);
     protocol.http1().header_read_timeout(IDLE_MAX);
-    let mut pace = tokio::time::interval(Duration::from_secs(1) / HANDSHAKE_RATE_MAX);
-    pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let acceptor = Arc::new(Acceptor {
         tls: listeners.tls.into(),
         protocol,
-        pace: Mutex::new(pace),
+        pace: Mutex::new(server::handshake_pace()),
         slots: Arc::new(Semaphore::new(api.limits.connections_max)),
         state: Arc::new(State::new(api, currency)),
     });
@@ -56,6 +52,7 @@ struct Acceptor {
     state: Arc<State>,
     tls: TlsAcceptor,
     protocol: auto::Builder<TokioExecutor>,
+    /// Shared by both ports.
     pace: Mutex<Interval>,
     slots: Arc<Semaphore>,
 }
@@ -67,19 +64,19 @@ impl Acceptor {
             tracing::info!(%address, ?port, "serving the Betfair-compatible API");
         }
         while let Some((socket, peer)) = server::accept(&listener, &self.state.api).await {
-            match Arc::clone(&self.slots).try_acquire_owned() {
-                Ok(slot) => {
+            match server::admit(&self.state.api, &self.slots, peer) {
+                Some(slot) => {
                     self.pace.lock().await.tick().await;
                     let acceptor = Arc::clone(self);
                     let serve = move |socket| acceptor.connection(socket, peer.ip(), port, slot);
                     self.state.api.threads().spawn_tcp(&self.state.tasks, socket, serve);
                 }
-                Err(_) => self.state.api.metrics.turned_away(),
+                None => self.state.api.metrics.turned_away(),
             }
         }
     }
 
-    async fn connection(self: Arc<Self>, socket: TcpStream, address: IpAddr, port: Port, _slot: OwnedSemaphorePermit) {
+    async fn connection(self: Arc<Self>, socket: TcpStream, address: IpAddr, port: Port, _slot: server::Slot) {
         let api = &self.state.api;
         let _open = api.metrics.connection();
         let Some(io) = server::handshake(&self.tls, socket, api, SILENCE_MAX).await else { return };

@@ -1,13 +1,18 @@
 //! Turns an HTTP request into its response: request id, route, authentication, limits, body, call, JSON. The body is
 //! read only after authentication and admission, so rejecting a client is cheap.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    net::{IpAddr, Ipv4Addr},
+    sync::Arc,
+    time::Duration,
+};
 
 use bytes::Bytes;
 use hyper::{
     Method, Request, Response, StatusCode, Version,
     body::{Body as _, Incoming},
     header::{self, HeaderMap, HeaderValue},
+    http::request::Parts,
 };
 use stakehold_actors::{
     api::{self, Principal},
@@ -16,22 +21,32 @@ use stakehold_actors::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
+    admin,
     body::Body,
     call, console,
     cors::Cors,
     idempotency,
     input::{Input, Query},
+    query::unescape,
     request_id::{Identity, REQUEST_ID},
+    rights,
     routes::{self, Access, Act, Answer, Found, ROUTES, Route},
+    special::Client,
     upload::{RequestBody, Upload, discard},
 };
 use crate::{
     frontend::service::{Api, CallError, RequestContext},
-    protocol::{json, problem::Problem},
+    protocol::{
+        json::{self, acts::REASON},
+        problem::Problem,
+    },
 };
 
 /// Stands in for the caller of a public route. No account can have this number.
 const ANONYMOUS: Principal = Principal::Account(AccountId(u64::MAX));
+
+/// The largest body of a login.
+const PUBLIC_BODY_BYTES_MAX: usize = 16 << 10;
 
 /// A response without its common headers.
 #[derive(Debug)]
@@ -63,12 +78,18 @@ impl Reply {
 
 impl Api {
     /// Serves one HTTP request. Cancels `end`, which closes the connection, if the client stops reading the response.
+    /// The client's address is unknown here, so it counts as 0.0.0.0.
     pub async fn answer(self: Arc<Self>, request: Request<Incoming>, end: CancellationToken) -> Response<Body> {
-        self.respond(request, end).await
+        self.respond(request, Ipv4Addr::UNSPECIFIED.into(), end).await
     }
 
     /// [`Api::answer`] for any HTTP version.
-    pub(super) async fn respond(&self, request: Request<impl RequestBody>, end: CancellationToken) -> Response<Body> {
+    pub(super) async fn respond(
+        &self,
+        request: Request<impl RequestBody>,
+        peer: IpAddr,
+        end: CancellationToken,
+    ) -> Response<Body> {
         let started = self.clock.monotonic_ns();
         let identity = Identity::new(request.headers(), self.new_id());
         let (head, mut body) = request.into_parts();
@@ -77,9 +98,7 @@ impl Api {
         let cors = Cors::of(self, &head);
         let result = match found {
             _ if cors.is_preflight() => cors.preflight().map(|reply| (ANONYMOUS, reply)),
-            Found::Route(at, path) => {
-                self.routed(at, path, &head.headers, head.uri.query(), &mut body, &identity).await
-            }
+            Found::Route(at, path) => self.routed(at, path, &head, peer, &mut body, &identity).await,
             Found::OtherMethods(methods) => Err(wrong_method(&head.method, &methods)),
             Found::NotANumber(name, text) => {
                 Err(Problem::invalid(format!("The {name} in the path is a whole number, not `{text}`.")))
@@ -120,30 +139,34 @@ impl Api {
         &self,
         at: usize,
         path: Vec<(&'static str, u64)>,
-        headers: &HeaderMap,
-        query: Option<&str>,
+        head: &Parts,
+        peer: IpAddr,
         body: &mut impl RequestBody,
         identity: &Identity,
     ) -> Result<(Principal, Reply), Problem> {
-        let route = &ROUTES[at];
+        let (route, headers, query) = (&ROUTES[at], &head.headers, head.uri.query());
+        let address = self.client_address(peer, headers);
         let mut context = match route.access {
             Access::Public => None,
             Access::Token | Access::Operator => Some(match ticket(route, headers, query)? {
-                Some(ticket) => RequestContext::redeem(self, &ticket, identity.id).await?,
-                None => RequestContext::authenticate(self, bearer(headers)?, identity.id).await?,
+                Some(ticket) => RequestContext::redeem(self, &ticket, address, identity.id).await?,
+                None => RequestContext::authenticate(self, bearer(headers)?, address, identity.id).await?,
             }),
         };
         let (who, body) = match &mut context {
             Some(context) => {
-                if route.access == Access::Operator {
-                    context.require_operator()?;
+                rights::check(route, context)?;
+                if let Some(reason) = reason(context.principal(), headers)? {
+                    context.set_reason(&reason)?;
                 }
                 // The full cost depends on the body, which only an admitted client may make the node read.
                 context.prepay(1)?;
                 context.admit()?;
                 (context.principal(), self.uploads.read(context.principal(), body).await?)
             }
-            // A public route ignores the body.
+            None if route.body.is_some() => {
+                (ANONYMOUS, self.uploads.read_at_most(ANONYMOUS, body, PUBLIC_BODY_BYTES_MAX).await?)
+            }
             None => (ANONYMOUS, Upload::default()),
         };
         let query = Query::new(query, route.query)?;
@@ -161,8 +184,13 @@ impl Api {
                 if route.method != Method::GET && route.access != Access::Public {
                     authenticated(context.as_mut())?.confirm_token().await?;
                 }
-                Box::pin(self.special(special, route.answer, context.as_mut(), input, headers, identity.as_str()))
-                    .await?
+                let (deed, client) = (admin::deed_to_note(route, &input), Client { headers, address });
+                let served = self.special(special, route.answer, context.as_mut(), input, client, identity.as_str());
+                let reply = Box::pin(served).await?;
+                if let Some(deed) = deed {
+                    Box::pin(authenticated(context.as_mut())?.note_after(deed)).await;
+                }
+                reply
             }
         };
         Ok((who, reply))
@@ -182,6 +210,16 @@ fn ticket(route: &Route, headers: &HeaderMap, query: Option<&str>) -> Result<Opt
         return Ok(None);
     }
     Ok(Query::new(query, route.query)?.text("ticket"))
+}
+
+/// The reason for an act, as UTF-8 or percent-encoded. Customers give none, since the journal would keep their text.
+fn reason(who: Principal, headers: &HeaderMap) -> Result<Option<String>, Problem> {
+    if matches!(who, Principal::Account(_)) {
+        return Ok(None);
+    }
+    let Some(value) = headers.get(REASON) else { return Ok(None) };
+    let text = str::from_utf8(value.as_bytes()).map_err(|_| Problem::invalid("Encode `Stakehold-Reason` as UTF-8."))?;
+    Ok(Some(unescape(&text.replace('+', "%2B")).as_deref().unwrap_or(text).trim().into()))
 }
 
 /// The token in the `Authorization` header.

@@ -3,7 +3,10 @@
 use hyper::StatusCode;
 use stakehold_actors::{
     api::{self, ApiError},
-    domain::types::{MarketId, Refusal},
+    domain::{
+        admin::ApprovalId,
+        types::{MarketId, Reference, Refusal},
+    },
 };
 
 use super::{answer::Reply, routes::Answer};
@@ -33,6 +36,9 @@ pub(super) async fn reply(
             let problem = Box::pin(diagnose(context, &operation, refusal)).await;
             return Err(problem.with_reference(reference));
         }
+        (Err(CallError::Api(ApiError::ApprovalRequired { approval })), _) => {
+            return Ok(approval_required(approval, reference, request_id));
+        }
         (outcome, _) => outcome.map_err(fail)?,
     };
     if let (api::Response::Done, Some(read)) = (&response, follow_up) {
@@ -51,16 +57,25 @@ pub(super) async fn reply(
     Ok(Reply::encoded(status, json::encode_detailed(response, details)))
 }
 
+/// A [`Problem`] has no field for the approval, so that error gets a reply of its own.
+pub(super) fn approval_required(approval: ApprovalId, reference: Option<Reference>, request_id: &str) -> Reply {
+    let problem = Problem::from(ApiError::ApprovalRequired { approval }).with_reference(reference);
+    let mut body = problem.body(request_id);
+    body.error.approval = Some(approval.0);
+    Reply::json(problem.status.as_u16(), &body)
+}
+
 impl From<CallError> for Problem {
     fn from(error: CallError) -> Self {
         match error {
-            CallError::InvalidToken | CallError::InvalidTicket | CallError::RevokedToken => {
+            CallError::InvalidToken | CallError::InvalidTicket | CallError::RevokedToken | CallError::LoginDenied => {
                 Self::new(StatusCode::UNAUTHORIZED, "UNAUTHORIZED", error.to_string())
             }
             CallError::RateLimited { retry_after_ms } => Self::too_often(retry_after_ms),
             CallError::TooManyFeeds { retry_after_ms, .. } => {
                 Self { message: error.to_string().into(), ..Self::too_often(retry_after_ms) }
             }
+            CallError::TooManyFailures => Self { message: error.to_string().into(), ..Self::too_often(6_000) },
             CallError::Api(error) => error.into(),
         }
     }

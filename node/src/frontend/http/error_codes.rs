@@ -4,7 +4,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hyper::Method;
 use stakehold_actors::domain::types::Refusal::{self, *};
 
 use super::routes::{Access, Route};
@@ -17,6 +16,17 @@ const DISK_FULL: Code = (507, "DISK_FULL");
 const HELD: Code = (503, "HELD");
 const UNAUTHORIZED: Code = (401, "UNAUTHORIZED");
 const NOT_FOUND: Code = (404, "NOT_FOUND");
+const APPROVAL: Code = (409, "APPROVAL_REQUIRED");
+const FRESH: Code = (403, "FRESH_LOGIN_REQUIRED");
+/// What any request that authenticates can get.
+const SIGN_IN: &[Code] = &[
+    UNAUTHORIZED,
+    (408, "BODY_TOO_SLOW"),
+    (413, "BODY_TOO_LARGE"),
+    (429, "TOO_MANY_REQUESTS"),
+    (503, "UNAVAILABLE"),
+    (504, "OUTCOME_UNKNOWN"),
+];
 const CHANGE_REFUSED: Code = (409, "CHANGE_REFUSED");
 const NODE_CHANGE: &[Code] = &[(404, "UNKNOWN_NODE"), CHANGE_REFUSED];
 const CURSOR: &[Code] =
@@ -41,14 +51,18 @@ const EXECUTION: &[Refusal] = &[
     MarketCap,
     EventCap,
     InsufficientFunds,
+    AccountBlocked,
+    AccountClosed,
 ];
 const NEW_ORDER: &[Refusal] = &[InvalidRunner, RunnerRemoved, InvalidSize, InvalidMinFill, Conflict];
 const PERSISTENCE: &[Refusal] = &[PersistenceNotAllowed, StartingPriceNotAvailable, MarketCap];
 const RESTING_ORDER: &[Refusal] = &[UnknownMarket, UnknownOrder, MarketClosed, OrderDone, StartingPriceBinding];
 const MARKET: &[Refusal] = &[UnknownMarket];
-const SETTLEMENT: &[Refusal] = &[UnknownMarket, WrongState, ReferenceReused];
+const SETTLEMENT: &[Refusal] = &[UnknownMarket, WrongState, ReferenceReused, ApprovalRejected, TooManyApprovals];
 const REMOVAL: &[Refusal] = &[RemovalNotAllowed, InvalidRunner, RunnerRemoved, InvalidFactor, Reconciling];
 const ACCOUNT: &[Refusal] = &[UnknownAccount];
+const STAFF: &[Refusal] = &[UnknownStaff];
+const PROPOSAL: &[Refusal] = &[ApprovalRejected, TooManyApprovals];
 const WALLET_CHANGE: &[Refusal] = &[UnknownAccount, ReferenceReused, InvalidAmount];
 
 /// An operation's name, its groups of refusals, and its other errors.
@@ -76,9 +90,9 @@ const ROWS: &[Row] = &[
     ("suspend", &[MARKET, &[MarketNotOpen, MarketClosed]], &[]),
     ("in_play", &[MARKET, &[MarketNotOpen, MarketClosed, InvalidDefinition, InPlayNotAllowed]], &[]),
     ("reconcile", &[MARKET, &[MarketNotOpen, MarketClosed, StartingPriceNotAvailable]], &[]),
-    ("settle", &[SETTLEMENT, &[InvalidResult, InvalidRunner, NotReconciled]], &[HELD]),
-    ("resettle", &[SETTLEMENT, &[InvalidResult, InvalidRunner]], &[HELD]),
-    ("void", &[SETTLEMENT], &[HELD]),
+    ("settle", &[SETTLEMENT, &[InvalidResult, InvalidRunner, NotReconciled]], &[HELD, APPROVAL]),
+    ("resettle", &[SETTLEMENT, &[InvalidResult, InvalidRunner]], &[HELD, APPROVAL]),
+    ("void", &[SETTLEMENT], &[HELD, APPROVAL]),
     ("finalise", &[MARKET, &[WrongState]], &[HELD]),
     ("remove_runner", &[MARKET, REMOVAL, &[MarketClosed, ReferenceReused]], &[]),
     ("update_market", &[MARKET, &[MarketClosed, InvalidRunner, InvalidDefinition, ReferenceReused]], &[]),
@@ -105,14 +119,56 @@ const ROWS: &[Row] = &[
     ("revoke_tokens", &[ACCOUNT], &[]),
     ("issue_operator_token", &[], &[]),
     ("revoke_operator_tokens", &[], &[]),
+    ("log_in", &[], SIGN_IN),
+    ("present_factor", &[], SIGN_IN),
+    ("redeem_reset_code", &[], SIGN_IN),
+    ("log_out", &[], &[]),
+    ("me", &[], &[]),
     ("login", &[ACCOUNT], &[]),
-    ("set_password", &[ACCOUNT], &[]),
+    ("staff_login", &[STAFF], &[]),
+    ("set_password", &[ACCOUNT], &[FRESH]),
+    ("staff_set_password", &[STAFF], &[FRESH]),
+    ("factors", &[ACCOUNT], &[]),
+    ("staff_factors", &[STAFF], &[]),
+    ("begin_enrolment", &[ACCOUNT], &[FRESH]),
+    ("staff_begin_enrolment", &[STAFF], &[FRESH]),
+    ("confirm_enrolment", &[ACCOUNT], &[]),
+    ("staff_confirm_enrolment", &[STAFF], &[]),
+    ("remove_factor", &[ACCOUNT], &[FRESH]),
+    ("staff_remove_factor", &[STAFF], &[FRESH]),
+    ("renew_recovery_codes", &[ACCOUNT], &[FRESH]),
+    ("staff_renew_recovery_codes", &[STAFF], &[FRESH]),
+    ("sessions", &[ACCOUNT], &[]),
+    ("staff_sessions", &[STAFF], &[]),
+    ("end_sessions", &[ACCOUNT], &[]),
+    ("staff_end_sessions", &[STAFF], &[]),
+    ("end_session", &[ACCOUNT], &[]),
+    ("staff_end_session", &[STAFF], &[]),
+    ("reset_login", &[ACCOUNT, &[TooManyApprovals]], &[]),
+    ("staff_reset_login", &[STAFF, &[TooManyApprovals]], &[]),
+    ("set_standing", &[ACCOUNT, &[TooManyApprovals]], &[APPROVAL]),
+    ("release_hold", &[ACCOUNT, &[TooManyApprovals]], &[APPROVAL]),
+    ("staff", &[], &[]),
+    ("add_staff", &[&[StaffExists, TooManyStaff, TooManyApprovals]], &[]),
+    ("set_roles", &[STAFF, &[TooManyApprovals]], &[APPROVAL]),
+    ("disable_staff", &[STAFF, &[TooManyApprovals]], &[APPROVAL]),
+    ("policy", &[], &[]),
+    ("set_policy", &[&[TooFewAdmins, TooManyApprovals]], &[APPROVAL]),
+    ("approvals", &[], &[]),
+    ("approve", &[&[UnknownApproval, ApprovalDecided, OwnProposal]], &[]),
+    ("reject", &[&[UnknownApproval, ApprovalDecided]], &[]),
+    ("acts", &[], &[]),
+    ("keys", &[ACCOUNT], &[]),
     ("disable_login", &[ACCOUNT], &[]),
     ("set_profile", &[ACCOUNT], &[]),
-    ("add_key", &[ACCOUNT], &[]),
+    ("add_key", &[ACCOUNT], &[FRESH]),
     ("revoke_key", &[ACCOUNT], &[]),
-    ("deposit", &[WALLET_CHANGE], &[]),
-    ("withdraw", &[WALLET_CHANGE, &[InsufficientFunds]], &[HELD]),
+    ("deposit", &[WALLET_CHANGE, PROPOSAL, &[AccountClosed]], &[APPROVAL]),
+    (
+        "withdraw",
+        &[WALLET_CHANGE, PROPOSAL, &[InsufficientFunds, AccountBlocked, WithdrawalsHeld]],
+        &[HELD, APPROVAL, FRESH],
+    ),
     ("set_cap", &[WALLET_CHANGE], &[]),
     ("set_discount", &[WALLET_CHANGE], &[]),
     ("statement", &[ACCOUNT], &[]),
@@ -165,18 +221,10 @@ pub(super) fn of(route: &Route) -> BTreeMap<u16, BTreeSet<String>> {
 fn implied(route: &Route) -> Vec<Code> {
     // Any request can have an unknown query parameter, or meet the connection limit.
     let mut codes = vec![(400, "INVALID"), (503, "BUSY")];
-    match route.access {
-        Access::Public => return codes,
-        Access::Token => codes.push((429, "TOO_MANY_REQUESTS")),
-        Access::Operator => {}
+    if route.access != Access::Public {
+        // Every route is closed to some role or scope.
+        codes.extend(SIGN_IN.iter().chain(&[(403, "FORBIDDEN")]));
     }
-    let names_account = route.path.contains("{account}") || route.query.iter().any(|(name, _)| *name == "account");
-    if route.access == Access::Operator || route.method != Method::GET || names_account {
-        codes.push((403, "FORBIDDEN"));
-    }
-    codes.extend([UNAUTHORIZED, (503, "UNAVAILABLE"), (504, "OUTCOME_UNKNOWN")]);
-    // A body is read even if the route has no use for it.
-    codes.extend([(408, "BODY_TOO_SLOW"), (413, "BODY_TOO_LARGE")]);
     codes
 }
 

@@ -4,7 +4,11 @@ use serde::{Deserialize as _, de::DeserializeOwned};
 use serde_json::value::RawValue;
 use stakehold_actors::{
     api::Principal,
-    domain::types::{AccountId, EventId, MarketId, OrderId, Reference},
+    domain::{
+        admin::StaffId,
+        login::Holder,
+        types::{AccountId, EventId, MarketId, OrderId, Reference},
+    },
 };
 
 pub use super::query::Query;
@@ -12,6 +16,8 @@ use crate::protocol::{json::lenient::Lenient, problem::Problem};
 
 /// Stands for the caller in an account's path, and names that parameter until [`Input::resolve_me`].
 pub(super) const ME: &str = "me";
+/// The same in the path of a member of staff.
+pub(super) const STAFF_ME: &str = "staff me";
 
 /// A request as a route sees it.
 #[derive(Debug)]
@@ -49,23 +55,39 @@ impl Input<'_> {
         self.number("event").map(EventId)
     }
 
-    /// Replaces `me` in the path with the caller's account.
+    pub(super) fn staff(&self) -> Result<StaffId, Problem> {
+        self.number("staff").map(StaffId)
+    }
+
+    /// The account or member of staff that the path names.
+    pub(super) fn holder(&self) -> Result<Holder, Problem> {
+        self.staff().map(Holder::Staff).or_else(|_| self.account().map(Holder::Account))
+    }
+
+    /// Replaces `me` in the path with the caller's number.
     pub(super) fn resolve_me(&mut self) -> Result<(), Problem> {
-        let Some(parameter) = self.path.iter_mut().find(|(name, _)| *name == ME) else { return Ok(()) };
-        match self.who {
-            Principal::Account(own) => *parameter = ("account", own.0),
-            Principal::Operator => {
+        let Some(parameter) = self.path.iter_mut().find(|(name, _)| [ME, STAFF_ME].contains(name)) else {
+            return Ok(());
+        };
+        *parameter = match (parameter.0, self.who) {
+            (ME, Principal::Account(own)) => ("account", own.0),
+            (STAFF_ME, Principal::Staff { staff, .. }) => ("staff", staff.0),
+            (ME, Principal::Operator) => {
                 return Err(Problem::invalid("The operator has no account; replace `me` with an account's number."));
             }
-        }
+            (ME, Principal::Staff { .. }) => {
+                return Err(Problem::invalid("Staff have no account; replace `me` with an account's number."));
+            }
+            _ => return Err(Problem::invalid("The caller is not a member of staff; replace `me` with a number.")),
+        };
         Ok(())
     }
 
-    /// The account whose orders to read. `None`, for the operator alone, means all accounts.
+    /// The account whose orders to read. `None`, for the operator and staff alone, means all accounts.
     pub(super) fn owner(&self) -> Option<AccountId> {
         self.query.get("account").map(AccountId).or(match self.who {
             Principal::Account(own) => Some(own),
-            Principal::Operator => None,
+            Principal::Operator | Principal::Staff { .. } => None,
         })
     }
 
@@ -74,7 +96,7 @@ impl Input<'_> {
         match (self.who, named) {
             (_, Some(account)) => Ok(account),
             (Principal::Account(own), None) => Ok(own),
-            (Principal::Operator, None) => {
+            (Principal::Operator | Principal::Staff { .. }, None) => {
                 Err(Problem::invalid("The operator must say for which account: give `account`."))
             }
         }
@@ -121,7 +143,9 @@ fn unit_hint(path: &str) -> &'static str {
     match path.rsplit('.').next().unwrap_or("") {
         "price" => "; prices are whole hundredths, 350 is 3.50",
         "size" | "amount" | "min_fill" | "reduction" | "cap" | "min_stake" | "max_stake" | "market_cap"
-        | "event_cap" | "liability" => "; amounts are whole minor units, 1000 is 10.00",
+        | "event_cap" | "liability" | "payment_threshold" | "market_threshold" => {
+            "; amounts are whole minor units, 1000 is 10.00"
+        }
         "commission_bp" | "discount_bp" => "; it is in basis points, 250 is 2.5 %",
         "factor" => "; it is in thousandths of a percent, 16200 is 16.2 %",
         "start" | "market_time" | "open_date" => {

@@ -11,7 +11,9 @@
 //! - [`special`]: the few routes that are not a single call.
 //! - [`reads`]: those among them that combine or filter reads.
 //! - [`cluster`]: those for the status and for stopping nodes.
-//! - [`logins`]: those for passwords and keys.
+//! - [`sign_in`], [`logins`]: those for logging in, and for passwords, factors, keys and sessions.
+//! - [`admin`]: those for staff, the policy, approvals and acts.
+//! - [`rights`]: who may enter each route.
 //! - [`members`]: those that list and change the nodes.
 //! - [`forecast`]: those for the traffic forecast.
 //! - [`console`]: the web console's files.
@@ -27,6 +29,7 @@
 //! - [`unread`]: tracks a large response until the client has read it.
 
 pub(super) mod accept;
+mod admin;
 pub mod answer;
 mod backup;
 pub mod body;
@@ -47,8 +50,10 @@ pub mod openapi;
 pub(super) mod query;
 mod reads;
 pub mod request_id;
+mod rights;
 pub mod routes;
 pub mod server;
+mod sign_in;
 mod special;
 pub mod sse;
 mod streams;

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, sync::LazyLock};
 
 use bytes::Bytes;
+use hyper::Method;
 use utoipa::{
     ToSchema,
     openapi::{
@@ -116,6 +117,9 @@ fn operation(route: &Route, schemas: &mut Schemas, error: &Ref) -> OperationBuil
         operation = operation.parameter(parameter.description(Some(*about)));
     }
     operation = operation.parameter_ref(Ref::new(format!("#/components/parameters/{REQUEST_ID}")));
+    if route.access == Access::Operator && route.method != Method::GET {
+        operation = operation.parameter(reason());
+    }
     if let Some(body) = route.body {
         let shape = body(schemas);
         if schemas.object(&shape).is_some_and(|body| body.properties.contains_key("reference")) {
@@ -175,9 +179,15 @@ fn description(route: &Route) -> Option<String> {
         _ => Vec::new(),
     };
     if route.access == Access::Operator {
-        paragraphs.push("Needs the operator's token.");
+        paragraphs.push("Needs the operator's token, or staff whose role allows it.");
     }
     (!paragraphs.is_empty()).then(|| paragraphs.join("\n\n"))
+}
+
+fn reason() -> ParameterBuilder {
+    let about = "Why, for the record of acts: up to 200 characters, in UTF-8 or percent-encoded. It is kept for good.";
+    let parameter = ParameterBuilder::new().name("Stakehold-Reason").parameter_in(ParameterIn::Header);
+    parameter.required(Required::False).description(Some(about)).schema(Some(typed(Type::String)))
 }
 
 fn idempotency_key(schemas: &mut Schemas) -> ParameterBuilder {
@@ -193,7 +203,12 @@ fn idempotency_key(schemas: &mut Schemas) -> ParameterBuilder {
 /// The route's tag, by which documentation viewers and generated clients group operations.
 fn tag(path: &str) -> &'static str {
     // `orders` comes first because order paths also contain `markets`.
-    ["orders", "markets", "accounts", "catalogue"].into_iter().find(|tag| path.contains(tag)).unwrap_or("cluster")
+    let by_name = ["orders", "markets", "accounts", "catalogue", "staff"].into_iter().find(|tag| path.contains(tag));
+    by_name.unwrap_or(match path.split('/').nth(2) {
+        Some("login" | "logout" | "me") => "login",
+        Some("policy" | "approvals" | "acts") => "staff",
+        _ => "cluster",
+    })
 }
 
 fn typed(kind: Type) -> ObjectBuilder {
@@ -215,11 +230,13 @@ fn number(name: &str, place: ParameterIn, required: Required) -> ParameterBuilde
 
 fn path_parameter(name: &str, access: Access) -> ParameterBuilder {
     let parameter = number(name, ParameterIn::Path, Required::True);
-    if name != "account" || access == Access::Operator {
-        return parameter;
-    }
+    let about = match name {
+        "account" if access != Access::Operator => "An account's number, or `me` for the token's account.",
+        "staff" => "The number of a member of staff, or `me` for the caller.",
+        _ => return parameter,
+    };
     let schema = integer_or(name, typed(Type::String).enum_values(Some([ME])));
-    parameter.schema(Some(schema)).description(Some("An account's number, or `me` for the token's account."))
+    parameter.schema(Some(schema)).description(Some(about))
 }
 
 fn query_parameter(name: &str) -> ParameterBuilder {

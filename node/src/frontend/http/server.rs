@@ -2,7 +2,7 @@
 
 use std::{
     io,
-    net::SocketAddr,
+    net::{IpAddr, SocketAddr},
     sync::{Arc, LazyLock},
     time::Duration,
 };
@@ -17,6 +17,7 @@ use tokio::{
     io::{AsyncRead, AsyncWrite, AsyncWriteExt as _},
     net::{TcpListener, TcpStream},
     sync::{OwnedSemaphorePermit, Semaphore},
+    time::{Interval, MissedTickBehavior},
 };
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -26,10 +27,13 @@ use super::{
     lifetime::{Lifetime, Shutdown, grace_period},
     openapi,
 };
-use crate::frontend::service::Api;
+use crate::frontend::service::{AddressSlot, Api};
 
 /// Largest decoded header section in HTTP/2 and HTTP/3.
 pub(super) const HEADER_BYTES_MAX: u32 = 16 << 10;
+
+/// TLS handshakes per second, for HTTP and for the Betfair-compatible API each.
+const HANDSHAKE_RATE_MAX: u32 = 500;
 
 const FULL: &str =
     r#"{"error":{"code":"BUSY","message":"Too many connections; try again in a second.","request_id":"none"}}"#;
@@ -48,14 +52,19 @@ pub async fn serve(listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>
     let protocol = protocol(&api);
     let slots = Arc::new(Semaphore::new(api.limits.connections_max));
     let connections = TaskTracker::new();
-    while let Some((stream, _)) = accept(&listener, &api).await {
-        match Arc::clone(&slots).try_acquire_owned() {
-            Ok(permit) => {
+    let mut pace = handshake_pace();
+    while let Some((stream, peer)) = accept(&listener, &api).await {
+        match admit(&api, &slots, peer) {
+            Some(slot) => {
+                if tls.is_some() {
+                    pace.tick().await;
+                }
                 let (tls, protocol, shared) = (tls.clone(), protocol.clone(), Arc::clone(&api));
-                api.threads()
-                    .spawn_tcp(&connections, stream, |stream| connection(stream, tls, protocol, shared, permit));
+                api.threads().spawn_tcp(&connections, stream, move |stream| {
+                    connection(stream, peer.ip(), tls, protocol, shared, slot)
+                });
             }
-            Err(_) => {
+            None => {
                 api.metrics.turned_away();
                 if tls.is_none() {
                     reject(stream).await;
@@ -66,6 +75,20 @@ pub async fn serve(listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>
     drop(listener);
     drain(&connections, &api).await;
     Ok(())
+}
+
+/// A connection's place within the limits of its front end and of its address.
+pub(in crate::frontend) type Slot = (OwnedSemaphorePermit, AddressSlot);
+
+pub(in crate::frontend) fn admit(api: &Api, slots: &Arc<Semaphore>, peer: SocketAddr) -> Option<Slot> {
+    Arc::clone(slots).try_acquire_owned().ok().zip(api.admit_connection(peer.ip()))
+}
+
+/// Ticks once for each TLS handshake that may begin. Further connections wait in the kernel's backlog.
+pub(in crate::frontend) fn handshake_pace() -> Interval {
+    let mut pace = tokio::time::interval(Duration::from_secs(1) / HANDSHAKE_RATE_MAX);
+    pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    pace
 }
 
 /// The next connection, or `None` once the node drains.
@@ -118,14 +141,18 @@ pub(in crate::frontend) fn protocol(api: &Api) -> auto::Builder<TokioExecutor> {
 
 async fn connection(
     stream: TcpStream,
+    peer: IpAddr,
     tls: Option<TlsAcceptor>,
     protocol: auto::Builder<TokioExecutor>,
     api: Arc<Api>,
-    slot: OwnedSemaphorePermit,
+    slot: Slot,
 ) {
     let _open = api.metrics.connection();
-    let (slots, silence) = (slot.semaphore(), api.limits.header_time);
-    let answer = |request, end| Arc::clone(&api).answer(request, end);
+    let (slots, silence) = (slot.0.semaphore(), api.limits.header_time);
+    let answer = |request, end| {
+        let api = Arc::clone(&api);
+        async move { api.respond(request, peer, end).await }
+    };
     let Some(tls) = tls else { return serve_stream(stream, &protocol, &api, slots, silence, answer).await };
     if let Some(stream) = handshake(&tls, stream, &api, silence).await {
         serve_stream(stream, &protocol, &api, slots, silence, answer).await;

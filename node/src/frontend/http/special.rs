@@ -1,6 +1,6 @@
 //! Handlers for the routes that do not map to exactly one backend call.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, net::IpAddr};
 
 use hyper::{
     StatusCode,
@@ -12,12 +12,13 @@ use stakehold_actors::{
 };
 
 use super::{
-    accept,
+    accept, admin,
     answer::{Reply, authenticated},
     backup, call, cluster, forecast, founding, idempotency,
     input::Input,
     logins, members, openapi, reads,
     routes::{Answer, Special},
+    sign_in,
     streams::StreamRequest,
 };
 use crate::{
@@ -34,6 +35,12 @@ const ACCOUNTS: std::ops::Range<u64> = 1_000_000_000..10_000_000_000;
 /// Attempts to draw an unused account number. Among nine billion, repeated collisions indicate a bug.
 const TRIES: u32 = 8;
 
+/// What some handlers need to know of a request's sender.
+pub(super) struct Client<'a> {
+    pub headers: &'a HeaderMap,
+    pub address: IpAddr,
+}
+
 impl Api {
     pub(super) async fn special(
         &self,
@@ -41,7 +48,7 @@ impl Api {
         answer: Answer,
         context: Option<&mut RequestContext<'_>>,
         input: Input<'_>,
-        headers: &HeaderMap,
+        Client { headers, address }: Client<'_>,
         request_id: &str,
     ) -> Result<Reply, Problem> {
         let stream = |context| StreamRequest { api: self, context, query: input.query, headers, request_id };
@@ -118,6 +125,8 @@ impl Api {
             Special::StopNode => cluster::control(self, &input, NodeCommand::Stop(input.number("node")?)).await,
             Special::StartNode => cluster::control(self, &input, NodeCommand::Start(input.number("node")?)).await,
             Special::Login(route) => Box::pin(logins::serve(self, route, authenticated(context)?, &input)).await,
+            Special::SignIn(route) => Box::pin(sign_in::serve(self, route, context, &input, address)).await,
+            Special::Admin(route) => Box::pin(admin::serve(route, authenticated(context)?, &input, request_id)).await,
             Special::Forecast => forecast::show(self, authenticated(context)?, &input).await,
             Special::AddCalendarEntry => forecast::add_entry(self, &input).await,
             Special::RemoveCalendarEntry => forecast::remove_entry(self, &input).await,

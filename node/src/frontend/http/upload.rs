@@ -42,28 +42,43 @@ impl Uploads {
         who: Principal,
         body: &mut impl RequestBody,
     ) -> Result<Upload<'_>, Problem> {
+        self.read_at_most(who, body, self.bytes_max).await
+    }
+
+    /// As [`Self::read`], with a lower limit.
+    pub(super) async fn read_at_most(
+        &self,
+        who: Principal,
+        body: &mut impl RequestBody,
+        bytes_max: usize,
+    ) -> Result<Upload<'_>, Problem> {
         let size = body.size_hint();
         if size.exact() == Some(0) {
             return Ok(Upload::default());
         }
-        if size.lower() > self.bytes_max as u64 {
-            return Err(too_large(self.bytes_max));
+        if size.lower() > bytes_max as u64 {
+            return Err(too_large(bytes_max));
         }
-        tokio::time::timeout(self.time, self.gather(who, body)).await.unwrap_or_else(|_| {
+        tokio::time::timeout(self.time, self.gather(who, body, bytes_max)).await.unwrap_or_else(|_| {
             let message = "The body did not arrive in time; send the request again.";
             Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "BODY_TOO_SLOW", message))
         })
     }
 
     /// Reserves memory as bytes arrive, so a client cannot exhaust the budget with `Content-Length` alone.
-    async fn gather(&self, who: Principal, body: &mut impl RequestBody) -> Result<Upload<'_>, Problem> {
+    async fn gather(
+        &self,
+        who: Principal,
+        body: &mut impl RequestBody,
+        bytes_max: usize,
+    ) -> Result<Upload<'_>, Problem> {
         let mut upload = Upload::default();
         while let Some(frame) = body.frame().await {
             let frame = frame.map_err(|_| Problem::invalid("The body broke off before its end."))?;
             let Ok(part) = frame.into_data() else { continue };
             let size = upload.bytes.len() + part.len();
-            if size > self.bytes_max {
-                return Err(too_large(self.bytes_max));
+            if size > bytes_max {
+                return Err(too_large(bytes_max));
             }
             drop(upload.reservation.take());
             upload.reservation = Some(self.reserve(who, size).ok_or_else(|| Problem::busy(100))?);

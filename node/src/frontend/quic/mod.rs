@@ -54,14 +54,15 @@ pub async fn serve(api: Arc<Api>, mut connections: mpsc::Receiver<Connection>) {
             connection = connections.recv() => connection,
         };
         let Some(connection) = connection else { break };
-        if open.len() >= api.limits.connections_max {
+        let slot = api.admit_connection(connection.remote_address().ip());
+        let Some(slot) = slot.filter(|_| open.len() < api.limits.connections_max) else {
             api.metrics.turned_away();
             connection.close(VarInt::from_u32(1), b"Too many connections; try again in a second.");
             continue;
-        }
+        };
         let (threads, api) = (api.threads(), Arc::clone(&api));
         threads.spawn(&open, async move {
-            let _counted = api.metrics.connection();
+            let _counted = (api.metrics.connection(), slot);
             let ended = tokio::select! {
                 biased;
                 // A unidirectional stream would stay buffered, unread, for the life of the connection.
@@ -91,7 +92,7 @@ async fn client(api: &Arc<Api>, connection: &Connection) -> Result<(), String> {
             let share = api.connections.enter(account, 1);
             Some(share.ok_or("This account has too many connections; one is enough for many calls.")?)
         }
-        Principal::Operator => None,
+        Principal::Operator | Principal::Staff { .. } => None,
     };
     link.reader.allow(FRAME_MAX);
     link.writer.push(&FromServer::Welcome { principal: who });
@@ -121,7 +122,7 @@ async fn greet(api: &Api, connection: &Connection) -> Result<(Link, Caller, Vec<
     let hello = tokio::time::timeout(HELLO_TIME, link.read()).await.map_err(|_| "No hello came in time.")??;
     let mut messages = hello.unwrap_or_default().into_iter();
     let Some(FromClient::Hello { token }) = messages.next() else { return Err("Say hello first.".into()) };
-    match RequestContext::authenticate(api, &token, api.new_id()).await {
+    match RequestContext::authenticate(api, &token, connection.remote_address().ip(), api.new_id()).await {
         Ok(context) => Ok((link, context.caller(), messages.collect())),
         Err(error @ CallError::InvalidToken) => {
             link.writer.push(&FromServer::Goodbye { sentence: error.to_string() });
@@ -380,9 +381,11 @@ async fn issue_token(mut context: RequestContext<'_>, id: u64, owner: Principal)
 /// Maps the service's error to the wire's, which has no variants for tokens or per-account limits.
 pub(super) fn wire_error(error: CallError) -> ApiError {
     match error {
-        CallError::InvalidToken | CallError::InvalidTicket | CallError::RevokedToken => {
-            ApiError::Invalid(error.to_string())
-        }
+        CallError::InvalidToken
+        | CallError::InvalidTicket
+        | CallError::RevokedToken
+        | CallError::LoginDenied
+        | CallError::TooManyFailures => ApiError::Invalid(error.to_string()),
         CallError::RateLimited { retry_after_ms } | CallError::TooManyFeeds { retry_after_ms, .. } => {
             ApiError::Busy { retry_after_ms }
         }

@@ -24,6 +24,7 @@ use super::{
     backend::Backend,
     backup::BackupSource,
     cached_books::CachedBooks,
+    clients::OpenConnections,
     dev::NodeControl,
     effort::Efforts,
     events::Events,
@@ -39,7 +40,7 @@ use super::{
     upload::Uploads,
 };
 use crate::{
-    config::origins::Origins,
+    config::{access::Access, origins::Origins},
     protocol::bounds,
     sys::threads::{Threads, hop},
 };
@@ -77,6 +78,11 @@ pub struct Api {
     buckets: Buckets,
     pub(super) efforts: Efforts,
     pub(super) logins: Logins,
+    /// Set by [`Api::use_access`].
+    access: OnceLock<Access>,
+    pub(super) addresses: Arc<OpenConnections>,
+    /// Remembers a successful [`Api::require_admin_format`].
+    pub(super) admin_format_seen: AtomicBool,
     /// Ends feeds when the node drains.
     pub stop: CancellationToken,
     ids: Ids,
@@ -133,6 +139,9 @@ impl Api {
             buckets: Buckets::new(limits.account_rate, limits.account_burst),
             efforts: Efforts::new(&limits),
             logins: Logins::default(),
+            access: OnceLock::new(),
+            addresses: Arc::default(),
+            admin_format_seen: AtomicBool::new(false),
             ids: Ids::new(entropy.next_u64()),
             catalogue_seen: AtomicBool::new(false),
             cors_origins: OnceLock::new(),
@@ -154,6 +163,15 @@ impl Api {
     /// Serves connections on these threads. Call this before any front end starts.
     pub(crate) fn use_threads(&self, threads: &Threads) {
         self.metrics.watch_threads(self.threads.get_or_init(|| threads.clone()));
+    }
+
+    /// Call this before any front end starts.
+    pub(crate) fn use_access(&self, access: Access) {
+        self.access.get_or_init(|| access);
+    }
+
+    pub(super) fn access(&self) -> &Access {
+        self.access.get_or_init(Access::default)
     }
 
     pub(in crate::frontend) fn threads(&self) -> &Threads {
@@ -196,7 +214,7 @@ impl Api {
     pub fn enter(&self, who: Principal) -> Result<(Permit<'_>, Option<Share>), ApiError> {
         let share = match who {
             Principal::Account(account) => Some(self.shares.enter(account, 1).ok_or(BUSY)?),
-            Principal::Operator => None,
+            Principal::Operator | Principal::Staff { .. } => None,
         };
         Ok((self.in_flight.enter(1).ok_or(BUSY)?, share))
     }
@@ -206,7 +224,7 @@ impl Api {
         let (taken, max) = (self.in_flight.now(), self.limits.in_flight_max);
         let is_account_short = match who {
             Principal::Account(account) => self.shares.available(account) < self.shares.quota() / RESERVE_ONE_IN,
-            Principal::Operator => false,
+            Principal::Operator | Principal::Staff { .. } => false,
         };
         if is_account_short || taken > max - max / RESERVE_ONE_IN { Err(BUSY) } else { Ok(()) }
     }
@@ -218,7 +236,7 @@ impl Api {
     pub fn enter_feed(&self, who: Principal) -> Result<Option<Share>, u64> {
         match who {
             Principal::Account(account) => self.open_feeds.enter(account, 1).map(Some).ok_or(1_000),
-            Principal::Operator => Ok(None),
+            Principal::Operator | Principal::Staff { .. } => Ok(None),
         }
     }
 
@@ -243,6 +261,17 @@ impl Api {
         request_id: u64,
         request: api::Request,
     ) -> Result<(api::Response, Details), ApiError> {
+        self.call_because(who, request_id, request, "").await
+    }
+
+    /// As [`Api::call_detailed`], with a reason for the record of acts.
+    pub(super) async fn call_because(
+        &self,
+        who: Principal,
+        request_id: u64,
+        request: api::Request,
+        reason: &str,
+    ) -> Result<(api::Response, Details), ApiError> {
         permitted(who, &request)?;
         bounds::check(&request).map_err(ApiError::Invalid)?;
         self.metrics.count_commands(&request);
@@ -253,7 +282,8 @@ impl Api {
                 let send = move |request| self.backend.call_detailed(call_of(request));
                 Box::pin(self.on_credit(effort, request, send))
             }
-            None => self.backend.call_detailed(call_of(request)),
+            None if reason.is_empty() => self.backend.call_detailed(call_of(request)),
+            None => self.backend.call_because(call_of(request), reason),
         };
         tokio::time::timeout(self.limits.answer_time_max, call).await.unwrap_or(Err(ApiError::Unknown))
     }

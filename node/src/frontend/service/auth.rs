@@ -30,12 +30,14 @@ impl std::fmt::Debug for TokenHash {
     }
 }
 
-/// Generates a token. In production, `entropy` must be the operating system's generator.
+/// Generates a token. In production, `entropy` must be the operating system's generator. Staff have only sessions, so
+/// no node accepts a token of theirs.
 pub fn new_token(principal: Principal, entropy: &dyn Entropy) -> String {
     let secret = new_secret(entropy);
     match principal {
         Principal::Operator => format!("sh_op_{secret}"),
         Principal::Account(account) => format!("sh_acct_{account}_{secret}"),
+        Principal::Staff { staff, .. } => format!("sh_staff_{staff}_{secret}"),
     }
 }
 

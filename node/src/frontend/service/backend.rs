@@ -11,6 +11,7 @@ use stakehold_actors::{
         stats::ClusterStats,
     },
     domain::{
+        admin::{AdminOutcome, AdminRequest},
         catalogue::MarketState,
         login::{LoginOutcome, LoginRequest},
         types::MarketId,
@@ -45,6 +46,11 @@ pub trait Backend: Send + Sync + 'static {
     /// As [`call`](Self::call), with the response's details.
     fn call_detailed(&self, call: Call) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
         Box::pin(self.call(call).map_ok(|response| (response, Details::default())))
+    }
+
+    /// As [`call_detailed`](Self::call_detailed), with a reason for the record of acts.
+    fn call_because(&self, call: Call, _reason: &str) -> BoxFuture<'static, Result<(Response, Details), ApiError>> {
+        self.call_detailed(call)
     }
 
     /// A market's current book and all later changes.
@@ -89,6 +95,21 @@ pub trait Backend: Send + Sync + 'static {
     /// Reads or changes a login, without checking rights.
     fn login(&self, _request: LoginRequest) -> BoxFuture<'_, Result<LoginOutcome, ApiError>> {
         Box::pin(async { Err(ApiError::Invalid("This node keeps no logins.".into())) })
+    }
+
+    /// Reads or changes staff, policy, approvals or restrictions, without checking rights.
+    fn admin(&self, _request: AdminRequest) -> BoxFuture<'_, Result<AdminOutcome, ApiError>> {
+        Box::pin(async { Err(ApiError::Invalid("This node keeps no staff or acts.".into())) })
+    }
+
+    /// The cluster's cells, once this node has the founding record.
+    fn cells(&self) -> Option<Cells> {
+        None
+    }
+
+    /// The number of proposals that wait for approval in each local cell.
+    fn pending_approvals(&self) -> Vec<(CellId, u64)> {
+        Vec::new()
     }
 
     /// The cluster's key for stream tickets, once one has been issued.

@@ -1,8 +1,16 @@
 //! The checks between a client's request and the backend, for all front ends. See [`RequestContext`].
 
+use std::net::IpAddr;
+
 use stakehold_actors::{
     api::{AccountView, ApiError, Details, Kind, Principal, Request, Response},
-    domain::{catalogue::MarketRow, paging::ROWS_MAX, types::MarketId},
+    domain::{
+        admin::{Deed, Roles, validate_reason},
+        catalogue::MarketRow,
+        login::{Holder, Scope},
+        paging::ROWS_MAX,
+        types::MarketId,
+    },
     shell::{is_harmless, permitted},
 };
 
@@ -10,6 +18,7 @@ use super::{
     Api,
     api::ACCOUNT_STREAMS_MAX,
     cached_books::CachedBook,
+    caller::{Caller, Credential},
     limits::{Permit, Share},
     login::{LoginError, sessions::Proof},
     ticket,
@@ -39,42 +48,9 @@ pub(crate) struct RequestContext<'a> {
     prepaid: u32,
     slot: Option<(Permit<'a>, Option<Share>)>,
     token_confirmed: bool,
-}
-
-/// Proof of an earlier authentication, which a connection keeps between requests.
-#[derive(Clone, Copy)]
-pub(crate) struct Caller {
-    principal: Principal,
-    credential: Credential,
-}
-
-#[derive(Clone, Copy)]
-enum Credential {
-    /// A bearer token's hash.
-    Token([u8; 32]),
-    Session(Proof),
-}
-
-impl Caller {
-    /// Whether the token has not been revoked. Streams check this before they send anything.
-    pub fn is_valid(&self, api: &Api) -> bool {
-        match &self.credential {
-            Credential::Token(hash) => api.backend.principal(hash) == Some(self.principal),
-            Credential::Session(proof) => api.is_leased(proof).is_ok(),
-        }
-    }
-
-    /// A session can issue neither tokens nor tickets.
-    fn token_hash(&self) -> Result<[u8; 32], ApiError> {
-        match self.credential {
-            Credential::Token(hash) => Ok(hash),
-            Credential::Session(_) => Err(ApiError::Forbidden),
-        }
-    }
-
-    pub fn principal(&self) -> Principal {
-        self.principal
-    }
+    is_resumed: bool,
+    /// For the record of acts.
+    pub(super) reason: String,
 }
 
 /// Why a request failed. Each front end maps this to its own protocol.
@@ -88,6 +64,10 @@ pub(crate) enum CallError {
     /// The token was revoked after the connection authenticated.
     #[error("This token has ended; ask the operator for another one.")]
     RevokedToken,
+    #[error("The name, password or code is wrong, or the login is locked.")]
+    LoginDenied,
+    #[error("This address has failed to authenticate too often; wait a minute.")]
+    TooManyFailures,
     /// The account is over its rate limit, or in debt for [effort](super::effort).
     #[error("This account sends more requests than it may; try again in {retry_after_ms} ms.")]
     RateLimited { retry_after_ms: u64 },
@@ -102,33 +82,44 @@ fn rate_limited(retry_after_ms: u64) -> CallError {
     CallError::RateLimited { retry_after_ms }
 }
 
+fn token_deed(owner: Principal, for_account: &str, for_operator: &str) -> Deed {
+    match owner {
+        Principal::Account(account) => Deed::new(for_account).about(Holder::Account(account)),
+        Principal::Operator | Principal::Staff { .. } => Deed::new(for_operator),
+    }
+}
+
 impl<'a> RequestContext<'a> {
-    /// Starts a request that carries a bearer token.
-    pub async fn authenticate(api: &'a Api, token: &str, request_id: u64) -> Result<Self, CallError> {
-        let (principal, token_hash) = api.look_up_token(token).await?.ok_or(CallError::InvalidToken)?;
-        Ok(Self::new(api, Caller { principal, credential: Credential::Token(token_hash) }, request_id))
+    /// Starts a request that carries a token, a session or an API key.
+    pub async fn authenticate(api: &'a Api, token: &str, address: IpAddr, request_id: u64) -> Result<Self, CallError> {
+        Ok(Self::new(api, Caller::authenticate(api, token, address).await?, request_id))
     }
 
-    /// Starts a request that carries a session's token. `app_key`, if given, must be one of the account's.
+    /// Starts a request that carries an account's session. `app_key`, if given, must be one of the account's.
     pub async fn from_session(
         api: &'a Api,
         app_key: Option<&str>,
         session: &str,
         request_id: u64,
     ) -> Result<Self, LoginError> {
-        let proof = api.check_session(session, app_key).await?;
-        let caller = Caller { principal: Principal::Account(proof.account), credential: Credential::Session(proof) };
-        Ok(Self::new(api, caller, request_id))
+        let proof = Proof::of_account_session(session, app_key)?;
+        Ok(Self::new(api, api.check_proof(proof, None).await?, request_id))
     }
 
     /// Starts a request that carries a [ticket]. The front end must allow this for streams only.
-    pub async fn redeem(api: &'a Api, text: &str, request_id: u64) -> Result<Self, CallError> {
+    pub async fn redeem(api: &'a Api, text: &str, address: IpAddr, request_id: u64) -> Result<Self, CallError> {
         // Asked first, so that a token which is replicated meanwhile is not reported as invalid.
         let knows_tokens = api.inspect(|api| api.backend.knows_tokens()).await;
-        let token_hash = api.backend.ticket_key().and_then(|key| ticket::verify(&key, text, api.clock.now_ms()));
-        match token_hash.and_then(|token_hash| {
-            Some(Caller { principal: api.backend.principal(&token_hash)?, credential: Credential::Token(token_hash) })
-        }) {
+        let signed = api.backend.ticket_key().and_then(|key| ticket::verify(&key, text, api.clock.now_ms()));
+        let caller = match signed.and_then(|bytes| postcard::from_bytes(&bytes).ok()) {
+            Some(Credential::Token(hash)) => api.backend.principal(&hash).map(|owner| Caller::of_token(owner, hash)),
+            Some(Credential::Leased(proof)) => match Box::pin(api.check_proof(proof, Some(address))).await {
+                Err(LoginError::InvalidSession) => None,
+                checked => Some(checked?),
+            },
+            None => None,
+        };
+        match caller {
             Some(caller) => Ok(Self::new(api, caller, request_id)),
             None if knows_tokens => Err(CallError::InvalidTicket),
             None => Err(ApiError::Unavailable.into()),
@@ -140,11 +131,20 @@ impl<'a> RequestContext<'a> {
         if !caller.is_valid(api) {
             return Err(CallError::RevokedToken);
         }
-        Ok(Self::new(api, caller, request_id))
+        Ok(Self { is_resumed: true, ..Self::new(api, caller, request_id) })
     }
 
     fn new(api: &'a Api, caller: Caller, request_id: u64) -> Self {
-        Self { api, caller, request_id, prepaid: 0, slot: None, token_confirmed: false }
+        Self {
+            api,
+            caller,
+            request_id,
+            prepaid: 0,
+            slot: None,
+            token_confirmed: false,
+            is_resumed: false,
+            reason: String::new(),
+        }
     }
 
     pub fn caller(&self) -> Caller {
@@ -153,6 +153,13 @@ impl<'a> RequestContext<'a> {
 
     pub fn principal(&self) -> Principal {
         self.caller.principal
+    }
+
+    /// Sets the reason that this request's acts are recorded with.
+    pub fn set_reason(&mut self, reason: &str) -> Result<(), CallError> {
+        validate_reason(reason).map_err(ApiError::from)?;
+        self.reason = reason.into();
+        Ok(())
     }
 
     /// The entry point for calls. Checks owed effort, the rate limit, admission, the token lease, rights and bounds,
@@ -164,7 +171,7 @@ impl<'a> RequestContext<'a> {
             // Boxed: this rare branch would enlarge the future of every bet.
             return Ok(Box::pin(api.orders_detailed(who, self.request_id, Orders::of(account, market, false))).await?);
         }
-        Ok(api.call_detailed(who, self.request_id, request).await?)
+        Ok(api.call_because(who, self.request_id, request, &self.reason).await?)
     }
 
     /// As [`call`](Self::call), for a filtered list of any length, which no single [`Request`] can express.
@@ -206,6 +213,7 @@ impl<'a> RequestContext<'a> {
 
     /// The steps before rights and bounds, which [`Api::call`] checks for each backend call.
     async fn check(&mut self, request: &Request) -> Result<(), CallError> {
+        self.caller.allows(self.api, request)?;
         self.api.has_paid(self.principal(), request).map_err(rate_limited)?;
         let spec = request.spec();
         self.charge(spec.cost)?;
@@ -216,11 +224,29 @@ impl<'a> RequestContext<'a> {
         if !is_harmless(request) {
             self.confirm_token().await?;
         }
+        if let (true, Credential::Leased(proof)) = (std::mem::take(&mut self.is_resumed), self.caller.credential) {
+            // The connection may have been idle for longer than a lease.
+            let now = Box::pin(self.api.check_proof(proof, None)).await?;
+            if now.principal != self.caller.principal {
+                return Err(CallError::RevokedToken);
+            }
+        }
         Ok(())
+    }
+
+    /// A stream carries only reads, but no [`Request`] whose rights could be checked.
+    fn require_reader(&self) -> Result<(), ApiError> {
+        match self.principal() {
+            Principal::Staff { roles: Roles::NONE, .. } => Err(ApiError::Forbidden),
+            Principal::Staff { .. } | Principal::Operator | Principal::Account(_) => {
+                self.caller.require_scope(Scope::Read)
+            }
+        }
     }
 
     /// Charges for a feed and returns the account's feed slot, to be held while the feed is open.
     pub fn admit_feed(&mut self) -> Result<Option<Share>, CallError> {
+        self.require_reader()?;
         self.charge(1)?;
         let limit = self.api.limits.account_feeds;
         self.api
@@ -230,26 +256,30 @@ impl<'a> RequestContext<'a> {
 
     /// As [`admit_feed`](Self::admit_feed), for an event stream. Opening one reads every cell.
     pub fn admit_events(&mut self) -> Result<Option<Share>, CallError> {
+        self.require_reader()?;
         self.charge(EVENTS_COST)?;
         let full = CallError::TooManyFeeds { limit: ACCOUNT_STREAMS_MAX, retry_after_ms: 1_000 };
         match self.principal() {
             Principal::Account(account) => self.api.open_streams.enter(account, 1).map(Some).ok_or(full),
-            Principal::Operator => Ok(None),
+            Principal::Operator | Principal::Staff { .. } => Ok(None),
         }
     }
 
-    /// Issues a [ticket] for this request's token, and returns it with its expiry.
+    /// Issues a [ticket] for this request's credential, and returns it with its expiry.
     pub async fn issue_ticket(&mut self) -> Result<(String, u64), CallError> {
+        self.require_reader()?;
         self.charge(1)?;
         let key = self.api.backend.ensure_ticket_key().await?;
         let expires = self.api.clock.now_ms() + ticket::LIFETIME_MS;
-        Ok((ticket::sign(&key, &self.caller.token_hash()?, expires), expires))
+        let credential = postcard::to_stdvec(&self.caller.credential).expect("plain data");
+        Ok((ticket::sign(&key, &credential, expires), expires))
     }
 
     /// Issues an additional token for the operator or an existing account.
     pub async fn issue_token(&mut self, owner: Principal) -> Result<String, CallError> {
         self.check_token_change().await?;
         self.require_existing(owner).await?;
+        self.note_before(token_deed(owner, "issue_token", "issue_operator_token")).await?;
         Ok(self.api.issue_token(owner, self.caller.token_hash()?).await?)
     }
 
@@ -265,13 +295,14 @@ impl<'a> RequestContext<'a> {
         self.check_token_change().await?;
         self.require_existing(owner).await?;
         self.api.backend.revoke_tokens(owner, Some(self.caller.token_hash()?)).await?;
+        self.note_after(token_deed(owner, "revoke_tokens", "revoke_operator_tokens")).await;
         match owner {
             Principal::Account(account) => self.disable_login(account).await,
-            Principal::Operator => Ok(()),
+            Principal::Operator | Principal::Staff { .. } => Ok(()),
         }
     }
 
-    pub(super) async fn check_token_change(&mut self) -> Result<(), CallError> {
+    async fn check_token_change(&mut self) -> Result<(), CallError> {
         self.charge(1)?;
         self.require_operator()?;
         self.admit()?;
@@ -281,14 +312,20 @@ impl<'a> RequestContext<'a> {
     async fn require_existing(&mut self, owner: Principal) -> Result<(), CallError> {
         match owner {
             Principal::Account(account) => self.call(Request::GetAccount { account }).await.map(drop),
-            Principal::Operator => Ok(()),
+            Principal::Operator | Principal::Staff { .. } => Ok(()),
         }
     }
 
     pub fn require_operator(&self) -> Result<(), CallError> {
+        self.require_role(Roles::NONE)
+    }
+
+    /// Admits the operator, and staff with any of these roles.
+    pub fn require_role(&self, any_of: Roles) -> Result<(), CallError> {
         match self.principal() {
             Principal::Operator => Ok(()),
-            Principal::Account(_) => Err(ApiError::Forbidden.into()),
+            Principal::Staff { roles, .. } if roles.has_any(any_of) => Ok(()),
+            Principal::Staff { .. } | Principal::Account(_) => Err(ApiError::Forbidden.into()),
         }
     }
 
@@ -321,7 +358,7 @@ impl<'a> RequestContext<'a> {
         if !self.token_confirmed {
             match &self.caller.credential {
                 Credential::Token(hash) => self.api.confirm_token(*hash).await?,
-                Credential::Session(proof) => Box::pin(self.api.confirm_session(proof)).await?,
+                Credential::Leased(proof) => Box::pin(self.api.confirm_proof(proof, self.caller.principal)).await?,
             }
             self.token_confirmed = true;
         }

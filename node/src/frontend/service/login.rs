@@ -1,41 +1,55 @@
 //! Logins and sessions for front ends. [`stakehold_actors::domain::login`] has the protocol and the stored state.
 //!
-//! - [`sessions`]: checks session tokens against a leased copy of that state.
-//! - [`credentials`]: sets passwords and keys.
+//! - [`attempts`]: the steps of logging in.
+//! - [`sessions`]: checks sessions and keys against a leased copy of that state.
+//! - [`credentials`], [`enrolment`]: change passwords, keys, sessions and second factors.
+//! - [`tokens`], [`codes`], [`passkeys`]: the secrets that clients present.
 //! - [`gathering`]: batches the renewals of leases.
-//! - [`hasher`]: Argon2id on a thread of its own.
+//! - [`hasher`]: slow checks on threads of their own.
 //! - [`addresses`]: limits the failures of each client address.
-//! - [`turns`]: queues by name, address or account.
+//! - [`turns`]: queues by name, address or holder.
 
 mod addresses;
+mod attempts;
+mod codes;
 mod credentials;
+mod enrolment;
 mod gathering;
 mod hasher;
+mod passkeys;
 pub(super) mod sessions;
 #[cfg(test)]
 mod tests;
+pub(crate) mod tokens;
 mod turns;
 
-use std::{net::IpAddr, sync::atomic::Ordering::Relaxed, time::Duration};
+use std::sync::OnceLock;
 
 pub(crate) use stakehold_actors::domain::login::LoginView;
 use stakehold_actors::{
-    api::{ApiError, Principal},
-    domain::{
-        login::{Digest, LoginAction, LoginCommand, LoginOutcome, LoginRequest, NameKey, UserName},
-        types::AccountId,
+    api::ApiError,
+    domain::login::{
+        Asker, Holder, LoginAction, LoginCommand, LoginOutcome, LoginQuery, LoginRequest, NameKey, PasswordHash,
+        UserName,
     },
 };
-use tokio::time::Instant;
 
-use self::{addresses::Addresses, hasher::Hasher, sessions::Sessions, turns::Turns};
-use super::{Api, auth};
+use self::{
+    addresses::Addresses,
+    hasher::{Hasher, Place},
+    passkeys::Passkeys,
+    sessions::{Proof, Sessions},
+    turns::Turns,
+};
+pub(crate) use self::{
+    attempts::{Attempt, Code, SecondFactor, Step},
+    enrolment::Offer,
+};
+use super::Api;
 
-/// A denial takes at least this long, so that its time does not tell whether the name exists.
-const DENIAL_TIME: Duration = Duration::from_millis(250);
 const PASSWORD_CHARS: std::ops::RangeInclusive<usize> = 8..=128;
-/// Requests that a keep-alive counts as, since it is a commit.
-const KEEP_ALIVE_COST: u32 = 100;
+/// Requests that a keep-alive or a change of credentials counts as, since it is a commit.
+const COMMIT_COST: u32 = 100;
 const BUSY: ApiError = ApiError::Busy { retry_after_ms: 500 };
 
 /// A node's volatile state for logins.
@@ -44,19 +58,11 @@ pub(super) struct Logins {
     hasher: Hasher,
     addresses: Addresses,
     sessions: Sessions,
+    passkeys: OnceLock<Option<Passkeys>>,
     /// Each attempt counts as a failure until it finishes, so five at once would lock their own account.
     name_turns: Turns<1>,
     /// One address cannot fill the hashing queue.
     address_turns: Turns<4>,
-}
-
-#[derive(Clone, Copy)]
-pub(crate) struct Attempt<'a> {
-    pub user: &'a str,
-    pub password: &'a str,
-    /// The TLS peer's certificate in DER. If given, it must be one of the account's.
-    pub certificate: Option<&'a [u8]>,
-    pub address: IpAddr,
 }
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -74,96 +80,76 @@ pub(crate) enum LoginError {
 }
 
 impl Api {
-    /// Returns a new session's token.
-    pub(crate) async fn log_in(&self, attempt: Attempt<'_>) -> Result<String, LoginError> {
-        let begun = Instant::now();
-        let outcome = self.admit_login(attempt).await;
-        let counts = self.metrics.logins();
-        match outcome {
-            Ok(_) => counts.accepted.fetch_add(1, Relaxed),
-            Err(LoginError::Denied) => counts.denied.fetch_add(1, Relaxed),
-            Err(_) => counts.shed.fetch_add(1, Relaxed),
-        };
-        if outcome.is_err() {
-            tokio::time::sleep_until(begun + DENIAL_TIME).await;
-        }
-        outcome
-    }
-
-    async fn admit_login(&self, attempt: Attempt<'_>) -> Result<String, LoginError> {
-        let _turn = self.logins.address_turns.wait(addresses::key(attempt.address)).await?;
-        if !self.logins.addresses.charge(attempt.address, self.monotonic_ms()) {
-            return Err(LoginError::TooManyAttempts);
-        }
-        let outcome = self.check_login(attempt).await;
-        if outcome != Err(LoginError::Denied) {
-            self.logins.addresses.refund(attempt.address);
-        }
-        outcome
-    }
-
-    async fn check_login(&self, given: Attempt<'_>) -> Result<String, LoginError> {
-        let name = UserName::new(given.user).map_err(|_| LoginError::Denied)?.key();
-        if given.password.chars().count() > *PASSWORD_CHARS.end() {
-            return Err(LoginError::Denied);
-        }
-        let _turn = self.logins.name_turns.wait(name.prefix()).await?;
-        let place = self.logins.hasher.enter()?;
-        let attempt = self.entropy.next_u64();
-        let Some((account, LoginOutcome::Challenge { hash, certificates })) =
-            self.begin_login(name, given.address, attempt).await?
-        else {
-            // Takes as long as a real check, also when the queue is long.
-            place.hash(given.password, [0; 16]).await?;
-            return Err(LoginError::Denied);
-        };
-        let has_certificate = given.certificate.is_none_or(|der| certificates.contains(&Digest::of(der)));
-        if !place.verify(given.password, hash).await? || !has_certificate {
-            return Err(LoginError::Denied);
-        }
-        let token = format!("{}{account}_{}", sessions::PREFIX, auth::new_secret(&*self.entropy));
-        match self.change_login(account, LoginAction::Finish { attempt, session: Digest::of(token.as_bytes()) }).await?
-        {
-            LoginOutcome::Done => Ok(token),
-            _ => Err(LoginError::Denied),
-        }
-    }
-
-    /// `None` for an unknown name.
-    async fn begin_login(
-        &self,
-        name: NameKey,
-        address: IpAddr,
-        attempt: u64,
-    ) -> Result<Option<(AccountId, LoginOutcome)>, ApiError> {
-        let LoginOutcome::Owner(Some(account)) = self.backend.login(LoginRequest::Owner(name)).await? else {
-            return Ok(None);
-        };
-        let begin = LoginAction::Begin { name, network: address.into(), attempt };
-        Ok(Some((account, self.change_login(account, begin).await?)))
-    }
-
-    /// Restarts the session's 24 hours.
+    /// Restarts the 24 hours of an account's session.
     pub(crate) async fn keep_alive(&self, token: &str) -> Result<(), LoginError> {
-        let proof = self.check_session(token, None).await?;
-        let cost = KEEP_ALIVE_COST.min(self.limits.account_burst);
-        self.pay(Principal::Account(proof.account), cost).map_err(|_| LoginError::TooManyAttempts)?;
-        match self.change_login(proof.account, LoginAction::KeepAlive { session: proof.session }).await? {
+        let proof = Proof::of_account_session(token, None)?;
+        let who = self.check_proof(proof, None).await?.principal();
+        self.pay(who, COMMIT_COST.min(self.limits.account_burst)).map_err(|_| LoginError::TooManyAttempts)?;
+        match self.login_step(proof.holder, LoginAction::KeepAlive { session: proof.hash }).await? {
             LoginOutcome::Done => Ok(()),
             _ => Err(LoginError::InvalidSession),
         }
     }
 
-    /// Takes effect at once on this node, and within a lease on the others.
+    /// Ends an account's session.
     pub(crate) async fn log_out(&self, token: &str) -> Result<(), LoginError> {
-        let proof = self.check_session(token, None).await?;
-        self.change_login(proof.account, LoginAction::End { session: proof.session }).await?;
-        self.logins.sessions.forget(&proof);
-        self.renew_lease(proof.account).await;
+        let proof = Proof::of_account_session(token, None)?;
+        self.check_proof(proof, None).await?;
+        Ok(self.end_session(&proof).await?)
+    }
+
+    /// Takes effect at once on this node, and within a lease on the others.
+    async fn end_session(&self, proof: &Proof) -> Result<(), ApiError> {
+        self.login_step(proof.holder, LoginAction::End { session: proof.hash }).await?;
+        self.logins.sessions.forget(proof);
+        self.renew_lease(proof.holder).await;
         Ok(())
     }
 
-    async fn change_login(&self, account: AccountId, action: LoginAction) -> Result<LoginOutcome, ApiError> {
-        self.backend.login(LoginRequest::Change(Box::new(LoginCommand { account, action }))).await
+    pub(super) async fn owner_of(&self, name: NameKey) -> Result<Option<Holder>, ApiError> {
+        match self.backend.login(LoginRequest::Read(LoginQuery::Owner(name))).await? {
+            LoginOutcome::Owner(owner) => Ok(owner),
+            _ => Err(ApiError::Unavailable),
+        }
     }
+
+    /// A claim is permanent, so the caller must have checked the holder and the asker.
+    pub(super) async fn claim_name(&self, holder: Holder, asker: Asker, user: &UserName) -> Result<(), ApiError> {
+        // The name's cell cannot check a credential of the holder's.
+        let asker = if matches!(asker, Asker::Admin { .. }) { asker } else { Asker::Node };
+        match self.change_login(holder, asker, LoginAction::ClaimName(user.key())).await? {
+            LoginOutcome::Done => Ok(()),
+            _ => Err(ApiError::Invalid("`user` is the name of another account; choose a different one.".into())),
+        }
+    }
+
+    async fn login_step(&self, holder: Holder, action: LoginAction) -> Result<LoginOutcome, ApiError> {
+        self.change_login(holder, Asker::Node, action).await
+    }
+
+    async fn change_login(&self, holder: Holder, asker: Asker, action: LoginAction) -> Result<LoginOutcome, ApiError> {
+        self.backend.login(LoginRequest::Change(Box::new(LoginCommand { holder, asker, action }))).await
+    }
+
+    fn enter_hasher(&self) -> Result<Place, ApiError> {
+        self.logins.hasher.enter(self.access().login_threads)
+    }
+
+    async fn hash_password(&self, place: Place, password: &str) -> Result<PasswordHash, ApiError> {
+        let salt = (u128::from(self.entropy.next_u64()) << 64 | u128::from(self.entropy.next_u64())).to_le_bytes();
+        place.hash(password, salt).await
+    }
+
+    fn passkeys(&self) -> Result<&Passkeys, ApiError> {
+        let passkeys = self.logins.passkeys.get_or_init(|| Passkeys::new(self.access().passkey_origin.as_ref()));
+        passkeys.as_ref().ok_or_else(|| ApiError::Invalid("This node's `passkey_origin` is unusable.".into()))
+    }
+}
+
+fn validate_password(password: &str) -> Result<(), ApiError> {
+    if PASSWORD_CHARS.contains(&password.chars().count()) && !password.contains(char::is_control) {
+        return Ok(());
+    }
+    let (min, max) = PASSWORD_CHARS.into_inner();
+    Err(ApiError::Invalid(format!("`password` must be one line of {min} to {max} characters.")))
 }

@@ -277,18 +277,17 @@ impl Collector for Counts {
             groups(&mut to, &topology)?;
             self.members.encode(&mut to, &topology)?;
         }
-        to.family(
-            "orders_in_memory",
-            "Orders that have not moved to the archive",
-            MetricType::Gauge,
-            None,
-            &|encoder| {
-                for (cell, count) in self.backend.orders_in_memory() {
-                    encoder.encode_family(&[("cell", cell.to_string())])?.encode_gauge(&signed(count))?;
+        for (name, help, counts) in [
+            ("orders_in_memory", "Orders that have not moved to the archive", self.backend.orders_in_memory()),
+            ("approvals_pending", "Proposals that wait for a second person", self.backend.pending_approvals()),
+        ] {
+            to.family(name, help, MetricType::Gauge, None, &|encoder| {
+                for (cell, count) in &counts {
+                    encoder.encode_family(&[("cell", cell.to_string())])?.encode_gauge(&signed(*count))?;
                 }
                 Ok(())
-            },
-        )?;
+            })?;
+        }
         to.family("actor_restarts", "Actors restarted after a panic", MetricType::Counter, None, &|encoder| {
             for (actor, count) in self.backend.actor_restarts() {
                 encoder.encode_family(&[("actor", actor)])?.encode_counter::<NoLabelSet, _, u64>(&count, None)?;

@@ -4,7 +4,10 @@
 //! - [`Api`]: the shared state, and the individual steps.
 //! - [`backend`]: what the front ends need from the node.
 //! - [`auth`]: bearer tokens.
-//! - [`login`]: passwords, sessions and application keys.
+//! - [`caller`]: who has authenticated, and with what.
+//! - [`login`]: passwords, second factors, sessions and keys.
+//! - [`admin`]: staff, policy, approvals and acts.
+//! - [`clients`]: clients' addresses behind proxies, and their connections.
 //! - [`limits`]: rate and concurrency limits.
 //! - [`effort`]: charges for calls whose cost is known only afterwards.
 //! - [`request_id`]: generates request ids.
@@ -20,11 +23,14 @@
 //! - [`dev`]: stops and starts nodes under `stakehold dev`.
 //! - [`metrics`]: the counters and gauges behind `/metrics`.
 
+pub(crate) mod admin;
 mod api;
 pub mod auth;
 pub mod backend;
 pub(crate) mod backup;
 pub(crate) mod cached_books;
+mod caller;
+mod clients;
 mod context;
 pub(crate) mod dev;
 mod effort;
@@ -43,4 +49,8 @@ pub mod unread;
 pub(super) mod upload;
 
 pub use self::api::Api;
-pub(crate) use self::context::{CallError, Caller, RequestContext};
+pub(crate) use self::{
+    caller::Caller,
+    clients::AddressSlot,
+    context::{CallError, RequestContext},
+};

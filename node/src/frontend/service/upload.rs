@@ -37,7 +37,7 @@ impl Uploads {
     pub fn reserve(&self, who: Principal, bytes: usize) -> Option<(Permit<'_>, Option<Share>)> {
         Some(match who {
             Principal::Account(account) => (self.accounts.enter(bytes)?, Some(self.shares.enter(account, bytes)?)),
-            Principal::Operator => (self.operator.enter(bytes)?, None),
+            Principal::Operator | Principal::Staff { .. } => (self.operator.enter(bytes)?, None),
         })
     }
 }

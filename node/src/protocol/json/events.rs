@@ -8,7 +8,7 @@ use stakehold_actors::domain::{
 };
 use utoipa::ToSchema;
 
-use super::{catalogue::CatalogueEvent, markets::Market, mirror, named, orders::Order};
+use super::{acts::ActRecord, catalogue::CatalogueEvent, markets::Market, mirror, named, orders::Order};
 use crate::protocol::events::Event;
 
 /// One record of a cell's journal.
@@ -50,6 +50,8 @@ pub enum EventContent {
     Account { account: u64, cap: Option<i64>, discount_bp: u32 },
     /// An audit's marker. The postings before it, in all cells, form a consistent cut.
     Cut { audit: u64, checkpoint: LedgerCheckpoint },
+    /// An administrative act.
+    Act(Box<ActRecord>),
 }
 
 mirror! {
@@ -141,6 +143,7 @@ impl From<Record> for EventContent {
                 Self::Account { account: account.0, cap: cap.map(|cap| cap.0), discount_bp }
             }
             Record::Cut { audit, checkpoint } => Self::Cut { audit, checkpoint: checkpoint.into() },
+            Record::Act(act) => Self::Act(Box::new((*act).into())),
         }
     }
 }

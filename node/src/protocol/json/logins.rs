@@ -1,32 +1,45 @@
-//! An account's login, keys and profile as JSON.
+//! A login with its keys, sessions and profile as JSON.
 
 use serde::{Deserialize, Serialize};
-use stakehold_actors::domain::login::{Key, KeyKind, LoginView, Profile as ApiProfile};
+use stakehold_actors::domain::{
+    admin::Standing,
+    login::{Digest, Key, KeyKind, LoginView, Profile as ApiProfile, Scope},
+};
 use utoipa::ToSchema;
 
-use super::mirror;
+use super::{all, mirror, named, time};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Login {
-    /// `null` while the account has no password.
+    /// `null` while an account has neither a password nor a reset code.
     pub user: Option<String>,
+    pub has_password: bool,
+    /// The number of second factors.
+    pub factors: usize,
     pub profile: Profile,
     pub keys: Vec<LoginKey>,
     /// The number of open sessions.
     pub sessions: usize,
     /// The end of a lock-out that is in force, for known or for unknown networks.
     pub locked_until: Option<u64>,
+    #[schema(value_type = named::Standing)]
+    pub standing: Standing,
+    /// The end of a hold on withdrawals that is in force.
+    pub withdrawals_held_until: Option<u64>,
 }
 
 impl Login {
     pub fn new(view: LoginView, now: u64) -> Self {
-        let key = |Key { id, kind, name, created, .. }| LoginKey { key: id, kind, name, created };
         Self {
             user: view.user.map(|user| user.as_str().into()),
+            has_password: view.has_password,
+            factors: view.factors.len(),
             profile: view.profile.into(),
-            keys: view.keys.into_iter().map(key).collect(),
-            sessions: view.sessions.iter().filter(|session| session.expires > now).count(),
+            keys: all(view.keys),
+            sessions: view.sessions.iter().filter(|session| session.ends() > now).count(),
             locked_until: Some(view.locked_until).filter(|until| *until > now),
+            standing: view.standing,
+            withdrawals_held_until: Some(view.held_until).filter(|until| *until > now),
         }
     }
 }
@@ -34,11 +47,87 @@ impl Login {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct LoginKey {
     pub key: u32,
-    /// `APPLICATION` or `CERTIFICATE`.
+    /// `APPLICATION`, `CERTIFICATE` or `API`.
     #[schema(value_type = String)]
     pub kind: KeyKind,
     pub name: String,
     pub created: u64,
+    /// Empty unless it is an API key.
+    #[schema(value_type = Vec<named::Scope>)]
+    pub scopes: Vec<Scope>,
+    /// The networks that may use it. Empty allows all.
+    pub networks: Vec<String>,
+    pub expires: Option<u64>,
+}
+
+impl From<Key> for LoginKey {
+    fn from(Key { id, kind, name, created, grant, .. }: Key) -> Self {
+        let (scopes, networks, expires) =
+            grant.map(|grant| (grant.scopes, grant.networks, grant.expires)).unwrap_or_default();
+        let networks = networks.iter().map(|(address, length)| format!("{address}/{length}")).collect();
+        Self { key: id, kind, name, created, scopes, networks, expires }
+    }
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct LoginKeys {
+    pub keys: Vec<LoginKey>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct LoginSessions {
+    pub sessions: Vec<LoginSession>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct LoginSession {
+    pub session: u32,
+    pub created: u64,
+    /// When it ends. Use postpones this for the sessions of staff and browsers.
+    pub ends: u64,
+    /// The /24 or /64 that it logged in from.
+    pub network: String,
+    /// Whether it is the caller's.
+    pub current: bool,
+}
+
+impl LoginSessions {
+    pub fn new(view: &LoginView, now: u64, own: Option<Digest>) -> Self {
+        let open = view.sessions.iter().filter(|session| session.ends() > now).map(|session| LoginSession {
+            session: session.id,
+            created: session.created,
+            ends: session.ends(),
+            network: session.network.to_string(),
+            current: Some(session.hash) == own,
+        });
+        Self { sessions: open.collect() }
+    }
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetStanding {
+    #[schema(value_type = named::Standing)]
+    pub standing: Standing,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ResetLogin {
+    /// The user name from now on. Required for an account that has none.
+    #[schema(max_length = 100)]
+    pub user: Option<String>,
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+pub struct ResetCode {
+    /// Set for a member of staff.
+    pub staff: Option<u64>,
+    pub user: String,
+    /// Sets a password at `POST /v1/login/reset`, once and within 72 hours. Returned only once.
+    pub code: String,
+    /// If set, nothing has changed yet, and the code works only after this approval.
+    pub approval: Option<u64>,
 }
 
 mirror! {
@@ -64,8 +153,8 @@ pub struct SetPassword {
     pub password: String,
 }
 
-/// With only a `name`, the node generates an application key.
-#[derive(Serialize, Deserialize, ToSchema)]
+/// With `scopes`, the node generates an API key. With only a `name`, it generates an application key.
+#[derive(Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AddKey {
     #[schema(max_length = 100)]
@@ -75,11 +164,22 @@ pub struct AddKey {
     pub app_key: Option<String>,
     /// A client certificate in PEM, which may be self-signed.
     pub certificate: Option<String>,
+    #[schema(value_type = Option<Vec<named::Scope>>)]
+    pub scopes: Option<Vec<Scope>>,
+    /// For an API key: up to 16 addresses or networks, such as 192.0.2.0/24, that may use it.
+    #[schema(max_items = 16)]
+    pub networks: Option<Vec<String>>,
+    /// For an API key.
+    #[serde(default, deserialize_with = "time::optional")]
+    #[schema(value_type = Option<named::Time>)]
+    pub expires: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize, ToSchema)]
 pub struct AddedKey {
     pub key: u32,
-    /// Returned only once; the server stores only its hash. `null` for a certificate.
+    /// Returned only once; the server stores only its hash. `null` for the other kinds.
     pub app_key: Option<String>,
+    /// An API key's bearer token, also returned only once.
+    pub token: Option<String>,
 }

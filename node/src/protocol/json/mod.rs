@@ -2,7 +2,9 @@
 //! the Unix epoch. Server and client share these types, and their doc comments become OpenAPI descriptions.
 //!
 //! - [`accounts`]: wallets, statements and tokens.
-//! - [`logins`]: passwords, keys and profiles.
+//! - [`logins`]: passwords, keys, sessions and profiles.
+//! - [`sign_in`], [`factors`]: logging in, and second factors.
+//! - [`staff`], [`acts`]: staff and the policy; acts and approvals.
 //! - [`markets`], [`new_market`]: definitions and results.
 //! - [`catalogue`]: sporting events, and updates of markets.
 //! - [`market_list`]: lists of markets.
@@ -30,6 +32,7 @@ use utoipa::ToSchema;
 use super::problem::Problem;
 
 pub mod accounts;
+pub mod acts;
 pub mod backup;
 pub mod batches;
 pub mod books;
@@ -39,6 +42,7 @@ pub mod cleared;
 pub mod cluster;
 pub mod dev;
 pub mod events;
+pub(crate) mod factors;
 pub(crate) mod forecast;
 pub(crate) mod founding;
 pub(crate) mod lenient;
@@ -51,6 +55,8 @@ pub mod named;
 mod new_market;
 mod order_state;
 pub mod orders;
+pub(crate) mod sign_in;
+pub(crate) mod staff;
 pub mod starting_prices;
 pub mod stats;
 pub mod streams;
@@ -117,6 +123,9 @@ pub struct ErrorDetail {
     /// The position of the order for which an all-or-nothing batch was refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub index: Option<u16>,
+    /// With `APPROVAL_REQUIRED`: the proposal that a second person must approve.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approval: Option<u64>,
 }
 
 /// The body of a `CURSOR_TRIMMED` response.

@@ -133,3 +133,11 @@ words!(
 );
 words!(FailureDomain, "zone" "region", "What must not hold a majority of any Raft group.");
 words!(MoveReason, "repair" "leaving" "balance", "Why replicas move, the most urgent reason first.");
+words!(Role, "trader" "payments" "support" "risk" "auditor" "admin", "What a member of staff may do.");
+words!(Scope, "read" "trade" "withdraw", "What an API key may do. No scope implies another.");
+words!(FactorKind, "TOTP" "PASSKEY", "A code from an authenticator app, or a WebAuthn credential.");
+words!(
+    Standing,
+    "ACTIVE" "BLOCKED" "CLOSED",
+    "Only an active account can log in and bet. A blocked one cannot withdraw, and a closed one takes no deposits."
+);

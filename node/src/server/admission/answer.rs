@@ -1,10 +1,17 @@
-//! A member's side: admits new nodes, and answers introductions.
+//! A member's side: admits new nodes, answers introductions, and stores a recovered token.
 
 use std::{sync::Arc, time::Duration};
 
 use quinn::Connection;
 use rustls_pki_types::CertificateDer;
-use stakehold_actors::domain::cell::Cell;
+use stakehold_actors::{
+    api::Principal,
+    domain::{
+        admin::{Actor, Deed},
+        cell::Cell,
+    },
+    shell::Exchange,
+};
 use stakehold_raft::{
     NodeId,
     host::Cluster,
@@ -17,9 +24,10 @@ use tokio::{
     time::timeout,
 };
 
-use super::{Application, EXCHANGE_TIMEOUT, MESSAGE_BYTES_MAX, Request, Response, Welcome};
+use super::{Application, CA_HOLDER, EXCHANGE_TIMEOUT, MESSAGE_BYTES_MAX, Request, Response, Welcome};
 use crate::{
     config::is_host_port,
+    frontend::service::Api,
     identity::{
         founding::FoundingRecord,
         join_token::secret_hash,
@@ -40,6 +48,8 @@ pub(crate) struct Admission {
     /// Set if this node has the CA's key.
     pub authority: Option<Authority>,
     pub clock: Arc<dyn Clock>,
+    pub exchange: Arc<Exchange>,
+    pub api: Arc<Api>,
 }
 
 impl Admission {
@@ -73,11 +83,22 @@ impl Admission {
                 self.admit(application).await.map_or_else(|refusal| refusal, Response::Joined)
             }
             Request::Introduce(topology) => self.compare(peer?, &topology),
+            Request::RecoverToken(hash) if peer == Some(CA_HOLDER) => self.store_token(hash).await,
+            Request::RecoverToken(_) => Response::Refused("Only the holder of the CA's key can do that.".into()),
         };
         send.write_all(&plain::write(&response, Vec::new())).await.ok()?;
         send.finish().ok()?;
         // Closing first could discard the response.
         timeout(REQUEST_TIMEOUT, connection.closed()).await.ok().map(drop)
+    }
+
+    async fn store_token(&self, hash: [u8; 32]) -> Response {
+        tracing::warn!("the holder of the CA's key asks for an operator's token");
+        self.api.note_or_log(Actor::Operator, "", Deed::new("recover_operator_token")).await;
+        match self.exchange.create_token(Principal::Operator, hash).await {
+            Ok(()) => Response::TokenStored,
+            Err(_) => Response::TryAgain("The meta cell has no quorum; try again when it has.".into(), Vec::new()),
+        }
     }
 
     fn compare(&self, peer: NodeId, theirs: &[u8]) -> Response {
@@ -115,8 +136,8 @@ impl Admission {
         }
         let sign =
             |node| authority.certify(node, &public_key, &hosts, own_ms).map_err(|e| Response::Refused(e.to_string()));
-        // No node has the id 0, so its certificate is only a trial.
-        sign(NodeId(0))?;
+        // Only a trial. This certificate must never leave the node.
+        sign(CA_HOLDER)?;
         let key = blake3::keyed_hash(&proof, &public_key).into();
         let joined = self.cluster.change(Change::Join(Applicant { token, key, name, role, quic, http, zone })).await;
         let topology = joined.map_err(|refusal| match refusal.kind {

@@ -8,12 +8,16 @@ use std::{
 
 use quinn::{ClientConfig, Endpoint, crypto::rustls::QuicClientConfig};
 use rustls::RootCertStore;
+use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject as _};
 use stakehold_raft::seam::Clock;
 use tokio::time::{sleep, timeout};
 
 use super::{Application, Request, Response, Welcome, ask};
 use crate::{
-    identity::{join_token::JoinTokenText, pki},
+    identity::{
+        join_token::JoinTokenText,
+        pki::{self, Issued},
+    },
     server::mesh::ALPN_ADMISSION,
 };
 
@@ -33,14 +37,15 @@ pub(crate) async fn join(
     application: &Application,
     clock: &dyn Clock,
 ) -> Result<Welcome, String> {
-    let tls = client_config(&token.ca).map_err(|error| format!("The join token's CA is unusable: {error}."))?;
+    let tls = client_config(&token.ca, None).map_err(|error| format!("The join token's CA is unusable: {error}."))?;
     let (mut seeds, mut answer, mut failure) = (token.seeds.clone(), None, String::new());
     for round in 0..ROUNDS {
         if round > 0 {
             sleep(ROUND_PAUSE).await;
         }
         for seed in seeds.clone() {
-            match ask_seed(&tls, &seed, application, clock).await {
+            let request = || Request::Join(Application { now_ms: clock.now_ms(), ..application.clone() });
+            match ask_seed(&tls, &seed, request).await {
                 Ok(Response::Joined(welcome)) => return Ok(welcome),
                 Ok(Response::Refused(why)) => return Err(why),
                 Ok(Response::TryAgain(why, others)) => {
@@ -50,7 +55,9 @@ pub(crate) async fn join(
                     seeds.extend(new);
                     seeds.truncate(SEEDS_MAX);
                 }
-                Ok(Response::Topology(_)) => failure = format!("{seed}: its answer makes no sense"),
+                Ok(Response::Topology(_) | Response::TokenStored) => {
+                    failure = format!("{seed}: its answer makes no sense")
+                }
                 Err(why) => failure = format!("{seed}: {why}"),
             }
         }
@@ -60,11 +67,11 @@ pub(crate) async fn join(
     }))
 }
 
-async fn ask_seed(
+/// The request is made once the connection is open.
+pub(super) async fn ask_seed(
     tls: &ClientConfig,
     seed: &str,
-    application: &Application,
-    clock: &dyn Clock,
+    request: impl Fn() -> Request,
 ) -> Result<Response, String> {
     let mut failure = "its name has no address".to_owned();
     let resolved = timeout(CONNECT_TIMEOUT * 3, tokio::net::lookup_host(seed)).await;
@@ -77,23 +84,26 @@ async fn ask_seed(
             timeout(CONNECT_TIMEOUT, connecting).await.map_err(|_| "no answer")?.map_err(|e| e.to_string())
         };
         match connect.await {
-            Ok(connection) => {
-                return ask(&connection, &Request::Join(Application { now_ms: clock.now_ms(), ..application.clone() }))
-                    .await;
-            }
+            Ok(connection) => return ask(&connection, &request()).await,
             Err(why) => failure = why,
         }
     }
     Err(failure)
 }
 
-fn client_config(ca: &[u8]) -> Result<ClientConfig, Box<dyn std::error::Error>> {
+pub(super) fn client_config(ca: &[u8], own: Option<&Issued>) -> Result<ClientConfig, Box<dyn std::error::Error>> {
     let mut roots = RootCertStore::empty();
     roots.add(ca.into())?;
-    let mut tls = rustls::ClientConfig::builder_with_provider(pki::provider())
+    let tls = rustls::ClientConfig::builder_with_provider(pki::provider())
         .with_protocol_versions(&[&rustls::version::TLS13])?
-        .with_root_certificates(roots)
-        .with_no_client_auth();
+        .with_root_certificates(roots);
+    let mut tls = match own {
+        Some(own) => {
+            let certificate = CertificateDer::from_pem_slice(own.cert_pem.as_bytes())?;
+            tls.with_client_auth_cert(vec![certificate], PrivateKeyDer::from_pem_slice(own.key_pem.as_bytes())?)?
+        }
+        None => tls.with_no_client_auth(),
+    };
     tls.alpn_protocols = vec![ALPN_ADMISSION.to_vec()];
     Ok(ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls)?)))
 }

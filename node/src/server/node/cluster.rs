@@ -68,6 +68,8 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
         ("currency", config.exchange_api.currency.to_string()),
         ("final_after_days", (config.final_after_ms.unwrap_or(0) / 86_400_000).to_string()),
         ("journal_keep_days", config.journal_keep_days.unwrap_or(0).to_string()),
+        ("trusted_proxies", Vec::from_iter(config.access.trusted_proxies.iter().map(ToString::to_string)).join(",")),
+        ("passkey_origin", config.access.passkey_origin.as_ref().map(ToString::to_string).unwrap_or_default()),
         ("tls.http", config.tls_http.to_string()),
         ("mesh.frame_bytes", config.mesh.frame_bytes.to_string()),
         ("mesh.raft_queue_bytes", config.mesh.raft_queue_bytes.to_string()),

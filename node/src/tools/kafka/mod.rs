@@ -71,7 +71,7 @@ async fn origin(targets: &[Target]) -> Result<Origin, SinkError> {
     for token in targets.iter().filter_map(|target| target.token.as_deref()) {
         match auth::claimed(token) {
             // The node checks the token itself.
-            Some(Principal::Operator) | None => {}
+            Some(Principal::Operator | Principal::Staff { .. }) | None => {}
             Some(Principal::Account(account)) => {
                 return Err(SinkError::Permanent(format!(
                     "The sink needs the operator's token; this one sees only the events of account {account}."

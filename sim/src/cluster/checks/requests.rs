@@ -152,7 +152,13 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         Command::Amend(call) => there(cells, call.market),
         Command::Execute { instruction, .. } => there(cells, instruction.market()),
         Command::PutEvent { event, .. } => Some(cells.cell_of(kind::EVENT, event.event.0)),
-        Command::Marker { .. } | Command::Raise { .. } | Command::TrimJournal { .. } | Command::Login(_) => None,
+        Command::Marker { .. }
+        | Command::Raise { .. }
+        | Command::TrimJournal { .. }
+        | Command::Login(_)
+        | Command::By(_)
+        | Command::Admin(_)
+        | Command::Decide(_) => None,
     }
 }
 

@@ -251,4 +251,8 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A batch is placed although a cancel or another order has the key of one of its later orders." },
     Exhibit { name: "login.resets_both_counts", layer: "logins", level: Core, oracle: "Reference", also: &[], needs: &[],
         what: "A login from a known network also lifts the lock-out of unknown networks." },
+    Exhibit { name: "approval.payments_not_added", layer: "approvals", level: Core, oracle: "Reference", also: &[], needs: &[],
+        what: "A large payment that is split into small ones needs no approval." },
+    Exhibit { name: "approval.by_the_proposer", layer: "approvals", level: Core, oracle: "Reference", also: &[], needs: &[],
+        what: "Staff can approve their own proposals." },
 ];

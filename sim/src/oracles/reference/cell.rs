@@ -309,7 +309,9 @@ impl Cell {
                 Ok(Verdict::Done)
             }
             Command::Marker { .. } | Command::TrimJournal { .. } => Ok(Verdict::Done),
-            Command::Login(_) => unreachable!("logins have their own model at the core level"),
+            Command::Login(_) | Command::By(_) | Command::Admin(_) | Command::Decide(_) => {
+                unreachable!("logins and administration have their own models at the core level")
+            }
             Command::Raise { format } => {
                 let before = self.format;
                 self.format = before.max(*format);

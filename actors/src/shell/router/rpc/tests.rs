@@ -6,8 +6,10 @@ use super::*;
 use crate::{
     api::{ApiError, MarketDelta, Principal, Request},
     domain::{
+        admin::AdminQuery,
         command::{Admission, Instruction, Replacement},
         ledger::{Checkpoint, Totals},
+        login::{Holder, LoginQuery},
         types::{AccountId, MarketId, MarketStatus, Minor, OrderId, Reference, Refusal},
     },
     lines::{check, variants},
@@ -98,9 +100,11 @@ fn request_encoding_is_stable() {
             "call again": PeerRequest::CallAgain { .. } => PeerRequest::CallAgain { cell: CELL, call: call.clone(), first_sent: 300 },
             "journal": PeerRequest::Journal { .. } => PeerRequest::Journal { cell: CELL, read: JournalRead::After(POSITION) },
             "stats": PeerRequest::Stats { .. } => PeerRequest::Stats { from: 1, to: 2 },
-            "login": PeerRequest::Login(_) => PeerRequest::Login(LoginRequest::View(AccountId(7))),
+            "login": PeerRequest::Login(_) => PeerRequest::Login(LoginRequest::Read(LoginQuery::View(Holder::Account(AccountId(7))))),
             "fund all": PeerRequest::FundAll { .. } => PeerRequest::FundAll { cell: CELL, funds: vec![fund()], request_id: 5 },
             "traced": PeerRequest::Traced { .. } => PeerRequest::Traced { parent: SpanContext { trace_id: 1, span_id: 2 }, request: vec![4] },
+            "call because": PeerRequest::CallBecause { .. } => PeerRequest::CallBecause { cell: CELL, call: call.clone(), reason: "why".into() },
+            "admin": PeerRequest::Admin(_) => PeerRequest::Admin(AdminRequest::Read(CELL, AdminQuery::Policy)),
         });
     });
 }
@@ -133,6 +137,7 @@ fn response_encoding_is_stable() {
             "stats": PeerResponse::Stats(_) => PeerResponse::Stats(vec![(9, Counts { calls: 1, errors: 2, bets: 3, refusals: 4, matched: 5, ..Counts::default() })]),
             "login": PeerResponse::Login(_) => PeerResponse::Login(LoginOutcome::Key(3)),
             "fundings": PeerResponse::Fundings(_) => PeerResponse::Fundings(vec![Ok(()), Err(Failure::WalletDown)]),
+            "admin": PeerResponse::Admin(_) => PeerResponse::Admin(AdminOutcome::Done),
         });
         variants!(lines, Failure {
             "error": Failure::Api(_) => Failure::Api(ApiError::Refused(Refusal::InsufficientFunds)),

@@ -6,7 +6,9 @@ use stakehold_actors::{
     domain::types::{AccountId, Minor, Reference},
 };
 
-use super::{Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, cleared, logins, parse, show, unexpected};
+use super::{
+    Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, cleared, logins, parse, show, standing, unexpected,
+};
 use crate::{
     client::{ClientError, target::renew_token},
     protocol::{bounds::ACCOUNTS_MAX, json::accounts::IssuedToken, rule_texts::DISCOUNT},
@@ -117,6 +119,8 @@ pub enum AccountsCommand {
     },
     #[command(flatten)]
     Login(logins::LoginCommand),
+    #[command(flatten)]
+    Standing(standing::StandingCommand),
 }
 
 pub async fn run(session: &Session<'_>, command: AccountsCommand) -> Result<Output, ClientError> {
@@ -146,6 +150,7 @@ pub async fn run(session: &Session<'_>, command: AccountsCommand) -> Result<Outp
         }
         AccountsCommand::Cleared(args) => cleared::run(session, args).await,
         AccountsCommand::Login(command) => logins::run(session, command).await,
+        AccountsCommand::Standing(command) => standing::run(session, command).await,
         AccountsCommand::Token { account, only } => token(session, account, only).await,
         AccountsCommand::Statement { account, limit, before } => {
             let account = session.account(account, "stakehold ctl accounts statement ACCOUNT")?;

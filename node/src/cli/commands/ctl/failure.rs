@@ -23,6 +23,8 @@ pub(super) struct Failure {
     /// The oldest cursor, after a trimmed one.
     #[serde(skip_serializing_if = "Option::is_none")]
     cursor: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    approval: Option<u64>,
 }
 
 /// How to repeat a write so that it takes effect at most once.
@@ -54,12 +56,16 @@ impl Writes {
 impl Failure {
     /// The error's own code and message.
     pub fn plain(error: &ClientError) -> Self {
-        Self { code: code(error), message: error.to_string(), retry: None, cursor: None }
+        let approval = match error {
+            ClientError::Api(ApiError::ApprovalRequired { approval }) => Some(approval.0),
+            _ => None,
+        };
+        Self { code: code(error), message: error.to_string(), retry: None, cursor: None, approval }
     }
 
     /// The event stream's refusal of a cursor.
     pub fn of_cursor(code: String, message: String, oldest: Option<String>) -> Self {
-        Self { code, message, retry: None, cursor: oldest }
+        Self { code, message, retry: None, cursor: oldest, approval: None }
     }
 
     /// The error with advice that fits what the session has sent.
@@ -82,12 +88,15 @@ impl Failure {
             // Such as the 502 or 504 of a proxy that has forwarded the request.
             ClientError::Protocol(message) if writes.any => (message.clone(), true),
             ClientError::Api(ApiError::Unavailable) => ("A cell that this needs has no leader.".into(), false),
+            // The retry gives the outcome.
+            ClientError::Api(ApiError::ApprovalRequired { .. }) => return Self { retry, ..Self::plain(error) },
             ClientError::Api(
                 ApiError::Refused(_)
                 | ApiError::Invalid(_)
                 | ApiError::Forbidden
                 | ApiError::Busy { .. }
                 | ApiError::DiskFull { .. }
+                | ApiError::FreshLoginRequired
                 | ApiError::Held,
             )
             | ClientError::Unauthorized(_)
@@ -101,7 +110,7 @@ impl Failure {
             (true, None) => "The outcome is unknown; check whether the command took effect before you repeat it.",
             (false, _) => "Try again.",
         };
-        Self { code: code(error), message: format!("{cause} {advice}"), retry, cursor: None }
+        Self { message: format!("{cause} {advice}"), retry, ..Self::plain(error) }
     }
 
     pub fn text(&self) -> String {
@@ -144,6 +153,8 @@ fn code(error: &ClientError) -> String {
         ClientError::Api(ApiError::Busy { .. }) => "BUSY".into(),
         ClientError::Api(ApiError::DiskFull { .. }) => "DISK_FULL".into(),
         ClientError::Api(ApiError::Held) => "HELD".into(),
+        ClientError::Api(ApiError::ApprovalRequired { .. }) => "APPROVAL_REQUIRED".into(),
+        ClientError::Api(ApiError::FreshLoginRequired) => "FRESH_LOGIN_REQUIRED".into(),
         ClientError::Api(ApiError::Unavailable) | ClientError::Unreachable { .. } => "UNAVAILABLE".into(),
         ClientError::Api(ApiError::Unknown) | ClientError::Lost { .. } | ClientError::TimedOut { .. } => {
             "OUTCOME_UNKNOWN".into()

@@ -1,36 +1,31 @@
 //! The commands of `ctl accounts` for passwords, application keys, client certificates and profiles.
 
-use std::{
-    fs::File,
-    io::{self, Read as _},
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
 use stakehold_actors::{api::ApiError, domain::types::AccountId};
 
-use super::{Output, Session, parse, show};
+use super::{
+    Output, Session, keys, parse,
+    secrets::{self, file_error, read},
+    show,
+};
 use crate::{
     client::ClientError,
     identity::client_certificate,
-    protocol::json::{
-        logins::{Login, Profile},
-        word,
-    },
+    protocol::json::logins::{Login, Profile},
     sys::files,
     tools::logins::LoginClient,
 };
 
-const FILE_BYTES_MAX: u64 = 64 << 10;
-
 #[derive(Debug, Subcommand)]
 pub enum LoginCommand {
-    /// Show an account's user name, keys and sessions for the Betfair-compatible API.
+    /// Show an account's user name, standing, keys and sessions.
     Login {
         #[command(flatten)]
         of: Holder,
-        /// Remove the password, keys and sessions.
+        /// Remove the password, factors, keys and sessions.
         #[arg(long)]
         disable: bool,
         /// Revoke the application key or certificate with this number.
@@ -83,7 +78,7 @@ pub enum LoginCommand {
 pub struct Holder {
     /// The account's number.
     #[arg(value_parser = parse::account)]
-    account: AccountId,
+    pub(super) account: AccountId,
 }
 
 #[derive(Debug, Args)]
@@ -141,12 +136,7 @@ async fn set_password(
     file: Option<PathBuf>,
 ) -> Result<Output, ClientError> {
     let password = match &file {
-        Some(path) => {
-            let text = String::from_utf8(read(path)?).ok().filter(|text| !text.contains('\0'));
-            let text = text.ok_or_else(|| file_error(path, "is not UTF-8 text"))?;
-            // Spaces can be part of a password.
-            text.trim_start_matches('\u{feff}').trim_matches(['\r', '\n']).to_owned()
-        }
+        Some(path) => secrets::password_in(path)?,
         None => format!("{:016x}{:016x}", session.entropy.next_u64(), session.entropy.next_u64()),
     };
     let user = user.or(login.show().await?.user);
@@ -202,6 +192,9 @@ fn describe(login: &Login) -> Output {
     let Profile { first_name, last_name, country, locale, timezone } = login.profile.clone();
     let facts = [
         ("User", login.user.clone().or(Some("none; the account has no password".into()))),
+        ("Standing", Some(login.standing.name().into())),
+        ("Withdrawals held until", login.withdrawals_held_until.map(show::time)),
+        ("Second factors", Some(login.factors.to_string())),
         ("Sessions", Some(login.sessions.to_string())),
         ("Locked until", login.locked_until.map(show::time)),
         ("First name", first_name),
@@ -211,28 +204,5 @@ fn describe(login: &Login) -> Output {
         ("Time zone", timezone),
     ];
     let facts = show::facts(&show::known(facts.map(|(label, value)| (label, value.as_deref().map(show::name)))));
-    let mut keys = show::table(&["Key", "Kind", "Created", "Name"], &["Key"]);
-    for key in &login.keys {
-        keys.add_row([key.key.to_string(), word(key.kind), show::time(key.created), show::name(&key.name)]);
-    }
-    Output::with_body(format!("{}\n\n{}", facts.trim_end(), show::rows(&keys, "keys")), login)
-}
-
-fn read(path: &Path) -> Result<Vec<u8>, ClientError> {
-    let mut bytes = Vec::new();
-    let mut fill = |source: &mut dyn io::Read| source.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes);
-    let outcome = if path == Path::new("-") {
-        fill(&mut io::stdin())
-    } else {
-        File::open(path).and_then(|mut file| fill(&mut file))
-    };
-    match outcome {
-        Ok(length) if length as u64 <= FILE_BYTES_MAX => Ok(bytes),
-        Ok(_) => Err(file_error(path, &format!("is larger than {} KiB", FILE_BYTES_MAX >> 10))),
-        Err(error) => Err(file_error(path, &format!("cannot be read: {error}"))),
-    }
-}
-
-fn file_error(path: &Path, problem: &str) -> ClientError {
-    ClientError::Setup(format!("{} {problem}.", path.display()))
+    Output::with_body(format!("{}\n\n{}", facts.trim_end(), keys::table(&login.keys)), login)
 }

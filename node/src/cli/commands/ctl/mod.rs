@@ -1,6 +1,8 @@
 //! `stakehold ctl`: the command-line client of a running cluster.
 //!
 //! - [`accounts`], [`logins`], [`markets`], [`orders`], [`cluster`], [`nodes`], [`events`], [`forecast`]: the commands.
+//! - [`sign_in`], [`factors`], [`sessions`], [`keys`], [`staff`], [`approvals`], [`acts`], [`standing`]: logins and
+//!   administration. [`secrets`]: reads passwords and codes.
 //! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`], [`book`],
 //!   [`starting_price`]: further commands. [`hook`]: market operations for test harnesses.
 //! - [`parse`]: argument parsers. [`selection`]: shared filters. [`show`]: tables and JSON.
@@ -10,6 +12,8 @@
 //! to the terminal.
 
 mod accounts;
+mod acts;
+mod approvals;
 mod backup;
 mod book;
 mod catalogue;
@@ -17,10 +21,12 @@ mod cleared;
 mod cluster;
 mod dev_nodes;
 mod events;
+mod factors;
 mod failure;
 mod forecast;
 mod hook;
 mod invocation;
+mod keys;
 mod local_status;
 mod logins;
 mod market_catalogue;
@@ -30,8 +36,13 @@ mod nodes;
 mod order_details;
 mod orders;
 pub(super) mod parse;
+mod secrets;
 mod selection;
+mod sessions;
 pub(super) mod show;
+mod sign_in;
+mod staff;
+mod standing;
 mod starting_price;
 mod stats;
 
@@ -48,7 +59,11 @@ use std::{
 use clap::{ArgAction, ArgMatches, Args, FromArgMatches, Subcommand};
 use stakehold_actors::{
     api::{Details, Principal, Request, Response},
-    domain::types::{AccountId, Reference},
+    domain::{
+        admin::Roles,
+        login::Holder,
+        types::{AccountId, Reference},
+    },
 };
 use stakehold_raft::seam::Entropy;
 
@@ -63,7 +78,7 @@ use crate::{
         target::{KnownAccount, Sources, data_dir},
         unexpected,
     },
-    frontend::service::auth,
+    frontend::service::{auth, login::tokens},
     protocol::rule_texts::REFERENCE_SCOPE,
 };
 
@@ -98,14 +113,15 @@ pub struct CtlArgs {
     pub command: CtlCommand,
 }
 
-/// [`CtlArgs`] whose `target` holds the values of all `--target` flags, joined by commas.
+/// [`CtlArgs`] whose `target` holds the values of all `--target` flags, joined by commas, and the value of `--reason`.
 #[derive(Debug)]
-pub(crate) struct CtlLine(pub CtlArgs);
+pub(crate) struct CtlLine(pub CtlArgs, Option<String>);
 
 impl FromArgMatches for CtlLine {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let urls = matches.get_many::<String>("target").map(|urls| urls.cloned().collect::<Vec<_>>());
-        Ok(Self(CtlArgs { target: urls.map(|urls| urls.join(",")), ..CtlArgs::from_arg_matches(matches)? }))
+        let args = CtlArgs { target: urls.map(|urls| urls.join(",")), ..CtlArgs::from_arg_matches(matches)? };
+        Ok(Self(args, matches.get_one::<String>("reason").cloned()))
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -115,12 +131,17 @@ impl FromArgMatches for CtlLine {
 
 impl Args for CtlLine {
     fn augment_args(command: clap::Command) -> clap::Command {
-        CtlArgs::augment_args(command)
+        CtlArgs::augment_args(command).arg(reason_flag())
     }
 
     fn augment_args_for_update(command: clap::Command) -> clap::Command {
-        CtlArgs::augment_args_for_update(command)
+        CtlArgs::augment_args_for_update(command).arg(reason_flag())
     }
+}
+
+fn reason_flag() -> clap::Arg {
+    let help = "Why, for the record of administrative acts. It is kept for good, so name no person";
+    clap::Arg::new("reason").long("reason").global(true).value_name("TEXT").help(help)
 }
 
 #[derive(Debug, Subcommand)]
@@ -153,6 +174,32 @@ pub enum CtlCommand {
     /// The members: join tokens, drain, decommission, replace.
     #[command(subcommand, visible_alias = "node")]
     Nodes(nodes::NodesCommand),
+    /// Log in with a password and a code, and print the session's token.
+    Login(sign_in::LoginArgs),
+    /// End the session in STAKEHOLD_TOKEN.
+    Logout,
+    /// Show whose token this is, and its roles or scopes.
+    Whoami,
+    /// Your second factors and recovery codes.
+    #[command(subcommand)]
+    Factors(factors::FactorsCommand),
+    /// The open sessions of a login.
+    #[command(subcommand)]
+    Sessions(sessions::SessionsCommand),
+    /// An account's API keys.
+    #[command(subcommand)]
+    Keys(keys::KeysCommand),
+    /// Staff and their roles.
+    #[command(subcommand)]
+    Staff(staff::StaffCommand),
+    /// The four-eyes policy.
+    #[command(subcommand)]
+    Policy(approvals::PolicyCommand),
+    /// Proposals that wait for a second person.
+    #[command(subcommand)]
+    Approvals(approvals::ApprovalsCommand),
+    /// List administrative acts, newest first.
+    Acts(acts::ActsArgs),
 }
 
 /// Notices about earlier tokens, printed with a new one.
@@ -233,7 +280,11 @@ impl<'a> Session<'a> {
         // An address that `info.json` does not list has none of its credentials.
         let target = targets.iter().find(|target| target.token.is_some()).unwrap_or(&targets[0]);
         let token = target.token.as_deref().unwrap_or_default();
-        let (principal, accounts) = (auth::claimed(token), target.accounts.as_slice());
+        let of_login = tokens::claimed(token).map(|holder| match holder {
+            Holder::Account(account) => Principal::Account(account),
+            Holder::Staff(staff) => Principal::Staff { staff, roles: Roles::NONE },
+        });
+        let (principal, accounts) = (auth::claimed(token).or(of_login), target.accounts.as_slice());
         Ok(Self {
             targets,
             client,
@@ -261,6 +312,16 @@ impl<'a> Session<'a> {
             CtlCommand::Hook(args) => Ok(hook::run(self, &args).await),
             CtlCommand::Forecast(command) => forecast::run(self, command).await,
             CtlCommand::Nodes(command) => nodes::run(self, command).await,
+            CtlCommand::Login(args) => sign_in::log_in(self, args).await,
+            CtlCommand::Logout => sign_in::log_out(self).await,
+            CtlCommand::Whoami => sign_in::whoami(self).await,
+            CtlCommand::Factors(command) => factors::run(self, command).await,
+            CtlCommand::Sessions(command) => sessions::run(self, command).await,
+            CtlCommand::Keys(command) => keys::run(self, command).await,
+            CtlCommand::Staff(command) => staff::run(self, command).await,
+            CtlCommand::Policy(command) => approvals::run_policy(self, command).await,
+            CtlCommand::Approvals(command) => approvals::run(self, command).await,
+            CtlCommand::Acts(args) => acts::run(self, args).await,
         }
     }
 
@@ -314,6 +375,10 @@ impl<'a> Session<'a> {
 
 /// Runs a command and prints its result. `entropy` generates references.
 pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
+    run_line(CtlLine(args, None), entropy).await
+}
+
+pub(crate) async fn run_line(CtlLine(args, reason): CtlLine, entropy: &dyn Entropy) -> ExitCode {
     let json = args.json;
     let tell = |output: &Output| cli::tell(output.render(json));
     let found = match Target::all_from_sources(&Sources::of_process(args.target.as_deref(), args.data.as_deref())) {
@@ -324,7 +389,7 @@ pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
             let notice = |retry: &Retry| {
                 let _ = writeln!(std::io::stderr(), "Still waiting for the answer. {}", retry.text());
             };
-            attempt(&targets, args, std::env::args_os().collect(), entropy, &tell, &notice).await
+            attempt(&targets, args, reason, std::env::args_os().collect(), entropy, &tell, &notice).await
         }
         Err(error) => Err(Failure::plain(&error)),
     };
@@ -350,6 +415,7 @@ pub async fn run(args: CtlArgs, entropy: &dyn Entropy) -> ExitCode {
 async fn attempt(
     targets: &[Target],
     args: CtlArgs,
+    reason: Option<String>,
     words: Vec<OsString>,
     entropy: &dyn Entropy,
     tell: &Tell<'_>,
@@ -358,7 +424,12 @@ async fn attempt(
     let globals = args.data.iter().flat_map(|data| [OsString::from("--data"), data.into()]);
     let invocation = Invocation { words, globals: globals.chain(args.json.then(|| "--json".into())).collect() };
     let data = args.data.unwrap_or_else(data_dir);
-    let session = Session::new(targets, &data, entropy, tell, invocation).map_err(|error| Failure::plain(&error))?;
+    let mut session =
+        Session::new(targets, &data, entropy, tell, invocation).map_err(|error| Failure::plain(&error))?;
+    if let Some(reason) = reason {
+        session.client = session.client.with_reason(&reason);
+    }
+    let is_login = matches!(args.command, CtlCommand::Login(_));
     let takes_reference = !matches!(args.command, CtlCommand::Hook(_));
     let mut running = pin!(session.execute(args.command));
     let outcome = loop {
@@ -372,6 +443,8 @@ async fn attempt(
     };
     match outcome {
         Ok(output) => Ok(output),
+        // A login sends no token that could be at fault.
+        Err(error) if is_login => Err(Failure::plain(&error)),
         Err(error) => {
             let answered = targets.iter().find(|target| target.http == session.client.url()).unwrap_or(&targets[0]);
             Err(Failure::diagnose(&session, &answered.explain(error, &data)).await)

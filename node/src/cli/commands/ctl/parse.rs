@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use jiff::{Span, SpanRelativeTo};
 use stakehold_actors::domain::{
+    admin::{Role, Roles},
     events::Category,
+    login::Scope,
     types::{AccountId, MarketId, MarketStatus, Minor, OrderId, Reference, RunnerId, WinFraction},
 };
 
@@ -133,6 +135,14 @@ pub fn bound(text: &str) -> Result<u64, String> {
 
 pub fn id(text: &str) -> Result<u64, String> {
     text.trim().parse().map_err(|_| format!("{text:?} is not a whole number"))
+}
+
+pub fn role(text: &str) -> Result<Role, String> {
+    lenient::word(text.trim()).map_err(|_| format!("choose from {}", Roles::ALL))
+}
+
+pub fn scope(text: &str) -> Result<Scope, String> {
+    lenient::word(text.trim()).map_err(|_| "choose from read, trade, withdraw".into())
 }
 
 pub fn status(text: &str) -> Result<MarketStatus, String> {

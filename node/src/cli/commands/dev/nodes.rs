@@ -270,9 +270,11 @@ fn config(args: &DevArgs, n: u16, ports: &Ports, exchange: &exchange_api::Ports)
     }
     let file = args.data.join(format!("cluster/n{n}/node.toml"));
     // Other variables are ignored, because most settings cannot be the same for three nodes.
-    let name = crate::config::keys::variable("cors_origins");
-    let cors = std::env::var_os(&name).map(|origins| (name, origins.to_string_lossy().into_owned()));
-    Config::load(&file, cors.into_iter(), &overrides).map(|(config, _)| config).map_err(|e| e.to_string())
+    let shared = ["cors_origins", "trusted_proxies", "passkey_origin"].into_iter().filter_map(|key| {
+        let name = crate::config::keys::variable(key);
+        std::env::var_os(&name).map(|value| (name, value.to_string_lossy().into_owned()))
+    });
+    Config::load(&file, shared, &overrides).map(|(config, _)| config).map_err(|e| e.to_string())
 }
 
 #[cfg(test)]

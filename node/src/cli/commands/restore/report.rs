@@ -37,6 +37,7 @@ impl Report {
             "orders_cancelled": cells.orders_cancelled,
             "tokens_revoked": self.prepared.tokens_revoked,
             "passwords_removed": cells.passwords_removed,
+            "staff_passwords_removed": cells.staff_passwords_removed,
             "later": Vec::from_iter(self.later.iter().map(act_json)),
         })
     }
@@ -54,6 +55,7 @@ impl Report {
             ("Unmatched orders cancelled", cells.orders_cancelled.to_string()),
             ("Tokens revoked since", self.prepared.tokens_revoked.to_string()),
             ("Passwords changed since, and removed", cells.passwords_removed.len().to_string()),
+            ("The same for staff", cells.staff_passwords_removed.len().to_string()),
             ("Later payments and results", self.later.len().to_string()),
         ]);
         let mut later = show::table(&["Time", "Act", "Reference"], &[]);

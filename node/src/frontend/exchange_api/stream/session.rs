@@ -194,7 +194,7 @@ async fn account_of(api: &Api, Credentials { app_key, session }: &Credentials) -
     })?;
     match context.principal() {
         Principal::Account(account) => Ok(account),
-        Principal::Operator => Err(LoginError::InvalidSession),
+        Principal::Operator | Principal::Staff { .. } => Err(LoginError::InvalidSession),
     }
 }
 

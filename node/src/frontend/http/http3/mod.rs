@@ -26,7 +26,7 @@ use self::{
 };
 use super::{
     lifetime::{Lifetime, Shutdown, grace_period},
-    server::HEADER_BYTES_MAX,
+    server::{HEADER_BYTES_MAX, admit},
 };
 use crate::frontend::service::Api;
 
@@ -52,14 +52,14 @@ pub async fn serve(api: Arc<Api>, mut connections: mpsc::Receiver<Connection>) {
     let slots = Arc::new(Semaphore::new(api.limits.connections_max));
     let open = TaskTracker::new();
     while let Some(Some(connection)) = api.stop.run_until_cancelled(connections.recv()).await {
-        let Ok(slot) = Arc::clone(&slots).try_acquire_owned() else {
+        let Some(slot) = admit(&api, &slots, connection.remote_address()) else {
             api.metrics.turned_away();
             connection.close(wire_code(Code::H3_EXCESSIVE_LOAD), b"Too many connections; try again in a second.");
             continue;
         };
         let (threads, api) = (api.threads(), Arc::clone(&api));
         threads.spawn(&open, async move {
-            let _counted = api.metrics.connection();
+            let (_counted, (slot, _address)) = (api.metrics.connection(), slot);
             if let Err(error) = serve_connection(&api, &connection, slot.semaphore()).await {
                 tracing::debug!(client = %connection.remote_address(), ?error, "an HTTP/3 connection ended");
             }
@@ -80,6 +80,8 @@ async fn serve_connection(
 ) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
     connection.set_max_concurrent_bi_streams(api.limits.per_connection_max.min(STREAMS_MAX).into());
     connection.set_send_window(SEND_WINDOW);
+    // Validated by the handshake, unlike an address that the connection migrates to.
+    let peer = connection.remote_address().ip();
     let lifetime = Lifetime::default();
     let mut shutdowns = lifetime.shutdowns(api, slots);
     let mut builder = h3::server::builder();
@@ -117,7 +119,7 @@ async fn serve_connection(
                 // `None`: the client sent `GOAWAY`, and its requests are done.
                 let Some(resolver) = accepted? else { return Ok(()) };
                 let closed = server.inner.conn.take_closed().expect("a stream was just accepted");
-                requests.spawn(request::serve(Arc::clone(api), resolver, closed, lifetime.begin_request()));
+                requests.spawn(request::serve(Arc::clone(api), peer, resolver, closed, lifetime.begin_request()));
             }
             () = tokio::time::sleep(LINGER), if leaving && requests.is_empty() => return Ok(()),
         }

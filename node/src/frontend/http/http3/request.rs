@@ -1,6 +1,7 @@
 //! Serves one HTTP/3 request, and does for it what hyper does in the other versions.
 
 use std::{
+    net::IpAddr,
     pin::Pin,
     sync::Arc,
     task::{Context, Poll, ready},
@@ -35,6 +36,7 @@ pub(super) enum Outcome {
 /// Returns once the client has acknowledged or cancelled the response, so that a drain loses none.
 pub(super) async fn serve(
     api: Arc<Api>,
+    peer: IpAddr,
     resolver: RequestResolver<Transport, Bytes>,
     mut closed: Closed,
     end: CancellationToken,
@@ -51,7 +53,7 @@ pub(super) async fn serve(
         biased;
         // Dropping the response frees a feed's slot at once, even if the market is quiet.
         () = &mut closed => {}
-        sent = answer(&api, request, &mut sender, end) => match sent {
+        sent = answer(&api, peer, request, &mut sender, end) => match sent {
             Ok(()) => closed.await,
             Err(error) => tracing::debug!(?error, "an HTTP/3 response was not sent"),
         },
@@ -61,12 +63,13 @@ pub(super) async fn serve(
 
 async fn answer(
     api: &Api,
+    peer: IpAddr,
     request: Request<Incoming>,
     sender: &mut RequestStream<Sender, Bytes>,
     end: CancellationToken,
 ) -> Result<(), StreamError> {
     let is_head = request.method() == Method::HEAD;
-    let (mut head, mut body) = api.respond(request, end).await.into_parts();
+    let (mut head, mut body) = api.respond(request, peer, end).await.into_parts();
     // Connection-specific headers make a response malformed (RFC 9114, section 4.2).
     head.headers.remove(header::CONNECTION);
     head.headers.extend(date(api.clock.now_ms()).map(|date| (header::DATE, date)));

@@ -4,6 +4,7 @@
 //! [`Input`] to a [`Request`]. The others are named in [`Special`] and handled in [`special`](super::special).
 
 mod accounts;
+mod admin;
 mod backup;
 mod batches;
 mod catalogue;
@@ -18,6 +19,7 @@ mod markets;
 mod members;
 mod node;
 mod orders;
+mod sign_in;
 mod streams;
 mod tokens;
 
@@ -25,9 +27,11 @@ use hyper::Method;
 use stakehold_actors::api::Request;
 use utoipa::ToSchema;
 
-pub use self::{backup::BackupRoute, logins::LoginRoute, members::MemberRoute};
+pub use self::{
+    admin::AdminRoute, backup::BackupRoute, logins::LoginRoute, members::MemberRoute, sign_in::SignInRoute,
+};
 use super::{
-    input::{Input, ME},
+    input::{Input, ME, STAFF_ME},
     openapi::Schemas,
 };
 use crate::protocol::{json::Empty, problem::Problem};
@@ -59,6 +63,7 @@ pub enum Access {
     Public,
     /// Any valid token. An account can access only its own data.
     Token,
+    /// The operator, and staff as far as their roles allow.
     Operator,
 }
 
@@ -113,6 +118,8 @@ pub enum Special {
     Backup(BackupRoute),
     PrepareFounding,
     CommitFounding,
+    SignIn(SignInRoute),
+    Admin(AdminRoute),
 }
 
 /// Name and description of a query parameter.
@@ -237,12 +244,50 @@ pub static ROUTES: &[Route] = &[
     tokens::REVOKE_TOKENS,
     tokens::ISSUE_OPERATOR_TOKEN,
     tokens::REVOKE_OPERATOR_TOKENS,
+    sign_in::LOG_IN,
+    sign_in::PRESENT_FACTOR,
+    sign_in::REDEEM_CODE,
+    sign_in::LOG_OUT,
+    sign_in::ME,
     logins::SET_PASSWORD,
+    logins::SHOW,
+    logins::FACTORS,
+    logins::BEGIN_ENROLMENT,
+    logins::CONFIRM_ENROLMENT,
+    logins::REMOVE_FACTOR,
+    logins::RECOVERY_CODES,
+    logins::SESSIONS,
+    logins::END_SESSION,
+    logins::END_SESSIONS,
     logins::SET_PROFILE,
     logins::ADD_KEY,
-    logins::SHOW,
+    logins::KEYS,
     logins::REVOKE_KEY,
     logins::DISABLE,
+    logins::STAFF_SET_PASSWORD,
+    logins::STAFF_SHOW,
+    logins::STAFF_FACTORS,
+    logins::STAFF_BEGIN_ENROLMENT,
+    logins::STAFF_CONFIRM_ENROLMENT,
+    logins::STAFF_REMOVE_FACTOR,
+    logins::STAFF_RECOVERY_CODES,
+    logins::STAFF_SESSIONS,
+    logins::STAFF_END_SESSION,
+    logins::STAFF_END_SESSIONS,
+    admin::RESET,
+    admin::STAFF_RESET,
+    admin::SET_STANDING,
+    admin::RELEASE_HOLD,
+    admin::STAFF,
+    admin::ADD_STAFF,
+    admin::SET_ROLES,
+    admin::DISABLE_STAFF,
+    admin::POLICY,
+    admin::SET_POLICY,
+    admin::APPROVALS,
+    admin::APPROVE,
+    admin::REJECT,
+    admin::ACTS,
     accounts::DEPOSIT,
     accounts::WITHDRAW,
     accounts::SET_CAP,
@@ -337,6 +382,7 @@ fn matches(template: &'static str, path: &str) -> Match {
                 Some(name) => match given.parse() {
                     Ok(value) => values.push((name, value)),
                     Err(_) if name == "account" && given.eq_ignore_ascii_case(ME) => values.push((ME, 0)),
+                    Err(_) if name == "staff" && given.eq_ignore_ascii_case(ME) => values.push((STAFF_ME, 0)),
                     Err(_) => not_a_number = Some((name, given)),
                 },
                 None if wanted == given => {}

@@ -9,7 +9,7 @@ pub(super) const TICKET: (&str, &str) = ("ticket", "A stream ticket, in place of
 const CURSOR: (&str, &str) =
     ("cursor", "`now` (the default), `start`, or the id of the last event received. `Last-Event-ID` overrides it.");
 const TYPES: (&str, &str) =
-    ("types", "Comma-separated: `open`, `post`, `order`, `fill`, `market`, `event`, `account`, `cut`.");
+    ("types", "Comma-separated: `open`, `post`, `order`, `fill`, `market`, `event`, `account`, `cut`, `act`.");
 
 pub(super) const EVENTS: Route = route(
     Method::GET,

@@ -65,8 +65,9 @@ impl StreamRequest<'_, '_> {
         if markets.len() > MARKETS_MAX {
             return Err(Problem::invalid(format!("A stream carries at most {MARKETS_MAX} markets; open another one.")));
         }
-        // The operator has no events of its own.
-        let has_events = self.context.principal() != Principal::Operator || !self.query.list("types").is_empty();
+        // The operator and staff have no events of their own.
+        let has_events =
+            matches!(self.context.principal(), Principal::Account(_)) || !self.query.list("types").is_empty();
         self.open(markets, has_events, true, STREAM_HEARTBEAT).await
     }
 

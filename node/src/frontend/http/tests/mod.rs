@@ -57,6 +57,10 @@ pub(super) fn sample_path(route: &Route) -> String {
         .replace("{node}", "1")
         .replace("{key}", "1")
         .replace("{entry}", "1")
+        .replace("{staff}", "1")
+        .replace("{factor}", "1")
+        .replace("{session}", "1")
+        .replace("{approval}", "1024")
 }
 
 pub(crate) async fn served() -> Served {

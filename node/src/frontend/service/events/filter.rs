@@ -6,6 +6,7 @@ use smallvec::SmallVec;
 use stakehold_actors::{
     api::Principal,
     domain::{
+        admin::{Role, Roles},
         ledger::{Account, Posting},
         records::Record,
         types::AccountId,
@@ -15,8 +16,13 @@ use stakehold_actors::{
 use super::Entry;
 use crate::protocol::events::{Event, EventType};
 
+const JOURNAL_READERS: Roles = Roles::of(&[Role::Risk, Role::Auditor]);
+/// Sees only the public events, since no account has this number.
+const OUTSIDER: Principal = Principal::Account(AccountId(0));
+
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Filter {
+    /// Never staff, who read as the operator or as an outsider.
     pub who: Principal,
     /// A bit per [`EventType`].
     types: u32,
@@ -24,6 +30,11 @@ pub(super) struct Filter {
 
 impl Filter {
     pub fn new(who: Principal, named: &[EventType]) -> Self {
+        let who = match who {
+            Principal::Staff { roles, .. } if roles.has_any(JOURNAL_READERS) => Principal::Operator,
+            Principal::Staff { .. } => OUTSIDER,
+            Principal::Operator | Principal::Account(_) => who,
+        };
         let by_default = |kind: &EventType| who == Principal::Operator || !kind.is_public();
         let selected = |kind: &EventType| if named.is_empty() { by_default(kind) } else { named.contains(kind) };
         Self { who, types: EventType::ALL.into_iter().filter(selected).map(|kind| 1 << kind as u32).sum() }
@@ -38,6 +49,7 @@ impl Filter {
         let own = match self.who {
             Principal::Operator => return Some(entry.clone()),
             Principal::Account(own) => own,
+            Principal::Staff { .. } => return None,
         };
         if !EventType::of(record).is_public() && !entry.owners.contains(&own) {
             return None;
@@ -46,7 +58,7 @@ impl Filter {
             Record::Order { .. } | Record::Fill(_) | Record::Account { .. } | Record::Market(_) | Record::Event(_) => {
                 return Some(entry.clone());
             }
-            Record::Open { .. } | Record::Cut { .. } => return None,
+            Record::Open { .. } | Record::Cut { .. } | Record::Act(_) => return None,
             Record::Post(all) => {
                 Record::Post(all.iter().filter(|posting| party(posting) == Some(own)).copied().collect())
             }
@@ -66,7 +78,7 @@ pub(super) fn owners(record: &Record) -> SmallVec<[AccountId; 2]> {
         Record::Fill(fill) => owners.push(fill.account),
         Record::Post(postings) => owners.extend(postings.iter().filter_map(party)),
         Record::Balances(balances) => owners.extend(balances.iter().filter_map(|(account, _)| holder(*account))),
-        Record::Open { .. } | Record::Cut { .. } | Record::Market(_) | Record::Event(_) => {}
+        Record::Open { .. } | Record::Cut { .. } | Record::Market(_) | Record::Event(_) | Record::Act(_) => {}
     }
     owners.sort_unstable();
     owners.dedup();

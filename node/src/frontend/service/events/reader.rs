@@ -79,7 +79,7 @@ impl Sources {
     async fn pace(&self, who: Principal, bytes: usize) {
         match who {
             Principal::Operator => tokio::task::yield_now().await,
-            Principal::Account(_) => {
+            Principal::Account(_) | Principal::Staff { .. } => {
                 tokio::time::sleep_until(self.reserve(ACCOUNT_PAUSE_PER_BYTE * bytes as u32)).await
             }
         }

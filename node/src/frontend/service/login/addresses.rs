@@ -2,9 +2,11 @@
 
 use std::{
     collections::BTreeMap,
-    net::{IpAddr, Ipv6Addr},
+    net::IpAddr,
     sync::{Mutex, PoisonError},
 };
+
+use crate::frontend::service::clients::key;
 
 /// Ten failures a minute.
 const INTERVAL_MS: u64 = 6_000;
@@ -35,16 +37,14 @@ impl Addresses {
         can_afford
     }
 
+    pub fn can_afford(&self, address: IpAddr, now_ms: u64) -> bool {
+        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.get(&key(address)).is_none_or(|full_at| full_at + INTERVAL_MS <= now_ms + BURST * INTERVAL_MS)
+    }
+
     pub fn refund(&self, address: IpAddr) {
         if let Some(full_at) = self.0.lock().unwrap_or_else(PoisonError::into_inner).get_mut(&key(address)) {
             *full_at = full_at.saturating_sub(INTERVAL_MS);
         }
-    }
-}
-
-pub(super) fn key(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
-        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
-        address @ IpAddr::V4(_) => address,
     }
 }

@@ -1,7 +1,8 @@
-//! Argon2id on one thread of low priority, so that a flood of logins cannot starve matching.
+//! Argon2id and passkey signatures on threads of low priority, so that a flood of logins cannot starve matching.
 
 use std::{
-    sync::{Arc, OnceLock, mpsc},
+    panic::{AssertUnwindSafe, catch_unwind},
+    sync::{Arc, Mutex, OnceLock, PoisonError, mpsc},
     thread,
 };
 
@@ -23,7 +24,7 @@ type Job = Box<dyn FnOnce() + Send>;
 
 pub(super) struct Hasher {
     places: Arc<Semaphore>,
-    /// The thread starts with the first login and ends with the node.
+    /// The threads start with the first login and end with the node.
     jobs: OnceLock<mpsc::Sender<Job>>,
 }
 
@@ -40,35 +41,40 @@ impl Default for Hasher {
 }
 
 impl Hasher {
-    pub fn enter(&self) -> Result<Place, ApiError> {
-        self.place(self.places.clone().try_acquire_owned().map_err(|_| BUSY)?)
+    pub fn enter(&self, threads: usize) -> Result<Place, ApiError> {
+        self.place(self.places.clone().try_acquire_owned().map_err(|_| BUSY)?, threads)
     }
 
     /// For the operator, who gets the next free place.
-    pub async fn wait(&self) -> Result<Place, ApiError> {
-        self.place(self.places.clone().acquire_owned().await.map_err(|_| BUSY)?)
+    pub async fn wait(&self, threads: usize) -> Result<Place, ApiError> {
+        self.place(self.places.clone().acquire_owned().await.map_err(|_| BUSY)?, threads)
     }
 
-    fn place(&self, permit: OwnedSemaphorePermit) -> Result<Place, ApiError> {
+    fn place(&self, permit: OwnedSemaphorePermit, threads: usize) -> Result<Place, ApiError> {
         let jobs = match self.jobs.get() {
             Some(jobs) => jobs,
-            None => start().map(|jobs| self.jobs.get_or_init(|| jobs)).map_err(|_| BUSY)?,
+            None => start(threads).map(|jobs| self.jobs.get_or_init(|| jobs)).map_err(|_| BUSY)?,
         };
         Ok(Place { permit, jobs: jobs.clone() })
     }
 }
 
-fn start() -> std::io::Result<mpsc::Sender<Job>> {
+fn start(threads: usize) -> std::io::Result<mpsc::Sender<Job>> {
     let (sender, jobs) = mpsc::channel::<Job>();
-    thread::Builder::new().name("login".into()).spawn(move || {
-        // Elsewhere, the priority belongs to the whole process.
-        if cfg!(target_os = "linux")
-            && let Err(error) = rustix::process::nice(10)
-        {
-            tracing::warn!(%error, "password hashing runs at normal priority");
-        }
-        jobs.into_iter().for_each(|job| job());
-    })?;
+    let jobs = Arc::new(Mutex::new(jobs));
+    for jobs in std::iter::repeat_n(jobs, threads) {
+        thread::Builder::new().name("login".into()).spawn(move || {
+            // Elsewhere, the priority belongs to the whole process.
+            if cfg!(target_os = "linux")
+                && let Err(error) = rustix::process::nice(10)
+            {
+                tracing::warn!(%error, "password hashing runs at normal priority");
+            }
+            let next = || jobs.lock().unwrap_or_else(PoisonError::into_inner).recv().ok();
+            // Jobs parse clients' input with libraries. A panic there fails one login, not all later ones.
+            std::iter::from_fn(next).for_each(|job| drop(catch_unwind(AssertUnwindSafe(job))));
+        })?;
+    }
     Ok(sender)
 }
 
@@ -83,14 +89,18 @@ impl Place {
     }
 
     async fn derive(self, password: &str, like: PasswordHash) -> Result<Digest, ApiError> {
-        let (Self { permit, jobs }, password) = (self, password.to_owned());
-        let (reply, result) = oneshot::channel();
+        let password = password.to_owned();
+        self.run(move || argon2id(&password, &like)).await?.map_err(|_| BUSY)
+    }
+
+    pub async fn run<T: Send + 'static>(self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, ApiError> {
+        let (Self { permit, jobs }, (reply, result)) = (self, oneshot::channel());
         let job = move || {
-            let _ = reply.send(argon2id(&password, &like));
+            let _ = reply.send(work());
             drop(permit);
         };
         jobs.send(Box::new(job)).map_err(|_| BUSY)?;
-        result.await.ok().and_then(Result::ok).ok_or(BUSY)
+        result.await.map_err(|_| BUSY)
     }
 }
 

@@ -1,6 +1,15 @@
-use std::sync::Arc;
+use std::{
+    net::IpAddr,
+    sync::{Arc, atomic::Ordering::Relaxed},
+};
 
-use stakehold_actors::{api::Request, domain::login::SESSION_MS};
+use stakehold_actors::{
+    api::Request,
+    domain::{
+        login::SESSION_MS,
+        types::{Minor, Reference},
+    },
+};
 use tokio_util::sync::CancellationToken;
 
 use super::*;
@@ -12,7 +21,9 @@ use crate::frontend::{
 const ATTEMPT: Attempt<'_> = Attempt {
     user: "bot",
     password: "long enough",
+    code: Code::Appended,
     certificate: None,
+    idles: false,
     address: IpAddr::V4(std::net::Ipv4Addr::LOCALHOST),
 };
 
@@ -30,10 +41,11 @@ impl Rig {
         let node =
             |()| Api::new(fake.clone(), clock.clone(), entropy.clone(), Limits::default(), CancellationToken::new());
         let nodes = [(); 2].map(node);
-        let mut operator = RequestContext::authenticate(&nodes[0], OPERATOR_TOKEN, 0).await.unwrap();
-        operator.set_password(ADA, ATTEMPT.user, ATTEMPT.password).await.unwrap();
+        let mut operator = RequestContext::authenticate(&nodes[0], OPERATOR_TOKEN, ATTEMPT.address, 0).await.unwrap();
+        operator.set_password(Holder::Account(ADA), ATTEMPT.user, ATTEMPT.password).await.unwrap();
         drop(operator);
-        let rig = Self { session: nodes[0].log_in(ATTEMPT).await.unwrap(), fake, clock, nodes };
+        let Ok(Step::Session { token, .. }) = nodes[0].log_in(ATTEMPT).await else { panic!("no session") };
+        let rig = Self { session: token, fake, clock, nodes };
         assert!(rig.enter(0).await.is_ok() && rig.enter(1).await.is_ok());
         rig
     }
@@ -66,7 +78,7 @@ async fn use_does_not_extend_a_session() {
 async fn after_its_lease_a_session_can_cancel_but_not_write_while_its_cell_is_down() {
     let rig = Rig::new().await;
     let write = || Request::Heartbeat { account: ADA, timeout_ms: 0 };
-    rig.fake.logins.lock().unwrap().take();
+    rig.fake.cell.lock().unwrap().take();
     rig.enter(1).await.unwrap().call(write()).await.unwrap();
     rig.clock.passed_ms.store(5_000, Relaxed);
     let mut context = rig.enter(1).await.unwrap();
@@ -93,4 +105,26 @@ async fn simultaneous_logins_do_not_lock_their_account() {
     let rig = Rig::new().await;
     let outcomes = futures::future::join_all((0..8).map(|_| rig.nodes[0].log_in(ATTEMPT))).await;
     assert!(outcomes.iter().all(Result::is_ok), "{outcomes:?}");
+}
+
+#[tokio::test]
+async fn a_session_withdraws_and_makes_keys_only_soon_after_its_login() {
+    let rig = Rig::new().await;
+    let withdraw = || Request::Withdraw { account: ADA, amount: Minor(1), reference: Reference::new("w").unwrap() };
+    let needs_login = |outcome| matches!(outcome, Some(CallError::Api(ApiError::FreshLoginRequired)));
+    for (age_ms, is_stale) in [(5 * 60_000 - 1, false), (5 * 60_000, true)] {
+        rig.clock.passed_ms.store(age_ms, Relaxed);
+        let mut context = rig.enter(0).await.unwrap();
+        assert_eq!(needs_login(context.call(withdraw()).await.err()), is_stale);
+        assert_eq!(needs_login(context.add_app_key(ADA, "bot", None).await.err()), is_stale);
+        context.call(Request::Heartbeat { account: ADA, timeout_ms: 0 }).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_session_that_is_revoked_within_its_lease_cannot_add_a_key() {
+    let rig = Rig::new().await;
+    let mut thief = rig.enter(1).await.unwrap();
+    rig.nodes[0].log_out(&rig.session).await.unwrap();
+    assert!(matches!(thief.add_app_key(ADA, "mine", None).await, Err(CallError::Api(ApiError::Forbidden))));
 }

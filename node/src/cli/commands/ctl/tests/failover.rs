@@ -33,10 +33,10 @@ async fn hanging_up() -> (String, Arc<AtomicUsize>) {
 async fn run_at(urls: &[&str], command: &str) -> serde_json::Value {
     let flags = urls.iter().flat_map(|url| ["--url", url]);
     let words: Vec<OsString> = ["ctl"].into_iter().chain(command.split(' ')).chain(flags).map(Into::into).collect();
-    let CtlLine(args) = Line::try_parse_from(&words).unwrap().ctl;
+    let CtlLine(args, _) = Line::try_parse_from(&words).unwrap().ctl;
     let sources = Sources { target: args.target.as_deref(), token: Some(OPERATOR_TOKEN.into()), ..Sources::default() };
     let targets = Target::all_from_sources(&sources).unwrap();
-    let outcome = attempt(&targets, args, words, &Counting::default(), &|_| Ok(()), &|_| {}).await;
+    let outcome = attempt(&targets, args, None, words, &Counting::default(), &|_| Ok(()), &|_| {}).await;
     serde_json::from_str(&outcome.map_or_else(|failure| failure.json(), |output| output.json)).unwrap()
 }
 

@@ -26,7 +26,7 @@ impl Shell {
             self.notices.borrow_mut().push(retry.text());
             self.served.fake.hold(false);
         };
-        let (text, json) = match attempt(&[target], args, words, &self.entropy, &|_| Ok(()), &notice).await {
+        let (text, json) = match attempt(&[target], args, None, words, &self.entropy, &|_| Ok(()), &notice).await {
             Ok(output) => (output.text, output.json),
             Err(failure) => (failure.text(), failure.json()),
         };

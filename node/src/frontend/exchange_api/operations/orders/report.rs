@@ -77,7 +77,8 @@ impl From<Refusal> for Failure {
             R::PersistenceNotAllowed => Flaw::InvalidPersistenceType.into(),
             R::StartingPriceNotAvailable => Flaw::MarketNotOpenForBspBetting.into(),
             R::StartingPriceBinding => Flaw::InvalidBidType.into(),
-            // Only the operator's requests get these.
+            R::AccountBlocked | R::AccountClosed => Cause::InvalidAccountState.into(),
+            // Only payments and the operator's requests get these.
             R::InvalidResult
             | R::InvalidDefinition
             | R::AccountExists
@@ -85,6 +86,16 @@ impl From<Refusal> for Failure {
             | R::RemovalNotAllowed
             | R::UnknownEvent
             | R::InPlayNotAllowed
+            | R::WithdrawalsHeld
+            | R::ApprovalRejected
+            | R::UnknownApproval
+            | R::ApprovalDecided
+            | R::OwnProposal
+            | R::TooManyApprovals
+            | R::UnknownStaff
+            | R::StaffExists
+            | R::TooManyStaff
+            | R::TooFewAdmins
             | R::NotReconciled => Cause::ErrorInMatcher.into(),
         }
     }

@@ -21,7 +21,7 @@ use stakehold_actors::{
         command::{Command, Effect, Fund, Instruction, Verdict},
         filed_details::Selection,
         format,
-        login::{Digest, Key, KeyKind, LoginOutcome, LoginRequest, LoginView, Session},
+        login::{Digest, Key, KeyKind, LoginOutcome, LoginRequest, LoginView, Network, Session},
         options::{MarketOptions, NonRunners},
         order_details::{OrderDetail, OrderRefs},
         paging::Paged,
@@ -251,9 +251,20 @@ impl Backend for Exchange {
 
     fn login(&self, _: LoginRequest) -> BoxFuture<'_, Result<LoginOutcome, ApiError>> {
         let [key, session] = [APP_KEY, SESSION].map(|secret| Digest::of(secret.as_bytes()));
-        let keys = vec![Key { id: 1, kind: KeyKind::Application, name: "key".into(), created: 0, hash: key }];
-        let view =
-            LoginView { keys, sessions: vec![Session { hash: session, expires: SESSION_MS }], ..LoginView::default() };
+        let keys =
+            vec![Key { id: 1, kind: KeyKind::Application, name: "key".into(), created: 0, hash: key, grant: None }];
+        let view = LoginView {
+            keys,
+            sessions: vec![Session {
+                id: 1,
+                hash: session,
+                created: 0,
+                expires: SESSION_MS,
+                used: None,
+                network: Network::V4(0),
+            }],
+            ..LoginView::default()
+        };
         self.later(1, |_| Ok(LoginOutcome::View(view.into())))
     }
 

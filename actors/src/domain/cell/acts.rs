@@ -1,0 +1,82 @@
+//! Runs [attributed](Attributed) commands, and records them as acts.
+
+use std::sync::Arc;
+
+use stakehold_raft::machine::Stamp;
+
+use super::{Cell, apply_context::ApplyContext};
+use crate::domain::{
+    admin::{Act, ActKey, ActOutcome, Actor, Attributed, Deed, Direction, HOME, Role},
+    command::{Command, Verdict},
+    content::ANY_CONTENT,
+    format,
+    records::Record,
+    references::Known,
+    types::{AccountId, Minor, Refusal},
+};
+
+impl Cell {
+    pub(super) fn attributed(&mut self, ctx: &mut ApplyContext<'_>, given: Attributed) -> Result<Verdict, Refusal> {
+        let mut deed = Deed::of(&given.command).filter(|_| self.format >= format::ADMIN).ok_or(Refusal::WrongState)?;
+        // A retry gets the stored verdict, and is no further act.
+        if deed.key().is_some_and(|key| self.lookup_call(key, ANY_CONTENT) != Known::New) {
+            return self.dispatch(given.command, ctx);
+        }
+        if self.has_lost_admin_role(&given) {
+            return Ok(Verdict::Forbidden);
+        }
+        if let Some(pending) = self.admin.approvals.pending().find(|pending| pending.command == given.command) {
+            return Ok(Verdict::ApprovalRequired(pending.id));
+        }
+        if let Some(role) = self.approver_of(ctx.stamp, &given.command) {
+            return self.propose(ctx, given, deed, role);
+        }
+        let verdict = self.perform(ctx, given.command);
+        if let Ok(Verdict::MarketCreated(market)) = verdict {
+            deed.market = Some(market);
+        }
+        // A customer's own withdrawal is attributed only so that the policy applies to it.
+        if !matches!(given.actor, Actor::Account(_)) {
+            self.record_act(self.new_act(ctx.stamp, given.actor, given.reason, deed, (&verdict).into()));
+        }
+        verdict
+    }
+
+    /// Gateways trust a session's roles for a lease. In that time, a dismissed admin must not appoint a successor.
+    fn has_lost_admin_role(&self, given: &Attributed) -> bool {
+        let (Actor::Staff(staff), Command::Admin(command)) = (given.actor, &given.command) else { return false };
+        self.head.id == HOME && command.role() == Some(Role::Admin) && !self.roles_of(staff).has(Role::Admin)
+    }
+
+    /// Runs a command that needs no approval, or has it.
+    pub(super) fn perform(&mut self, ctx: &mut ApplyContext<'_>, command: Command) -> Result<Verdict, Refusal> {
+        let payment = payment_of(&command).filter(|_| self.admin.policy.four_eyes);
+        let verdict = match command {
+            Command::Admin(command) => self.administer(ctx, *command).map(|()| Verdict::Done)?,
+            command => self.dispatch(command, ctx)?,
+        };
+        if let Some((account, direction, amount)) = payment {
+            self.admin.restrictions(account).count_payment(ctx.stamp, direction, amount);
+        }
+        Ok(verdict)
+    }
+
+    /// The next act, which involves no approval.
+    pub(super) fn new_act(&self, at: Stamp, actor: Actor, reason: String, deed: Deed, outcome: ActOutcome) -> Act {
+        let key = ActKey { at, cell: self.head.id, number: self.admin.acts.count() + 1 };
+        Act { key, actor, reason, deed, outcome, approval: None, decider: None }
+    }
+
+    pub(super) fn record_act(&mut self, act: Act) {
+        self.record(act.key.at, &Record::Act(Box::new(act.clone())));
+        Arc::make_mut(&mut self.admin.acts).push(act);
+    }
+}
+
+pub(super) fn payment_of(command: &Command) -> Option<(AccountId, Direction, Minor)> {
+    match *command {
+        Command::Deposit { account, amount, .. } => Some((account, Direction::Deposit, amount)),
+        Command::Withdraw { account, amount, .. } => Some((account, Direction::Withdrawal, amount)),
+        _ => None,
+    }
+}

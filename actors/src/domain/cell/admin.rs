@@ -1,0 +1,127 @@
+//! The rules of each [`AdminCommand`], and the administrative queries.
+
+use std::sync::Arc;
+
+use super::{Cell, apply_context::ApplyContext};
+use crate::domain::{
+    admin::{
+        AdminCommand, AdminOutcome, AdminQuery, Policy, Role, Roles, STAFF_MAX, Staff, StaffId, StaffView, Standing,
+    },
+    command::Message,
+    format,
+    login::Holder,
+    types::{AccountId, Refusal},
+};
+
+/// The four-eyes policy can be turned on only with this many admins.
+const ADMINS_MIN: usize = 2;
+
+impl Cell {
+    pub(super) fn administer(&mut self, ctx: &mut ApplyContext<'_>, command: AdminCommand) -> Result<(), Refusal> {
+        if command.cell(self.head.cells) != self.head.id {
+            return Err(Refusal::WrongState);
+        }
+        match command {
+            AdminCommand::AddStaff { staff, user, name, roles, code } => {
+                if self.admin.staff.contains_key(&staff) {
+                    return Err(Refusal::StaffExists);
+                }
+                if self.admin.staff.len() >= STAFF_MAX {
+                    return Err(Refusal::TooManyStaff);
+                }
+                self.logins.reset(ctx.stamp, Holder::Staff(staff), user.clone(), code);
+                Arc::make_mut(&mut self.admin.staff).insert(staff, Staff { user, name, roles, created: ctx.stamp });
+            }
+            AdminCommand::SetRoles { staff, roles } => self.set_roles(staff, roles)?,
+            AdminCommand::DisableStaff { staff } => {
+                self.set_roles(staff, Roles::NONE)?;
+                self.logins.disable(Holder::Staff(staff));
+            }
+            AdminCommand::Reset { holder, user, code } => {
+                self.require_holder(holder)?;
+                self.logins.reset(ctx.stamp, holder, user, code);
+                self.hold_withdrawals(ctx.stamp, holder);
+            }
+            AdminCommand::SetStanding { account, standing } => {
+                self.require_holder(Holder::Account(account))?;
+                self.set_standing(ctx, account, standing);
+            }
+            AdminCommand::ReleaseHold { account } => {
+                self.require_holder(Holder::Account(account))?;
+                self.admin.restrictions(account).held_until = 0;
+            }
+            AdminCommand::SetPolicy(policy) => self.set_policy(ctx, policy)?,
+            AdminCommand::Note(_) => {}
+        }
+        Ok(())
+    }
+
+    fn set_roles(&mut self, staff: StaffId, roles: Roles) -> Result<(), Refusal> {
+        Arc::make_mut(&mut self.admin.staff).get_mut(&staff).ok_or(Refusal::UnknownStaff)?.roles = roles;
+        Ok(())
+    }
+
+    /// The roles that are in effect: none without a second factor.
+    pub(super) fn roles_of(&self, staff: StaffId) -> Roles {
+        let member = self.admin.staff.get(&staff).filter(|_| self.logins.has_factor(Holder::Staff(staff)));
+        member.map_or(Roles::NONE, |member| member.roles)
+    }
+
+    pub(super) fn set_standing(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId, standing: Standing) {
+        self.admin.restrictions(account).standing = standing;
+        // A hedge needs no money from the wallet, so only the market's cell can refuse it.
+        self.broadcast(ctx, &Message::Standing { account, standing });
+        if standing != Standing::Active {
+            self.logins.end_sessions(Holder::Account(account));
+            self.cancel_in_all(ctx, account);
+        }
+    }
+
+    fn set_policy(&mut self, ctx: &mut ApplyContext<'_>, policy: Policy) -> Result<(), Refusal> {
+        policy.validate().map_err(|_| Refusal::InvalidAmount)?;
+        let admins = self.admin.staff.keys().filter(|staff| self.roles_of(**staff).has(Role::Admin));
+        if policy.four_eyes && !self.admin.policy.four_eyes && admins.count() < ADMINS_MIN {
+            return Err(Refusal::TooFewAdmins);
+        }
+        self.admin.policy = policy;
+        self.broadcast(ctx, &Message::Policy(policy));
+        Ok(())
+    }
+
+    fn broadcast(&mut self, ctx: &mut ApplyContext<'_>, message: &Message) {
+        let (own, cells) = (self.head.id, self.head.cells);
+        for to in cells.all().filter(|to| *to != own) {
+            self.send(ctx, to, message.clone());
+        }
+    }
+
+    /// Applies [`Message::Policy`]. An older snapshot format could not store it.
+    pub(super) fn learn_policy(&mut self, policy: Policy) {
+        if self.format >= format::ADMIN {
+            self.admin.policy = policy;
+        }
+    }
+
+    /// Applies [`Message::Standing`].
+    pub(super) fn learn_standing(&mut self, account: AccountId, standing: Standing) {
+        if self.format >= format::ADMIN {
+            self.admin.restrictions(account).standing = standing;
+        }
+    }
+
+    pub fn query_admin(&self, query: &AdminQuery) -> AdminOutcome {
+        match query {
+            AdminQuery::Staff => {
+                let view = |(id, staff): (&StaffId, &Staff)| {
+                    let login = self.logins.view(Holder::Staff(*id));
+                    let (has_password, has_factor) = (login.has_password, !login.factors.is_empty());
+                    StaffView { id: *id, staff: staff.clone(), has_password, has_factor }
+                };
+                AdminOutcome::Staff(self.admin.staff.iter().map(view).collect())
+            }
+            AdminQuery::Policy => AdminOutcome::Policy(self.admin.policy),
+            AdminQuery::Approvals => AdminOutcome::Approvals(self.admin.approvals.all().cloned().collect()),
+            AdminQuery::Acts(query) => AdminOutcome::Acts(self.admin.acts.find(query)),
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! Attributes administrative commands to their actor, and serves an [`AdminRequest`].
+
+use stakehold_raft::{CellId, Cells};
+
+use super::{
+    cell::CellLeader,
+    direct::{Direct, Repeat},
+    formats, verdicts,
+};
+use crate::{
+    domain::{
+        admin::{Actor, AdminCommand, AdminOutcome, AdminRequest, Attributed},
+        command::{Command, Verdict},
+        format::ADMIN,
+        types::{AccountId, Refusal},
+    },
+    shell::{
+        failure::Failure,
+        router::rpc::{PeerRequest, PeerResponse},
+    },
+};
+
+/// The key of the wallet actor that proposes commands without an account. No account has this number.
+pub const COMMON_ACTOR: AccountId = AccountId(0);
+
+/// A cell of an older format has neither a policy nor a record of acts, so it takes no command from staff.
+pub async fn attribute(leader: &CellLeader, actor: Actor, reason: &str, command: Command) -> Result<Command, Failure> {
+    if matches!(actor, Actor::Staff(_)) {
+        formats::require(&leader.replica, ADMIN, "A change by staff").await?;
+    }
+    if formats::current(&leader.replica, ADMIN).await? < ADMIN {
+        return Ok(command);
+    }
+    Ok(Command::By(Box::new(Attributed { actor, reason: reason.into(), command })))
+}
+
+impl Direct for AdminRequest {
+    type Outcome = AdminOutcome;
+
+    fn target(&self, cells: Cells) -> Result<CellId, Failure> {
+        Ok(self.cell(cells).ok_or(Refusal::UnknownApproval)?)
+    }
+
+    fn repeat(&self) -> Repeat {
+        match self {
+            Self::Read(..) => Repeat::Read,
+            Self::Decide(_) => Repeat::Idempotent,
+            Self::Change { command, .. } if matches!(**command, AdminCommand::Note(_)) => Repeat::Idempotent,
+            Self::Change { .. } => Repeat::Never,
+        }
+    }
+
+    fn to_peer(&self) -> PeerRequest {
+        PeerRequest::Admin(self.clone())
+    }
+
+    fn outcome(response: PeerResponse) -> Option<AdminOutcome> {
+        if let PeerResponse::Admin(outcome) = response { Some(outcome) } else { None }
+    }
+
+    async fn execute(&self, leader: &CellLeader) -> Result<AdminOutcome, Failure> {
+        formats::require(&leader.replica, ADMIN, "This call").await?;
+        let command = match self {
+            Self::Read(_, query) => {
+                leader.replica.read_barrier().await?;
+                return Ok(leader.replica.read(|cell| cell.query_admin(query)));
+            }
+            Self::Change { actor, reason, command } => {
+                attribute(leader, *actor, reason, Command::Admin(command.clone())).await?
+            }
+            Self::Decide(decision) => Command::Decide(decision.clone()),
+        };
+        match leader.wallet_command(COMMON_ACTOR, command).await? {
+            Verdict::Decided(approval) => Ok(AdminOutcome::Decided(approval)),
+            verdict => verdicts::plain(verdict).map(|_| AdminOutcome::Done),
+        }
+    }
+}

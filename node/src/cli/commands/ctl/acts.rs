@@ -1,0 +1,106 @@
+//! `ctl acts`, and the words for actors and deeds.
+
+use std::fmt::Write as _;
+
+use clap::Args;
+use stakehold_actors::domain::types::{AccountId, MarketId, Minor};
+
+use super::{Output, Session, parse, show, staff};
+use crate::{
+    client::ClientError,
+    protocol::json::{
+        acts::{self, ActActor, ActStatus, Acts, Deed},
+        staff::{StaffList, StaffMember},
+    },
+};
+
+pub(super) const INCOMPLETE: &str = "\n\nA cell did not answer, so this list may lack some.";
+
+#[derive(Debug, Args)]
+#[command(after_help = "Each cell keeps its last 1,000 acts for this list. The journal has all of them:\n  \
+                        stakehold ctl events --types act --cursor start")]
+pub struct ActsArgs {
+    /// Only acts by, decided by or about this user name or number.
+    #[arg(long)]
+    staff: Option<String>,
+    /// Only acts about this account.
+    #[arg(long, value_parser = parse::account)]
+    account: Option<AccountId>,
+    /// Only acts about this market.
+    #[arg(long, value_parser = parse::market)]
+    market: Option<MarketId>,
+    /// Maximum number of acts, up to 1000.
+    #[arg(long, default_value_t = 20)]
+    limit: u32,
+    /// Continue after an earlier page.
+    #[arg(long, value_parser = cursor)]
+    cursor: Option<String>,
+}
+
+fn cursor(text: &str) -> Result<String, &'static str> {
+    acts::parse_cursor(text).map(acts::cursor).ok_or("give the cursor that the previous page printed")
+}
+
+pub async fn run(session: &Session<'_>, args: ActsArgs) -> Result<Output, ClientError> {
+    let mut path = format!("/v1/acts?limit={}", args.limit);
+    let staff = match &args.staff {
+        Some(given) => Some(staff::number(session, given).await?.to_string()),
+        None => None,
+    };
+    let (account, market) = (args.account.map(|id| id.to_string()), args.market.map(|id| id.to_string()));
+    for (name, value) in
+        show::known([("staff", staff), ("account", account), ("market", market), ("cursor", args.cursor)])
+    {
+        let _ = write!(path, "&{name}={value}");
+    }
+    let (found, names): (Acts, _) = (session.client.get(&path).await?, Names::read(session).await);
+    let mut table = show::table(&["Time", "By", "What", "Status", "Decided by", "Reason"], &[]);
+    for act in &found.acts {
+        table.add_row([
+            show::time(act.at),
+            names.of(act.actor),
+            deed(&act.deed),
+            status(act.status, act.refusal.as_deref()),
+            act.decider.map(|decider| names.of(decider)).unwrap_or_default(),
+            show::name(&act.reason),
+        ]);
+    }
+    let warning = if found.complete { "" } else { INCOMPLETE };
+    Ok(Output::with_body(show::page(&table, "acts", "--cursor", found.next.as_ref()) + warning, &found))
+}
+
+/// The staff's user names. Without them, numbers are shown.
+pub(super) struct Names(Vec<StaffMember>);
+
+impl Names {
+    pub async fn read(session: &Session<'_>) -> Self {
+        Self(session.client.get::<StaffList>("/v1/staff").await.map(|list| list.staff).unwrap_or_default())
+    }
+
+    pub fn of(&self, actor: ActActor) -> String {
+        match actor {
+            ActActor::Operator => "operator's token".into(),
+            ActActor::Account { account } => format!("account {account}"),
+            ActActor::Staff { staff } => {
+                let member = self.0.iter().find(|member| member.staff == staff);
+                member.map_or_else(|| format!("staff {staff}"), |member| show::name(&member.user))
+            }
+        }
+    }
+}
+
+pub(super) fn deed(deed: &Deed) -> String {
+    let parts = [
+        Some(deed.action.replace('_', " ")),
+        deed.amount.map(|amount| Minor(amount).to_string()),
+        deed.account.map(|account| format!("account {account}")),
+        deed.market.map(|market| format!("market {market}")),
+        deed.staff.map(|staff| format!("staff {staff}")),
+        Some(deed.detail.clone()).filter(|detail| !detail.is_empty()),
+    ];
+    show::name(&parts.into_iter().flatten().collect::<Vec<_>>().join(", "))
+}
+
+pub(super) fn status(status: ActStatus, refusal: Option<&str>) -> String {
+    refusal.map_or_else(|| show::word(status), |code| format!("refused: {}", show::name(code)))
+}

@@ -1,0 +1,111 @@
+//! `ctl policy` and `ctl approvals`.
+
+use clap::{Subcommand, builder::BoolishValueParser};
+use hyper::Method;
+use stakehold_actors::domain::types::Minor;
+
+use super::{
+    Output, Session,
+    acts::{self, INCOMPLETE, Names},
+    parse, show,
+};
+use crate::{
+    client::ClientError,
+    protocol::json::{
+        Empty,
+        acts::{ActStatus, Approval, Approvals},
+        staff::Policy,
+    },
+};
+
+#[derive(Debug, Subcommand)]
+pub enum PolicyCommand {
+    /// Show the policy.
+    Show,
+    /// Change the policy. An omitted value stays. While four eyes is on, this needs approval itself.
+    #[command(after_help = "Example:\n  stakehold ctl policy set --four-eyes on --payment-threshold 10000.00")]
+    Set {
+        /// Whether large and corrective acts wait for a second person.
+        #[arg(long, value_name = "on|off", value_parser = BoolishValueParser::new(), hide_possible_values = true)]
+        four_eyes: Option<bool>,
+        /// What an account may deposit in 24 hours without approval, and what it may withdraw.
+        #[arg(long, value_name = "AMOUNT", value_parser = parse::amount)]
+        payment_threshold: Option<Minor>,
+        /// The matched amount above which settling or voiding a market needs approval.
+        #[arg(long, value_name = "AMOUNT", value_parser = parse::amount)]
+        market_threshold: Option<Minor>,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub enum ApprovalsCommand {
+    /// List the proposals that wait, newest first.
+    List {
+        /// Also list the latest decided ones.
+        #[arg(long)]
+        decided: bool,
+    },
+    /// Approve another person's proposal, which runs it.
+    Approve {
+        /// The proposal's number.
+        #[arg(value_parser = parse::id)]
+        approval: u64,
+    },
+    /// Reject a proposal, or withdraw your own.
+    Reject {
+        /// The proposal's number.
+        #[arg(value_parser = parse::id)]
+        approval: u64,
+    },
+}
+
+pub async fn run_policy(session: &Session<'_>, command: PolicyCommand) -> Result<Output, ClientError> {
+    let mut policy: Policy = session.client.get("/v1/policy").await?;
+    if let PolicyCommand::Set { four_eyes, payment_threshold, market_threshold } = command {
+        policy = Policy {
+            four_eyes: four_eyes.unwrap_or(policy.four_eyes),
+            payment_threshold: payment_threshold.unwrap_or(policy.payment_threshold),
+            market_threshold: market_threshold.unwrap_or(policy.market_threshold),
+        };
+        let Empty {} = session.writer().json(Method::PUT, "/v1/policy", Some(&policy)).await?;
+    }
+    let facts = [
+        ("Four eyes", if policy.four_eyes { "on" } else { "off" }.to_owned()),
+        ("Payment threshold", policy.payment_threshold.to_string()),
+        ("Market threshold", policy.market_threshold.to_string()),
+    ];
+    Ok(Output::with_body(show::facts(&facts), &policy))
+}
+
+pub async fn run(session: &Session<'_>, command: ApprovalsCommand) -> Result<Output, ClientError> {
+    let path = match command {
+        ApprovalsCommand::List { decided } => return list(session, decided).await,
+        ApprovalsCommand::Approve { approval } => format!("/v1/approvals/{approval}/approve"),
+        ApprovalsCommand::Reject { approval } => format!("/v1/approvals/{approval}/reject"),
+    };
+    let decided: Approval = session.writer().json(Method::POST, &path, Some(Empty {})).await?;
+    let text = format!("{}: {}", describe(&decided), acts::status(decided.status, decided.refusal.as_deref()));
+    Ok(Output { failed: decided.status == ActStatus::Refused, ..Output::with_body(text, &decided) })
+}
+
+fn describe(approval: &Approval) -> String {
+    let user = approval.user.as_ref().map(|user| format!(", as {}", show::name(user)));
+    acts::deed(&approval.deed) + &user.unwrap_or_default()
+}
+
+async fn list(session: &Session<'_>, decided: bool) -> Result<Output, ClientError> {
+    let found: Approvals = session.client.get(&format!("/v1/approvals?limit=1000&decided={decided}")).await?;
+    let names = Names::read(session).await;
+    let mut table = show::table(&["Approval", "By", "What", "Reason", "Needs", "Status"], &["Approval"]);
+    for approval in &found.approvals {
+        let status = match (approval.status, approval.runs_unopposed) {
+            (ActStatus::Proposed, true) => format!("takes effect {}", show::time(approval.due)),
+            (ActStatus::Proposed, false) => format!("expires {}", show::time(approval.due)),
+            (status, _) => acts::status(status, approval.refusal.as_deref()),
+        };
+        let (by, reason, role) = (names.of(approval.proposer), show::name(&approval.reason), approval.role.name());
+        table.add_row([approval.approval.to_string(), by, describe(approval), reason, role.into(), status]);
+    }
+    let warning = if found.complete { "" } else { INCOMPLETE };
+    Ok(Output::with_body(show::rows(&table, "proposals") + warning, &found))
+}
