@@ -321,9 +321,11 @@ impl Cell {
             }
             Command::PutEvent { event, reference } => self.put_event(ctx.stamp, event, &reference),
             Command::UpdateMarket { market, update, reference } => self.update_market(ctx, market, *update, &reference),
-            Command::Open { market } => self.open(ctx, market),
+            Command::Open { market } => self.require_no_proposal(market).and_then(|()| self.open(ctx, market)),
             Command::Suspend { market } => self.suspend(ctx, market),
-            Command::TurnInPlay { market, bet_delay_s } => self.turn_in_play(ctx, market, bet_delay_s),
+            Command::TurnInPlay { market, bet_delay_s } => {
+                self.require_no_proposal(market).and_then(|()| self.turn_in_play(ctx, market, bet_delay_s))
+            }
             Command::Execute { instruction, admission } => self.execute(ctx, &instruction, admission),
             Command::Cancel { account, market, which, reduction, in_funding } => {
                 self.cancel(ctx, account, market, which, reduction, in_funding)
@@ -337,7 +339,7 @@ impl Cell {
             }
             Command::Settle { market, result, reference } => self.settle(ctx, market, result, &reference),
             Command::Resettle { market, result, reference } => self.resettle(ctx, market, result, &reference),
-            Command::Finalise { market } => self.finalise(ctx, market),
+            Command::Finalise { market } => self.require_no_proposal(market).and_then(|()| self.finalise(ctx, market)),
             Command::Amend(call) => self.amend(ctx, &call),
             Command::RenewHeartbeat { account, timeout_ms, nonce } => {
                 self.renew_heartbeat(ctx, account, timeout_ms, nonce)

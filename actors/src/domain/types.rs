@@ -324,6 +324,7 @@ pub enum Refusal {
     StaffExists,
     TooManyStaff,
     TooFewAdmins,
+    ApprovalPending,
 }
 
 impl Refusal {
@@ -405,6 +406,7 @@ impl Refusal {
             Refusal::ApprovalDecided => "This proposal has already been decided or has expired.",
             Refusal::OwnProposal => "Another person must approve your proposal.",
             Refusal::TooManyApprovals => "Too many proposals wait for approval; try again when some are decided.",
+            Refusal::ApprovalPending => "A result or non-runner of this market waits for approval; decide that first.",
             Refusal::UnknownStaff => "There is no such member of staff; list the staff to see who there is.",
             Refusal::StaffExists => "This user name belongs to a member of staff; reset that login instead.",
             Refusal::TooManyStaff => "The exchange has 1,000 members of staff, which is the limit.",

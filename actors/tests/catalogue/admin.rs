@@ -119,10 +119,11 @@ fn only_the_operators_unopposed_change_of_staff_takes_effect_by_itself() {
 }
 
 #[test]
-fn a_dismissed_admin_can_neither_propose_nor_approve_within_a_lease() {
+fn an_admin_cannot_veto_their_dismissal_or_act_within_a_lease_of_it() {
     let mut office = Office::new(true);
     let policy_off = office.propose(Actor::Operator, AdminCommand::SetPolicy(Policy::default()));
     let dismissal = office.propose(Actor::Operator, AdminCommand::DisableStaff { staff: StaffId(2) });
+    assert_eq!(office.decide(2, dismissal, false), Verdict::Forbidden);
     office.decide(1, dismissal, true);
     assert_eq!(office.decide(2, policy_off, true), Verdict::Forbidden);
     let revenge = AdminCommand::DisableStaff { staff: StaffId(1) };
@@ -152,4 +153,13 @@ fn a_restore_keeps_later_dismissals_and_blocks_and_expires_the_proposals() {
     assert_eq!(office.withdraw(), Err(Refusal::AccountBlocked));
     assert_eq!(office.decide(1, demotion, true), Verdict::Refused(Refusal::ApprovalDecided));
     assert!(office.propose(Actor::Operator, AdminCommand::ReleaseHold { account: ACCOUNT }) > forgotten);
+}
+
+#[test]
+fn a_flood_of_proposals_leaves_room_to_dismiss_its_author() {
+    let (mut office, author) = (Office::new(true), Actor::Staff(StaffId(2)));
+    let reset = |n| AdminCommand::Reset { holder: Holder::Staff(StaffId(1)), user: user(), code: Digest([n; 32]) };
+    let verdicts: Vec<_> = (0..=100).map(|n| office.admin(author, reset(n))).collect();
+    assert_eq!(verdicts.iter().position(|verdict| *verdict == Verdict::Refused(Refusal::TooManyApprovals)), Some(100));
+    office.propose(Actor::Operator, AdminCommand::DisableStaff { staff: StaffId(2) });
 }

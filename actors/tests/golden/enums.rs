@@ -51,7 +51,7 @@ fn enum_encoding_is_stable() {
             InvalidFactor MarketFinal RemovalNotAllowed UnknownEvent InPlayNotAllowed PersistenceNotAllowed
             StartingPriceNotAvailable StartingPriceBinding Reconciling NotReconciled
             AccountBlocked AccountClosed WithdrawalsHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
-            TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins
+            TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending
         });
         unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed Reconciled });
         unit_variants!(lines, FillKind { Direct Cross StartingPrice });

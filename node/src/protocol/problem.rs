@@ -93,6 +93,7 @@ impl Problem {
             | Refusal::StaffExists
             | Refusal::TooManyStaff
             | Refusal::TooFewAdmins
+            | Refusal::ApprovalPending
             | Refusal::MarketFinal => StatusCode::CONFLICT,
             Refusal::Busy => StatusCode::SERVICE_UNAVAILABLE,
             Refusal::InvalidRunner

@@ -96,6 +96,10 @@ async fn results_resets_and_changes_of_staff_wait() {
     let settlement = propose(&exchange.operator, "POST", &format!("{large}/settle"), json!({"winners": [1]})).await;
     let voiding = propose(&first, "POST", &format!("{large}/void"), json!({})).await;
     assert_eq!(backer.get(&large).await["status"], "SUSPENDED");
+    propose(&first, "POST", &format!("{large}/remove-runner"), json!({"runner": 1, "factor": 50_000})).await;
+    for path in [format!("{large}/open"), format!("{small}/finalise")] {
+        assert_eq!(first.code("POST", &path, json!({})).await, "APPROVAL_PENDING");
+    }
     assert_eq!(approve(&second, &settlement).await, "OK");
     assert_eq!(backer.get("/v1/accounts/1/funds").await["available"], 109_500);
     assert_eq!(second.post(&format!("{voiding}/approve"), json!({})).await["refusal"], "WRONG_STATE");

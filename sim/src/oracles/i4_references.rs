@@ -349,5 +349,5 @@ fn name(refusal: Refusal) -> &'static str {
         InvalidFactor MarketFinal RemovalNotAllowed UnknownEvent InPlayNotAllowed PersistenceNotAllowed
         StartingPriceNotAvailable StartingPriceBinding Reconciling NotReconciled
         AccountBlocked AccountClosed WithdrawalsHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
-        TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins)
+        TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending)
 }

@@ -18,9 +18,10 @@ pub const APPROVAL_MS: u64 = 24 * 3_600_000;
 /// After this time, the operator's change of staff takes effect unless it was rejected.
 pub const UNOPPOSED_MS: u64 = 72 * 3_600_000;
 
-/// Per cell. Customers' proposals count apart from all others, so they cannot crowd those out.
+/// Per cell and class. Customers' proposals and those for admins count apart from the rest, so none crowds another out.
 const PENDING_MAX: usize = 1_000;
 const PENDING_PER_ACCOUNT_MAX: usize = 4;
+const PENDING_PER_STAFF_MAX: usize = 100;
 const DECIDED_KEPT: usize = 256;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,7 +29,7 @@ pub struct Policy {
     pub four_eyes: bool,
     /// An account's deposits in 24 hours may add up to this without approval, and so may its withdrawals.
     pub payment_threshold: Minor,
-    /// A market with more matched than this needs approval to be settled or voided.
+    /// A market with more matched than this needs approval for a result or a non-runner.
     pub market_threshold: Minor,
 }
 
@@ -126,11 +127,16 @@ impl Approvals {
         self.pending().chain(&self.decided)
     }
 
-    pub fn has_room_for(&self, proposer: Actor) -> bool {
-        let is_customer = |actor| matches!(actor, Actor::Account(_));
-        let alike = self.pending().filter(|approval| is_customer(approval.proposer) == is_customer(proposer));
-        let own = self.pending().filter(|approval| approval.proposer == proposer);
-        alike.count() < PENDING_MAX && (!is_customer(proposer) || own.count() < PENDING_PER_ACCOUNT_MAX)
+    pub fn has_room_for(&self, proposer: Actor, role: Role) -> bool {
+        let class = |actor, role| (matches!(actor, Actor::Account(_)), role == Role::Admin);
+        let alike = || self.pending().filter(|other| class(other.proposer, other.role) == class(proposer, role));
+        let own_max = match proposer {
+            Actor::Account(_) => PENDING_PER_ACCOUNT_MAX,
+            Actor::Staff(_) => PENDING_PER_STAFF_MAX,
+            Actor::Operator if role == Role::Admin => PENDING_PER_STAFF_MAX,
+            Actor::Operator => PENDING_MAX,
+        };
+        alike().count() < PENDING_MAX && alike().filter(|other| other.proposer == proposer).count() < own_max
     }
 
     pub fn next_id(&mut self, cell: CellId) -> ApprovalId {

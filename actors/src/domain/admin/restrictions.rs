@@ -30,7 +30,9 @@ impl Standing {
         }
     }
 
-    pub(in crate::domain) fn require_active(self) -> Result<(), Refusal> {
+    /// # Errors
+    /// The refusal that names the standing.
+    pub fn require_active(self) -> Result<(), Refusal> {
         match self {
             Self::Active => Ok(()),
             Self::Blocked => Err(Refusal::AccountBlocked),

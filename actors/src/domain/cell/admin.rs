@@ -77,7 +77,7 @@ impl Cell {
         }
     }
 
-    fn set_policy(&mut self, ctx: &mut ApplyContext<'_>, policy: Policy) -> Result<(), Refusal> {
+    pub(super) fn set_policy(&mut self, ctx: &mut ApplyContext<'_>, policy: Policy) -> Result<(), Refusal> {
         policy.validate().map_err(|_| Refusal::InvalidAmount)?;
         let admins = self.admin.staff.keys().filter(|staff| self.roles_of(**staff).has(Role::Admin));
         if policy.four_eyes && !self.admin.policy.four_eyes && admins.count() < ADMINS_MIN {

@@ -20,7 +20,7 @@ use crate::domain::{
     content::{ANY_CONTENT, content},
     deadlines::Deadline,
     references::{Known, Stored},
-    types::{AccountId, MarketStatus, Minor, Refusal},
+    types::{AccountId, MarketId, Minor, Refusal},
 };
 
 impl Cell {
@@ -31,7 +31,8 @@ impl Cell {
             return self.is_large_payment(now, account, direction, amount).then_some(Role::Payments);
         }
         match command {
-            Command::Settle { market, .. } => {
+            // Removing a runner voids its bets, and cannot be undone.
+            Command::Settle { market, .. } | Command::RemoveRunner { market, .. } => {
                 (self.market(*market)?.summary().matched > policy.market_threshold).then_some(Role::Trader)
             }
             Command::Resettle { market, .. } => self.market(*market).map(|_| Role::Trader),
@@ -62,14 +63,13 @@ impl Cell {
         deed: Deed,
         role: Role,
     ) -> Result<Verdict, Refusal> {
-        if !self.admin.approvals.has_room_for(actor) {
+        if !self.admin.approvals.has_room_for(actor, role) {
             return Err(Refusal::TooManyApprovals);
         }
         // Nobody may bet on a known result while it waits.
-        if let Command::Settle { market, .. } = command
-            && self.market(market).is_some_and(|market| market.status() == MarketStatus::Open)
-        {
-            self.suspend(ctx, market)?;
+        if let Some(market) = deed.market {
+            // A market that is inactive or closed refuses, and takes no bets anyway.
+            let _ = self.suspend(ctx, market);
         }
         let id = Arc::make_mut(&mut self.admin.approvals).next_id(self.head.id);
         let runs_unopposed = actor == Actor::Operator && deed.staff.is_some();
@@ -92,6 +92,12 @@ impl Cell {
         Ok(Verdict::ApprovalRequired(id))
     }
 
+    /// Keeps a market from reopening or becoming final while its result, correction or non-runner waits.
+    pub(super) fn require_no_proposal(&self, market: MarketId) -> Result<(), Refusal> {
+        let waits = self.admin.approvals.pending().any(|approval| approval.deed.market == Some(market));
+        if waits { Err(Refusal::ApprovalPending) } else { Ok(()) }
+    }
+
     pub(super) fn decide_approval(&mut self, ctx: &mut ApplyContext<'_>, given: Decision) -> Result<Verdict, Refusal> {
         let Decision { approval: id, actor, roles, approves, reason } = given;
         let approval = self.admin.approvals.get(id).ok_or(Refusal::UnknownApproval)?;
@@ -102,7 +108,8 @@ impl Cell {
             Actor::Operator | Actor::Account(_) => false,
         };
         let withdraws_own = !approves && actor == approval.proposer;
-        if !has_role && !withdraws_own {
+        let vetoes_own_case = !approves && approval.deed.staff.map(Actor::Staff) == Some(actor);
+        if (!has_role || vetoes_own_case) && !withdraws_own {
             return Ok(Verdict::Forbidden);
         }
         if approves && actor == approval.proposer {
@@ -172,6 +179,7 @@ impl Cell {
             Command::Withdraw { amount, .. } => withdrawal_content(*amount),
             Command::Settle { market, result, .. } => content(&Call::Settle(*market, result)),
             Command::Resettle { market, result, .. } => content(&Call::Resettle(*market, result)),
+            Command::RemoveRunner { market, runner, factor, .. } => content(&Call::Remove(*market, *runner, *factor)),
             _ => return,
         };
         if let Some(key) = approval.deed.key().filter(|key| self.lookup_call(*key, ANY_CONTENT) == Known::New) {

@@ -18,15 +18,17 @@ impl Cell {
         }
         let LoginCommand { holder, ref asker, ref action } = command;
         // A name's cell is not its holder's.
-        if !matches!(action, LoginAction::ClaimName(_)) {
-            self.require_holder(holder)?;
+        if matches!(action, LoginAction::ClaimName(_)) {
+            return Ok(Verdict::Login(self.logins.apply(now, command)));
         }
+        self.require_holder(holder)?;
+        let standing =
+            if let Holder::Account(account) = holder { self.admin.standing(account) } else { Standing::Active };
         let act = match asker {
             Asker::Admin { actor, reason } => Deed::of_login(holder, action)
                 .map(|deed| self.new_act(now, *actor, reason.clone(), deed, ActOutcome::Done)),
-            Asker::Node if self.is_barred(holder) => return Ok(Verdict::Login(LoginOutcome::Denied)),
-            Asker::Token | Asker::Session(_) if self.is_barred(holder) => return Ok(Verdict::Forbidden),
-            Asker::Node | Asker::Token | Asker::Session(_) => None,
+            Asker::Node if standing != Standing::Active => return Ok(Verdict::Login(LoginOutcome::Denied)),
+            Asker::Node | Asker::Token | Asker::Session(_) => standing.require_active().map(|()| None)?,
         };
         if !self.logins.accepts(now, holder, asker) {
             return Ok(Verdict::Forbidden);
@@ -43,10 +45,6 @@ impl Cell {
             act.into_iter().for_each(|act| self.record_act(act));
         }
         Ok(Verdict::Login(outcome))
-    }
-
-    fn is_barred(&self, holder: Holder) -> bool {
-        matches!(holder, Holder::Account(account) if self.admin.standing(account) != Standing::Active)
     }
 
     pub(super) fn hold_withdrawals(&mut self, now: Stamp, holder: Holder) {

@@ -13,7 +13,7 @@ use super::{
     apply_context::ApplyContext,
 };
 use crate::domain::{
-    admin::StaffId,
+    admin::{HOME, StaffId},
     content::ANY_CONTENT,
     format,
     login::Holder,
@@ -72,15 +72,19 @@ impl Cell {
         recovered
     }
 
-    /// Expires the proposals, and applies what `latest` has taken away: roles, and accounts' good standing.
+    /// Expires the proposals, and applies what `latest` has restricted: roles, the policy and accounts.
     fn recover_admin(&mut self, ctx: &mut ApplyContext<'_>, latest: Option<&Cell>) {
         self.expire_approvals(ctx.stamp);
         let later = latest.unwrap_or(self).admin.clone();
-        if self.admin.policy.four_eyes || later.policy.four_eyes {
+        if later.policy.four_eyes || later.approvals.count() > 0 {
             Arc::make_mut(&mut self.admin.approvals).skip_ids(&later.approvals, APPROVALS_JUMP);
         }
         for (id, staff) in Arc::make_mut(&mut self.admin.staff) {
             staff.roles = later.staff.get(id).map_or(staff.roles, |later| staff.roles.common(later.roles));
+        }
+        if self.head.id == HOME && later.policy.four_eyes && !self.admin.policy.four_eyes {
+            // Refused if the restored state has too few admins to approve anything.
+            let _ = self.set_policy(ctx, later.policy);
         }
         for (&account, restrictions) in later.accounts.iter() {
             if self.wallets.get(account).is_none() {

@@ -116,7 +116,10 @@ async fn list_acts(context: &RequestContext<'_>, input: &Input<'_>) -> Result<Re
 pub(super) fn deed_to_note(route: &Route, input: &Input<'_>) -> Option<Deed> {
     let is_change = match route.act {
         Act::Special(Special::Members(MemberRoute::List)) => false,
-        Act::Special(Special::Members(_)) => !input.json::<ChangeMemberState>().is_ok_and(|change| change.dry_run),
+        Act::Special(Special::Members(MemberRoute::Drain | MemberRoute::Undrain | MemberRoute::Decommission)) => {
+            !input.json::<ChangeMemberState>().is_ok_and(|change| change.dry_run)
+        }
+        Act::Special(Special::Members(_)) => true,
         Act::Special(special) => matches!(
             special,
             Special::AddCalendarEntry

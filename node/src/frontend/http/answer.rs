@@ -162,7 +162,7 @@ impl Api {
                 // The full cost depends on the body, which only an admitted client may make the node read.
                 context.prepay(1)?;
                 context.admit()?;
-                (context.principal(), self.uploads.read(context.principal(), body).await?)
+                (context.principal(), self.uploads.read(context.payer(), body).await?)
             }
             None if route.body.is_some() => {
                 (ANONYMOUS, self.uploads.read_at_most(ANONYMOUS, body, PUBLIC_BODY_BYTES_MAX).await?)

@@ -58,6 +58,7 @@ impl Api {
             return Err(error.clone());
         }
         let is_complete = answers.iter().all(Result::is_ok);
+        self.admin_format_seen.fetch_or(is_complete, Relaxed);
         Ok((answers.into_iter().flatten().flat_map(items).collect(), is_complete))
     }
 
@@ -169,6 +170,9 @@ impl RequestContext<'_> {
     pub async fn administer(&mut self, command: AdminCommand) -> Result<(), CallError> {
         self.require_role(Roles::of(command.role().as_slice()))?;
         self.confirm_token().await?;
+        if matches!(command, AdminCommand::SetPolicy(_) | AdminCommand::SetRoles { .. }) {
+            self.caller().require_fresh(self.api)?;
+        }
         if let AdminCommand::SetPolicy(policy) = &command {
             policy.validate().map_err(ApiError::from)?;
         }
@@ -214,7 +218,11 @@ impl RequestContext<'_> {
         let role = if matches!(holder, Holder::Staff(_)) { Role::Admin } else { Role::Support };
         self.require_role(Roles::of(&[role]))?;
         let given = user.map(UserName::new).transpose().map_err(ApiError::from)?;
-        let user = given.or(self.api.read_login(holder).await?.user);
+        let present = self.api.read_login(holder).await?.user;
+        if given.is_some() && present.is_some() && given != present && self.require_operator().is_err() {
+            return Err(ApiError::Invalid("`user` must be the present user name.".into()).into());
+        }
+        let user = given.or(present);
         let user = user.ok_or_else(|| ApiError::Invalid("The account has no user name; give `user`.".into()))?;
         self.issue_code(holder, user, |user, code| AdminCommand::Reset { holder, user, code }).await
     }
@@ -225,6 +233,7 @@ impl RequestContext<'_> {
         user: UserName,
         command: impl FnOnce(UserName, Digest) -> AdminCommand,
     ) -> Result<IssuedCode, CallError> {
+        self.caller().require_fresh(self.api)?;
         let asker = Asker::Admin { actor: self.principal().actor(), reason: String::new() };
         self.api.claim_name(holder, asker, &user).await?;
         let (code, hash) = tokens::generate(tokens::RESET_CODE, holder, &*self.api.entropy);

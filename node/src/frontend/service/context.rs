@@ -9,7 +9,7 @@ use stakehold_actors::{
         catalogue::MarketRow,
         login::{Holder, Scope},
         paging::ROWS_MAX,
-        types::MarketId,
+        types::{AccountId, MarketId},
     },
     shell::{is_harmless, permitted},
 };
@@ -153,6 +153,15 @@ impl<'a> RequestContext<'a> {
 
     pub fn principal(&self) -> Principal {
         self.caller.principal
+    }
+
+    /// Whose limits the request counts against. Staff without a role may have shown only a password, so they get an
+    /// account's limits instead of the operator's, under a number that no account can have.
+    pub fn payer(&self) -> Principal {
+        match self.principal() {
+            Principal::Staff { staff, roles: Roles::NONE } => Principal::Account(AccountId(1 << 60 | staff.0)),
+            principal => principal,
+        }
     }
 
     /// Sets the reason that this request's acts are recorded with.
@@ -333,7 +342,7 @@ impl<'a> RequestContext<'a> {
     pub fn prepay(&mut self, cost: u32) -> Result<(), CallError> {
         // A batch larger than the burst takes the whole bucket; it could never pass otherwise.
         let due = cost.min(self.api.limits.account_burst.max(1)).saturating_sub(self.prepaid);
-        self.api.pay(self.principal(), due).map_err(rate_limited)?;
+        self.api.pay(self.payer(), due).map_err(rate_limited)?;
         self.prepaid += due;
         Ok(())
     }
@@ -348,7 +357,7 @@ impl<'a> RequestContext<'a> {
     /// Takes an in-flight slot.
     pub fn admit(&mut self) -> Result<(), CallError> {
         if self.slot.is_none() {
-            self.slot = Some(self.api.enter(self.principal())?);
+            self.slot = Some(self.api.enter(self.payer())?);
         }
         Ok(())
     }

@@ -115,8 +115,6 @@ impl Api {
 
     /// A claim is permanent, so the caller must have checked the holder and the asker.
     pub(super) async fn claim_name(&self, holder: Holder, asker: Asker, user: &UserName) -> Result<(), ApiError> {
-        // The name's cell cannot check a credential of the holder's.
-        let asker = if matches!(asker, Asker::Admin { .. }) { asker } else { Asker::Node };
         match self.change_login(holder, asker, LoginAction::ClaimName(user.key())).await? {
             LoginOutcome::Done => Ok(()),
             _ => Err(ApiError::Invalid("`user` is the name of another account; choose a different one.".into())),

@@ -62,7 +62,7 @@ mirror! {
         /// An account's deposits in 24 hours may add up to this without approval, and so may its withdrawals.
         #[schema(value_type = i64, minimum = 0)]
         payment_threshold: Minor,
-        /// A market with more matched than this needs approval to be settled or voided.
+        /// A market with more matched than this needs approval for a result or a non-runner.
         #[schema(value_type = i64, minimum = 0)]
         market_threshold: Minor,
     }

@@ -144,7 +144,7 @@ impl RequestContext<'_> {
             (_, Some(present)) if present != user => return Err(invalid("`user` must be the present user name.")),
             // Checked before the claim, which is permanent.
             _ if present.is_disabled => return Err(invalid(DISABLED)),
-            _ => api.enter_hasher()?,
+            _ => present.standing.require_active().map_err(ApiError::Refused).and_then(|()| api.enter_hasher())?,
         };
         let hash = api.hash_password(place, password).await?;
         api.claim_name(holder, asker.clone(), &user).await?;

@@ -96,6 +96,7 @@ impl From<Refusal> for Failure {
             | R::StaffExists
             | R::TooManyStaff
             | R::TooFewAdmins
+            | R::ApprovalPending
             | R::NotReconciled => Cause::ErrorInMatcher.into(),
         }
     }
