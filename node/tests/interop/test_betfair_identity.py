@@ -7,6 +7,7 @@ import pytest
 from betfairlightweight.exceptions import APIError, LoginError
 
 from betfair import eventually
+from logins import Login, next_code
 
 PASSWORD = " pässword & more "
 
@@ -36,7 +37,7 @@ def user(cluster, betfair):
     return User(cluster, betfair)
 
 
-def test_a_session_works_on_every_node_but_not_under_v1(cluster, user):
+def test_a_session_works_on_every_node_and_under_v1(cluster, user):
     user.ctl("profile", "--first-name", "Test", "--country", "ie")
     session = user.client(username=user.name.upper()).session_token
     for node in range(3):
@@ -44,7 +45,8 @@ def test_a_session_works_on_every_node_but_not_under_v1(cluster, user):
         client.set_session_token(session)
         details = client.account.get_account_details()
         assert (details.first_name, details.country_code) == ("Test", "IE")
-    assert cluster.http.get("/v1/accounts/me", headers=cluster.authorization(session)).status_code == 401
+    own = cluster.http.get("/v1/accounts/me", headers=cluster.authorization(session))
+    assert own.json()["account"] == user.account
 
 
 def test_failures_on_all_nodes_add_up_to_a_lock_that_a_new_password_lifts(user):
@@ -69,6 +71,31 @@ def test_a_certificate_login_needs_a_registered_certificate(user, tmp_path):
             refused.login()
     user.ctl("certificate", "--import", issued["certificate"])
     assert client.login().login_status == "SUCCESS"
+
+
+def test_with_totp_the_password_ends_with_the_code_unless_a_certificate_is_shown(cluster, user, tmp_path):
+    issued = user.ctl("certificate", "--out", tmp_path)
+    totp = Login(cluster, "accounts", user.name, PASSWORD).enrol_totp()
+    code = next_code(totp)
+    for wrong in PASSWORD, PASSWORD + totp.at(0), "not the password" + code:
+        user.expect_denial(password=wrong)
+    assert user.client(password=PASSWORD + code).account.get_account_funds().available_to_bet_balance == 1_000_000
+    user.expect_denial(password=PASSWORD + code, node=1)
+    client = user.client(login=False, cert_files=(issued["certificate"], issued["private_key"]))
+    assert client.login().login_status == "SUCCESS"
+    assert client.account.get_account_funds().available_to_bet_balance == 1_000_000
+
+
+def test_staff_can_neither_log_in_nor_use_their_session(cluster, user):
+    staff = Login.of_new_staff(cluster, ["support", "payments"])
+    user.expect_denial(username=staff.user, password=staff.password)
+    code = next_code(staff.enrol_totp())
+    user.expect_denial(username=staff.user, password=staff.password + code)
+    # The same credentials are right under `/v1`.
+    client = user.client(login=False)
+    client.set_session_token(staff.log_in(code=code).json()["token"])
+    with pytest.raises(APIError, match="INVALID_SESSION_INFORMATION"):
+        client.account.get_account_funds()
 
 
 @pytest.mark.parametrize(
