@@ -28,6 +28,7 @@ if [ ! -e "$home/founding.json" ]; then
         # Never data/: its permit would let a replaced machine found a second cluster.
         (cd "$work/files" && cp node.toml ca.pem node.pem node.key "$home")
         if [ -e "$work/files/ca.key" ]; then cp "$work/files/ca.key" "$home"; fi
+        if [ -e "$work/files/encryption.keys" ]; then cp "$work/files/encryption.keys" "$home"; fi
         cp "$work/files/founding.json" "$home"
     else
         cp "$work/secret" "$home/join.token"

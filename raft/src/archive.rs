@@ -1,13 +1,13 @@
 //! On-disk storage for the closed volumes of each machine's [history](crate::history).
 //!
-//! A volume is stored without a header in `archive/<group>-<number>.volume`. Every read is verified against the hash in
-//! the machine's state. A file that does not match counts as missing and is fetched from another replica.
-//! The [journal's](crate::journal) volumes are named `<group>-<number>.journal`.
+//! Each volume is a [file](files). Every read is verified against the hash in the machine's state. A file that does not
+//! match counts as missing and is fetched from another replica. So does one that no key opens, but that is not damage.
 
+mod files;
 mod volume_set;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     fmt, io,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
@@ -17,93 +17,178 @@ use std::{
 
 use bytes::Bytes;
 
-use self::volume_set::VolumeSet;
+use self::{files::Files, volume_set::VolumeSet};
 use crate::{
     history::{VolumeHash, hash},
     journal::FIRST_VOLUME,
+    seal::{KeyId, Place, SealError, Sealer},
     seam::Disk,
     wal::Group,
 };
-
-const DIR: &str = "archive";
 
 /// The volumes on one node's disk; clones share it.
 #[derive(Clone)]
 pub struct Archive {
     disk: Arc<dyn Disk>,
-    present: Arc<Mutex<BTreeMap<Group, VolumeSet>>>,
-    /// Volumes that count as missing, but whose files may still have to be deleted.
-    damaged: Arc<Mutex<BTreeSet<(Group, u32)>>>,
+    sealer: Sealer,
+    state: Arc<Mutex<State>>,
     damage_found: Arc<AtomicU64>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    files: Files,
+    /// Volumes with a file that is not known to be unusable.
+    present: BTreeMap<Group, VolumeSet>,
+    /// Volumes whose file is intact and does not open, although its key is known.
+    rejected: BTreeMap<(Group, u32), SealError>,
+}
+
+/// Why a file does not yield its volume.
+enum Unusable {
+    Damaged(String),
+    Sealed(SealError),
 }
 
 impl fmt::Debug for Archive {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Archive").field("present", &*self.present()).finish_non_exhaustive()
+        f.debug_struct("Archive").field("present", &self.state().present).finish_non_exhaustive()
     }
 }
 
 impl Archive {
-    /// Lists the volumes on disk.
+    #[cfg(test)]
+    pub async fn open(disk: Arc<dyn Disk>) -> io::Result<Self> {
+        Self::open_sealed(disk, Sealer::default()).await
+    }
+
+    /// Lists the volumes on disk. New ones are encrypted if `sealer` has a key.
     ///
     /// # Errors
     /// Returns any disk error.
-    pub async fn open(disk: Arc<dyn Disk>) -> io::Result<Self> {
-        let mut present: BTreeMap<Group, VolumeSet> = BTreeMap::new();
-        for name in disk.list(DIR).await? {
-            if let Some((group, volume)) = parse(&name) {
-                present.entry(group).or_default().insert(volume);
+    pub async fn open_sealed(disk: Arc<dyn Disk>, sealer: Sealer) -> io::Result<Self> {
+        let mut state = State::default();
+        for (group, volume, key) in disk.list(files::DIR).await?.iter().filter_map(|name| files::parse(name)) {
+            state.files.insert(group, volume, key);
+            if key.is_none_or(|key| sealer.find(key).is_ok()) {
+                state.present.entry(group).or_default().insert(volume);
             }
         }
-        Ok(Self { disk, present: Arc::new(Mutex::new(present)), damaged: Arc::default(), damage_found: Arc::default() })
+        Ok(Self { disk, sealer, state: Arc::new(Mutex::new(state)), damage_found: Arc::default() })
     }
 
-    fn present(&self) -> MutexGuard<'_, BTreeMap<Group, VolumeSet>> {
-        self.present.lock().unwrap_or_else(PoisonError::into_inner)
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn damaged(&self) -> MutexGuard<'_, BTreeSet<(Group, u32)>> {
-        self.damaged.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Writes a volume durably. It always replaces an existing file, since a killed process may have left a directory
-    /// entry that is not durable.
+    /// Writes a volume durably, and then deletes its files under other keys. It always replaces an existing file, since
+    /// a killed process may have left a directory entry that is not durable.
     ///
     /// # Errors
     /// Returns any disk error.
     pub async fn write(&self, group: Group, volume: u32, body: Bytes) -> io::Result<()> {
-        self.disk.replace(&file(group, volume), body).await?;
-        self.present().entry(group).or_default().insert(volume);
-        self.damaged().remove(&(group, volume));
-        Ok(())
+        let key = self.sealer.current();
+        let stored = match key {
+            Some(_) => self.sealer.seal_file(&Place::Volume { cell: group, number: volume }, &body).into(),
+            None => body,
+        };
+        self.disk.replace(&files::name(group, volume, key), stored).await?;
+        {
+            let mut state = self.state();
+            state.files.insert(group, volume, key);
+            state.present.entry(group).or_default().insert(volume);
+            state.rejected.remove(&(group, volume));
+        }
+        self.remove_files(group, volume, |other| other != key).await
     }
 
-    /// Reads a volume and verifies its hash. Returns `None` if it is absent, corrupt or unreadable, after which it
-    /// counts as missing.
+    /// Reads a volume and verifies its hash. Returns `None` if it is absent, corrupt or unreadable, or does not open,
+    /// after which it counts as missing.
     ///
     /// # Errors
     /// Returns disk errors that do not indicate damage to the file.
     pub async fn read(&self, group: Group, volume: u32, expected: &VolumeHash) -> io::Result<Option<Bytes>> {
-        if !self.has(group, volume) {
-            return Ok(None);
+        let mut failures = BTreeMap::new();
+        // A write may move the volume to another file during a read, so the files are looked up again each time.
+        while self.has(group, volume) {
+            let keys = self.state().files.keys_of(group, volume);
+            let Some(&key) = keys.iter().find(|key| self.has_key(**key) && !failures.contains_key(*key)) else {
+                self.give_up(group, volume, failures);
+                break;
+            };
+            match self.read_file(group, volume, key, expected).await? {
+                Ok(body) => return Ok(Some(body)),
+                Err(failure) => drop(failures.insert(key, failure)),
+            }
         }
-        let file = file(group, volume);
+        Ok(None)
+    }
+
+    async fn read_file(
+        &self,
+        group: Group,
+        volume: u32,
+        key: Option<KeyId>,
+        expected: &VolumeHash,
+    ) -> io::Result<Result<Bytes, Unusable>> {
+        let file = files::name(group, volume, key);
         self.disk.uncache(&file);
-        let what = match self.disk.read(&file, 0, u64::MAX).await {
-            Ok(body) if hash(&body) == *expected => return Ok(Some(body.into())),
-            Ok(_) => "its hash does not match".to_owned(),
+        let opened = match self.disk.read(&file, 0, u64::MAX).await {
+            Ok(stored) if key.is_some() => {
+                self.sealer.open_file(&Place::Volume { cell: group, number: volume }, &stored)
+            }
+            Ok(stored) => Ok(Some(stored)),
             Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::InvalidData) => {
-                error.to_string()
+                return Ok(Err(Unusable::Damaged(error.to_string())));
             }
             Err(error) => return Err(error),
         };
-        // Report the damage once, even with concurrent readers.
-        if self.present().entry(group).or_default().remove(volume) {
-            self.damaged().insert((group, volume));
-            self.damage_found.fetch_add(1, Ordering::Relaxed);
-            tracing::error!("{file} is damaged ({what}): the other replicas are asked for it; look at the disk");
+        Ok(match opened {
+            Ok(Some(body)) if hash(&body) == *expected => Ok(body.into()),
+            Ok(_) => Err(Unusable::Damaged("its hash does not match".into())),
+            Err(error) => Err(Unusable::Sealed(error)),
+        })
+    }
+
+    /// Lets a volume count as missing, and reports why none of its files could be used.
+    fn give_up(&self, group: Group, volume: u32, failures: BTreeMap<Option<KeyId>, Unusable>) {
+        self.state().present.entry(group).or_default().remove(volume);
+        for (key, failure) in failures {
+            let file = files::name(group, volume, key);
+            match failure {
+                Unusable::Damaged(what) => {
+                    self.damage_found.fetch_add(1, Ordering::Relaxed);
+                    tracing::error!(
+                        "{file} is damaged ({what}): the other replicas are asked for it; look at the disk"
+                    );
+                }
+                Unusable::Sealed(error) => {
+                    self.state().rejected.insert((group, volume), error);
+                    tracing::error!("{file} {error}: the other replicas are asked for it");
+                }
+            }
         }
-        Ok(None)
+    }
+
+    fn has_key(&self, key: Option<KeyId>) -> bool {
+        key.is_none_or(|key| self.sealer.find(key).is_ok())
+    }
+
+    /// Why a missing volume's file does not open, unless it is damaged or absent.
+    pub fn seal_error(&self, group: Group, volume: u32) -> Option<SealError> {
+        let state = self.state();
+        let unknown = state.files.keys_of(group, volume).into_iter().find_map(|key| self.sealer.find(key?).err());
+        unknown.or_else(|| state.rejected.get(&(group, volume)).copied())
+    }
+
+    /// The group's first volume at or after `from` that has a file under an older key of the keyring, or in the clear.
+    pub fn first_outdated(&self, group: Group, from: u32) -> Option<u32> {
+        self.state().files.first(group, from, |key| key != self.sealer.current() && self.has_key(key))
+    }
+
+    /// Number of files under each key. `None` stands for those in the clear.
+    pub fn volumes_by_key(&self) -> BTreeMap<Option<KeyId>, u64> {
+        self.state().files.counts()
     }
 
     /// Deletes the group's journal volumes below `before`.
@@ -124,21 +209,30 @@ impl Archive {
 
     /// The groups that have a volume on disk.
     pub fn groups(&self) -> Vec<Group> {
-        let mut groups: BTreeSet<Group> = self.damaged().iter().map(|(group, _)| *group).collect();
-        groups.extend(self.present().iter().filter_map(|(group, volumes)| volumes.first_present(0).map(|_| *group)));
-        groups.into_iter().collect()
+        self.state().files.groups().into_iter().collect()
     }
 
     async fn delete(&self, group: Group, from: u32, before: u32) -> io::Result<()> {
         loop {
-            let oldest = self.present().get(&group).and_then(|volumes| volumes.first_present(from));
-            let damaged = self.damaged().range((group, from)..=(group, u32::MAX)).next().map(|(_, volume)| *volume);
-            let Some(volume) = oldest.into_iter().chain(damaged).find(|volume| *volume < before) else { return Ok(()) };
-            self.damaged().remove(&(group, volume));
+            let oldest = self.state().present.get(&group).and_then(|volumes| volumes.first_present(from));
+            let unusable = self.state().files.first(group, from, |_| true);
+            let Some(volume) = oldest.into_iter().chain(unusable).find(|volume| *volume < before) else {
+                return Ok(());
+            };
+            self.state().rejected.remove(&(group, volume));
             // First, so that a concurrent reader does not report the missing file as damage.
-            self.present().entry(group).or_default().remove(volume);
-            self.disk.remove(&file(group, volume)).await?;
+            self.state().present.entry(group).or_default().remove(volume);
+            self.remove_files(group, volume, |_| true).await?;
         }
+    }
+
+    async fn remove_files(&self, group: Group, volume: u32, which: impl Fn(Option<KeyId>) -> bool) -> io::Result<()> {
+        let keys = self.state().files.keys_of(group, volume);
+        for key in keys.into_iter().filter(|key| which(*key)) {
+            self.state().files.remove(group, volume, key);
+            self.disk.remove(&files::name(group, volume, key)).await?;
+        }
+        Ok(())
     }
 
     /// Number of times a read has found a volume damaged or deleted.
@@ -146,115 +240,17 @@ impl Archive {
         self.damage_found.load(Ordering::Relaxed)
     }
 
-    /// Whether the volume has a file that is not known to be damaged.
+    /// Whether the volume has a file that is not known to be unusable.
     pub fn has(&self, group: Group, volume: u32) -> bool {
-        self.present().get(&group).is_some_and(|volumes| volumes.contains(volume))
+        self.state().present.get(&group).is_some_and(|volumes| volumes.contains(volume))
     }
 
     /// Returns the group's first missing volume at or after `from`. The cost does not grow with the number of
     /// consecutive volumes.
     pub fn first_missing(&self, group: Group, from: u32) -> u32 {
-        self.present().get(&group).map_or(from, |volumes| volumes.first_missing(from))
+        self.state().present.get(&group).map_or(from, |volumes| volumes.first_missing(from))
     }
-}
-
-fn file(group: Group, volume: u32) -> String {
-    match volume.checked_sub(FIRST_VOLUME) {
-        Some(number) => format!("{DIR}/{group}-{number}.journal"),
-        None => format!("{DIR}/{group}-{volume}.volume"),
-    }
-}
-
-fn parse(name: &str) -> Option<(Group, u32)> {
-    let (stem, first) = match name.split_once('.')? {
-        (stem, "volume") => (stem, 0),
-        (stem, "journal") => (stem, FIRST_VOLUME),
-        _ => return None,
-    };
-    let (group, number) = stem.split_once('-')?;
-    Some((group.parse().ok()?, first.checked_add(number.parse().ok()?)?))
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::disk::{Faults, MemDisk, RealDisk};
-
-    fn body(volume: u32) -> Bytes {
-        vec![volume as u8; 100 + volume as usize].into()
-    }
-
-    async fn has(archive: &Archive, volume: u32) -> bool {
-        let read = archive.read(7, volume, &hash(&body(volume))).await.unwrap();
-        assert!(read.is_none() || read == Some(body(volume)));
-        read.is_some()
-    }
-
-    async fn round_trip(disk: Arc<dyn Disk>) {
-        let archive = Archive::open(disk.clone()).await.unwrap();
-        assert_eq!(archive.first_missing(7, 0), 0);
-        for volume in [0, 1, 3] {
-            archive.write(7, volume, body(volume)).await.unwrap();
-        }
-        archive.write(8, 2, body(9)).await.unwrap();
-        let again = Archive::open(disk.clone()).await.unwrap();
-        for archive in [archive, again] {
-            assert_eq!([0, 2, 3, 9].map(|from| archive.first_missing(7, from)), [2, 2, 4, 9]);
-            assert!(has(&archive, 0).await && has(&archive, 3).await && !has(&archive, 2).await);
-        }
-        let names = disk.list("archive").await.unwrap();
-        assert_eq!(names, ["7-0.volume", "7-1.volume", "7-3.volume", "8-2.volume"]);
-    }
-
-    #[tokio::test]
-    async fn volumes_round_trip_and_gaps_are_reported() {
-        round_trip(Arc::new(MemDisk::new(1).boot())).await;
-        let dir = tempfile::tempdir().unwrap();
-        round_trip(Arc::new(RealDisk::open(dir.path().to_owned()).unwrap())).await;
-    }
-
-    #[tokio::test]
-    async fn trimming_deletes_only_older_journal_volumes() {
-        let disk: Arc<dyn Disk> = Arc::new(MemDisk::new(1).boot());
-        let archive = Archive::open(disk.clone()).await.unwrap();
-        for (group, volume) in
-            [(7, 0), (7, FIRST_VOLUME), (7, FIRST_VOLUME + 2), (7, FIRST_VOLUME + 3), (8, FIRST_VOLUME)]
-        {
-            archive.write(group, volume, body(1)).await.unwrap();
-        }
-        Archive::open(disk.clone()).await.unwrap().trim(7, FIRST_VOLUME + 3).await.unwrap();
-        assert_eq!(disk.list("archive").await.unwrap(), ["7-0.volume", "7-3.journal", "8-0.journal"]);
-    }
-
-    #[tokio::test]
-    async fn trimming_deletes_a_damaged_volume() {
-        let disk: Arc<dyn Disk> = Arc::new(MemDisk::new(1).boot());
-        let archive = Archive::open(disk.clone()).await.unwrap();
-        for volume in [FIRST_VOLUME, FIRST_VOLUME + 1] {
-            archive.write(7, volume, body(1)).await.unwrap();
-            assert_eq!(archive.read(7, volume, &hash(&body(2))).await.unwrap(), None);
-        }
-        archive.trim(7, FIRST_VOLUME + 1).await.unwrap();
-        assert_eq!(disk.list("archive").await.unwrap(), ["7-1.journal"]);
-        assert_eq!(archive.groups(), [7]);
-        archive.clear(7).await.unwrap();
-        assert!(disk.list("archive").await.unwrap().is_empty() && archive.groups().is_empty());
-    }
-
-    #[tokio::test]
-    async fn a_corrupt_volume_is_missing_until_rewritten() {
-        let disk = MemDisk::new(1);
-        let archive = Archive::open(Arc::new(disk.boot())).await.unwrap();
-        archive.write(7, 0, body(0)).await.unwrap();
-        disk.flip("archive/7-0.volume", 50, 1);
-        assert_eq!(archive.first_missing(7, 0), 1, "the damage is not detected yet");
-        assert!(!has(&archive, 0).await);
-        assert_eq!(archive.first_missing(7, 0), 0);
-        archive.write(7, 0, body(0)).await.unwrap();
-        assert!(has(&archive, 0).await && archive.first_missing(7, 0) == 1);
-        disk.set_faults(Faults { fail_read: Some(1), ..Faults::default() });
-        assert!(archive.read(7, 0, &hash(&body(0))).await.is_err());
-        assert_eq!(archive.first_missing(7, 0), 1, "a failed read is not damage");
-        assert_eq!(archive.damage_found(), 1);
-    }
-}
+mod tests;

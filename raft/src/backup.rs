@@ -5,7 +5,7 @@
 //!
 //! - [`Shipper`] pulls from the nodes, through a [`Source`], and writes to a [`Store`]. `log` and `base` are its two
 //!   tasks, and `protocol` has its requests, which [`Host::serve_backup`](crate::Host::serve_backup) answers.
-//! - `objects` defines the stored format, and [`Catalog`] reads which times a backup can restore.
+//! - `objects` and `envelope` define the stored format, and [`Catalog`] reads which times a backup can restore.
 //! - `replay` has the rule that makes a cut consistent. [`restore`] and [`verify`] use it, and return a [`Cut`].
 //! - [`prune`] deletes what only older points need.
 //! - [`seed_node`](crate::host::seed_node) writes a cut into a new node's data directory.
@@ -13,6 +13,7 @@
 mod base;
 mod catalog;
 mod cut;
+mod envelope;
 mod log;
 mod objects;
 pub(crate) mod protocol;
@@ -34,7 +35,7 @@ pub use self::{
     store::{MemoryStore, Store},
     verify::{Verified, verify},
 };
-use crate::machine::Stamp;
+use crate::{machine::Stamp, seal::SealError};
 
 /// Why a backup cannot be written or read.
 #[derive(Debug, thiserror::Error)]
@@ -64,6 +65,8 @@ pub enum BackupError {
     /// The cluster did not supply what the shipper asked for.
     #[error("{0}")]
     Source(String),
+    #[error("the object `{object}` {error}")]
+    Sealed { object: String, error: SealError },
 }
 
 impl BackupError {

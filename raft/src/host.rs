@@ -11,6 +11,7 @@
 //! - `membership` brings back replicas that lost their data.
 //! - `compact` bounds the size of the log.
 //! - `scrub` repairs corruption in the log and snapshots; `volumes` does so for the archive.
+//! - `rotation` rewrites files under the current encryption key.
 //! - `shipping` serves a backup, and `seed` writes a restored node's data.
 //! - [`formats`] determines the newest format that all nodes support.
 //! - `crate::outbox` delivers messages between cells.
@@ -32,6 +33,7 @@ mod leaders;
 mod local;
 mod membership;
 mod requests;
+mod rotation;
 mod rounds;
 mod scrub;
 mod seed;

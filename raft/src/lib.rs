@@ -7,6 +7,7 @@
 //!   and an in-memory one with fault injection.
 //! - [`wal`]: the write-ahead log that all cells of a node share, with one fsync per batch.
 //! - [`snapshots`]: the snapshot store.
+//! - [`seal`]: encryption at rest for the log, the snapshots, the archive and backups.
 //! - [`history`]: a machine's immutable records, which `archive` stores on disk.
 //! - [`journal`]: a second history, whose records are numbered and read in order.
 //! - `cell_set`: the replicas of the cells that share a Raft group.
@@ -41,6 +42,7 @@ pub mod placement;
 pub mod plain;
 pub mod points;
 pub mod replica;
+pub mod seal;
 pub mod seam;
 pub mod snapshots;
 pub mod timer;

@@ -199,7 +199,7 @@ pub enum Kept {
 #[cfg(feature = "simulation")]
 pub use simulated::{
     Hooks, Witness, applied, applied_in_group, applying, attach, detach, halts, is_miniature, kept, members, mistake,
-    node_random, now_ms, reached, seldom, split, taken_in, timer, waits,
+    node_random, now_ms, reached, sealed, seldom, split, taken_in, timer, waits,
 };
 
 #[cfg(feature = "simulation")]
@@ -215,7 +215,10 @@ mod simulated {
     use tokio::time::Instant;
 
     use super::Kept;
-    use crate::ids::{CellId, RaftId};
+    use crate::{
+        ids::{CellId, RaftId},
+        seal::KeyId,
+    };
 
     /// An entry as reported to the hooks just before and just after a replica applies it.
     #[derive(Clone, Copy)]
@@ -248,6 +251,8 @@ mod simulated {
         fn halts(&self, _replica: (CellId, RaftId)) -> bool {
             false
         }
+        /// A piece is being sealed with this key and nonce.
+        fn sealed(&self, _key: KeyId, _nonce: [u8; 24]) {}
         fn applying(&self, witness: Witness<'_>);
         fn applied(&self, witness: Witness<'_>);
         /// Replaces [`applied`](Self::applied) in a group of several cells. `entry` names the group, and its `batch`
@@ -361,6 +366,12 @@ mod simulated {
     pub fn kept(replica: (CellId, RaftId), kept: Kept) {
         if let Some(hooks) = hooks() {
             hooks.kept(replica, kept);
+        }
+    }
+
+    pub fn sealed(key: KeyId, nonce: [u8; 24]) {
+        if let Some(hooks) = hooks() {
+            hooks.sealed(key, nonce);
         }
     }
 

@@ -1,20 +1,17 @@
 //! Snapshot files for this node's groups. A read returns a complete, verified snapshot or an error that names the file.
 //! The contents are opaque here: the machine interprets the body, and the Raft adapter the log id and membership.
 //!
-//! ```text
-//! snapshots/<group>-<index>-<term>.snap, all integers little-endian:
-//!  0 magic "STAKESNP"       16 index u64          72 length of the log id u32
-//!  8 version u16            24 term u64           76 length of the membership u32
-//! 10 group u16              32 body length u64    80 log id | membership | zeros
-//! 12 crc32c of 0..12        40 blake3 of the      next multiple of 4096: body
-//!    and 16..80 + ids          body, 32 bytes
-//! ```
+//! `header` has the file format, `pieces` the encryption of the body, and `writer` creates the files.
 //!
 //! A snapshot is written to a `.tmp` file, body first and header last. It is then synced and renamed, and the directory
 //! is synced. The log may purge the entries that it covers only after [`Writer::finish`] has returned.
 //!
 //! A body can be hundreds of megabytes and the runtime has one thread, so it is read, hashed and flushed in chunks,
 //! yielding in between.
+
+mod header;
+mod pieces;
+mod writer;
 
 use std::{
     collections::BTreeMap,
@@ -29,21 +26,22 @@ use bytes::Bytes;
 use thiserror::Error;
 use tokio::sync::{OwnedRwLockReadGuard, RwLock};
 
+pub use self::writer::Writer;
+use self::{
+    header::{FIXED, Header, VERSION, ids_len},
+    pieces::Pieces,
+};
 use crate::{
     disk::{self, PIECE},
     limit, reached,
+    seal::{KeyId, SealError, Sealer},
     seam::Disk,
     wal::Group,
 };
 
-const MAGIC: &[u8; 8] = b"STAKESNP";
-const VERSION: u16 = 1;
-const FIXED: usize = 80;
 const BLOCK: u64 = 4096;
 /// Limit on the combined size of log id and membership. A header that claims more is corrupt.
 const IDS_BYTES_MAX: usize = 1 << 20;
-/// Body bytes written between syncs. One large sync would delay the log's syncs.
-const SYNC_INTERVAL_BYTES: u64 = 1 << 20;
 
 /// A snapshot's metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,6 +65,8 @@ pub enum SnapshotError {
         "{file} was written in format {found}, and this program knows formats up to {VERSION}: run the newer program on this directory"
     )]
     Newer { file: String, found: u16 },
+    #[error("{file} {error}")]
+    Sealed { file: String, error: SealError },
 }
 
 /// Completed snapshots, by group, index and term.
@@ -74,11 +74,20 @@ type Listing = BTreeMap<Group, BTreeMap<(u64, u64), Listed>>;
 
 #[derive(Clone, Debug, Default)]
 struct Listed {
-    /// The metadata and body size. `None` and 0 until the header has been read or written.
+    /// The metadata, body size and key. `None` and 0 until the header has been read or written.
     meta: Option<SnapshotMeta>,
     bytes: u64,
+    key: Option<KeyId>,
+    /// Number of times that a file was given this name since the store was opened.
+    writes: u64,
     /// Read-locked by each [`Held`].
     holders: Arc<RwLock<()>>,
+}
+
+impl Listed {
+    fn describe(&mut self, header: &Header) {
+        (self.meta, self.bytes, self.key) = (Some(header.meta.clone()), header.plain_len(), header.key);
+    }
 }
 
 /// Keeps a snapshot's file from being removed until it is read or this guard is dropped, since new snapshots may arrive
@@ -118,6 +127,10 @@ enum Purpose {
 pub struct SnapshotStore {
     disk: Arc<dyn Disk>,
     dir: Arc<str>,
+    sealer: Sealer,
+    cluster: [u8; 32],
+    /// See [`Self::lock_renames`].
+    renames: Arc<tokio::sync::Mutex<()>>,
     listing: Arc<Mutex<Listing>>,
     attempts: Arc<AtomicU64>,
     damage_found: Arc<AtomicU64>,
@@ -129,6 +142,20 @@ impl SnapshotStore {
     /// # Errors
     /// Returns any disk error.
     pub async fn open(disk: Arc<dyn Disk>, dir: &str) -> Result<Self, SnapshotError> {
+        Self::open_sealed(disk, dir, Sealer::default(), [0; 32]).await
+    }
+
+    /// As [`open`](Self::open), for snapshots that are encrypted if `sealer` has a key. `cluster` is the cluster's
+    /// identity.
+    ///
+    /// # Errors
+    /// Returns any disk error.
+    pub async fn open_sealed(
+        disk: Arc<dyn Disk>,
+        dir: &str,
+        sealer: Sealer,
+        cluster: [u8; 32],
+    ) -> Result<Self, SnapshotError> {
         let names = disk.list(dir).await.map_err(failed(dir))?;
         // A killed process may have renamed a snapshot without syncing the directory. Calling `create` on any file
         // syncs it.
@@ -148,28 +175,32 @@ impl SnapshotStore {
         Ok(Self {
             disk,
             dir: dir.into(),
+            sealer,
+            cluster,
+            renames: Arc::default(),
             listing: Arc::new(Mutex::new(listing)),
             attempts: Arc::default(),
             damage_found: Arc::default(),
         })
     }
 
+    /// Checks that `sealer` has the key of each group's newest snapshot. Changes nothing, and leaves all other errors
+    /// to later reads.
+    pub(crate) async fn check_keys(disk: &dyn Disk, dir: &str, sealer: &Sealer) -> Result<(), SnapshotError> {
+        let mut names = disk.list(dir).await.unwrap_or_default();
+        names.sort_by_key(|name| parse(name));
+        let newest: BTreeMap<Group, &String> = names.iter().filter_map(|name| Some((parse(name)?.0, name))).collect();
+        for file in newest.into_values().map(|name| format!("{dir}/{name}")) {
+            if let Ok(Header { key: Some(key), .. }) = read_header(disk, &file).await {
+                sealer.find(key).map_err(|error| SnapshotError::Sealed { file, error })?;
+            }
+        }
+        Ok(())
+    }
+
     /// Whether there is a snapshot in `dir`. Changes nothing, unlike [`Self::open`].
     pub(crate) async fn any_in(disk: &dyn Disk, dir: &str) -> io::Result<bool> {
         Ok(disk.list(dir).await?.iter().any(|name| parse(name).is_some()))
-    }
-
-    /// Starts writing a snapshot, which is invisible until [`Writer::finish`].
-    ///
-    /// # Errors
-    /// Returns any disk error.
-    pub async fn begin(&self, group: Group, meta: SnapshotMeta) -> Result<Writer, SnapshotError> {
-        let attempt = self.attempts.fetch_add(1, Ordering::Relaxed);
-        let file = format!("{}/{group}-{}-{}.{attempt}.tmp", self.dir, meta.index, meta.term);
-        let body_at = body_at(meta.log_id.len() + meta.membership.len());
-        self.disk.create(&file, body_at).await.map_err(failed(&file))?;
-        let hasher = Box::new(blake3::Hasher::new());
-        Ok(Writer { store: self.clone(), group, meta, file, body_at, written: 0, synced: 0, hasher })
     }
 
     /// Returns the metadata of the group's newest snapshot, verifying only the header.
@@ -197,7 +228,7 @@ impl SnapshotStore {
     /// Reads and verifies the group's newest snapshot.
     ///
     /// # Errors
-    /// Fails if the snapshot is damaged or has a newer format, or on a disk error.
+    /// Fails if the snapshot is damaged, has a newer format or needs another key, or on a disk error.
     pub async fn read(&self, group: Group) -> Result<Option<(SnapshotMeta, Vec<u8>)>, SnapshotError> {
         self.read_newest(group, Purpose::Use).await
     }
@@ -273,7 +304,35 @@ impl SnapshotStore {
         damage
     }
 
+    /// Reads a snapshot, and again if it was rewritten meanwhile. Two sealed copies of one state differ, so a read
+    /// that spans both would look damaged.
     async fn read_file(
+        &self,
+        group: Group,
+        id: (u64, u64),
+        purpose: Purpose,
+    ) -> Result<(SnapshotMeta, Vec<u8>), SnapshotError> {
+        let writes = || Some(self.listing().get(&group)?.get(&id)?.writes);
+        loop {
+            let before = writes();
+            let read = self.read_once(group, id, purpose).await;
+            if read.is_ok() || self.lock_renames().await.is_none() || writes() == before {
+                return read;
+            }
+        }
+    }
+
+    /// Held from the rename of a new file until it is listed. Files in the clear need no lock.
+    async fn lock_renames(&self) -> Option<tokio::sync::MutexGuard<'_, ()>> {
+        self.sealer.current()?;
+        Some(self.renames.lock().await)
+    }
+
+    fn pieces(&self, group: Group, id: (u64, u64)) -> Box<Pieces> {
+        Box::new(Pieces::new(self.sealer.clone(), self.cluster, group, id))
+    }
+
+    async fn read_once(
         &self,
         group: Group,
         id: (u64, u64),
@@ -285,7 +344,9 @@ impl SnapshotStore {
         // Allocate the full length, because growing would copy a large buffer.
         let mut body = Vec::with_capacity(if keep_body { header.body_len as usize } else { 0 });
         let mut hasher = Box::new(blake3::Hasher::new());
-        let mut read = 0;
+        // The hash covers the stored bytes, so a scrub need not decrypt them.
+        let mut pieces = header.key.filter(|_| purpose != Purpose::Scrub).map(|_| self.pieces(group, id));
+        let (mut read, mut failure) = (0, None);
         while read < header.body_len {
             let (offset, len) =
                 (header.body_at + read, limit!(PIECE, miniature = 2 * BLOCK).min(header.body_len - read));
@@ -299,15 +360,22 @@ impl SnapshotStore {
                 return Err(SnapshotError::Damaged { file, what });
             }
             hasher.update(&piece);
-            if keep_body {
-                body.extend_from_slice(&piece);
-            }
             read += piece.len() as u64;
+            let plain = match &mut pieces {
+                Some(pieces) => pieces.open(&piece, read == header.body_len),
+                None => Ok(piece),
+            };
+            match plain {
+                Ok(plain) if keep_body => body.extend_from_slice(&plain),
+                Ok(_) => {}
+                // Only the hash can tell whether this is damage.
+                Err(error) => failure = Some(error),
+            }
         }
         if hasher.finalize() != header.hash {
             return Err(SnapshotError::Damaged { file, what: "the hash of its body does not match".into() });
         }
-        Ok((header.meta, body))
+        failure.map_or(Ok((header.meta, body)), |error| Err(SnapshotError::Sealed { file, error }))
     }
 
     /// Removes all of the group's snapshots but the newest.
@@ -347,10 +415,12 @@ impl SnapshotStore {
     }
 
     /// Adds a snapshot to the listing. One that was rewritten under the same name keeps its holders.
-    fn list(&self, Header { group, meta, body_len, .. }: &Header) {
+    fn list(&self, header: &Header) {
+        let Header { group, meta, .. } = header;
         let mut listing = self.listing();
         let listed = listing.entry(*group).or_default().entry((meta.index, meta.term)).or_default();
-        (listed.meta, listed.bytes) = (Some(meta.clone()), *body_len);
+        listed.describe(header);
+        listed.writes += 1;
     }
 
     fn newest(&self, group: Group) -> Option<(u64, u64)> {
@@ -377,21 +447,23 @@ impl SnapshotStore {
         self.listing().values().filter_map(|group| group.values().next_back()).map(|listed| listed.bytes).sum()
     }
 
+    /// The group and key of every snapshot. The key is `None` if it is in the clear, or its header has not been read.
+    pub(crate) fn keys(&self) -> Vec<(Group, Option<KeyId>)> {
+        self.listing().iter().flat_map(|(group, listed)| listed.values().map(|listed| (*group, listed.key))).collect()
+    }
+
     fn file(&self, group: Group, (index, term): (u64, u64)) -> String {
         format!("{}/{group}-{index}-{term}.snap", self.dir)
     }
 
     async fn header(&self, group: Group, id: (u64, u64)) -> Result<Header, SnapshotError> {
         let file = self.file(group, id);
-        let fixed = self.disk.read(&file, 0, FIXED as u64).await.map_err(failed(&file))?;
-        let ids = ids_len(&fixed).filter(|ids| *ids <= IDS_BYTES_MAX).unwrap_or(0);
-        let bytes = self.disk.read(&file, 0, (FIXED + ids) as u64).await.map_err(failed(&file))?;
-        let header = Header::decode(&bytes, &file)?;
+        let header = read_header(&*self.disk, &file).await?;
         if header.group != group || (header.meta.index, header.meta.term) != id {
             return Err(SnapshotError::Damaged { file, what: "its header belongs to another snapshot".into() });
         }
         if let Some(listed) = self.listing().get_mut(&group).and_then(|group| group.get_mut(&id)) {
-            (listed.meta, listed.bytes) = (Some(header.meta.clone()), header.body_len);
+            listed.describe(&header);
         }
         Ok(header)
     }
@@ -406,141 +478,11 @@ impl std::fmt::Debug for SnapshotStore {
     }
 }
 
-/// A snapshot being written. Dropping it leaves a temporary file, which the next [`SnapshotStore::open`] removes.
-#[derive(Debug)]
-pub struct Writer {
-    store: SnapshotStore,
-    group: Group,
-    meta: SnapshotMeta,
-    file: String,
-    body_at: u64,
-    written: u64,
-    /// Number of body bytes that are durable.
-    synced: u64,
-    hasher: Box<blake3::Hasher>,
-}
-
-impl Writer {
-    /// Appends to the body.
-    ///
-    /// # Errors
-    /// Returns any disk error, after which the writer must be dropped or abandoned.
-    pub async fn push(&mut self, chunk: Bytes) -> Result<(), SnapshotError> {
-        self.hasher.update(&chunk);
-        let offset = self.body_at + self.written;
-        self.written += chunk.len() as u64;
-        let sync = self.written - self.synced >= limit!(SYNC_INTERVAL_BYTES, miniature = 2 * BLOCK);
-        self.store.disk.write(&self.file, offset, chunk, sync).await.map_err(failed(&self.file))?;
-        if sync {
-            self.synced = self.written;
-        }
-        Ok(())
-    }
-
-    /// Discards the snapshot and frees its space.
-    ///
-    /// # Errors
-    /// Returns any disk error.
-    pub async fn abandon(self) -> Result<(), SnapshotError> {
-        self.store.disk.remove(&self.file).await.map_err(failed(&self.file))
-    }
-
-    /// Makes the snapshot durable and visible, then removes the group's older ones once they are no longer held.
-    ///
-    /// # Errors
-    /// Returns any disk error. The older snapshot is never removed before the new one is durable.
-    pub async fn finish(self) -> Result<SnapshotMeta, SnapshotError> {
-        let Self { store, group, meta, file, body_at, written, hasher, .. } = self;
-        let header = Header { group, meta, body_at, body_len: written, hash: hasher.finalize() };
-        let disk = &store.disk;
-        if let Err(error) = disk.write(&file, 0, header.encode(), true).await {
-            // Some file systems report a full disk only on sync. Free the space for the next attempt.
-            disk.remove(&file).await.map_err(failed(&file))?;
-            return Err(failed(&file)(error));
-        }
-        let id = (header.meta.index, header.meta.term);
-        disk.rename(&file, &store.file(group, id)).await.map_err(failed(&file))?;
-        store.list(&header);
-        store.prune(group).await?;
-        Ok(header.meta)
-    }
-}
-
-struct Header {
-    group: Group,
-    meta: SnapshotMeta,
-    body_at: u64,
-    body_len: u64,
-    hash: blake3::Hash,
-}
-
-impl Header {
-    fn encode(&self) -> Bytes {
-        let SnapshotMeta { index, term, log_id, membership } = &self.meta;
-        let mut h = Vec::with_capacity(self.body_at as usize);
-        h.extend_from_slice(MAGIC);
-        h.extend_from_slice(&VERSION.to_le_bytes());
-        h.extend_from_slice(&self.group.to_le_bytes());
-        h.extend_from_slice(&[0; 4]);
-        h.extend_from_slice(&index.to_le_bytes());
-        h.extend_from_slice(&term.to_le_bytes());
-        h.extend_from_slice(&self.body_len.to_le_bytes());
-        h.extend_from_slice(self.hash.as_bytes());
-        h.extend_from_slice(&(log_id.len() as u32).to_le_bytes());
-        h.extend_from_slice(&(membership.len() as u32).to_le_bytes());
-        h.extend_from_slice(log_id);
-        h.extend_from_slice(membership);
-        let crc = checksum(&h);
-        h[12..16].copy_from_slice(&crc.to_le_bytes());
-        h.into()
-    }
-
-    fn decode(h: &[u8], file: &str) -> Result<Self, SnapshotError> {
-        let damaged = |what: &str| SnapshotError::Damaged { file: file.into(), what: what.into() };
-        if h.len() < FIXED || &h[..8] != MAGIC {
-            return Err(damaged("it does not begin like a snapshot"));
-        }
-        if checksum(h).to_le_bytes() != h[12..16] {
-            return Err(damaged("the checksum of its header does not match"));
-        }
-        let version = u16::from_le_bytes([h[8], h[9]]);
-        if version != VERSION {
-            return Err(SnapshotError::Newer { file: file.into(), found: version });
-        }
-        let u64_at = |at: usize| u64::from_le_bytes(h[at..at + 8].try_into().expect("eight bytes"));
-        let hash: [u8; 32] = h[40..72].try_into().expect("32 bytes");
-        let log_id =
-            u32_at(h, 72).filter(|len| FIXED + len <= h.len()).ok_or_else(|| damaged("its ids are cut off"))?;
-        let meta = SnapshotMeta {
-            index: u64_at(16),
-            term: u64_at(24),
-            log_id: Bytes::copy_from_slice(&h[FIXED..FIXED + log_id]),
-            membership: Bytes::copy_from_slice(&h[FIXED + log_id..]),
-        };
-        Ok(Self {
-            group: u16::from_le_bytes([h[10], h[11]]),
-            meta,
-            body_at: body_at(h.len() - FIXED),
-            body_len: u64_at(32),
-            hash: hash.into(),
-        })
-    }
-}
-
-fn checksum(header: &[u8]) -> u32 {
-    crc32c::crc32c_append(crc32c::crc32c(&header[..12]), &header[16..])
-}
-
-fn u32_at(h: &[u8], at: usize) -> Option<usize> {
-    Some(u32::from_le_bytes(h.get(at..at + 4)?.try_into().ok()?) as usize)
-}
-
-fn ids_len(fixed: &[u8]) -> Option<usize> {
-    u32_at(fixed, 72)?.checked_add(u32_at(fixed, 76)?)
-}
-
-fn body_at(ids: usize) -> u64 {
-    ((FIXED + ids) as u64).next_multiple_of(BLOCK)
+async fn read_header(disk: &dyn Disk, file: &str) -> Result<Header, SnapshotError> {
+    let fixed = disk.read(file, 0, FIXED as u64).await.map_err(failed(file))?;
+    let ids = ids_len(&fixed).filter(|ids| *ids <= IDS_BYTES_MAX).unwrap_or(0);
+    let bytes = disk.read(file, 0, (FIXED + ids) as u64).await.map_err(failed(file))?;
+    Header::decode(&bytes, file)
 }
 
 fn parse(name: &str) -> Option<(Group, (u64, u64))> {

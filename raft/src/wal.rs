@@ -10,6 +10,7 @@
 //! | `recover` | Reads the log at start-up and prepares it for writing |
 //! | `replay` | Rebuilds group state from batches, and attributes missing batches to groups |
 //! | `scrub` | Verifies the log while it is in use, and retires damaged segments |
+//! | `sealing` | Encrypts and opens the bodies of batches |
 //! | `writer` | The task that writes batches, and the task that preallocates and unlinks segments |
 //!
 //! Guarantees:
@@ -30,6 +31,7 @@ mod labels;
 mod recover;
 mod replay;
 mod scrub;
+mod sealing;
 mod writer;
 
 #[cfg(test)]
@@ -47,7 +49,10 @@ use thiserror::Error;
 use tokio::{sync::Mutex, task::JoinHandle};
 
 use self::{scrub::Scrubber, writer::Shared};
-use crate::seam::World;
+use crate::{
+    seal::{KeyId, Keyring, SealError},
+    seam::World,
+};
 
 /// A Raft group's id: the number of its cell, or `u16::MAX` for the meta cell.
 pub type Group = u16;
@@ -73,6 +78,8 @@ pub struct WalConfig {
     pub reserve_bytes: u64,
     /// The cluster's id. It is stored in the superblock with the node id, and seeds the checksums.
     pub identity: [u8; 32],
+    /// The keys that encrypt the batches. Without any, batches are written in the clear.
+    pub keys: Keyring,
 }
 
 impl WalConfig {
@@ -86,6 +93,7 @@ impl WalConfig {
             max_batch_bytes: 4 << 20,
             reserve_bytes: 64 << 20,
             identity,
+            keys: Keyring::default(),
         }
     }
 }
@@ -207,6 +215,8 @@ pub enum WalError {
         "{file} is damaged or missing beside existing segments: restore it; only if the cluster is ready without this node, empty its data directory and let it rejoin"
     )]
     Superblock { file: String },
+    #[error("{file} {error}")]
+    Sealed { file: String, error: SealError },
 }
 
 /// A handle on the log; clones share it.
@@ -222,8 +232,8 @@ impl Wal {
     /// tokio runtime.
     ///
     /// # Errors
-    /// Fails without changing anything if the directory is unreadable, belongs to another cluster or node, or has a
-    /// newer format. Damaged records are not an error: see [`Recovered`].
+    /// Fails without changing anything if the directory is unreadable, belongs to another cluster or node, has a
+    /// newer format, or needs a key that `config` lacks. Damaged records are not an error: see [`Recovered`].
     pub async fn open(world: &World, config: WalConfig) -> Result<(Self, Recovered), WalError> {
         let opened = recover::open(world, &config).await?;
         let recovered = opened.recovered;
@@ -260,9 +270,9 @@ impl Wal {
         self.shared.last_full().is_some_and(|at| at.elapsed() < time)
     }
 
-    /// Returns the groups whose live entries pin the oldest segments, if there are more than `keep` sealed segments or
-    /// a [scrub](Self::scrub) has retired one. The host makes these groups snapshot and purge, or carry forward the
-    /// entries that they still need.
+    /// Returns the groups whose live entries pin the oldest segments, if there are more than `keep` sealed segments, or
+    /// a [scrub](Self::scrub) or [key rotation](Self::rotate_key) has retired one. The host makes these groups snapshot
+    /// and purge, or carry forward the entries that they still need.
     pub fn pinning(&self, keep: usize) -> Vec<Group> {
         self.shared.pinning(keep)
     }
@@ -277,6 +287,18 @@ impl Wal {
     /// [pinning](Self::pinning) it.
     pub async fn scrub(&self) {
         self.scrubber.scrub().await;
+    }
+
+    /// Starts to replace the segments that hold anything not sealed with the current key: the log moves to a new
+    /// segment, and unlinks those once no group is [pinning](Self::pinning) them. Does nothing on a full disk,
+    /// without a spare segment, or if this has begun already.
+    pub fn rotate_key(&self) {
+        self.shared.rotate_key();
+    }
+
+    /// Number of segment files that need each key. `None` stands for batches in the clear.
+    pub fn segments_by_key(&self) -> BTreeMap<Option<KeyId>, u64> {
+        self.shared.segments_by_key()
     }
 
     /// Announces that runnable tasks are about to submit records, so that the next batch lets them run first.

@@ -3,6 +3,7 @@
 mod catching_up;
 mod compaction;
 mod elastic;
+mod encryption;
 mod interrupted_recovery;
 mod rejoin;
 mod shared_groups;

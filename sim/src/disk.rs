@@ -4,6 +4,7 @@
 //! timers.
 
 pub(crate) mod damage;
+mod keys;
 mod log;
 mod model;
 mod snapshots;
@@ -30,6 +31,7 @@ use crate::{
     hooks,
     oracles::{Counts, Violation},
     rng::{self, Rng},
+    sealing,
 };
 
 /// Names the dice of the log's two stories, of the snapshots', and of what happens seldom.
@@ -77,6 +79,11 @@ pub fn mistaken(seed: u64, mistake: &'static str) -> Result<Episode, Failure> {
     told(seed, Some(mistake))
 }
 
+/// Runs [`episode`] or [`mistaken`] with encryption, under keys that change between starts.
+pub fn sealed<R>(episode: impl FnOnce() -> R) -> R {
+    keys::sealed(episode)
+}
+
 fn told(seed: u64, mistake: Option<&'static str>) -> Result<Episode, Failure> {
     let dice = Rng::new(rng::of(seed, &[SELDOM]));
     let (mut counts, mut told) = (Counts::new(), Vec::new());
@@ -101,8 +108,11 @@ pub(crate) fn damage_on(disk: &MemDisk, node: NodeId, config: &HostConfig) -> Op
     copy.set_faults(Faults::default());
     let start = async {
         let world = World { node, ..world(&copy, Arc::default()) };
-        let (_, found) = Wal::open(&world, WalConfig::new(config.identity)).await.map_err(|e| e.to_string())?;
-        let snapshots = SnapshotStore::open(world.disk, "snapshots").await.map_err(|e| e.to_string())?;
+        let log = WalConfig { keys: sealing::keyring(sealing::KEYS_MAX), ..WalConfig::new(config.identity) };
+        let (_, found) = Wal::open(&world, log).await.map_err(|e| e.to_string())?;
+        let snapshots = SnapshotStore::open_sealed(world.disk, "snapshots", sealing::opener(), config.identity)
+            .await
+            .map_err(|e| e.to_string())?;
         for group in found.groups.keys() {
             snapshots.verify(*group).await.map_err(|e| e.to_string())?;
         }

@@ -10,10 +10,11 @@ use std::{
 use stakehold_raft::{
     CellId, RaftId,
     points::{self, Hooks, Kept, Witness},
+    seal::KeyId,
 };
 use tokio::time::Instant;
 
-use crate::{overlay, rng::Rng};
+use crate::{overlay, rng::Rng, sealing::Nonces};
 
 /// Of so many episodes one is in [miniature](stakehold_raft::limit).
 const MINIATURE_EVERY: u64 = 4;
@@ -26,6 +27,7 @@ struct Alone {
     dice: RefCell<Rng>,
     /// What a wall clock says next: whatever is done again is done later.
     clock: Cell<u64>,
+    nonces: Nonces,
 }
 
 /// Does the episode of a seed with a known mistake in the code, if one is named, and so much of what happens seldom, in
@@ -33,7 +35,14 @@ struct Alone {
 pub fn with<R>(seed: u64, mistake: Option<&'static str>, seldom: u64, dice: Rng, it: impl FnOnce() -> R) -> R {
     overlay::assert_available(mistake);
     let miniature = seed.is_multiple_of(MINIATURE_EVERY);
-    points::attach(Rc::new(Alone { mistake, seldom, miniature, dice: RefCell::new(dice), clock: Cell::new(0) }));
+    points::attach(Rc::new(Alone {
+        mistake,
+        seldom,
+        miniature,
+        dice: RefCell::new(dice),
+        clock: Cell::new(0),
+        nonces: Nonces::default(),
+    }));
     let done = it();
     points::detach();
     done
@@ -53,6 +62,10 @@ impl Hooks for Alone {
     }
 
     fn reached(&self, _: &'static str) {}
+
+    fn sealed(&self, key: KeyId, nonce: [u8; 24]) {
+        self.nonces.record(key, nonce).unwrap_or_else(|repeated| panic!("{repeated}"));
+    }
 
     fn applying(&self, _: Witness<'_>) {}
 

@@ -31,6 +31,7 @@ pub mod oracles;
 mod overlay;
 pub mod plan;
 pub mod rng;
+mod sealing;
 pub mod shrink;
 #[cfg(test)]
 mod sources;

@@ -49,6 +49,9 @@ pub struct Setup {
     /// Whether a shipper backs the cluster up, and the backup is restored at rest.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub backup: bool,
+    /// Whether disks and backups are encrypted. Each of a node's first starts adds a key.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sealed: bool,
     pub cells: u16,
     /// The number of Raft groups, in a cluster that is founded in the newest format. None: one per cell, and cells
     /// begin in the first format.

@@ -9,7 +9,8 @@ use std::{
 
 use futures::future::BoxFuture;
 use stakehold_raft::{
-    CellId, Cells, host::Host, journal::Page, machine::Stamp, meta::MetaCommand, seam::World, topology::Topology,
+    CellId, Cells, NodeId, host::Host, journal::Page, machine::Stamp, meta::MetaCommand, seal::KeyUsage, seam::World,
+    topology::Topology,
 };
 
 use super::{
@@ -265,6 +266,7 @@ impl Exchange {
             }
             R::Traced { parent, ref request } => self.serve_traced(parent, request).await,
             R::Stats { from, to } => Ok(PeerResponse::Stats(self.stats.local(from..to))),
+            R::KeyUsage => Ok(PeerResponse::KeyUsage(self.key_usage())),
             R::Status => Ok(PeerResponse::Status(Box::pin(self.status.report()).await)),
             R::Follow { cell, after } => Box::pin(self.feeds.serve_relay(cell, after)).await,
         }
@@ -490,6 +492,16 @@ impl Exchange {
     /// The merged statistics of all nodes for the last `seconds` whole seconds.
     pub async fn stats(&self, seconds: u64) -> ClusterStats {
         self.stats.cluster(seconds).await
+    }
+
+    /// This node's files by encryption key.
+    pub fn key_usage(&self) -> KeyUsage {
+        self.router.host.key_usage()
+    }
+
+    /// As [`key_usage`](Self::key_usage), for any member. `None` if it does not answer.
+    pub async fn key_usage_of(&self, node: NodeId) -> Option<KeyUsage> {
+        self.status.key_usage_of(node).await
     }
 
     /// The cluster's id and its cells, once this node has the founding record.

@@ -73,6 +73,10 @@ service:
   type: ClusterIP
   annotations: {}
 
+encryption:
+  # A Secret with the key encryption.keys. Nodes and backups then encrypt their data with it.
+  secret: ""
+
 backup:
   enabled: false
   # Set either `claim`, an existing PersistentVolumeClaim, or `s3.url`.

@@ -20,6 +20,7 @@ pub(crate) fn resolve(config: &mut Config, overrides: &[Override], working_dir: 
         ("tls.exchange_cert", &mut config.exchange_api.cert),
         ("tls.exchange_key", &mut config.exchange_api.key),
         ("tls.ca_key", &mut config.ca_key),
+        ("encryption.key_file", &mut config.encryption.key_file),
         ("otlp.headers_file", &mut config.otlp.headers_file),
     ];
     let required = [

@@ -27,6 +27,7 @@ use self::commands::{
     found::{self, FoundArgs},
     health::{self, HealthArgs},
     init::{self, InitCommand},
+    keys::{self, KeysCommand},
     recover_token::{self, RecoverTokenArgs},
     replay::{self, ReplayArgs},
     restore::{self, RestoreArgs},
@@ -71,6 +72,9 @@ enum Command {
     #[command(subcommand)]
     Backup(BackupCommand),
     Restore(Box<RestoreArgs>),
+    /// Manage the keys that encrypt data on disk and in backups.
+    #[command(subcommand)]
+    Keys(KeysCommand),
     Replay(ReplayArgs),
     Bench(Box<BenchCommand>),
     /// Copy the event stream to another system.
@@ -105,6 +109,7 @@ pub fn run() -> ExitCode {
         Command::RecoverToken(args) => on_runtime(recover_token::run(args)),
         Command::Backup(command) => on_runtime(backup::run(command)),
         Command::Restore(args) => on_runtime(restore::run(*args)),
+        Command::Keys(command) => on_runtime(keys::run(command)),
         Command::Replay(args) => on_runtime(replay::run(&args)),
         Command::Bench(command) => on_runtime(bench::run_command(&command)),
         Command::Sink(command) => on_runtime(sink::run(&command)),

@@ -175,6 +175,18 @@ pub const KEYS: &[Key] = &[
         "Space reserved for cancels and settlement on a full disk",
     ),
     key(
+        "encryption.key_file",
+        Kind::Path,
+        "",
+        "File of the keys that encrypt the data on disk, as `stakehold keys add` writes it; off if empty",
+    ),
+    key(
+        "encryption.key_command",
+        Kind::Text,
+        "",
+        "Shell command that prints the keys; used instead of encryption.key_file",
+    ),
+    key(
         "scrub_every_s",
         Kind::Integer { min: 1, max: 31_536_000 },
         "3600",

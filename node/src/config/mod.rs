@@ -4,6 +4,7 @@
 //! founding record instead.
 
 pub mod access;
+pub mod encryption;
 pub mod exchange_api;
 pub mod forecast;
 pub mod keys;
@@ -84,6 +85,7 @@ pub struct Config {
     pub raft: Raft,
     pub snapshot: Snapshot,
     pub wal: Wal,
+    pub encryption: encryption::Encryption,
     /// Interval between scrubs of the log, the snapshots and the archive.
     pub scrub_every: Duration,
     /// The highest cell format that this node announces.
@@ -179,6 +181,7 @@ struct Raw {
     raft: Raft,
     snapshot: Snapshot,
     wal: Wal,
+    encryption: encryption::RawEncryption,
     scrub_every_s: u64,
     format: u16,
     final_after_days: u64,
@@ -351,6 +354,7 @@ impl Config {
             raft: raw.raft,
             snapshot: raw.snapshot,
             wal: raw.wal,
+            encryption: raw.encryption.resolve(base),
             scrub_every: Duration::from_secs(raw.scrub_every_s),
             format: raw.format,
             format_held,

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! data/
-//!   identity.json   format, cluster, node and groups, which never change; written on founding or joining
+//!   identity.json   format, cluster, node and groups, which never change, and the id of the encryption key
 //!   permit.json     one-time founding permit; written by `init`, consumed by founding
 //!   LOCK            `RealDisk`'s lock, with the pid of its holder
 //!   topology        the members as last known, owned by `raft/`
@@ -17,11 +17,14 @@
 //!
 //! - [`founding`]: the cluster's initial parameters.
 //! - [`join_token`]: what a new node needs to join.
+//! - [`key_file`], [`key_source`]: the keys for encryption at rest.
 //! - [`pki`]: the cluster's certificate authority and node certificates.
 
 pub(crate) mod client_certificate;
 pub mod founding;
 pub(crate) mod join_token;
+pub(crate) mod key_file;
+pub(crate) mod key_source;
 pub mod pki;
 
 use std::{
@@ -34,6 +37,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use stakehold_raft::{
     NodeId,
     disk::{OpenError, RealDisk},
+    seal::{Key, KeyId, Keyring},
 };
 
 use self::founding::{FoundingRecord, describe_groups};
@@ -41,8 +45,10 @@ use crate::sys::files;
 
 /// The format of the data directory and founding record if each cell has its own Raft group.
 pub const FORMAT: u32 = 1;
-/// The format if cells share groups, and the newest that this program reads. Older programs refuse it.
+/// The format if cells share groups, and the newest of a founding record. Older programs refuse it.
 pub const FORMAT_SHARED: u32 = 2;
+/// The format of an encrypted data directory, and the newest that this program reads.
+pub const FORMAT_ENCRYPTED: u32 = 3;
 
 /// The oldest format that can express [`FoundingRecord::groups`].
 pub(crate) fn format_for(groups: Option<u16>) -> u32 {
@@ -115,7 +121,7 @@ pub enum IdentityError {
     )]
     OtherNode { path: String, found: NodeId, expected: NodeId },
     #[error(
-        "The data directory {path} was written by a newer version (format {found}, this program knows {FORMAT_SHARED}); start the newer version on it."
+        "The data directory {path} was written by a newer version (format {found}, this program knows {FORMAT_ENCRYPTED}); start the newer version on it."
     )]
     Newer { path: String, found: u32 },
     #[error(
@@ -142,6 +148,10 @@ pub enum IdentityError {
         describe_groups(*.expected)
     )]
     OtherGroups { path: String, found: Option<u16>, expected: Option<u16> },
+    #[error(
+        "The data directory {path} is encrypted with key {key}, which is not among the configured keys; set `encryption.key_file` to a file that has it."
+    )]
+    MissingKey { path: String, key: KeyId },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -155,6 +165,9 @@ struct Record {
     /// The node started without data and may not have rejoined yet.
     #[serde(default)]
     rejoining: bool,
+    /// The current encryption key at the last start. The files may need older ones too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    key: Option<KeyId>,
 }
 
 #[derive(Deserialize)]
@@ -238,7 +251,8 @@ impl DataDir {
             OpenError::Io { root: path, source: error } => IdentityError::Io { path, error },
         })?;
         let standing = inspect(path, cluster, node, groups)?;
-        let record = Record { cluster, node, groups, founding: standing == Standing::Founding, rejoining: false };
+        let key = read(&path.join(IDENTITY))?.and_then(|record| record.key);
+        let record = Record { cluster, node, groups, founding: standing == Standing::Founding, rejoining: false, key };
         let dir = Self { path: path.into(), record, standing, disk };
         if matches!(standing, Standing::Founding | Standing::Member) {
             // A crash in `begin_founding` can leave a spent permit behind.
@@ -301,8 +315,24 @@ impl DataDir {
         Ok(())
     }
 
+    pub(crate) fn is_encrypted(&self) -> bool {
+        self.record.key.is_some()
+    }
+
+    /// Notes the current key for the next write of the identity. Returns whether it has changed.
+    pub(crate) fn note_key(&mut self, keys: &Keyring) -> bool {
+        let current = keys.current().map(Key::id);
+        std::mem::replace(&mut self.record.key, current) != current
+    }
+
+    /// Durably records the current key. Programs without encryption then refuse the directory.
+    pub(crate) fn record_key(&mut self, keys: &Keyring) -> Result<(), IdentityError> {
+        if self.note_key(keys) { self.store() } else { Ok(()) }
+    }
+
     fn store(&self) -> Result<(), IdentityError> {
-        let stored = Stored { format: format_for(self.record.groups), record: &self.record };
+        let format = if self.is_encrypted() { FORMAT_ENCRYPTED } else { format_for(self.record.groups) };
+        let stored = Stored { format, record: &self.record };
         let text = serde_json::to_vec_pretty(&stored).map_err(|e| self.io(e.into()))?;
         files::replace(&self.path.join(IDENTITY), &text, files::PUBLIC).map_err(|error| self.io(error))
     }
@@ -322,7 +352,7 @@ pub fn grant_permit(data: &Path, cluster: ClusterId, node: NodeId) -> io::Result
 
 pub(crate) fn grant_permit_with(data: &Path, cluster: ClusterId, node: NodeId, groups: Option<u16>) -> io::Result<()> {
     files::make_dir(data)?;
-    let record = Record { cluster, node, groups, founding: false, rejoining: false };
+    let record = Record { cluster, node, groups, founding: false, rejoining: false, key: None };
     let text = serde_json::to_vec_pretty(&Stored { format: format_for(groups), record: &record })?;
     files::create(&data.join(PERMIT), &text, files::SECRET)
 }
@@ -347,6 +377,17 @@ pub(crate) fn holds_node_data(path: &Path) -> bool {
     let exists = |name| path.join(name).try_exists().unwrap_or_else(|_| path.is_dir());
     let is_used = |name| files::is_unused(&path.join(name)).is_ok_and(|unused| !unused);
     [IDENTITY, PERMIT].into_iter().any(exists) || SUBDIRECTORIES.into_iter().any(is_used)
+}
+
+/// Checks that `keys` has the key that the directory was last written with. Changes nothing.
+pub(crate) fn check_key(path: &Path, keys: &Keyring) -> Result<(), IdentityError> {
+    // `inspect` reports an unreadable record.
+    match read(&path.join(IDENTITY)).ok().flatten().and_then(|record| record.key) {
+        Some(key) if keys.find(key).is_none() => {
+            Err(IdentityError::MissingKey { path: path.display().to_string(), key })
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Determines the directory's standing without modifying it.
@@ -406,7 +447,7 @@ fn read(path: &Path) -> Result<Option<Record>, IdentityError> {
     let damaged = |e: serde_json::Error| IdentityError::Damaged { path: shown(), error: e.to_string() };
     // Read the version first: a newer format may differ in every other field.
     let Versioned { format } = serde_json::from_slice(&bytes).map_err(damaged)?;
-    if format > FORMAT_SHARED {
+    if format > FORMAT_ENCRYPTED {
         let path = path.parent().unwrap_or(path).display().to_string();
         return Err(IdentityError::Newer { path, found: format });
     }

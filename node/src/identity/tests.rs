@@ -117,7 +117,7 @@ fn a_foreign_directory_is_refused_and_left_untouched() {
 
     let identity = path.join(IDENTITY);
     for (text, says) in [
-        ("{\"format\": 3, \"shape\": \"unknown\"}", "was written by a newer version (format 3, this program knows 2)"),
+        ("{\"format\": 4, \"shape\": \"unknown\"}", "was written by a newer version (format 4, this program knows 3)"),
         ("{\"format\": 1}", "identity.json is damaged (missing field `cluster`"),
         ("{\"format\": 1, \"clu", "identity.json is damaged (EOF"),
         ("", "identity.json is damaged (EOF"),

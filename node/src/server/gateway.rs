@@ -19,7 +19,7 @@ use stakehold_actors::{
     },
     shell::{Exchange, FeedEvent},
 };
-use stakehold_raft::{CellId, Cells, journal::Page, topology::Topology};
+use stakehold_raft::{CellId, Cells, NodeId, journal::Page, seal::KeyUsage, topology::Topology};
 
 use crate::{
     frontend::service::backend::{
@@ -86,6 +86,15 @@ impl Backend for Gateway {
 
     fn topology(&self) -> Option<Arc<Topology>> {
         Some(self.0.topology())
+    }
+
+    fn key_usage(&self) -> Option<KeyUsage> {
+        Some(self.0.key_usage())
+    }
+
+    fn key_usage_of(&self, node: NodeId) -> BoxFuture<'_, Option<KeyUsage>> {
+        let exchange = self.0.clone();
+        hop::call(async move { exchange.key_usage_of(node).await })
     }
 
     fn stats(&self, seconds: u64) -> BoxFuture<'_, Result<ClusterStats, ApiError>> {

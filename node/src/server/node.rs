@@ -18,6 +18,7 @@ use stakehold_raft::{
     disk::RealDisk,
     host::HostError,
     placement::Member,
+    seal::Keyring,
     seam::{Clock, World},
     topology::NodeState,
 };
@@ -32,8 +33,9 @@ use crate::{
         service::{Api, dev::NodeControl, limits},
     },
     identity::{
-        DataDir, IdentityError, Standing,
+        self, DataDir, IdentityError, Standing,
         founding::{Founding, FoundingError, FoundingRecord},
+        key_source,
         pki::{self, Credentials, PkiError},
     },
     server::{
@@ -87,6 +89,8 @@ pub enum StartError {
     Removed { node: NodeId },
     #[error("The OTLP export cannot start: {0}.")]
     Otlp(String),
+    #[error("{0}")]
+    Keys(String),
 }
 
 /// A running node.
@@ -123,6 +127,7 @@ impl Node {
     pub(crate) async fn start_with(config: Config, control: Option<NodeControl>) -> Result<Self, StartError> {
         let founding = FoundingRecord::load(&config.founding, config.node)?;
         let credentials = credentials(&config)?;
+        let keys = encryption_keys(&config).await?;
         let clock = Arc::new(SystemClock::default());
         let now = clock.now_ms();
         let authority = cluster::authority(&config, &founding, now)?;
@@ -156,6 +161,10 @@ impl Node {
             Standing::RejoinOnly => data.begin_rejoining()?,
             Standing::Founding | Standing::Member => {}
         }
+        // Before the first encrypted write. A later key is recorded only once the files have opened.
+        if !data.is_encrypted() {
+            data.record_key(&keys)?;
+        }
 
         let (fate, reasons) = NodeFate::new();
         let world = World {
@@ -174,13 +183,17 @@ impl Node {
             ..ExchangeLimits::default()
         };
         let cell = |id, cells| Cell::new(id, cells).for_clients();
-        let host_config = host_config(&config, &founding, found);
+        let host_config = host_config(&config, &founding, keys.clone(), found);
         let cluster_config = cluster::cluster_config(&founding, &host_config, authority.is_some());
         let (kernel, cluster, inbound) =
             Kernel::start_elastic(world, (host_config, cluster_config), limits, cell).await?;
         if kernel.host.state() == NodeState::Removed {
             kernel.host.stop().await;
             return Err(StartError::Removed { node: config.node });
+        }
+        if let Err(error) = data.record_key(&keys) {
+            kernel.host.stop().await;
+            return Err(error.into());
         }
         mesh.start_with_groups(BTreeMap::new(), founding.groups, inbound)?;
 
@@ -337,7 +350,7 @@ async fn warn_of_expiry(node: NodeId, ends_ms: u64, clock: Arc<dyn Clock>) {
     }
 }
 
-pub(super) fn host_config(config: &Config, founding: &FoundingRecord, found: bool) -> HostConfig {
+pub(super) fn host_config(config: &Config, founding: &FoundingRecord, keys: Keyring, found: bool) -> HostConfig {
     let mut host = HostConfig::new(founding.cells, []);
     host.members = founding.members.iter().map(|member| Member::from(member.id)).collect();
     host.groups = founding.groups;
@@ -349,6 +362,7 @@ pub(super) fn host_config(config: &Config, founding: &FoundingRecord, found: boo
     // Keep rollback possible: for every format, some older version cannot read carried-forward log entries.
     host.carry_forward = !config.format_held;
     host.identity = founding.fingerprint();
+    host.keys = keys;
     host.segment_bytes = config.wal.segment_bytes;
     host.reserve_bytes = config.wal.reserve_bytes;
     host.scrub_every = config.scrub_every;
@@ -401,6 +415,13 @@ fn http_tls(credentials: &Credentials) -> Result<Arc<rustls::ServerConfig>, Star
         .map_err(failed)?;
     tls.alpn_protocols = http::server::alpn();
     Ok(Arc::new(tls))
+}
+
+/// Loads the keys, and checks them against the data directory's identity.
+async fn encryption_keys(config: &Config) -> Result<Keyring, StartError> {
+    let keys = key_source::load_for_node(config).await.map_err(StartError::Keys)?;
+    identity::check_key(&config.data, &keys)?;
+    Ok(keys)
 }
 
 fn credentials(config: &Config) -> Result<Credentials, StartError> {

@@ -9,6 +9,7 @@ use stakehold_raft::{
     backup::{Catalog, Cut},
     host::{SeedError, seed_node},
     meta::WithMeta,
+    seal::Keyring,
     seam::{Class, Transport, World},
 };
 
@@ -35,10 +36,13 @@ impl Transport for NoPeers {
 pub(crate) async fn write_data(
     config: &Config,
     founding: &FoundingRecord,
+    keys: &Keyring,
     cut: &Cut<WithMeta<Cell>>,
     catalog: &Catalog,
 ) -> Result<DataDir, SeedError> {
-    let data = DataDir::open_for(&config.data, founding, config.node).map_err(|e| SeedError::Disk(e.to_string()))?;
+    let mut data =
+        DataDir::open_for(&config.data, founding, config.node).map_err(|e| SeedError::Disk(e.to_string()))?;
+    data.note_key(keys);
     let world = World {
         node: config.node,
         clock: Arc::new(SystemClock::default()),
@@ -47,6 +51,6 @@ pub(crate) async fn write_data(
         net: Arc::new(NoPeers),
         fate: Arc::new(NodeFate::new().0),
     };
-    seed_node(&world, &host_config(config, founding, false), cut, catalog).await?;
+    seed_node(&world, &host_config(config, founding, keys.clone(), false), cut, catalog).await?;
     Ok(data)
 }

@@ -9,10 +9,7 @@ use serde_json::Value;
 use stakehold::sys::world::SystemClock;
 use stakehold_raft::seam::Clock as _;
 
-use crate::{
-    eventually,
-    site::{PROGRAM, Site},
-};
+use super::site::{PROGRAM, Site, eventually};
 
 pub struct Store {
     pub url: String,

@@ -57,6 +57,19 @@ def test_a_large_setting_stays_a_whole_number():
     assert {"name": "STAKEHOLD_WAL_SEGMENT_BYTES", "value": "33554432"} in pod["containers"][0]["env"]
 
 
+def test_the_encryption_keys_reach_every_pod_that_stores_data():
+    objects = render('backup={"enabled": true, "claim": "disk"},encryption.secret="my-keys"')
+    workloads = [found["spec"] for (kind, _), found in objects.items() if kind in ("StatefulSet", "Deployment", "CronJob")]
+    assert len(workloads) == 4
+    for workload in workloads:
+        pod = workload.get("jobTemplate", {"spec": workload})["spec"]["template"]["spec"]
+        container = pod["containers"][0]
+        volume = next(volume for volume in pod["volumes"] if volume.get("secret", {}).get("secretName") == "my-keys")
+        mount = next(mount for mount in container["volumeMounts"] if mount["name"] == volume["name"])
+        file = f"{mount['mountPath']}/encryption.keys"
+        assert {"name": "STAKEHOLD_ENCRYPTION_KEY_FILE", "value": file} in container["env"]
+
+
 def test_the_keda_example_names_the_charts_workloads_and_never_shrinks_storage():
     edge, storage = [scaler["spec"] for scaler in yaml.safe_load_all((DOCKER / "helm/keda.yaml").read_text())]
     objects = render("found=true")

@@ -12,7 +12,7 @@ use tokio::{
     time::{Instant, MissedTickBehavior, interval, sleep},
 };
 
-use crate::site::Api;
+use super::site::Api;
 
 /// Each account sends two calls a second.
 pub const ACCOUNTS: u64 = 25;

@@ -1,5 +1,6 @@
 //! Security features, tested with real processes.
 
+mod encryption;
 mod exchange;
 mod four_eyes;
 mod logins;

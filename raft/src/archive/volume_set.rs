@@ -18,6 +18,10 @@ impl VolumeSet {
         self.run_of(number).is_some()
     }
 
+    pub fn count(&self) -> u64 {
+        self.0.iter().map(|(first, end)| u64::from(end - first)).sum()
+    }
+
     pub fn first_missing(&self, from: u32) -> u32 {
         self.run_of(from).map_or(from, |(_, end)| end)
     }

@@ -34,7 +34,12 @@ pub(super) struct BaseTask<'a> {
 impl<'a> BaseTask<'a> {
     pub fn new(context: &'a Context, shipped: watch::Receiver<Shipped>, catalog: &Catalog) -> Self {
         let mut task = Self { context, shipped, due_at: 0, volumes: BTreeSet::new() };
-        catalog.bases.values().next_back().into_iter().for_each(|base| task.note(base));
+        // With another key, a base is due at once and uploads all volumes again. Pruning then frees the old key.
+        if let Some((number, base)) = catalog.bases.last_key_value()
+            && catalog.base_key(*number) == context.objects.key()
+        {
+            task.note(base);
+        }
         task
     }
 

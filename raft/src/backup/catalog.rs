@@ -1,18 +1,23 @@
 //! A backup's bases and restorable periods. Reading them takes a few objects, however long the log is.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use bytes::Bytes;
 
 use super::{
     BackupError, Store,
-    objects::{Base, HEAD, Head, LogObject, Objects, Start, base_name, damaged, log_name, piece_name, volume_name},
+    envelope::damaged,
+    objects::{Base, HEAD, Head, LogObject, Objects, Start, base_name, log_name, piece_name, volume_name},
 };
 use crate::{
     history::{self, VolumeHash},
     ids::{CellId, Cells},
     machine::{Machine, Stamp},
     replica::Replica,
+    seal::{KeyId, Sealer},
 };
 
 /// A backup as it was when it was opened. A shipper may append to it meanwhile.
@@ -21,6 +26,8 @@ pub struct Catalog {
     pub(super) objects: Objects,
     pub(super) start: Start,
     pub(super) bases: BTreeMap<u64, Base>,
+    /// The key of each encrypted base, and so of its snapshots and volumes.
+    base_keys: BTreeMap<u64, KeyId>,
     /// With its number.
     pub(super) last_log: Option<(u64, LogObject)>,
     periods: Vec<Period>,
@@ -42,13 +49,24 @@ impl Catalog {
     /// # Errors
     /// If the store fails or holds no backup, or one of the objects that this reads is missing or damaged.
     pub async fn open(store: Arc<dyn Store>) -> Result<Self, BackupError> {
-        let (objects, start) = Objects::open(store).await?;
+        Self::open_sealed(store, Sealer::default()).await
+    }
+
+    /// As [`open`](Self::open), for a backup whose objects may be encrypted.
+    ///
+    /// # Errors
+    /// Also if `sealer` lacks the key of an object.
+    pub async fn open_sealed(store: Arc<dyn Store>, sealer: Sealer) -> Result<Self, BackupError> {
+        let (objects, start) = Objects::open(store, sealer).await?;
         let head: Head = objects.get(HEAD).await?;
         // Before the log, so that every base finds its log objects.
-        let mut bases = BTreeMap::new();
+        let (mut bases, mut base_keys) = (BTreeMap::new(), BTreeMap::new());
         for number in start.base.. {
-            match objects.find::<Base>(&base_name(number)).await? {
-                Some(base) => drop(bases.insert(number, base)),
+            match objects.find_with_key::<Base>(&base_name(number)).await? {
+                Some((base, key)) => {
+                    bases.insert(number, base);
+                    base_keys.extend(key.map(|key| (number, key)));
+                }
                 None if number <= head.base => return Err(BackupError::Missing { object: base_name(number) }),
                 None => break,
             }
@@ -62,7 +80,7 @@ impl Catalog {
                 None => break,
             }
         }
-        let mut catalog = Self { objects, start, bases, last_log, periods: Vec::new() };
+        let mut catalog = Self { objects, start, bases, base_keys, last_log, periods: Vec::new() };
         catalog.periods = catalog.find_periods().await?;
         Ok(catalog)
     }
@@ -101,6 +119,17 @@ impl Catalog {
     /// The earliest time that a base can restore.
     pub fn base_time(&self, base: u64) -> Option<Stamp> {
         self.bases.get(&base).map(|base| base.from)
+    }
+
+    /// The key that a base is encrypted with. `None` if it is in the clear.
+    pub fn base_key(&self, base: u64) -> Option<KeyId> {
+        self.base_keys.get(&base).copied()
+    }
+
+    /// The keys of the objects that were read so far; `None` stands for those in the clear. After
+    /// [`verify`](super::verify()), these are all that the backup needs.
+    pub fn keys_read(&self) -> BTreeSet<Option<KeyId>> {
+        self.objects.keys_read().clone()
     }
 
     /// Reads a closed volume.

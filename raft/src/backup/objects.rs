@@ -7,33 +7,33 @@
 //! bases/<number>                      Base: the list of one snapshot of all cells. Create-only.
 //! snapshots/<base>/<attempt>-<cell>-<piece>    a part of a cell's snapshot
 //! volumes/<hash>                      a closed volume, shared by all bases
-//!
-//! object = "SHBK" | version u8 | backup id u64 | body (postcard) | BLAKE3 of the object's name and all the above
 //! ```
 //!
-//! Integers in the envelope are little-endian. Numbers start at 1 and have no gaps. `head` may lag behind, and exists
-//! only so that the loss of the newest objects is noticed. A change of any type here needs a new version.
+//! Each is postcard in an [`envelope`]. Numbers start at 1 and have no gaps. `head` may lag behind, and exists only so
+//! that the loss of the newest objects is noticed. A change of any type here needs a new version of the envelope.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt, io,
-    sync::Arc,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 use bytes::Bytes;
 use futures::{Stream, StreamExt as _, stream};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use super::{BackupError, Store};
+use super::{
+    BackupError, Store,
+    envelope::{self, Envelope, Opened, damaged},
+};
 use crate::{
     history::VolumeHash,
     ids::{CellId, Cells},
     machine::Stamp,
     plain,
+    seal::{KeyId, Sealer},
 };
 
-const MAGIC: &[u8; 4] = b"SHBK";
-const VERSION: u8 = 1;
 /// Small objects that are read ahead.
 const READ_AHEAD: usize = 16;
 
@@ -170,30 +170,54 @@ pub struct CellSnapshot {
 /// Typed access to the objects of one backup.
 #[derive(Clone)]
 pub struct Objects {
-    pub store: Arc<dyn Store>,
-    pub id: u64,
+    store: Arc<dyn Store>,
+    envelope: Envelope,
+    /// The keys of all objects read so far.
+    keys_read: Arc<Mutex<BTreeSet<Option<KeyId>>>>,
 }
 
 impl fmt::Debug for Objects {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Objects").field("id", &self.id).finish_non_exhaustive()
+        f.debug_struct("Objects").field("id", &self.envelope.backup).finish_non_exhaustive()
     }
 }
 
 impl Objects {
+    pub fn new(store: Arc<dyn Store>, envelope: Envelope) -> Self {
+        Self { store, envelope, keys_read: Arc::default() }
+    }
+
     /// Reads `start`, which determines the backup's id.
-    pub async fn open(store: Arc<dyn Store>) -> Result<(Self, Start), BackupError> {
+    pub async fn open(store: Arc<dyn Store>, sealer: Sealer) -> Result<(Self, Start), BackupError> {
         let bytes = store.get(START).await.map_err(failed(START))?.ok_or(BackupError::Empty)?;
-        let (id, body) = unseal(START, &bytes)?;
-        Ok((Self { store, id }, decode(START, body)?))
+        let Opened { backup, key, body } = envelope::open(&sealer, START, &bytes)?;
+        let start: Start = decode(START, &body)?;
+        let objects = Self::new(store, Envelope { backup, cluster: start.cluster.identity, sealer });
+        objects.keys_read().insert(key);
+        Ok((objects, start))
+    }
+
+    /// The key of the objects that this writes.
+    pub fn key(&self) -> Option<KeyId> {
+        self.envelope.sealer.current()
+    }
+
+    pub fn keys_read(&self) -> MutexGuard<'_, BTreeSet<Option<KeyId>>> {
+        self.keys_read.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub async fn find<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>, BackupError> {
+        Ok(self.find_with_key(name).await?.map(|(value, _)| value))
+    }
+
+    pub async fn find_with_key<T: DeserializeOwned>(
+        &self,
+        name: &str,
+    ) -> Result<Option<(T, Option<KeyId>)>, BackupError> {
         let Some(bytes) = self.store.get(name).await.map_err(failed(name))? else { return Ok(None) };
-        match unseal(name, &bytes)? {
-            (id, body) if id == self.id => decode(name, body).map(Some),
-            _ => Err(BackupError::Foreign { object: name.into() }),
-        }
+        let Opened { key, body, .. } = self.envelope.open(name, &bytes)?;
+        self.keys_read().insert(key);
+        Ok(Some((decode(name, &body)?, key)))
     }
 
     pub async fn get<T: DeserializeOwned>(&self, name: &str) -> Result<T, BackupError> {
@@ -208,19 +232,21 @@ impl Objects {
 
     /// Can be repeated with the same value after a failure.
     pub async fn create<T: Serialize>(&self, name: &str, value: &T) -> Result<(), BackupError> {
-        let bytes = self.seal(name, value);
-        if self.store.create(name, bytes.clone()).await.map_err(failed(name))? {
+        let body = plain::write(value, Vec::new());
+        if self.store.create(name, self.envelope.wrap(name, &body)).await.map_err(failed(name))? {
             return Ok(());
         }
         match self.store.get(name).await.map_err(failed(name))? {
-            Some(found) if found == bytes => Ok(()),
+            // Each attempt has its own nonce, so only the bodies can be compared.
+            Some(found) if self.envelope.open(name, &found).is_ok_and(|found| *found.body == *body) => Ok(()),
             Some(_) => Err(BackupError::OtherWriter { object: name.into() }),
             None => Err(failed(name)(io::Error::other("another write of it is in progress"))),
         }
     }
 
     pub async fn replace<T: Serialize>(&self, name: &str, value: &T) -> Result<(), BackupError> {
-        self.store.replace(name, self.seal(name, value)).await.map_err(failed(name))
+        let bytes = self.envelope.wrap(name, &plain::write(value, Vec::new()));
+        self.store.replace(name, bytes).await.map_err(failed(name))
     }
 
     pub async fn remove(&self, name: &str) -> Result<(), BackupError> {
@@ -230,34 +256,10 @@ impl Objects {
     pub async fn list(&self, folder: &str) -> Result<Vec<String>, BackupError> {
         self.store.list(folder).await.map_err(failed(folder))
     }
-
-    fn seal<T: Serialize>(&self, name: &str, value: &T) -> Bytes {
-        let mut bytes = plain::write(value, [&MAGIC[..], &[VERSION], &self.id.to_le_bytes()].concat());
-        bytes.extend_from_slice(checksum(name, &bytes).as_bytes());
-        bytes.into()
-    }
 }
 
 pub fn failed(name: &str) -> impl Fn(io::Error) -> BackupError {
     move |error| BackupError::Store { object: name.into(), error }
-}
-
-pub fn damaged(name: &str, why: impl Into<String>) -> BackupError {
-    BackupError::Damaged { object: name.into(), why: why.into() }
-}
-
-fn checksum(name: &str, contents: &[u8]) -> blake3::Hash {
-    blake3::Hasher::new().update(name.as_bytes()).update(contents).finalize()
-}
-
-/// Returns the backup's id and the body.
-fn unseal<'a>(name: &str, bytes: &'a [u8]) -> Result<(u64, &'a [u8]), BackupError> {
-    let intact = bytes.split_last_chunk::<32>().filter(|(contents, sum)| checksum(name, contents) == **sum);
-    let (contents, _) = intact.ok_or_else(|| damaged(name, "its hash does not match"))?;
-    match contents.strip_prefix(MAGIC).and_then(|rest| rest.strip_prefix(&[VERSION])?.split_first_chunk()) {
-        Some((id, body)) => Ok((u64::from_le_bytes(*id), body)),
-        None => Err(BackupError::Newer { object: name.into() }),
-    }
 }
 
 fn decode<T: DeserializeOwned>(name: &str, body: &[u8]) -> Result<T, BackupError> {

@@ -38,7 +38,7 @@ pub async fn prune(catalog: &Catalog, keep_from: Stamp, is_dry_run: bool) -> Res
         // An unreadable base must not block pruning for ever. Its volumes stay.
         match objects.get::<Base>(name).await {
             Ok(old) => unused.extend(old.volumes().filter(|hash| !kept.contains(hash)).map(volume_name)),
-            Err(error @ BackupError::Store { .. }) => return Err(error),
+            Err(error @ (BackupError::Store { .. } | BackupError::Sealed { .. })) => return Err(error),
             Err(_) => {}
         }
     }

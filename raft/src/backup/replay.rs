@@ -16,7 +16,8 @@ use std::{
 
 use super::{
     BackupError, Catalog, Cut,
-    objects::{Entry, LogObject, base_name, damaged, log_name},
+    envelope::damaged,
+    objects::{Entry, LogObject, base_name, log_name},
 };
 use crate::{
     cell_set::{CellSet, entry::Batches},

@@ -9,11 +9,18 @@ use tokio::sync::watch;
 use super::{
     BackupError, Catalog, Source, Store,
     base::BaseTask,
+    envelope::Envelope,
     log::{LogTask, Shipped},
     objects::{ClusterFacts, HEAD, Head, LOG, Objects, START, Start, failed},
     protocol::{Nodes, Request},
 };
-use crate::{ids::CellId, machine::Stamp, seam::Entropy, timer};
+use crate::{
+    ids::CellId,
+    machine::Stamp,
+    seal::{Keyring, Sealer},
+    seam::Entropy,
+    timer,
+};
 
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -26,12 +33,20 @@ pub struct ShipperConfig {
     pub base_every: Duration,
     /// Limit on one call to a node.
     pub timeout: Duration,
+    /// The keys that encrypt the objects. Without any, they are written in the clear.
+    pub keys: Keyring,
 }
 
 impl Default for ShipperConfig {
     fn default() -> Self {
         let (interval, timeout) = (Duration::from_secs(1), Duration::from_secs(10));
-        Self { extra: vec![CellId::META], interval, base_every: Duration::from_hours(24), timeout }
+        Self {
+            extra: vec![CellId::META],
+            interval,
+            base_every: Duration::from_hours(24),
+            timeout,
+            keys: Keyring::default(),
+        }
     }
 }
 
@@ -82,8 +97,9 @@ impl Shipper {
     ) -> Result<Self, BackupError> {
         let nodes = Nodes { source, timeout: config.timeout };
         let cluster = identify(&nodes).await?;
-        begin(&store, cluster, &*entropy).await?;
-        let catalog = Catalog::open(store).await?;
+        let sealer = Sealer::new(config.keys.clone(), entropy.clone());
+        begin(&store, cluster, &*entropy, &sealer).await?;
+        let catalog = Catalog::open_sealed(store, sealer).await?;
         let restorable_at = catalog.periods().last().map(|period| period.to);
         let progress = watch::Sender::new(Progress { restorable_at, is_current: false });
         let base = watch::Sender::new(catalog.bases.last_key_value().map_or((0, 0), |(n, base)| (*n, base.chain)));
@@ -169,16 +185,22 @@ async fn identify(nodes: &Nodes) -> Result<ClusterFacts, BackupError> {
 }
 
 /// Creates `start` and `head` in a store that has no log yet, and refuses the backup of another cluster.
-async fn begin(store: &Arc<dyn Store>, cluster: ClusterFacts, entropy: &dyn Entropy) -> Result<(), BackupError> {
+async fn begin(
+    store: &Arc<dyn Store>,
+    cluster: ClusterFacts,
+    entropy: &dyn Entropy,
+    sealer: &Sealer,
+) -> Result<(), BackupError> {
     let has_log = || store.list(LOG).map(|names| names.map(|names| !names.is_empty()).map_err(failed(LOG)));
-    let objects = match Objects::open(store.clone()).await {
+    let objects = match Objects::open(store.clone(), sealer.clone()).await {
         Ok((objects, start)) if start.cluster == cluster => objects,
         Ok(_) => return Err(BackupError::OtherCluster),
         Err(BackupError::Empty) => {
             if has_log().await? {
                 return Err(BackupError::Missing { object: START.into() });
             }
-            let objects = Objects { store: store.clone(), id: entropy.next_u64() };
+            let envelope = Envelope { backup: entropy.next_u64(), cluster: cluster.identity, sealer: sealer.clone() };
+            let objects = Objects::new(store.clone(), envelope);
             objects.create(START, &Start { cluster, base: 1, log: 1 }).await?;
             objects
         }

@@ -7,6 +7,7 @@ use crate::{
     ids::{CellId, Cells, NodeId},
     placement::{Member, Placement, place},
     replica::CONGESTED_AT,
+    seal::Keyring,
     topology::Topology,
 };
 
@@ -38,6 +39,9 @@ pub struct HostConfig {
     pub carry_forward: bool,
     /// The cluster's id: a log of another cluster is refused.
     pub identity: [u8; 32],
+    /// The keys that encrypt the log, the snapshots and the archive. Files under an older key, or in the clear, are
+    /// rewritten under the current one.
+    pub keys: Keyring,
     /// Directory of the log, inside the node's data directory.
     pub log_dir: String,
     /// Size of one segment file of the log, in bytes.
@@ -108,6 +112,7 @@ impl HostConfig {
             found_in_newest_format: false,
             carry_forward: true,
             identity: [0; 32],
+            keys: Keyring::default(),
             log_dir: "wal".into(),
             segment_bytes: 16 << 20,
             reserve_bytes: 16 << 20,

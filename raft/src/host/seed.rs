@@ -12,6 +12,7 @@ use crate::{
     ids::{CellId, RaftId},
     machine::Machine,
     replica::Replica,
+    seal::Sealer,
     seam::World,
     snapshots::SnapshotStore,
     wal::Wal,
@@ -41,8 +42,11 @@ pub async fn seed_node<M: Machine>(
     catalog: &Catalog,
 ) -> Result<(), SeedError> {
     assert!(cut.iter().all(|replica| replica.outbox_depths().next().is_none()), "the cut is not drained");
-    let snapshots = SnapshotStore::open(world.disk.clone(), SNAPSHOT_DIR).await.map_err(disk)?;
-    let archive = Archive::open(world.disk.clone()).await.map_err(disk)?;
+    let sealer = Sealer::new(config.keys.clone(), world.entropy.clone());
+    let snapshots = SnapshotStore::open_sealed(world.disk.clone(), SNAPSHOT_DIR, sealer.clone(), config.identity)
+        .await
+        .map_err(disk)?;
+    let archive = Archive::open_sealed(world.disk.clone(), sealer).await.map_err(disk)?;
     let (wal, _) = Wal::open(world, wal_config(config)).await.map_err(disk)?;
     let written = async {
         let (mut records, own) = (Vec::new(), RaftId::new(world.node, 0));

@@ -11,7 +11,7 @@ use super::{
     Batcher, Host, HostConfig, HostError, HostInbound, RaftGroup, SNAPSHOT_DIR, clocks, compact, cpu_lag, incarnation,
     lead::{self, StartMode},
     membership::notes,
-    poll_answers, reach, requests, round_trips, rounds, run_alarms, scrub,
+    poll_answers, reach, requests, rotation, round_trips, rounds, run_alarms, scrub,
     view::View,
     volumes,
 };
@@ -25,6 +25,7 @@ use crate::{
     outbox::{self, OutboxSender},
     placement::Placement,
     replica::Replica,
+    seal::Sealer,
     seam::{Inbound, World},
     snapshots::SnapshotStore,
     topology::Topology,
@@ -46,8 +47,8 @@ impl<M: Machine> Host<M> {
     /// rejoins the cell's other replicas.
     ///
     /// # Errors
-    /// Fails if the settings are inconsistent, the log or a snapshot cannot be read, the whole log or all snapshots are
-    /// missing while the other needs them, or a cell's only replica is corrupt.
+    /// Fails if the settings are inconsistent, the log or a snapshot cannot be read or needs another key, the whole log
+    /// or all snapshots are missing while the other needs them, or a cell's only replica is corrupt.
     pub async fn start(
         world: World,
         config: HostConfig,
@@ -66,12 +67,20 @@ impl<M: Machine> Host<M> {
         elastic: Option<Elastic>,
     ) -> Result<(Arc<Self>, Arc<dyn Inbound>), HostError> {
         incarnation::refuse_a_missing_log(&*world.disk, &config.log_dir).await?;
+        let sealer = Sealer::new(config.keys.clone(), world.entropy.clone());
+        let is_encrypted = sealer.current().is_some();
+        if is_encrypted {
+            // Before the log's recovery, which writes.
+            let checked = SnapshotStore::check_keys(&*world.disk, SNAPSHOT_DIR, &sealer).await;
+            checked.map_err(|e| HostError::Snapshots(e.to_string()))?;
+        }
         let (wal, recovered) =
             Wal::open(&world, wal_config(&config)).await.map_err(|e| HostError::Log(e.to_string()))?;
-        let snapshots = SnapshotStore::open(world.disk.clone(), SNAPSHOT_DIR)
+        let snapshots = SnapshotStore::open_sealed(world.disk.clone(), SNAPSHOT_DIR, sealer.clone(), config.identity)
             .await
             .map_err(|e| HostError::Snapshots(e.to_string()))?;
-        let archive = Archive::open(world.disk.clone()).await.map_err(|e| HostError::Snapshots(e.to_string()))?;
+        let archive =
+            Archive::open_sealed(world.disk.clone(), sealer).await.map_err(|e| HostError::Snapshots(e.to_string()))?;
         let (topology, cluster_requests) = match elastic {
             Some(Elastic { topology, requests }) => (topology, Some(requests)),
             None => (config.topology(), None),
@@ -123,6 +132,10 @@ impl<M: Machine> Host<M> {
         host.spawn(cpu_lag::watch(Arc::downgrade(&host)));
         lead::spawn(&host, start_modes);
         host.spawn(scrub::scrub(Arc::downgrade(&host)));
+        if is_encrypted {
+            host.spawn(rotation::rotate_log_and_snapshots(Arc::downgrade(&host)));
+            host.spawn(rotation::rotate_volumes(Arc::downgrade(&host)));
+        }
         let inbound = Arc::new(HostInbound { host: host.clone() });
         Ok((host, inbound))
     }
@@ -256,6 +269,7 @@ pub(super) fn wal_config(config: &HostConfig) -> WalConfig {
         // A new leader syncs twice before its first append, and followers campaign after little more than two heartbeat
         // intervals.
         slow_sync: config.heartbeat,
+        keys: config.keys.clone(),
         ..WalConfig::new(config.identity)
     }
 }

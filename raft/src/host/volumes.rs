@@ -30,7 +30,7 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 /// A journal volume is four times as large as the others.
 const JOURNAL_REPLY_TIMEOUT: Duration = Duration::from_secs(8);
 /// Limits scrubbing to 10 MB/s, because the log's syncs share the disk.
-const PAUSE_PER_BYTE: Duration = Duration::from_nanos(100);
+pub(super) const PAUSE_PER_BYTE: Duration = Duration::from_nanos(100);
 
 /// The duration of the last volume request to each peer. A peer with a hung disk looks healthy otherwise, and trying it
 /// first would cost a timeout for each of thousands of volumes.
@@ -88,20 +88,24 @@ impl<M: Machine> Host<M> {
                 continue;
             }
             reached!("history.volume_fetched");
-            match self.archive.write(cell.0, volume, body.clone()).await {
-                Ok(()) => {}
-                // The caller can still use the volume, and it will be fetched again later.
-                Err(error) if error.kind() == io::ErrorKind::StorageFull => {
-                    tracing::warn!(%cell, volume, "the disk has no room for a volume of the history: make room");
-                }
-                // A disk that fails a write may have lost other data too.
-                Err(error) => {
-                    self.world.fate.end(&format!("writing volume {volume} of the history of {cell}: {error}"));
-                }
-            }
+            self.store_volume(cell, volume, body.clone()).await;
             return Some(body);
         }
         None
+    }
+
+    /// Writes a verified volume. Returns whether that succeeded.
+    pub(super) async fn store_volume(&self, cell: CellId, volume: u32, body: Bytes) -> bool {
+        match self.archive.write(cell.0, volume, body).await {
+            Ok(()) => return true,
+            // The caller can still use the volume, and it will be written again later.
+            Err(error) if error.kind() == io::ErrorKind::StorageFull => {
+                tracing::warn!(%cell, volume, "the disk has no room for a volume of the history: make room");
+            }
+            // A disk that fails a write may have lost other data too.
+            Err(error) => self.world.fate.end(&format!("writing volume {volume} of the history of {cell}: {error}")),
+        }
+        false
     }
 
     /// Handles a peer's request for a volume.

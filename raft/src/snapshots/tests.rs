@@ -1,6 +1,8 @@
+mod sealed;
+
 use std::time::Duration;
 
-use super::*;
+use super::{header::checksum, writer::SYNC_INTERVAL_BYTES, *};
 use crate::{
     disk::{Faults, MemDisk, RealDisk},
     lines::check,
@@ -247,12 +249,12 @@ fn a_newer_format_is_refused() {
         let name = "snap/5-9-3.snap";
         let length = FIXED + meta(9).log_id.len() + meta(9).membership.len();
         let mut header = disk.contents(name).unwrap()[..length].to_vec();
-        header[8] = 2;
+        header[8] = 3;
         let crc = checksum(&header);
         header[12..16].copy_from_slice(&crc.to_le_bytes());
         disk.boot().write(name, 0, header.into(), true).await.unwrap();
         let error = store(&disk).await.read(5).await.unwrap_err().to_string();
-        assert!(error.contains("was written in format 2, and this program knows formats up to 1"), "{error}");
+        assert!(error.contains("was written in format 3, and this program knows formats up to 2"), "{error}");
     });
 }
 

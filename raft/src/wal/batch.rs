@@ -22,6 +22,8 @@
 //! another log or a misdirected write fails verification. Magic, version and header checksum keep their offsets in all
 //! future formats.
 //!
+//! In version 3 the body is one [sealed piece](crate::seal). Its length and checksum are those of the stored bytes.
+//!
 //! # Torn writes and corruption
 //!
 //! Batch numbers have no gaps. Batch n + 1 is written only after n is durable, so any header of n + 1 proves that n was
@@ -45,10 +47,14 @@ use super::{Group, Position, frame};
 
 pub(super) const BLOCK: u64 = 4096;
 pub(super) const HEADER: usize = 80;
-/// The newest batch format. It is used only for batches with a record kind that version 1 lacks, so that an older
-/// release reports an unknown format instead of mistaking the record for corruption.
-pub(super) const VERSION: u16 = 2;
 pub(super) const FIRST_VERSION: u16 = 1;
+/// Used only for batches with a record kind that version 1 lacks, so that an older release reports an unknown format
+/// instead of mistaking the record for corruption.
+pub(super) const CARRY_VERSION: u16 = 2;
+/// Used for all encrypted batches.
+pub(super) const SEALED_VERSION: u16 = 3;
+/// The newest batch format.
+pub(super) const VERSION: u16 = SEALED_VERSION;
 
 const SECTOR: usize = 512;
 const MAGIC: &[u8; 8] = b"STAKEWAL";
@@ -86,6 +92,7 @@ pub(super) struct Header {
     pub groups: u32,
     pub groups_crc: u32,
     pub zero_sectors: u32,
+    pub is_sealed: bool,
 }
 
 impl Header {
@@ -140,6 +147,7 @@ impl Header {
             groups: u32_at(64),
             groups_crc: u32_at(68),
             zero_sectors: u32_at(72),
+            is_sealed: version == SEALED_VERSION,
         })
     }
 }
@@ -156,7 +164,7 @@ pub(super) fn extent(body: usize, groups: usize) -> u64 {
 }
 
 /// Turns `buf`, which holds [`HEADER`] reserved bytes and the body, into a complete batch.
-pub(super) fn seal(
+pub(super) fn assemble(
     mut buf: Vec<u8>,
     groups: &BTreeSet<Group>,
     seed: Seed,
@@ -183,6 +191,7 @@ pub(super) fn seal(
         groups_crc: seed.checksum(&[&buf[ids_at..total - HEADER]]),
         // The first and last sectors hold the header and footer, so they are never zero.
         zero_sectors: zero_sectors(&buf[SECTOR..total - SECTOR]),
+        is_sealed: version == SEALED_VERSION,
     };
     let encoded = header.encode(seed, version);
     buf[..HEADER].copy_from_slice(&encoded);
@@ -218,7 +227,13 @@ pub(super) fn zeros_from(data: &[u8]) -> usize {
 /// A region of a scanned segment.
 #[derive(Debug)]
 pub(super) enum Item {
-    Good { header: Header, body: Range<usize>, groups: BTreeSet<Group> },
+    /// `opened` is the decrypted copy of a sealed body, which `sealing` adds after the scan.
+    Good {
+        header: Header,
+        body: Range<usize>,
+        opened: Option<Vec<u8>>,
+        groups: BTreeSet<Group>,
+    },
     Bad(Bad),
 }
 
@@ -327,6 +342,13 @@ pub(super) fn verified_len(piece: &[u8], place: Position, seed: Seed) -> Result<
     Ok(at)
 }
 
+/// The header and body of the damaged batch at `place`, if both are intact.
+pub(super) fn intact_body(batch: &[u8], place: Position, seed: Seed) -> Option<(Header, &[u8])> {
+    let Parsed::Header(header) = Header::decode(batch.get(..HEADER)?, seed) else { return None };
+    let body = batch.get(HEADER..HEADER + header.body_len as usize)?;
+    (header.place == place && body_checksum(seed, place, body) == header.body_crc).then_some((header, body))
+}
+
 /// Finds headers between `place` and `end` that belong elsewhere. Even a misdirected write is sector-aligned.
 fn misdirected(data: &[u8], place: Position, end: usize, seed: Seed) -> Vec<Misdirected> {
     let mut misdirected = Vec::new();
@@ -349,7 +371,7 @@ fn verify_batch(data: &[u8], at: usize, header: Header, seed: Seed) -> Item {
     let body_good = body_checksum(seed, header.place, &data[body.clone()]) == header.body_crc;
     let footer_good = data[end - HEADER..] == data[at..at + HEADER];
     match groups {
-        Some(groups) if body_good && footer_good => Item::Good { header, body, groups },
+        Some(groups) if body_good && footer_good => Item::Good { header, body, opened: None, groups },
         groups => {
             let from_body = || {
                 let frames = frame::decode(&data[body.clone()])?;
@@ -361,7 +383,7 @@ fn verify_batch(data: &[u8], at: usize, header: Header, seed: Seed) -> Item {
                 (true, true) => "its footer differs from its header",
             };
             let zeros = zero_sectors(&data[at..end]);
-            let groups = groups.or_else(|| if body_good { from_body() } else { None });
+            let groups = groups.or_else(|| if body_good && !header.is_sealed { from_body() } else { None });
             Item::Bad(Bad {
                 offset: at as u64,
                 end: end as u64,

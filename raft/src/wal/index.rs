@@ -49,6 +49,8 @@ pub(super) struct Index {
     hole: u64,
     /// Segments up to and including this one are to be unlinked as soon as possible. 0 if there are none.
     retired_through: u64,
+    /// Likewise for segments that need an older key. They are intact, so there is no hurry.
+    outdated_through: u64,
 }
 
 impl Index {
@@ -175,6 +177,13 @@ impl Index {
         self.retired_through = self.retired_through.max(segment);
     }
 
+    /// As [`retire`](Self::retire), for an intact segment that needs an older key. Returns whether that is new.
+    pub fn outdate(&mut self, segment: u64) -> bool {
+        let is_new = segment > self.outdated_through;
+        self.outdated_through = self.outdated_through.max(segment);
+        is_new
+    }
+
     pub fn is_retired(&self, segment: u64) -> bool {
         segment <= self.retired_through
     }
@@ -210,10 +219,11 @@ impl Index {
         self.segments.values().find_map(|ranges| ranges.get(&group)).map(|(first, _)| *first)
     }
 
-    /// Returns the groups with live entries in excess segments: those that are retired, or older than the newest `keep`
-    /// sealed ones. If there is any excess, the oldest segment with live entries always counts.
+    /// Returns the groups with live entries in excess segments: those that are retired, outdated, or older than the
+    /// newest `keep` sealed ones. If there is any excess, the oldest segment with live entries always counts.
     pub fn pinning(&self, keep: usize) -> Vec<Group> {
-        let excess = self.segments.len().saturating_sub(keep + 1).max(self.retired_count());
+        let outdated = self.segments.range(..=self.outdated_through).count();
+        let excess = self.segments.len().saturating_sub(keep + 1).max(self.retired_count()).max(outdated);
         if excess == 0 {
             return Vec::new();
         }

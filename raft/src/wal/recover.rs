@@ -32,9 +32,13 @@ use super::{
     batch::{self, BLOCK, Bad, Seed, UNREADABLE, segment_file},
     labels::{self, Mark, SLOTS, Slots, mark_file},
     replay::{Replay, Tail},
+    sealing::{BatchSealer, SegmentKeys},
     writer::{Active, Start},
 };
-use crate::seam::{Disk, World};
+use crate::{
+    seal::KeyId,
+    seam::{Disk, World},
+};
 
 pub(super) struct Opened {
     pub recovered: Recovered,
@@ -93,17 +97,19 @@ pub(super) async fn open(world: &World, config: &WalConfig) -> Result<Opened, Wa
     };
 
     let mut replay = Replay::new(dir, marks);
-    let mut files = Vec::new();
+    let (sealer, mut files) = (BatchSealer::new(world, config), Vec::new());
     for segment in ids {
         let file = segment_file(dir, segment);
         let len = disk.len(&file).await.map_err(failed(&file))?;
         let mut data = read(disk, &file, len).await?;
-        let scan = batch::scan(&mut data, segment, seed).map_err(|found| WalError::Newer {
-            file,
+        let mut scan = batch::scan(&mut data, segment, seed).map_err(|found| WalError::Newer {
+            file: file.clone(),
             found,
             known: batch::VERSION,
         })?;
-        files.push(Segment { id: segment, len, end: scan.end, empty: scan.items.is_empty() });
+        let keys = sealer.open_all(&mut scan.items, &data, seed, segment);
+        let keys = keys.map_err(|error| WalError::Sealed { file, error })?;
+        files.push(Segment { id: segment, len, end: scan.end, empty: scan.items.is_empty(), keys });
         replay.segment(segment, scan.items, data);
     }
     let tail = replay.finish(is_cut_short(&replay, &files));
@@ -135,6 +141,8 @@ struct Segment {
     len: u64,
     end: u64,
     empty: bool,
+    /// The keys of its intact bodies.
+    keys: BTreeSet<Option<KeyId>>,
 }
 
 /// Returns the slot and mark with the highest batch number. Ties go to the mark that allows more later writes.
@@ -190,6 +198,7 @@ async fn prepare_for_writing(
     }
     let mut active = None;
     let mut spares = VecDeque::new();
+    let mut keys = SegmentKeys::new();
     // That the marked segment is missing or blank may be the only evidence of a loss. Never reuse its id: a torn write
     // there would make the segment look complete.
     let marked = newest_mark(&replay).map_or(0, |(_, mark)| mark.durable.segment);
@@ -224,6 +233,8 @@ async fn prepare_for_writing(
             // Index even a segment with no intact batch, so that it is unlinked in turn. If it stayed, every recovery
             // would report its unlinked neighbours as lost.
             replay.index.touch(file.id);
+            // Remains that nothing identifies may be in the clear.
+            keys.insert(file.id, if file.keys.is_empty() { [None].into() } else { file.keys });
         }
         next_segment = first_free.max(file.id + 1);
     }
@@ -239,6 +250,7 @@ async fn prepare_for_writing(
     let start = Start {
         index,
         ends,
+        keys,
         active,
         spares,
         next_segment,

@@ -106,26 +106,29 @@ impl<'a> Replay<'a> {
                     self.misdirected.append(&mut bad.misdirected);
                     self.pending.push((segment, bad));
                 }
-                Item::Good { header, body, groups } => match frame::decode(&data[body]) {
-                    Some(frames) => {
-                        let end = header.place.offset + header.extent();
-                        self.intact_batch(&header, end, frames);
-                        self.last_groups = groups;
-                        if last_good == Some(n) {
-                            let mut batch = data[header.place.offset as usize..end as usize].to_vec();
-                            header.fill(&mut batch);
-                            self.last_batch = batch;
+                Item::Good { header, body, opened, groups } => {
+                    match frame::decode(opened.as_deref().unwrap_or(&data[body])) {
+                        Some(frames) => {
+                            let end = header.place.offset + header.extent();
+                            self.intact_batch(&header, end, frames);
+                            self.last_groups = groups;
+                            if last_good == Some(n) {
+                                let mut batch = data[header.place.offset as usize..end as usize].to_vec();
+                                header.fill(&mut batch);
+                                self.last_batch = batch;
+                            }
+                        }
+                        None => {
+                            let offset = header.place.offset;
+                            let batch = Some((header.number, Some(groups)));
+                            let (misdirected, what) = (Vec::new(), "its records make no sense".into());
+                            let end = offset + header.extent();
+                            let bytes = Bytes::copy_from_slice(&data[offset as usize..end as usize]);
+                            self.pending
+                                .push((segment, Bad { offset, end, batch, misdirected, bytes, torn: false, what }));
                         }
                     }
-                    None => {
-                        let offset = header.place.offset;
-                        let batch = Some((header.number, Some(groups)));
-                        let (misdirected, what) = (Vec::new(), "its records make no sense".into());
-                        let end = offset + header.extent();
-                        let bytes = Bytes::copy_from_slice(&data[offset as usize..end as usize]);
-                        self.pending.push((segment, Bad { offset, end, batch, misdirected, bytes, torn: false, what }));
-                    }
-                },
+                }
             }
         }
     }

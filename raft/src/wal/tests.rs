@@ -7,6 +7,7 @@ mod lifecycle;
 mod model;
 mod repeated_faults;
 mod scrub;
+mod sealed;
 mod stale_mark;
 mod torn_writes;
 

@@ -6,6 +6,7 @@
 mod health;
 mod housekeeper;
 mod latency;
+mod rotation;
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -27,8 +28,9 @@ use super::{
     frame,
     index::{Index, Op},
     labels::{Mark, Slots, mark_file},
+    sealing::{BatchSealer, SegmentKeys},
 };
-use crate::{reached, seam::World, seldom, timer};
+use crate::{reached, seal::KeyId, seam::World, seldom, timer};
 
 /// Idle time before the mark is written. Long enough that a busy log is not slowed down by marks.
 const MARK_AFTER_IDLE: Duration = Duration::from_millis(10);
@@ -53,6 +55,7 @@ pub(super) struct Start {
     pub index: Index,
     /// Offset at which each segment's last intact batch ends.
     pub ends: BTreeMap<u64, u64>,
+    pub keys: SegmentKeys,
     /// `None` if the next batch must start a new segment.
     pub active: Option<Active>,
     pub spares: VecDeque<u64>,
@@ -92,9 +95,14 @@ impl PendingBatch {
         }
     }
 
-    /// On-disk size in bytes.
-    fn extent(&self) -> u64 {
-        batch::extent(self.buf.len() - HEADER, self.groups.len())
+    /// On-disk size in bytes, if sealing adds `overhead`.
+    fn extent(&self, overhead: usize) -> u64 {
+        batch::extent(self.buf.len() - HEADER + overhead, self.groups.len())
+    }
+
+    /// A batch without records that starts a new segment, and is due at once.
+    fn new_segment() -> Self {
+        Self { begins_segment: true, callbacks: vec![Box::new(|_| {})], ..Self::new(0) }
     }
 }
 
@@ -104,6 +112,8 @@ struct State {
     index: Index,
     /// Offset at which each segment's durable batches end.
     ends: BTreeMap<u64, u64>,
+    /// A segment stays in here until its file is gone.
+    keys: SegmentKeys,
     /// End of the last batch whose write has started.
     blank_from: Position,
     spares: VecDeque<u64>,
@@ -139,6 +149,8 @@ pub(super) struct Shared {
     failed: AtomicBool,
     expects_more: AtomicBool,
     max_batch_bytes: usize,
+    /// The key of new batches.
+    key: Option<KeyId>,
 }
 
 /// Starts both tasks on the current runtime.
@@ -151,6 +163,7 @@ pub(super) fn start(world: &World, config: WalConfig, start: Start) -> (Arc<Shar
         queue: VecDeque::new(),
         index: start.index,
         ends: start.ends,
+        keys: start.keys,
         blank_from,
         spares: start.spares,
         next_segment: start.next_segment,
@@ -166,6 +179,7 @@ pub(super) fn start(world: &World, config: WalConfig, start: Start) -> (Arc<Shar
         last_batch_bytes: 0,
         stats: WalStats { durable: start.durable, ..WalStats::default() },
     };
+    let sealer = BatchSealer::new(world, &config);
     let shared = Arc::new(Shared {
         state: Mutex::new(state),
         wake_writer: Notify::new(),
@@ -174,6 +188,7 @@ pub(super) fn start(world: &World, config: WalConfig, start: Start) -> (Arc<Shar
         failed: AtomicBool::new(false),
         expects_more: AtomicBool::new(false),
         max_batch_bytes: config.max_batch_bytes,
+        key: sealer.sealer.current(),
     });
     let seed = Seed::new(&config.identity);
     let housekeeper = Housekeeper { shared: shared.clone(), world: world.clone(), config: config.clone() };
@@ -182,6 +197,7 @@ pub(super) fn start(world: &World, config: WalConfig, start: Start) -> (Arc<Shar
         world: world.clone(),
         config,
         seed,
+        sealer,
         active: start.active,
         number: start.number,
         durable: start.durable,
@@ -336,6 +352,7 @@ struct Writer {
     world: World,
     config: WalConfig,
     seed: Seed,
+    sealer: BatchSealer,
     active: Option<Active>,
     /// Number of the next batch.
     number: u64,
@@ -392,7 +409,8 @@ impl Writer {
 
     /// Writes, syncs and acknowledges a batch. Returns `false` if the log has failed.
     async fn write(&mut self, mut batch: PendingBatch) -> bool {
-        let fits = |active: &Active| active.next + batch.extent() <= active.len;
+        let overhead = self.sealer.overhead();
+        let fits = |active: &Active| active.next + batch.extent(overhead) <= active.len;
         if batch.begins_segment || !self.active.as_ref().is_some_and(fits) {
             match self.begin_segment(&mut batch).await {
                 Ok(active) => self.active = Some(active),
@@ -404,14 +422,18 @@ impl Writer {
         }
         let Some(active) = &mut self.active else { return false };
         let place = Position { segment: active.id, offset: active.next };
-        if let Err(reason) = self.shared.index_batch(place, &batch) {
+        if let Err(reason) = self.shared.index_batch(place, &batch, overhead) {
             self.shared.fail(&self.world, Some(batch), &io::Error::other(reason), "the log was misused");
             return false;
         }
         let buf = std::mem::take(&mut batch.buf);
         let carries = batch.ops.iter().any(|(_, op)| matches!(op, Op::Carry { .. }));
-        let version = if carries { batch::VERSION } else { batch::FIRST_VERSION };
-        let data = batch::seal(buf, &batch.groups, self.seed, place, self.number, self.durable, version);
+        let (buf, version) = match self.sealer.seal(&buf, place, self.number) {
+            Some(sealed) => (sealed, batch::SEALED_VERSION),
+            None if carries => (buf, batch::CARRY_VERSION),
+            None => (buf, batch::FIRST_VERSION),
+        };
+        let data = batch::assemble(buf, &batch.groups, self.seed, place, self.number, self.durable, version);
         let bytes = data.len() as u64;
         let file = segment_file(&self.config.dir, active.id);
         if seldom!("wal.slow_sync") {
@@ -455,7 +477,7 @@ impl Writer {
         }
         buf.extend_from_slice(&batch.buf[HEADER..]);
         batch.buf = buf;
-        let needed = batch.extent();
+        let needed = batch.extent(self.sealer.overhead());
         let file = segment_file(&self.config.dir, id);
         if needed > self.config.segment_bytes {
             let disk = &self.world.disk;
@@ -482,9 +504,15 @@ impl Writer {
 
 impl Shared {
     /// Applies a batch to the index before it is written.
-    fn index_batch(&self, Position { segment, offset }: Position, batch: &PendingBatch) -> Result<(), String> {
+    fn index_batch(
+        &self,
+        Position { segment, offset }: Position,
+        batch: &PendingBatch,
+        overhead: usize,
+    ) -> Result<(), String> {
         let mut state = self.state();
-        state.blank_from = Position { segment, offset: offset + batch.extent() };
+        state.blank_from = Position { segment, offset: offset + batch.extent(overhead) };
+        state.keys.entry(segment).or_default().insert(self.key);
         state.index.touch(segment);
         batch.ops.iter().try_for_each(|(group, op)| state.index.apply(segment, *group, op))
     }

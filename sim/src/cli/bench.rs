@@ -71,6 +71,7 @@ fn rows() -> [Row; 4] {
         nodes,
         cells,
         groups: None,
+        sealed: false,
         clients: Some(32),
         rate,
         until,

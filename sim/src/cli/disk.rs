@@ -11,7 +11,7 @@ use super::{
     museum::exhibit,
 };
 use crate::{
-    disk::{episode, mistaken},
+    disk::{episode, mistaken, sealed},
     overlay,
 };
 
@@ -26,6 +26,9 @@ pub struct DiskArgs {
     /// Enable this mutant (see `museum --list`); builds the mutant overlay if needed.
     #[arg(long)]
     bug: Option<String>,
+    /// Encrypt the log and the snapshots, under keys that change between starts.
+    #[arg(long)]
+    sealed: bool,
     /// Print the log operations and faults that preceded a failure.
     #[arg(long)]
     tell: bool,
@@ -35,14 +38,16 @@ pub fn disk(args: &DiskArgs) -> Result<u8> {
     #[expect(clippy::disallowed_methods, reason = "how long it took, for people: nothing depends on it")]
     let began = Instant::now();
     let again = args.bug.as_ref().map(|bug| format!(" --bug {bug}")).unwrap_or_default();
+    let again = again + if args.sealed { " --sealed" } else { "" };
     let bug = args.bug.as_deref().map(exhibit).transpose()?.map(|exhibit| exhibit.name);
     overlay::require_for(args.bug.as_deref())?;
     let (mut answered, mut found) = (0, 0);
     let code = episodes::run(args.seed, args.episodes, |seed| {
-        let done = match bug {
+        let run = || match bug {
             Some(bug) => mistaken(seed, bug),
             None => episode(seed),
         };
+        let done = if args.sealed { sealed(run) } else { run() };
         let episode = done.map_err(|failure| {
             let told = if args.tell { format!("{}\n\n", failure.told.join("\n")) } else { String::new() };
             let text = format!("{told}{failure}\nagain: sim disk --seed {seed} --episodes 1{again} --tell");

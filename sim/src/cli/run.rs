@@ -40,6 +40,9 @@ pub struct What {
     /// newest program.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=64))]
     pub groups: Option<u16>,
+    /// Encrypt disks and backups, and rotate the key when a node restarts.
+    #[arg(long)]
+    pub sealed: bool,
     /// Number of clients.
     #[arg(long)]
     pub clients: Option<u16>,
@@ -158,6 +161,7 @@ impl What {
         {
             bail!("`{}` is not done to a node without peers: leave it out, or choose 3 nodes or more", kind.name());
         }
+        plan.setup.sealed = self.sealed;
         plan.setup.mistake.clone_from(&self.bug);
         Ok(plan)
     }
@@ -187,7 +191,7 @@ impl What {
         // What is printed is one word.
         add("faults", self.faults.as_deref().map(|names| names.split_whitespace().collect()));
         add("bug", self.bug.clone());
-        text
+        text + if self.sealed { " --sealed" } else { "" }
     }
 }
 

@@ -5,8 +5,8 @@
 //!
 //! - Each window: `arrivals`, `faults`, `sampling`.
 //! - Elastic clusters: `members`, `operator`. Backups: `shipper`.
-//! - Faults with their own checks: `archives`, `backups`, `decay`, `drain`, `majority_loss`, `missing_files`,
-//!   `only_replica`, `throttled`, `versions`.
+//! - Faults with their own checks: `archives`, `backups`, `decay`, `drain`, `encryption`, `majority_loss`,
+//!   `missing_files`, `only_replica`, `throttled`, `versions`.
 //! - Checks on live nodes: `allowed_exits`, `elections`, `followers`, `i7_replicas`, `isolation`, `learners`,
 //!   `service`, `stragglers`, `subscribers`, `token_theft`, `tokens`.
 //! - After the last fault: `l1_rest`, `journals`, `statuses`, `l1_work`.
@@ -20,6 +20,7 @@ mod dashboard;
 mod decay;
 mod drain;
 mod elections;
+mod encryption;
 pub mod entity;
 mod faults;
 mod followers;
@@ -236,7 +237,7 @@ impl Run {
             nodes: founders.iter().map(|id| (*id, new_node(&setup, *id))).collect(),
             members: setup.founders.map(|_| members::Members::new(plan, config.topology())),
             operator: operator::Operator::default(),
-            shipping: setup.backup.then(|| shipper::Shipping::new(setup.choices)),
+            shipping: setup.backup.then(|| shipper::Shipping::new(setup.choices, setup.sealed)),
             wires: Wires::new(setup.net, setup.choices, ids.iter().copied()),
             clients: Clients::new(plan),
             calm_until: plan.calm_until(),
@@ -433,7 +434,8 @@ impl Run {
         self.moved();
         let up = self.nodes.iter().filter(|(_, node)| node.life.is_some()).map(|(id, _)| *id);
         let tuning = self.retuned.get(&id).unwrap_or(&self.setup.tuning);
-        let config = tuning.applied_to(HostConfig { format: self.programs.start(id, up), ..self.config.clone() });
+        let keys = encryption::keys_of(&self.setup, id, self.nodes[&id].lives);
+        let config = tuning.applied_to(HostConfig { format: self.programs.start(id, up), keys, ..self.config.clone() });
         let node = self.nodes.get_mut(&id).expect("a node of the plan");
         let topology = self.members.as_ref().map(|members| members.first_topology(id));
         node.start_tuned(self.now, self.setup.choices, (self.setup.tuning.journal, topology), config, limits, record);

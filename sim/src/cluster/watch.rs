@@ -131,6 +131,7 @@ pub struct Watch {
     /// The entry that a replica is applying: if that panics, this is why.
     applying: RefCell<Applying>,
     committed: RefCell<Committed>,
+    nonces: crate::sealing::Nonces,
 }
 
 /// An entry that is being applied, if there is one.
@@ -212,6 +213,7 @@ impl Watch {
             sent_snapshots: RefCell::default(),
             refused_us: StdCell::default(),
             applying: RefCell::default(),
+            nonces: Default::default(),
             committed: RefCell::new(Committed {
                 logs: BTreeMap::new(),
                 books: Books::new(cells, |id| tuned_cell(id, cells, setup.tuning.journal)),

@@ -229,7 +229,9 @@ impl<'a> Story<'a> {
     }
 
     async fn open(&self, fate: &Arc<SimFate>) -> Result<(Wal, Recovered), WalError> {
-        Wal::open(&world(&self.disk, fate.clone()), self.config.clone()).await
+        let (keys, entropy) = super::keys::next_start();
+        let world = stakehold_raft::seam::World { entropy, ..world(&self.disk, fate.clone()) };
+        Wal::open(&world, WalConfig { keys, ..self.config.clone() }).await
     }
 
     /// So many lives, and what becomes of the disk between them.

@@ -11,7 +11,7 @@ use stakehold_raft::{
 };
 use tokio::time;
 
-use super::{damage, model::GROUPS, runtime};
+use super::{damage, keys, model::GROUPS, runtime};
 use crate::{
     oracles::{Counts, Violation},
     rng::Rng,
@@ -88,10 +88,11 @@ impl Story<'_> {
 
     async fn life(&mut self) -> Result<(), Violation> {
         self.disk.set_faults(Faults::default());
-        let store = match SnapshotStore::open(Arc::new(self.disk.boot()), DIR).await {
-            Ok(store) => store,
-            Err(error) => return violation(format!("snapshots cannot be listed: {error}")),
-        };
+        let store =
+            match SnapshotStore::open_sealed(Arc::new(self.disk.boot()), DIR, keys::next_sealer(), [0; 32]).await {
+                Ok(store) => store,
+                Err(error) => return violation(format!("snapshots cannot be listed: {error}")),
+            };
         if let Some(name) = self.disk.names().iter().find(|name| name.ends_with(".tmp")) {
             return violation(format!("{name} was never finished, and is still there"));
         }

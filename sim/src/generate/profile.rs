@@ -167,6 +167,7 @@ impl Profile {
             nodes: self.nodes,
             founders: self.founders,
             backup: self.backup,
+            sealed: false,
             cells: self.cells,
             groups: self.groups,
             clients: self.clients,

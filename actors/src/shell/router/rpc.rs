@@ -1,7 +1,7 @@
 //! Requests and responses between nodes. They are postcard and cross releases during an upgrade: append variants only.
 
 use serde::{Deserialize, Serialize};
-use stakehold_raft::{CellId, journal::Page, machine::Stamp, meta::MetaCommand, plain};
+use stakehold_raft::{CellId, journal::Page, machine::Stamp, meta::MetaCommand, plain, seal::KeyUsage};
 
 use crate::{
     api::{
@@ -50,6 +50,8 @@ pub enum PeerRequest {
     FundAll { cell: CellId, funds: Vec<Fund>, request_id: u64 },
     /// Another request, encoded, that is part of a traced call.
     Traced { parent: SpanContext, request: Vec<u8> },
+    /// The node's files, counted by encryption key.
+    KeyUsage,
     /// An administrative call, to be recorded with its principal and this reason.
     CallBecause { cell: CellId, call: Call, reason: String },
     /// For the leader of the request's cell.
@@ -77,6 +79,7 @@ pub enum PeerResponse {
     Login(LoginOutcome),
     /// One result for each funding of a [`PeerRequest::FundAll`].
     Fundings(Vec<Result<(), Failure>>),
+    KeyUsage(KeyUsage),
     Admin(AdminOutcome),
 }
 

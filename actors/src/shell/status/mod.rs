@@ -8,7 +8,7 @@ pub mod troubles;
 use std::{collections::BTreeMap, sync::Arc};
 
 use futures::lock::Mutex;
-use stakehold_raft::{CellId, NodeId, topology::NodeState};
+use stakehold_raft::{CellId, NodeId, seal::KeyUsage, topology::NodeState};
 
 use self::digest::{Digests, Pacer};
 use super::{
@@ -128,6 +128,17 @@ impl Status {
             views.push(report.node);
         }
         ClusterStatus { cluster: self.cluster_name(), nodes: views, cells: cells.into_values().collect() }
+    }
+
+    /// A member's files by encryption key. `None` if it does not answer, or is too old to know the request.
+    pub async fn key_usage_of(&self, node: NodeId) -> Option<KeyUsage> {
+        if node == self.router.world.node {
+            return Some(self.router.host.key_usage());
+        }
+        match self.router.request(node, &PeerRequest::KeyUsage, self.router.now_ms() + REPORT_TIMEOUT_MS).await {
+            Ok(PeerResponse::KeyUsage(usage)) => Some(usage),
+            _ => None,
+        }
     }
 
     /// Checks that every cell has a leader, except cells that have lost their quorum. If those counted, no node might

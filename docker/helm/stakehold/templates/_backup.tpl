@@ -26,6 +26,7 @@ containers:
       - secretRef: {name: {{ quote . }}}
     {{- end }}
     env:
+      {{- include "stakehold.keysEnv" $ | nindent 6 }}
       {{- if eq $command "run" }}
       - {name: STAKEHOLD_URL, value: {{ include "stakehold.founderUrls" $ | quote }}}
       {{- include "stakehold.operatorEnv" $ | nindent 6 }}
@@ -40,6 +41,7 @@ containers:
       - {name: SSL_CERT_FILE, value: /etc/stakehold/bundle/ca-certificates.crt}
       {{- end }}
     volumeMounts:
+      {{- include "stakehold.keysMount" $ | nindent 6 }}
       {{- if $backup.claim }}
       - {name: backup, mountPath: /backup}
       {{- end }}
@@ -47,6 +49,7 @@ containers:
       - {name: bundle, mountPath: /etc/stakehold/bundle, readOnly: true}
       {{- end }}
 volumes:
+  {{- include "stakehold.keysVolume" $ | nindent 2 }}
   {{- with $backup.claim }}
   - name: backup
     persistentVolumeClaim: {claimName: {{ quote . }}}

@@ -68,3 +68,27 @@ securityContext:
   valueFrom:
     secretKeyRef: {name: {{ .Release.Name }}-founders, key: ca.pem}
 {{- end }}
+
+{{/* The keys for encryption at rest. Each is an item of a list, or nothing. */}}
+{{- define "stakehold.keysEnv" -}}
+{{- if .Values.encryption.secret -}}
+- {name: STAKEHOLD_ENCRYPTION_KEY_FILE, value: /etc/stakehold/keys/encryption.keys}
+{{- end }}
+{{- end }}
+
+{{- define "stakehold.keysMount" -}}
+{{- if .Values.encryption.secret -}}
+- {name: keys, mountPath: /etc/stakehold/keys, readOnly: true}
+{{- end }}
+{{- end }}
+
+{{- define "stakehold.keysVolume" -}}
+{{- with .Values.encryption.secret -}}
+- name: keys
+  secret:
+    secretName: {{ quote . }}
+    defaultMode: 0440
+    items:
+      - {key: encryption.keys, path: encryption.keys}
+{{- end }}
+{{- end }}

@@ -118,6 +118,7 @@ env:
   - {name: STAKEHOLD_TLS_HTTP, value: "{{ $.Values.tls }}"}
   - {name: STAKEHOLD_DRAIN_DELAY_MS, value: "{{ int $.Values.drainDelayMs }}"}
   - {name: STAKEHOLD_DRAIN_MS, value: "{{ int $.Values.drainMs }}"}
+  {{- include "stakehold.keysEnv" $ | nindent 2 }}
   {{- range $name, $value := $.Values.settings }}
   {{- /* toJson keeps a large number from being printed as 1e+06. */}}
   - {name: STAKEHOLD_{{ upper $name }}, value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}}

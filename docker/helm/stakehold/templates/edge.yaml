@@ -22,5 +22,7 @@ spec:
           volumeMounts:
             - {name: node, mountPath: /node}
             - {name: join, mountPath: /etc/stakehold/join, readOnly: true}
+            {{- include "stakehold.keysMount" . | nindent 12 }}
       volumes:
         {{- include "stakehold.joinVolume" $this | nindent 8 }}
+        {{- include "stakehold.keysVolume" . | nindent 8 }}

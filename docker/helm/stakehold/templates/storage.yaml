@@ -39,6 +39,7 @@ spec:
             - {name: ca, mountPath: /etc/stakehold/ca, readOnly: true}
             {{- end }}
             - {name: join, mountPath: /etc/stakehold/join, readOnly: true}
+            {{- include "stakehold.keysMount" . | nindent 12 }}
       volumes:
         {{- range $founders }}
         - name: n{{ . }}
@@ -61,3 +62,4 @@ spec:
               - {key: ca.key, path: ca.key}
         {{- end }}
         {{- include "stakehold.joinVolume" $this | nindent 8 }}
+        {{- include "stakehold.keysVolume" . | nindent 8 }}

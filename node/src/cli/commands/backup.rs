@@ -1,16 +1,18 @@
 //! `stakehold backup`: writes, lists, verifies and prunes a backup.
 
-use std::{path::PathBuf, sync::Arc, time::Duration};
+mod store_args;
+
+use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use stakehold_actors::shell::recovery;
 use stakehold_raft::{
-    backup::{self, BackupError, Catalog, Period, ShipperConfig, Store},
+    backup::{self, Catalog, Period, ShipperConfig},
     seam::Clock as _,
 };
 use tracing::level_filters::LevelFilter;
 
+pub(crate) use self::store_args::StoreArgs;
 use super::ctl::{parse, show};
 use crate::{
     cli::print,
@@ -19,12 +21,10 @@ use crate::{
         target::{Sources, data_dir},
     },
     config::{Log, LogFormat},
+    protocol::json::encryption::key_name,
     server::logging,
     sys::{signals, world::SystemClock},
-    tools::backup::{
-        ShipError, ShipOptions, cluster_of, machines_of, ship,
-        store::{Access, Location},
-    },
+    tools::backup::{ShipError, ShipOptions, cluster_of, ship},
 };
 
 #[derive(Debug, Subcommand)]
@@ -62,17 +62,6 @@ pub(crate) enum BackupCommand {
     },
 }
 
-#[derive(Debug, Args)]
-pub(crate) struct StoreArgs {
-    /// The backup's directory, or s3://BUCKET/PREFIX. S3 takes AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and
-    /// AWS_ENDPOINT_URL from the environment.
-    #[arg(value_name = "URL", value_parser = Location::parse)]
-    location: Location,
-    /// Without keys in the environment, get them from the cloud: the role of this machine or pod.
-    #[arg(long)]
-    cloud_identity: bool,
-}
-
 /// Copy a running cluster to a store, continuously.
 ///
 /// It needs the operator's token, and must reach every storage node at the address that `ctl nodes list` shows. It can
@@ -97,6 +86,9 @@ pub(crate) struct RunArgs {
     /// Do not tell the cluster the last restorable point. Use it for a second copy, which would hide the first's age.
     #[arg(long)]
     no_report: bool,
+    /// Write a backup without a key, although the cluster encrypts its data.
+    #[arg(long, conflicts_with_all = ["key_file", "key_command"])]
+    unencrypted: bool,
     /// URL of a node; repeat it for failover. Defaults to STAKEHOLD_URL, then to the local `dev` cluster.
     #[arg(long, visible_alias = "url", value_name = "URL")]
     target: Vec<String>,
@@ -108,30 +100,6 @@ pub(crate) struct RunArgs {
     log_level: LevelFilter,
 }
 
-impl StoreArgs {
-    fn open(&self, creates: bool) -> Result<Arc<dyn Store>, String> {
-        self.location.open(Access { creates, uses_cloud_identity: self.cloud_identity })
-    }
-
-    pub(super) async fn catalog(&self) -> Result<Catalog, String> {
-        Catalog::open(self.open(false)?).await.map_err(|error| self.explain(&error))
-    }
-
-    /// The error as one sentence, with advice where there is some.
-    pub(super) fn explain(&self, error: &BackupError) -> String {
-        let advice = match error {
-            BackupError::OtherCluster => "; give each cluster a place of its own, also after a restore",
-            BackupError::OtherWriter { .. } => "; run one `backup run` for each place",
-            BackupError::Newer { .. } => "; use the program that wrote it",
-            BackupError::NoBase => "; let `backup run` finish it",
-            _ => "",
-        };
-        // A store's answer can have several lines.
-        let cause = error.to_string().split_whitespace().collect::<Vec<_>>().join(" ");
-        format!("Backup {}: {}{advice}.", self.location, show::name(&cause))
-    }
-}
-
 pub(crate) async fn run(command: BackupCommand) -> Result<(), String> {
     match command {
         BackupCommand::Run(args) => run_shipper(args).await,
@@ -141,15 +109,17 @@ pub(crate) async fn run(command: BackupCommand) -> Result<(), String> {
         }
         BackupCommand::Verify { store, json } => {
             let catalog = store.catalog().await?;
-            let verified = backup::verify(&catalog, machines_of(&catalog), |mut cut| recovery::audit(&mut cut)).await;
-            let backup::Verified { bases, log_objects, volumes, .. } =
-                verified.map_err(|error| store.explain(&error))?;
+            let backup::Verified { bases, log_objects, volumes, .. } = store.verify(&catalog).await?;
+            let keys = catalog.keys_read();
             if json {
                 let mut result = describe_json(&catalog);
-                result["verified"] = json!({"bases": bases, "log_objects": log_objects, "volumes": volumes});
+                result["verified"] =
+                    json!({"bases": bases, "log_objects": log_objects, "volumes": volumes, "keys": keys});
                 return print(result);
             }
-            let read = format!("Bases: {bases}. Log objects: {log_objects}. Volumes: {volumes}.");
+            let keys = keys.into_iter().map(key_name).collect::<Vec<_>>().join(", ");
+            let read =
+                format!("Bases: {bases}. Log objects: {log_objects}. Volumes: {volumes}. Encryption keys: {keys}.");
             print(format_args!("{}\n{read}\nThe backup is intact, and its money adds up.", describe(&catalog)))
         }
         BackupCommand::Prune { store, keep, dry_run, json } => {
@@ -174,7 +144,8 @@ async fn run_shipper(args: RunArgs) -> Result<(), String> {
     let targets = targets.map_err(|error| error.to_string())?;
     let mut config = ShipperConfig::default();
     (config.interval, config.base_every) = (args.interval, args.base_every);
-    let options = ShipOptions { config, reports: !args.no_report, is_once: args.once };
+    config.keys = args.store.keys().await?;
+    let options = ShipOptions { config, reports: !args.no_report, is_once: args.once, allows_plain: args.unencrypted };
     let shipped = tokio::select! {
         shipped = ship(&targets, args.store.open(true)?, options) => shipped,
         () = leave.asked() => return Ok(()),
@@ -182,6 +153,7 @@ async fn run_shipper(args: RunArgs) -> Result<(), String> {
     match shipped {
         Ok(at) => print(format_args!("The backup is complete up to {}.", show::time(at))),
         Err(ShipError::Backup(error)) => Err(args.store.explain(&error)),
+        Err(error @ ShipError::NoKey) => Err(error.to_string()),
         Err(ShipError::Cluster(error)) => {
             Err(targets[0].explain(error, &args.data.unwrap_or_else(data_dir)).to_string())
         }
@@ -202,6 +174,9 @@ pub(super) fn describe_period(period: &Period) -> String {
 
 fn describe(catalog: &Catalog) -> String {
     let mut lines = vec![format!("Cluster {}, {} cells.", cluster_of(catalog), catalog.cells().count())];
+    let newest_base = catalog.periods().last().and_then(|period| period.bases.last());
+    let key = newest_base.and_then(|base| catalog.base_key(*base));
+    lines.extend(key.map(|key| format!("The newest base is encrypted with key {key}.")));
     let mut previous_end = None;
     for period in catalog.periods() {
         if let Some(end) = previous_end.replace(period.to) {
@@ -220,8 +195,8 @@ fn describe(catalog: &Catalog) -> String {
 
 fn describe_json(catalog: &Catalog) -> serde_json::Value {
     let period = |period: &Period| {
-        let bases: Vec<_> =
-            period.bases.iter().map(|base| json!({"base": base, "from": catalog.base_time(*base)})).collect();
+        let base = |base: &u64| json!({"base": base, "from": catalog.base_time(*base), "key": catalog.base_key(*base)});
+        let bases: Vec<_> = period.bases.iter().map(base).collect();
         json!({"from": period.from, "to": period.to, "bases": bases})
     };
     let periods: Vec<_> = catalog.periods().iter().map(period).collect();

@@ -3,6 +3,7 @@
 //! ```text
 //! D/ca.pem            CA certificate, trusted by nodes and clients
 //! D/ca.key            signs node certificates; needed only to renew them and to admit nodes (0600)
+//! D/encryption.keys   with --encrypt: the key for data at rest, of which each nK/ has a copy (0600)
 //! D/nK/node.toml      the node's annotated configuration
 //! D/nK/node.pem .key  its certificate and key (0600)
 //! D/nK/ca.pem         a copy, so that nK/ is self-contained
@@ -10,6 +11,7 @@
 //! D/nK/data/          its data directory, with the one-time founding permit
 //! ```
 
+mod encryption;
 mod exchange_ports;
 mod renew;
 
@@ -28,6 +30,7 @@ use stakehold_raft::{
     topology::check_zone,
 };
 
+pub(super) use self::encryption::ClusterKeys;
 use self::exchange_ports::ExchangePorts;
 use crate::{
     cli::{print, tell},
@@ -128,11 +131,17 @@ pub(crate) struct InitOptions {
     /// a majority of any group.
     #[arg(long = "zone", value_name = "ZONE", value_delimiter = ',', value_parser = zone, conflicts_with = "renew")]
     pub zones: Vec<String>,
+    /// Encrypt the data on disk with a new key, which is written to encryption.keys.
+    #[arg(long, conflicts_with = "renew")]
+    pub encrypt: bool,
     #[command(flatten)]
     pub exchange: ExchangePorts,
     // For a restore, which fills the data directories instead.
     #[arg(skip)]
     pub without_permit: bool,
+    // For a restore: the backup's keys, which the cluster keeps unless `encrypt` is set.
+    #[arg(skip)]
+    pub inherited_keys: ClusterKeys,
 }
 
 impl InitOptions {
@@ -167,6 +176,7 @@ pub struct Made {
 pub(super) struct NewCluster {
     pub founding: FoundingRecord,
     pub operator_token: String,
+    pub encryption: ClusterKeys,
 }
 
 /// Creates or renews a cluster directory and prints the next steps. A new cluster has one Raft group per cell.
@@ -199,7 +209,8 @@ pub(crate) fn run_with(args: &InitArgs, options: &InitOptions) -> Result<(), Str
 /// # Errors
 /// If an argument is invalid or a write fails. Files already written are not removed.
 pub fn make(args: &InitArgs, now_ms: u64, entropy: &dyn Entropy) -> Result<Made, String> {
-    let NewCluster { founding, operator_token } = make_with(args, &InitOptions::group_per_cell(args), now_ms, entropy)?;
+    let NewCluster { founding, operator_token, .. } =
+        make_with(args, &InitOptions::group_per_cell(args), now_ms, entropy)?;
     Ok(Made { founding: founding.base, operator_token })
 }
 
@@ -281,6 +292,8 @@ pub(super) fn make_with(
     files::make_dir(dir).map_err(|error| failed(dir, error))?;
     write(&dir.join("ca.pem"), &authority.cert_pem, files::PUBLIC)?;
     write(&dir.join("ca.key"), &authority.key_pem, files::SECRET)?;
+    let encryption = if options.encrypt { ClusterKeys::generate(entropy) } else { options.inherited_keys.clone() };
+    encryption.write(dir).map_err(|error| failed(dir, error))?;
     let record = serde_json::to_string_pretty(&founding).map_err(|e| e.to_string())?;
     for (n, certificate) in (1..=args.nodes).zip(issued) {
         let node = node_dir(dir, n);
@@ -289,13 +302,15 @@ pub(super) fn make_with(
         write(&node.join("node.pem"), &certificate.cert_pem, files::PUBLIC)?;
         write(&node.join("node.key"), &certificate.key_pem, files::SECRET)?;
         write(&node.join("founding.json"), &record, files::PUBLIC)?;
-        write(&node.join("node.toml"), &annotated(&settings(args, exchange, n)), files::PUBLIC)?;
+        let settings = settings(args, exchange, n).into_iter().chain(encryption.setting()).collect();
+        write(&node.join("node.toml"), &annotated(&settings), files::PUBLIC)?;
+        encryption.write(&node).map_err(|error| failed(&node, error))?;
         let data = node.join("data");
         if !options.without_permit {
             grant_permit_with(&data, cluster, NodeId(n), groups).map_err(|error| failed(&data, error))?;
         }
     }
-    Ok(NewCluster { founding, operator_token })
+    Ok(NewCluster { founding, operator_token, encryption })
 }
 
 /// The nodes' hosts that are IP addresses. Names are not resolved: they may exist only where the nodes run.
@@ -390,14 +405,18 @@ pub(super) fn json(args: &InitArgs, made: &NewCluster) -> serde_json::Value {
         .iter()
         .map(|m| json!({"id": m.id, "config": node_dir(&args.dir, m.id.0).join("node.toml"), "http": m.http, "quic": m.quic}))
         .collect();
-    json!({
+    let mut result = json!({
         "cluster": made.founding.cluster,
         "cells": made.founding.cells.count(),
         "groups": made.founding.group_count(),
         "operator_token": made.operator_token,
         "ca": args.dir.join("ca.pem"),
         "nodes": nodes,
-    })
+    });
+    if let Some(key) = made.encryption.keys.current() {
+        result["encryption_key_id"] = json!(key.id());
+    }
+    result
 }
 
 fn as_text(args: &InitArgs, made: &NewCluster) -> String {
@@ -423,7 +442,7 @@ fn as_text(args: &InitArgs, made: &NewCluster) -> String {
          Keep {dir}/ca.key safe: a node started with --tls-ca-key uses it to admit new nodes.\n",
         made.operator_token,
     ));
-    text
+    text + &made.encryption.advice(&args.dir)
 }
 
 #[cfg(test)]

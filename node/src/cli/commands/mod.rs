@@ -10,6 +10,7 @@ pub(crate) mod forecast;
 pub(crate) mod found;
 pub mod health;
 pub mod init;
+pub(crate) mod keys;
 pub(crate) mod recover_token;
 pub mod replay;
 pub(crate) mod restore;

@@ -16,6 +16,7 @@ use stakehold_raft::{
     backup::{self, BackupError, Catalog, Cut, Restored},
     host::SeedError,
     meta::WithMeta,
+    seal::SealError,
     seam::Clock as _,
 };
 
@@ -23,11 +24,11 @@ use self::report::Report;
 use super::{
     backup::{StoreArgs, describe_period},
     ctl::{parse, show},
-    init::{self, InitArgs, InitCommand, NewCluster},
+    init::{self, ClusterKeys, InitArgs, InitCommand, NewCluster},
 };
 use crate::{
     cli::tell,
-    config::Config,
+    config::{Config, encryption::KEY_FILE},
     server::{backup::SPACES_NOT_RESTORED, logging, seed},
     sys::{
         files,
@@ -43,6 +44,8 @@ const REPORT_FILE: &str = "restore.json";
 ///
 /// The cluster has the backup's cells, and a new id, CA and operator's token. Its markets are suspended and its
 /// unmatched orders cancelled. It pays nothing out until `stakehold ctl cluster resume`.
+///
+/// With --key-file or --key-command, the cluster's data is encrypted with those keys, unless --encrypt makes a new one.
 #[derive(Debug, Args)]
 #[command(
     after_help = "\
@@ -71,7 +74,9 @@ pub(crate) async fn run(args: RestoreArgs) -> Result<(), String> {
     if layout.renew {
         return Err("--renew is a flag of `stakehold init`.".into());
     }
-    let catalog = store.catalog().await?;
+    let keys = store.keys().await?;
+    let catalog = store.catalog_with(keys.clone()).await?;
+    options.inherited_keys = ClusterKeys { keys, command: store.key_source().key_command };
     if ![init::CELLS, catalog.cells().count()].contains(&layout.cells) {
         return Err(format!("--cells: a restored cluster has the backup's {} cells.", catalog.cells().count()));
     }
@@ -84,6 +89,7 @@ pub(crate) async fn run(args: RestoreArgs) -> Result<(), String> {
     let Restored { mut cut, at, latest, later_failure, .. } =
         restored.map_err(|error| explain(&store, &catalog, &error))?;
     match &later_failure {
+        Some(error @ BackupError::Sealed { error: SealError::UnknownKey(_), .. }) => return Err(store.explain(error)),
         Some(error) if !ignore_later_damage => {
             return Err(format!("{} That is after --at; see --ignore-later-damage.", store.explain(error)));
         }
@@ -112,7 +118,7 @@ pub(crate) async fn run(args: RestoreArgs) -> Result<(), String> {
     let text = if layout.json {
         report.with_cluster(init::json(&layout, &made)).to_string()
     } else {
-        report.text(&layout, &made)
+        format!("{}\n{}", report.text(&layout, &made), made.encryption.advice(&layout.dir)).trim_end().into()
     };
     tell(text).map_err(|sentence| format!("{sentence} Remove {} and run this again.", layout.dir.display()))
 }
@@ -137,7 +143,7 @@ async fn write_nodes(
     for node in 1..=layout.nodes {
         let file = init::node_dir(&layout.dir, node).join("node.toml");
         let (config, _) = Config::load(&file, std::iter::empty(), &[]).map_err(disk)?;
-        directories.push(seed::write_data(&config, &made.founding, cut, catalog).await?);
+        directories.push(seed::write_data(&config, &made.founding, &made.encryption.keys, cut, catalog).await?);
     }
     let text = serde_json::to_vec_pretty(&report.json()).map_err(disk)?;
     files::create(&layout.dir.join(REPORT_FILE), &text, files::SECRET).map_err(disk)?;
@@ -150,7 +156,7 @@ fn remove_written(layout: &InitArgs) {
     for node in 1..=layout.nodes {
         let _ = fs::remove_dir_all(init::node_dir(&layout.dir, node));
     }
-    for file in ["ca.pem", "ca.key", REPORT_FILE].map(Path::new) {
+    for file in ["ca.pem", "ca.key", KEY_FILE, REPORT_FILE].map(Path::new) {
         let _ = files::remove(&layout.dir.join(file));
     }
 }

@@ -1,5 +1,6 @@
 //! Handlers for the cluster's status and for the node control of `stakehold dev`.
 
+use futures::future::join_all;
 use hyper::StatusCode;
 use stakehold_actors::api::{Request, Response};
 use stakehold_raft::{CellId, NodeId};
@@ -39,6 +40,11 @@ pub(super) async fn status(api: &Api, context: &mut RequestContext<'_>) -> Resul
         let member = topology.as_ref().and_then(|topology| topology.nodes.get(&NodeId(node.node)));
         (node.role, node.state) = member.map(|member| (member.role, member.state)).unzip();
     }
+    let reachable = status.nodes.iter_mut().filter(|node| node.reachable);
+    join_all(reachable.map(|node| async move {
+        node.encryption = api.backend.key_usage_of(NodeId(node.node)).await.map(Into::into);
+    }))
+    .await;
     Ok(Reply::json(200, &status))
 }
 

@@ -17,7 +17,7 @@ use stakehold_actors::{
         types::MarketId,
     },
 };
-use stakehold_raft::{CellId, Cells, journal::Page, topology::Topology};
+use stakehold_raft::{CellId, Cells, NodeId, journal::Page, seal::KeyUsage, topology::Topology};
 
 /// A node as its front ends see it. Many tasks call it concurrently, so methods must be cheap and must not block.
 ///
@@ -85,6 +85,16 @@ pub trait Backend: Send + Sync + 'static {
     /// The number of orders that each local cell has not archived.
     fn orders_in_memory(&self) -> Vec<(CellId, u64)> {
         Vec::new()
+    }
+
+    /// This node's files by encryption key, if this backend has any.
+    fn key_usage(&self) -> Option<KeyUsage> {
+        None
+    }
+
+    /// As [`key_usage`](Self::key_usage), for any member that answers.
+    fn key_usage_of(&self, _node: NodeId) -> BoxFuture<'_, Option<KeyUsage>> {
+        Box::pin(async { None })
     }
 
     /// The cluster's activity in the last `seconds`.

@@ -1,6 +1,7 @@
 //! Collects and encodes the metrics of the front ends and the backend.
 
 mod backup;
+mod encryption;
 mod exchange_api;
 mod forecast;
 mod format;
@@ -273,6 +274,7 @@ impl Collector for Counts {
         }
         streams::journals(&mut to, &self.backend.journal_sizes())?;
         node(&mut to, &self.backend.gauges())?;
+        self.backend.key_usage().map_or(Ok(()), |usage| encryption::encode(&mut to, &usage))?;
         if let Some(topology) = self.backend.topology() {
             groups(&mut to, &topology)?;
             self.members.encode(&mut to, &topology)?;

@@ -7,6 +7,7 @@ use utoipa::ToSchema;
 
 use super::{
     backup::{BackupStatus, RestoreHold},
+    encryption::Encryption,
     mirror, named,
 };
 
@@ -28,6 +29,8 @@ mirror! {
         role: Option<NodeRole>,
         #[schema(value_type = Option<named::NodeState>)]
         state: Option<NodeState>,
+        /// Absent if the node did not report it.
+        encryption: Option<Encryption>,
     }
 }
 

@@ -41,6 +41,7 @@ pub mod changes;
 pub mod cleared;
 pub mod cluster;
 pub mod dev;
+pub mod encryption;
 pub mod events;
 pub(crate) mod factors;
 pub(crate) mod forecast;

@@ -9,7 +9,7 @@ use std::{
 use rustix::fs::{Access, access};
 use stakehold_raft::{disk::RealDisk, seam::Clock};
 
-use super::{StartError, cluster, credentials, exchange_ports, http_tls, listen};
+use super::{StartError, cluster, credentials, encryption_keys, exchange_ports, http_tls, listen};
 use crate::{
     config::Config,
     identity::{self, IdentityError, Standing, founding::FoundingRecord, pki},
@@ -32,6 +32,7 @@ pub(crate) async fn check(config: &Config) -> Result<Vec<String>, StartError> {
     }
     let standing = identity::inspect(&config.data, founding.cluster, config.node, founding.groups)?;
     check_writable(&config.data)?;
+    let keys = encryption_keys(config).await?;
     let holder = RealDisk::holder(&config.data);
     let quic =
         UdpSocket::bind(config.listen_quic).map_err(|error| MeshError::binding(config.listen_quic, error).into());
@@ -67,6 +68,7 @@ pub(crate) async fn check(config: &Config) -> Result<Vec<String>, StartError> {
         format!("HTTP on {}, QUIC on {}, data in {}.", config.listen_http, config.listen_quic, config.data.display()),
         format!("When started, the node will {action}."),
     ];
+    report.extend(keys.current().map(|key| format!("New data is encrypted with key {}.", key.id())));
     report.extend(config.exchange_api.listen.map(|address| format!("Betfair-compatible API on {address}.")));
     report.extend(config.exchange_api.listen_stream.map(|address| format!("Betfair-compatible stream on {address}.")));
     report.extend(holder.map(|pid| format!("Process {pid} is using the data directory now.")));

@@ -13,7 +13,7 @@ use stakehold_raft::{
 
 use super::{StartError, read};
 use crate::{
-    config::{Config, keys::Key},
+    config::{Config, encryption::KEY_FILE, keys::Key},
     frontend::service::membership::Membership,
     identity::{
         founding::FoundingRecord,
@@ -70,6 +70,8 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
         ("journal_keep_days", config.journal_keep_days.unwrap_or(0).to_string()),
         ("trusted_proxies", Vec::from_iter(config.access.trusted_proxies.iter().map(ToString::to_string)).join(",")),
         ("passkey_origin", config.access.passkey_origin.as_ref().map(ToString::to_string).unwrap_or_default()),
+        // Not the keys, but a name: a node that joins must not store its data in the clear by oversight.
+        ("encryption.key_file", if config.encryption.is_on() { KEY_FILE } else { "" }.to_owned()),
         ("tls.http", config.tls_http.to_string()),
         ("mesh.frame_bytes", config.mesh.frame_bytes.to_string()),
         ("mesh.raft_queue_bytes", config.mesh.raft_queue_bytes.to_string()),

@@ -21,6 +21,7 @@ use self::source::HttpSource;
 use crate::{
     client::{ClientError, Target, members::MemberClient},
     identity::ClusterId,
+    protocol::json::cluster::Status,
     server::kernel::machines,
     sys::world::SystemEntropy,
 };
@@ -34,6 +35,8 @@ pub enum ShipError {
     Cluster(#[from] ClientError),
     #[error(transparent)]
     Backup(#[from] BackupError),
+    #[error("The cluster encrypts its data, and this backup would not; give --key-file, or --unencrypted.")]
+    NoKey,
 }
 
 #[derive(Debug)]
@@ -43,6 +46,8 @@ pub struct ShipOptions {
     pub reports: bool,
     /// Whether to end once the present is restorable.
     pub is_once: bool,
+    /// Whether a backup without a key may copy a cluster that encrypts its data.
+    pub allows_plain: bool,
 }
 
 /// Runs until it is dropped. With [`is_once`](ShipOptions::is_once), returns the restorable point.
@@ -53,6 +58,9 @@ pub async fn ship(targets: &[Target], store: Arc<dyn Store>, options: ShipOption
     let members = MemberClient::new(targets)?;
     let source = Arc::new(HttpSource::default());
     source.follow(&members).await?;
+    if options.config.keys.current().is_none() && !options.allows_plain && is_encrypted(&members).await? {
+        return Err(ShipError::NoKey);
+    }
     let shipper = Shipper::open(source.clone(), store, Arc::new(SystemEntropy), options.config.clone()).await?;
     let progress = shipper.progress();
     let follow = async {
@@ -68,6 +76,11 @@ pub async fn ship(targets: &[Target], store: Arc<dyn Store>, options: ShipOption
         error = follow => Err(error.into()),
         at = report(&members, progress, &options) => Ok(at),
     }
+}
+
+async fn is_encrypted(members: &MemberClient) -> Result<bool, ClientError> {
+    let status: Status = members.get("").await?;
+    Ok(status.nodes.iter().flat_map(|node| &node.encryption).any(|encryption| encryption.key.is_some()))
 }
 
 async fn report(members: &MemberClient, mut progress: watch::Receiver<Progress>, options: &ShipOptions) -> u64 {

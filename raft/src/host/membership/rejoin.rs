@@ -203,11 +203,13 @@ impl<M: Machine> Host<M> {
         }
         for cell in local.serving.keys() {
             if let Some(volume) = self.missing_volume(*cell) {
+                let state = self.archive.seal_error(cell.0, volume);
+                let state = state.map_or_else(|| "is missing here".into(), |error| error.to_string());
                 let (volume, of) = volume
                     .checked_sub(crate::journal::FIRST_VOLUME)
                     .map_or((volume, "history"), |number| (number, "journal"));
                 let reported =
-                    || format!("volume {volume} of its {of} is missing here, and asked for at the other replicas");
+                    || format!("volume {volume} of its {of} {state}, and is asked for at the other replicas");
                 notices.entry(*cell).or_insert_with(reported);
             }
         }

@@ -566,31 +566,17 @@ fn a_superblock_survives_one_damaged_copy_and_not_two() {
 }
 
 #[test]
-fn only_batches_with_a_carry_use_format_2() {
-    run(async {
-        let disk = MemDisk::new(1);
-        let (wal, _) = open(&disk, roomy()).await;
-        put(&wal, 1, entries(1, 1, 1, 10)).await.unwrap();
-        let Record::Append { entries } = entries(1, 1, 1, 10) else { unreachable!() };
-        put(&wal, 1, Record::Carry { entries }).await.unwrap();
-        put(&wal, 1, vote("later")).await.unwrap();
-        let data = disk.contents(SEGMENT).unwrap();
-        assert_eq!([0, BLOCK, 2 * BLOCK].map(|at| data[at + 8]), [1, 2, 1]);
-    });
-}
-
-#[test]
 fn a_newer_format_is_refused() {
     run(async {
         let disk = MemDisk::new(1);
         killed_at_once(&disk).await;
         let seed = crate::wal::batch::Seed::new(&roomy().identity);
         let mut header = disk.contents(SEGMENT).unwrap()[..80].to_vec();
-        header[8] = 3;
+        header[8] = 4;
         let crc = seed.checksum(&[&header[..12], &header[16..]]);
         header[12..16].copy_from_slice(&crc.to_le_bytes());
         disk.boot().write(SEGMENT, 0, header.into(), true).await.unwrap();
         let error = refused(&disk, roomy()).await.to_string();
-        assert!(error.contains("was written in format 3, and this program knows formats up to 2"), "{error}");
+        assert!(error.contains("was written in format 4, and this program knows formats up to 3"), "{error}");
     });
 }

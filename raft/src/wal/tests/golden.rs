@@ -7,11 +7,13 @@ use bytes::Bytes;
 use crate::{
     ids::NodeId,
     lines::check,
+    seal::tests::sealer,
     wal::{
         LogEntry, Position, Record, WalError,
         batch::{self, HEADER, Header, Item, Seed},
         frame::{self, Checkpoint, Frame},
         labels::{self, Mark},
+        sealing::BatchSealer,
     },
 };
 
@@ -92,16 +94,35 @@ fn batch_superblock_and_mark_match_the_golden_bytes() {
         let (place, durable) = (Position { segment: 12, offset: 0 }, Position { segment: 11, offset: 8_192 });
         let body = [&b"the body"[..], &[0; 700], b"its end"].concat();
         let spare = [&[0; HEADER][..], &body].concat();
-        let sealed = batch::seal(spare, &groups(), seed, place, 41, durable, batch::FIRST_VERSION);
+        let sealed = batch::assemble(spare, &groups(), seed, place, 41, durable, batch::FIRST_VERSION);
         lines.read("batch", &sealed, |line| {
             let mut data = line.to_vec();
             let scan = batch::scan(&mut data, 12, seed).map_err(|version| format!("is of version {version}"))?;
-            let [Item::Good { header, body: at, groups: named }] = &scan.items[..] else {
+            let [Item::Good { header, body: at, groups: named, .. }] = &scan.items[..] else {
                 return Err(format!("is {scan:?}"));
             };
             let Header { place: p, number, durable: d, .. } = *header;
             let right = (p, number, d) == (place, 41, durable) && data[at.clone()] == body && *named == groups();
             expect(right, scan)
+        });
+    });
+}
+
+#[test]
+fn a_sealed_batch_matches_the_golden_bytes() {
+    let (seed, sealer) =
+        (Seed::new(&IDENTITY), BatchSealer { sealer: sealer(&[0x42]), cluster: IDENTITY, node: NodeId(300) });
+    let (place, durable) = (Position { segment: 12, offset: 0 }, Position { segment: 11, offset: 8_192 });
+    let mut buf = vec![0; HEADER];
+    frame::encode(&mut buf, GROUP, &Record::Vote { vote: Bytes::from_static(b"for me") });
+    let sealed = sealer.seal(&buf, place, 41).unwrap();
+    let written = batch::assemble(sealed, &[GROUP].into(), seed, place, 41, durable, batch::SEALED_VERSION);
+    check("sealed_batch.txt", include_str!("../../../tests/golden/sealed_batch.txt"), |lines| {
+        lines.read("batch", &written, |line| {
+            let mut data = line.to_vec();
+            let mut scan = batch::scan(&mut data, 12, seed).map_err(|version| format!("is of version {version}"))?;
+            sealer.open_all(&mut scan.items, &data, seed, 12).map_err(|error| error.to_string())?;
+            expect(matches!(&scan.items[..], [Item::Good { opened: Some(body), .. }] if *body == buf[HEADER..]), scan)
         });
     });
 }

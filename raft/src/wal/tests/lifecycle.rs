@@ -482,3 +482,17 @@ fn the_log_works_on_real_files() {
         wal.close().await;
     });
 }
+
+#[test]
+fn only_batches_with_a_carry_use_format_2() {
+    run(async {
+        let disk = MemDisk::new(1);
+        let (wal, _) = open(&disk, roomy()).await;
+        put(&wal, 1, entries(1, 1, 1, 10)).await.unwrap();
+        let Record::Append { entries } = entries(1, 1, 1, 10) else { unreachable!() };
+        put(&wal, 1, Record::Carry { entries }).await.unwrap();
+        put(&wal, 1, vote("later")).await.unwrap();
+        let data = disk.contents(super::damage::SEGMENT).unwrap();
+        assert_eq!([0, 1, 2].map(|block| data[block * super::damage::BLOCK + 8]), [1, 2, 1]);
+    });
+}

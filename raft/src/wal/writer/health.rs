@@ -39,9 +39,7 @@ impl Shared {
         state.index.retire(segment);
         // Force a new segment, whose checkpoints rewrite the votes. An idle log would never start one.
         if state.refused.is_none() {
-            let mut batch = PendingBatch { begins_segment: true, ..PendingBatch::new(0) };
-            batch.callbacks.push(Box::new(|_| {}));
-            state.queue.push_back(batch);
+            state.queue.push_back(PendingBatch::new_segment());
             self.wake_writer.notify_one();
         }
         true

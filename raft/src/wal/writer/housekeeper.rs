@@ -37,6 +37,7 @@ impl Housekeeper {
                         self.shared.fail(&self.world, None, &error, &format!("unlinking {file}"));
                         return;
                     }
+                    self.shared.state().keys.remove(&segment);
                     reached!("wal.segment_unlinked");
                 }
                 Chore::Prepare(segment) => self.prepare(segment).await,

@@ -8,12 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_raft::{
     CellId, Machine, NodeId,
+    disk::MemDisk,
     history::{History, VolumeHash, hash},
     journal::{FIRST_VOLUME, Journal},
+    seal::Place,
 };
 
 use super::Run;
-use crate::{disk::damage, oracles::Violation, rng::Rng};
+use crate::{disk::damage, oracles::Violation, rng::Rng, sealing};
 
 /// The volumes that have ever decayed on each node.
 pub(super) type Rotten = BTreeMap<NodeId, BTreeSet<(CellId, u32)>>;
@@ -31,7 +33,13 @@ impl Volume {
     }
 }
 
-pub(super) fn file(CellId(cell): CellId, number: u32) -> String {
+/// The volume's files on a disk: in the clear, and under any keys.
+pub(super) fn files_on(disk: &MemDisk, cell: CellId, number: u32) -> Vec<String> {
+    let file = file(cell, number);
+    disk.names().into_iter().filter(|name| name.starts_with(&file)).collect()
+}
+
+fn file(CellId(cell): CellId, number: u32) -> String {
     match number.checked_sub(FIRST_VOLUME) {
         Some(number) => format!("archive/{cell}-{number}.journal"),
         None => format!("archive/{cell}-{number}.volume"),
@@ -56,8 +64,18 @@ impl Run {
     }
 
     fn is_whole_on(&self, id: NodeId, volume: &Volume) -> bool {
-        let body = self.nodes.get(&id).and_then(|node| node.disk.contents(&volume.file()));
-        body.is_some_and(|body| hash(&body) == volume.hash)
+        let Some(disk) = self.nodes.get(&id).map(|node| &node.disk) else { return false };
+        let is_whole = |file: &String| {
+            let (stored, place) = (disk.contents(file), Place::Volume { cell: volume.cell.0, number: volume.number });
+            let open = |stored: Vec<u8>| sealing::opener().open_file(&place, &stored).ok().flatten();
+            let body = if file.ends_with(".sealed") { stored.and_then(open) } else { stored };
+            body.is_some_and(|body| hash(&body) == volume.hash)
+        };
+        if self.setup.sealed {
+            files_on(disk, volume.cell, volume.number).iter().any(is_whole)
+        } else {
+            is_whole(&volume.file())
+        }
     }
 
     /// Some of a node's volumes, or all, are harmed on each replica that `is_hit`. Which, and how, `place` decides.
@@ -78,7 +96,8 @@ impl Run {
     }
 
     fn decay_volume(&mut self, id: NodeId, volume: &Volume, dice: &mut Rng) {
-        let (disk, file) = (&self.nodes[&id].disk, volume.file());
+        let disk = &self.nodes[&id].disk;
+        let file = files_on(disk, volume.cell, volume.number).pop().unwrap_or_else(|| volume.file());
         let bytes = disk.contents(&file).map_or(0, |body| body.len());
         let at = dice.below(bytes as u64) as usize;
         if at.is_multiple_of(2) {

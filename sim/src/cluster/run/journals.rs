@@ -46,9 +46,11 @@ impl Run {
         committed.iter().find_map(|(cell, journal)| {
             let expired = journal.volumes_before(began_ms.checked_sub(keep_ms?)?) as u32;
             let oldest = journal.history().closed() - journal.volumes_before(u64::MAX) as u32;
-            (FIRST_VOLUME..oldest + expired).map(|number| archives::file(*cell, number)).find_map(|file| {
-                let node = self.nodes.values().find(|node| node.disk.contents(&file).is_some())?;
-                Some(format!("{} still has {file}, which has expired", node.id))
+            (FIRST_VOLUME..oldest + expired).find_map(|number| {
+                let mut nodes = self.nodes.iter();
+                let (id, file) =
+                    nodes.find_map(|(id, node)| Some((id, archives::files_on(&node.disk, *cell, number).pop()?)))?;
+                Some(format!("{id} still has {file}, which has expired"))
             })
         })
     }

@@ -373,6 +373,7 @@ impl Run {
         held.map(|cell| format!("{cell} still holds money, settles, or files the orders of a market that is final"))
             .or_else(|| self.unmended_volume())
             .or_else(|| self.unmended())
+            .or_else(|| self.unrotated())
     }
 
     /// Every node knows whose the operator's token is and what the cluster was founded with.

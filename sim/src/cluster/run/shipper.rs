@@ -38,6 +38,8 @@ pub(super) struct Shipping {
     store: Arc<FaultyStore>,
     task: Option<AbortHandle>,
     start_at_us: u64,
+    /// In a sealed run, the number of starts so far. Each adds a key.
+    starts: Option<u64>,
     /// The last point that a shipper has called restorable.
     restorable_at: Arc<Mutex<Option<u64>>>,
     failure: Arc<Mutex<Option<BackupError>>>,
@@ -66,13 +68,14 @@ impl Source for Calls {
 }
 
 impl Shipping {
-    pub fn new(choices: u64) -> Self {
+    pub fn new(choices: u64, sealed: bool) -> Self {
         let (calls, restorable_at, failure, committed) = Default::default();
         Self {
             calls,
             store: Arc::new(FaultyStore::new(choices)),
             task: None,
             start_at_us: 0,
+            starts: sealed.then_some(0),
             restorable_at,
             failure,
             committed,
@@ -83,6 +86,7 @@ impl Shipping {
         let mut config = ShipperConfig::default();
         (config.interval, config.base_every) = (Duration::from_millis(300), Duration::from_secs(4));
         config.timeout = Duration::from_secs(1);
+        config.keys = crate::sealing::keyring(self.starts.unwrap_or(0));
         let entropy = Arc::new(SimEntropy { seed, drawn: 0.into() });
         let open = Shipper::open(self.calls.clone(), self.store.clone(), entropy, config);
         let (restorable_at, failure) = (self.restorable_at.clone(), self.failure.clone());
@@ -137,6 +141,7 @@ impl Run {
                 let life =
                     self.nodes.values().nth(choice as usize % self.nodes.len()).and_then(|node| node.life.as_ref());
                 shipping.task = life.and_then(|life| life.spawn(|_| shipping.ship(choice)));
+                shipping.starts = shipping.starts.map(|starts| starts + 1);
             }
             _ => {}
         }

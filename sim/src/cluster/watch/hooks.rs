@@ -5,12 +5,13 @@ use std::{collections::BTreeSet, panic::Location};
 use stakehold_raft::{
     CellId, RaftId,
     points::{Hooks, Kept, Witness},
+    seal::KeyId,
 };
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{ReplicaEntry, Watch, in_its_crate};
-use crate::{cluster::timers, rng};
+use crate::{cluster::timers, oracles::Violation, rng};
 
 impl Hooks for Watch {
     fn mistake(&self) -> Option<&str> {
@@ -54,6 +55,12 @@ impl Hooks for Watch {
             _ => {}
         }
         *self.marks.borrow_mut().entry(name).or_default() += 1;
+    }
+
+    fn sealed(&self, key: KeyId, nonce: [u8; 24]) {
+        if let Err(repeated) = self.nonces.record(key, nonce) {
+            self.violated(Violation::new("Disk", repeated));
+        }
     }
 
     fn halts(&self, (cell, replica): (CellId, RaftId)) -> bool {

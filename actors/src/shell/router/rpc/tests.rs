@@ -103,10 +103,17 @@ fn request_encoding_is_stable() {
             "login": PeerRequest::Login(_) => PeerRequest::Login(LoginRequest::Read(LoginQuery::View(Holder::Account(AccountId(7))))),
             "fund all": PeerRequest::FundAll { .. } => PeerRequest::FundAll { cell: CELL, funds: vec![fund()], request_id: 5 },
             "traced": PeerRequest::Traced { .. } => PeerRequest::Traced { parent: SpanContext { trace_id: 1, span_id: 2 }, request: vec![4] },
+            "key usage": PeerRequest::KeyUsage => PeerRequest::KeyUsage,
             "call because": PeerRequest::CallBecause { .. } => PeerRequest::CallBecause { cell: CELL, call: call.clone(), reason: "why".into() },
             "admin": PeerRequest::Admin(_) => PeerRequest::Admin(AdminRequest::Read(CELL, AdminQuery::Policy)),
         });
     });
+}
+
+fn key_usage() -> KeyUsage {
+    use stakehold_raft::seal::{FileCounts, KeyId};
+    let files = [(None, FileCounts { segments: 1, snapshots: 2, volumes: 3 })].into();
+    KeyUsage { current: Some(KeyId([0x11; 8])), files }
 }
 
 fn details() -> crate::api::Details {
@@ -137,6 +144,7 @@ fn response_encoding_is_stable() {
             "stats": PeerResponse::Stats(_) => PeerResponse::Stats(vec![(9, Counts { calls: 1, errors: 2, bets: 3, refusals: 4, matched: 5, ..Counts::default() })]),
             "login": PeerResponse::Login(_) => PeerResponse::Login(LoginOutcome::Key(3)),
             "fundings": PeerResponse::Fundings(_) => PeerResponse::Fundings(vec![Ok(()), Err(Failure::WalletDown)]),
+            "key usage": PeerResponse::KeyUsage(_) => PeerResponse::KeyUsage(key_usage()),
             "admin": PeerResponse::Admin(_) => PeerResponse::Admin(AdminOutcome::Done),
         });
         variants!(lines, Failure {

@@ -6,7 +6,7 @@ use stakehold_actors::api::{ApiError, AuditView, LedgerView, Request, Response};
 use stakehold_raft::topology::{NodeRole, NodeState};
 
 use super::{
-    Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, backup, dev_nodes, local_status,
+    Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, backup, dev_nodes, encryption, local_status,
     nodes::placement::{MovesArgs, SetArgs},
     show, unexpected,
 };
@@ -158,7 +158,8 @@ fn cluster(status: &Status) -> String {
     for cell in &status.cells {
         cells.add_row(row(cell));
     }
-    format!("Cluster {}{}\n\n{nodes}\n\n{cells}", status.cluster, backup::status_lines(status))
+    let keys = encryption::key_table(status);
+    format!("Cluster {}{}\n\n{nodes}{keys}\n\n{cells}", status.cluster, backup::status_lines(status))
 }
 
 fn row(cell: &CellStatus) -> Vec<Cell> {

@@ -20,6 +20,7 @@ mod catalogue;
 mod cleared;
 mod cluster;
 mod dev_nodes;
+mod encryption;
 mod events;
 mod factors;
 mod failure;

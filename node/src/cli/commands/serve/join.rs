@@ -18,7 +18,7 @@ use stakehold_raft::topology::NodeRole;
 use crate::{
     cli::{commands::init::bracketed, config_paths},
     config::{Config, Override, annotated, keys::Key},
-    identity::{client_certificate::to_pem, holds_node_data, join_token::JoinTokenText},
+    identity::{client_certificate::to_pem, holds_node_data, join_token::JoinTokenText, key_source},
     server::admission::{self, Application},
     sys::{
         files,
@@ -82,6 +82,8 @@ impl JoinArgs {
                 config.data.display()
             ));
         }
+        // Before the token is spent.
+        on_runtime(key_source::load_for_node(&config))?;
         let application = self.application(&config, &token)?;
         let welcome = on_runtime(admission::join(&token, &application, &SystemClock::default()))?;
         settings.insert("node", welcome.node.0.to_string());

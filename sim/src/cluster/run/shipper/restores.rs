@@ -13,6 +13,7 @@ use stakehold_raft::{
     backup::{self, BackupError, Catalog, Cut, MemoryStore, Restored},
     machine::Stamp,
     meta::{Meta, WithMeta},
+    seal::Sealer,
 };
 
 use crate::{
@@ -86,17 +87,20 @@ impl Committed {
             CellId::META => WithMeta::Meta(Meta::default()),
             id => WithMeta::Cell(tuned_cell(id, books.cells, setup.tuning.journal)),
         };
-        block_on(self.check_restores(store, &digests, make, Rng::new(rng::of(setup.choices, &[0x2E57])))).map(|()| true)
+        let sealer =
+            if setup.sealed { crate::sealing::sealer(rng::of(setup.choices, &[0x5EA2])) } else { Sealer::default() };
+        block_on(self.check_restores((store, sealer), &digests, make, Rng::new(rng::of(setup.choices, &[0x2E57]))))
+            .map(|()| true)
     }
 
     async fn check_restores(
         &self,
-        store: &Arc<MemoryStore>,
+        (store, sealer): (&Arc<MemoryStore>, Sealer),
         digests: &[[u8; 32]],
         make: impl Fn(CellId) -> WithMeta<Cell> + Copy,
         mut rng: Rng,
     ) -> Result<(), Violation> {
-        let open = async || Catalog::open(store.clone()).await.map_err(violation);
+        let open = async || Catalog::open_sealed(store.clone(), sealer.clone()).await.map_err(violation);
         let catalog = open().await?;
         backup::verify(&catalog, make, |mut cut| recovery::audit(&mut cut)).await.map_err(violation)?;
         let latest = backup::restore(&catalog, None, make, drop).await.map_err(violation)?;
