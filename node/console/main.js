@@ -1,12 +1,15 @@
 // Starts the console: signs in, draws the top bar, and shows the screen that the address names.
 
-import { forgetToken, get } from "./core/api.js";
+import { get, onStaleLogin } from "./core/api.js";
 import { byId, h, patch } from "./core/dom.js";
 import { money } from "./core/format.js";
+import { may } from "./core/rights.js";
+import { guardSession, signOut } from "./core/session.js";
 import { changed, store, watch } from "./core/store.js";
 import { follow, isStreaming } from "./core/stream.js";
 import { keepLoaded } from "./core/tasks.js";
 import { ROUTES } from "./routes.js";
+import { renewLogin } from "./security/fresh-login.js";
 import { signIn, takeTokenFromLink } from "./sign-in.js";
 import { resumeBets } from "./trading/bets.js";
 import { badge, button, heading, link } from "./ui/parts.js";
@@ -17,14 +20,12 @@ let visit = new AbortController();
 const currentPath = () => location.hash.slice(1).replace(/\/$/, "");
 const brand = () =>
   h("a", { class: "brand", href: "#/" }, h("img", { src: "icon.svg", alt: "", width: 22 }), "Stakehold");
-/** @param {typeof ROUTES[0]} route */
-const isAllowed = ({ role }) => !role || role === (store.account ? "bettor" : "operator");
-const tabs = () => ROUTES.filter((route) => route.tab && isAllowed(route));
+const tabs = () => ROUTES.filter((route) => route.tab && may(route.right));
 /** @param {typeof ROUTES[0]} tab */
 const isCurrent = ({ path }) => currentPath().startsWith(path);
 
 function drawBar() {
-  const { account, live, problem } = store;
+  const { me, account, live, problem } = store;
   patch(bar,
     brand(),
     h("nav", { class: "tabs", "aria-label": "Main" },
@@ -33,19 +34,19 @@ function drawBar() {
     h("div", "row",
       h("span", { role: "status" },
         isStreaming() && (live ? badge("Live", "good") : problem && badge("Offline", "warn"))),
-      h("span", "muted name wide", account ? account.name : "Operator"),
+      h("span", "muted name wide", account?.name ?? me.user ?? "Operator"),
       account && h("b", { id: "balance", title: "Available to bet" }, money(account.available)),
-      button("Sign out", signOut)));
+      button("Sign out", leave)));
 }
 
-function signOut() {
-  forgetToken();
+function leave() {
   history.replaceState(null, "", "#");
-  location.reload();
+  signOut();
 }
 
 function showScreen() {
-  if (!currentPath()) history.replaceState(null, "", `#${tabs()[0].path}`);
+  // Without a second factor, the only tab is the one that enrols it.
+  if (!currentPath() || store.me.needs_factor) history.replaceState(null, "", `#${tabs()[0].path}`);
   visit.abort();
   visit = new AbortController();
   for (const dialog of document.querySelectorAll("dialog")) dialog.close();
@@ -55,13 +56,14 @@ function showScreen() {
   scrollTo(0, 0);
   document.title = `${tabs().find(isCurrent)?.tab ?? "Console"} · Stakehold`;
   follow([]);
+  drawBar();
+  bar.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest", inline: "nearest" });
   changed();
   for (const route of ROUTES) {
     const match = new RegExp(`^${route.path}$`).exec(currentPath());
     if (!match) continue;
-    const owner = store.account ? "the operator" : "an account";
-    if (isAllowed(route)) route.screen(root, visit.signal, match.slice(1));
-    else root.append(heading("Not allowed", `This screen needs ${owner}'s token.`));
+    if (may(route.right)) route.screen(root, visit.signal, match.slice(1));
+    else root.append(heading("Not allowed", "You are signed in without the right to this screen."));
     return;
   }
   root.append(heading("Not found", "There is no screen at this address."));
@@ -88,9 +90,9 @@ async function start() {
     location.reload();
   });
   patch(bar, brand());
-  store.account = await signIn(main);
-  // Signing in again explains the rejection, and leaves none of this token's data on the page.
-  addEventListener("unauthorized", () => location.reload(), { once: true });
+  await signIn(main);
+  guardSession();
+  onStaleLogin(renewLogin);
   addEventListener("hashchange", showScreen);
   const { signal } = new AbortController();
   if (store.account) {

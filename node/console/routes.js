@@ -1,6 +1,6 @@
 // The screens, their addresses and who may see them.
 
-import { accountDetailScreen, accountsScreen } from "./operator/accounts.js";
+import { h } from "./core/dom.js";
 import { forecastScreen } from "./operator/forecast.js";
 import { manageMarketScreen } from "./operator/market.js";
 import { manageMarketsScreen } from "./operator/markets.js";
@@ -12,23 +12,52 @@ import { accountScreen } from "./trading/account.js";
 import { marketScreen } from "./trading/market.js";
 import { marketsScreen } from "./trading/markets.js";
 import { positionsScreen } from "./trading/positions.js";
+import { loading, notice } from "./ui/parts.js";
 
 /**
- * `path` is a regular expression, and plain text for a route with a `tab`. A role's first tab is its home.
- * @type {{ path: string, screen: ConsoleScreen, role?: "bettor" | "operator", tab?: string }[]}
+ * A screen whose code is fetched at its first visit.
+ * @template {string} Name
+ * @param {() => Promise<Record<Name, ConsoleScreen>>} load @param {Name} name @returns {ConsoleScreen}
+ */
+const lazy = (load, name) => async (root, signal, params) => {
+  const state = root.appendChild(h("div", "", loading()));
+  const module = await load().catch(() => null);
+  if (!module) return state.replaceChildren(notice("This screen could not be loaded. Reload the page.", "bad"));
+  state.remove();
+  if (!signal.aborted) module[name](root, signal, params);
+};
+
+const accountsScreen = lazy(() => import("./operator/accounts.js"), "accountsScreen");
+const accountDetailScreen = lazy(() => import("./operator/accounts.js"), "accountDetailScreen");
+const approvalsScreen = lazy(() => import("./staff/approvals.js"), "approvalsScreen");
+const actsScreen = lazy(() => import("./staff/acts.js"), "actsScreen");
+const staffScreen = lazy(() => import("./staff/list.js"), "staffScreen");
+const personScreen = lazy(() => import("./staff/person.js"), "personScreen");
+const securityScreen = lazy(() => import("./security/screen.js"), "securityScreen");
+
+/**
+ * `path` is a regular expression, and plain text for a route with a `tab`. A caller's first tab is its home.
+ * @type {{ path: string, screen: ConsoleScreen, right: import("./core/rights.js").Right, tab?: string }[]}
  */
 export const ROUTES = [
-  { path: "/operator/overview", screen: overviewScreen, role: "operator", tab: "Overview" },
-  { path: "/operator/nodes", screen: nodesScreen, role: "operator", tab: "Nodes" },
-  { path: "/operator/members", screen: membersScreen, role: "operator", tab: "Members" },
-  { path: "/operator/forecast", screen: forecastScreen, role: "operator", tab: "Forecast" },
-  { path: "/operator/money", screen: moneyScreen, role: "operator", tab: "Money" },
-  { path: "/operator/markets", screen: manageMarketsScreen, role: "operator", tab: "Markets" },
-  { path: "/operator/markets/(\\d+)", screen: manageMarketScreen, role: "operator" },
-  { path: "/operator/accounts", screen: accountsScreen, role: "operator", tab: "Accounts" },
-  { path: "/operator/accounts/(\\d+)", screen: accountDetailScreen, role: "operator" },
-  { path: "/markets", screen: marketsScreen, tab: "Exchange" },
-  { path: "/markets/(\\d+)(?:/(ladder|chart))?", screen: marketScreen },
-  { path: "/positions", screen: positionsScreen, role: "bettor", tab: "Positions" },
-  { path: "/account", screen: accountScreen, role: "bettor", tab: "Account" },
+  { path: "/operator/overview", screen: overviewScreen, right: "oversee", tab: "Overview" },
+  { path: "/operator/nodes", screen: nodesScreen, right: "oversee", tab: "Nodes" },
+  { path: "/operator/members", screen: membersScreen, right: "oversee", tab: "Members" },
+  { path: "/operator/forecast", screen: forecastScreen, right: "oversee", tab: "Forecast" },
+  { path: "/operator/money", screen: moneyScreen, right: "audit", tab: "Money" },
+  { path: "/operator/markets", screen: manageMarketsScreen, right: "oversee", tab: "Markets" },
+  { path: "/operator/markets/(\\d+)", screen: manageMarketScreen, right: "oversee" },
+  { path: "/operator/accounts", screen: accountsScreen, right: "readAccounts", tab: "Accounts" },
+  { path: "/operator/accounts/(\\d+)", screen: accountDetailScreen, right: "readAccounts" },
+  { path: "/operator/approvals", screen: approvalsScreen, right: "oversee", tab: "Approvals" },
+  { path: "/operator/approvals/(\\d+)", screen: approvalsScreen, right: "oversee" },
+  { path: "/operator/acts", screen: actsScreen, right: "readActs", tab: "Acts" },
+  { path: "/operator/acts/(staff|account|market)/(\\d+)", screen: actsScreen, right: "readActs" },
+  { path: "/operator/staff", screen: staffScreen, right: "oversee", tab: "Staff" },
+  { path: "/operator/staff/(\\d+)", screen: personScreen, right: "readStaffLogins" },
+  { path: "/markets", screen: marketsScreen, right: "readMarkets", tab: "Exchange" },
+  { path: "/markets/(\\d+)(?:/(ladder|chart))?", screen: marketScreen, right: "readMarkets" },
+  { path: "/positions", screen: positionsScreen, right: "ownAccount", tab: "Positions" },
+  { path: "/account", screen: accountScreen, right: "ownAccount", tab: "Account" },
+  { path: "/security", screen: securityScreen, right: "ownLogin", tab: "Security" },
 ];

@@ -1,10 +1,15 @@
-// Gets the tab's token from a link or a form, and finds out whose it is.
+// Gets the tab's token from a link, a login or a form, and finds out whose it is.
 
 import { ApiError, forgetToken, get, setToken, token } from "./core/api.js";
-import { h, patch } from "./core/dom.js";
+import { h } from "./core/dom.js";
 import { messageOf } from "./core/format.js";
+import { loadMe, takeFarewell } from "./core/session.js";
+import { store } from "./core/store.js";
+import { redeemForm } from "./security/password.js";
+import { logInForm } from "./security/steps.js";
 import { field } from "./ui/dialog.js";
-import { link, loading, notice } from "./ui/parts.js";
+import { inlineForm } from "./ui/form.js";
+import { button, link, loading, notice } from "./ui/parts.js";
 
 /** Moves the token of `#token=…` or `#/screen?token=…` out of the address. Returns whether there was one. */
 export function takeTokenFromLink() {
@@ -16,46 +21,73 @@ export function takeTokenFromLink() {
 }
 
 /**
- * The signed-in account, or `null` for the operator.
- * @param {HTMLElement} root @returns {Promise<Account | null>}
+ * Returns once the store has the caller and its account.
+ * @param {HTMLElement} root
  */
 export async function signIn(root) {
-  let problem = "";
+  const farewell = takeFarewell();
+  /** @type {Child} */
+  let message = farewell && notice(farewell, "warn");
   for (;;) {
-    if (problem || !token()) setToken(await askForToken(root, problem));
+    if (message || !token()) setToken(await askForToken(root, message));
     root.replaceChildren(loading());
     try {
-      return await get("/accounts/me");
+      await loadMe();
+      if (store.me.account != null) store.account = await get("/accounts/me");
+      return;
     } catch (error) {
-      const status = error instanceof ApiError && error.status;
-      // A valid token without an account.
-      if (status === 400) return null;
-      if (status === 401) forgetToken();
-      problem = status === 401 ? "This token is wrong or has been revoked." : messageOf(error);
+      message = explain(error);
+      if (error instanceof ApiError && error.status === 401) forgetToken();
     }
   }
 }
 
-/** @param {HTMLElement} root @param {string} problem @returns {Promise<string>} */
-function askForToken(root, problem) {
-  const input = h("input", { type: "password", autocomplete: "off", maxlength: 512 });
-  const message = h("div", "", problem && notice(problem, "bad"));
-  const form = h("form", "card stack sign-in",
-    h("h1", "", "Sign in"),
-    field("Token", input, "An account's token, or the operator's. It stays in this tab."),
-    message,
-    h("button", "button primary", "Sign in"),
-    h("p", "muted", h("code", "", "stakehold dev"), " prints links that sign you in. Programs use the ",
-      link("API", "/docs"), "."));
-  input.value = token() ?? "";
-  root.replaceChildren(form);
-  input.focus();
-  return new Promise((resolve) => {
-    form.onsubmit = (event) => {
-      event.preventDefault();
-      const text = input.value.replace(/^.*(bearer\s|token=)|[\s\p{Cf}"'“”]/giu, "");
-      if (/^[!-~]+$/.test(text)) resolve(text);
-      else patch(message, notice("Paste a token. It has only ASCII letters, digits and punctuation.", "bad"));
-    };
+/** @param {unknown} error Why the tab's token did not sign in. */
+function explain(error) {
+  if (!(error instanceof ApiError && error.status === 401)) {
+    return notice([messageOf(error), button("Try again", () => location.reload())], "bad");
+  }
+  if (token()?.startsWith("sh_ses_")) return notice("Your session has ended. Sign in again.", "warn");
+  return notice("This token is wrong or has been revoked.", "bad");
+}
+
+/** @param {HTMLElement} root @param {Child} firstMessage @returns {Promise<string>} */
+function askForToken(root, firstMessage) {
+  /** @param {Child[]} cards */
+  function show(...cards) {
+    root.replaceChildren(h("div", "stack sign-in", cards.map((content) => h("section", "card stack", content))));
+    /** @type {HTMLElement | null} */ (root.querySelector("input:not([value])"))?.focus();
+  }
+  return new Promise((done) => {
+    /** @param {Child} [message] @param {string} [user] */
+    function showLogIn(message, user) {
+      const redeem = button("Use a one-time code", showRedeem);
+      show([h("h1", "", "Sign in"), message, logInForm({ user, done, other: redeem })], tokenForm(done));
+    }
+    function showRedeem() {
+      const form = redeemForm((user) => showLogIn(notice("Your password is set. Sign in with it.", "good"), user),
+        button("Back", () => showLogIn()));
+      show([h("h1", "", "Set your password"), form]);
+    }
+    showLogIn(firstMessage);
   });
+}
+
+/** @param {(token: string) => void} done */
+function tokenForm(done) {
+  const input = h("input", { type: "password", autocomplete: "off", maxlength: 512 });
+  return [
+    inlineForm({
+      body: field("Token", input, "An account's token, an API key, or the operator's token. It stays in this tab."),
+      action: "Sign in with a token",
+      secondary: true,
+      submit() {
+        const text = input.value.replace(/^.*(bearer\s|token=)|[\s\p{Cf}"'“”]/giu, "");
+        if (!/^[!-~]+$/.test(text)) throw new Error("Paste a token. It has only visible ASCII characters.");
+        done(text);
+      },
+    }).element,
+    h("p", "muted", h("code", "", "stakehold dev"), " prints links that sign you in. Programs use the ",
+      link("API", "/docs"), "."),
+  ];
 }

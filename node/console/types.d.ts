@@ -8,6 +8,19 @@ type SpTerms = { limit: number | null; liability: number };
 type RunnerSp = { runner: number; near: number | null };
 type Category = { id: number; name: string };
 
+type Role = "trader" | "payments" | "support" | "risk" | "auditor" | "admin";
+type Scope = "read" | "trade" | "withdraw";
+
+interface Me {
+  account: number | null;
+  staff: number | null;
+  user: string | null;
+  roles: Role[];
+  scopes: Scope[] | null;
+  needs_factor: boolean;
+  fresh_until: number | null;
+}
+
 interface Account {
   account: number;
   name: string;

@@ -8,12 +8,21 @@ const RETRY_PAUSE_MS = 500;
 /** How long after its first attempt a write is repeated without asking the user. */
 export const RETRY_WINDOW_MS = 30000;
 
+/**
+ * `bearer` replaces the tab's token, and `null` sends none. `reason` goes into the record of acts.
+ * @typedef {{ bearer?: string | null, reason?: string, timeoutMs?: number }} CallOptions
+ */
+
 export class ApiError extends Error {
-  /** @param {number} status 0 without a response. @param {string} code @param {string} message */
-  constructor(status, code, message) {
+  /**
+   * @param {number} status 0 without a response. @param {string} code @param {string} message
+   * @param {number} [approval] The approval that the call waits for.
+   */
+  constructor(status, code, message, approval) {
     super(message);
     this.status = status;
     this.code = code;
+    this.approval = approval;
   }
 }
 
@@ -32,6 +41,14 @@ export const setToken = (value) => sessionStorage.setItem(TOKEN_KEY, value);
 
 export const forgetToken = () => sessionStorage.removeItem(TOKEN_KEY);
 
+let renewLogin = async () => false;
+
+/**
+ * Sets what happens when a call needs a fresh login. The call is repeated if `renew` yields true.
+ * @param {() => Promise<boolean>} renew
+ */
+export const onStaleLogin = (renew) => (renewLogin = renew);
+
 /** A new idempotency key. `crypto.randomUUID` would need HTTPS. */
 export function newReference() {
   return `web-${[...crypto.getRandomValues(new BigUint64Array(2))].map((part) => part.toString(36)).join("")}`;
@@ -43,30 +60,48 @@ function noAnswer() {
 }
 
 /**
- * The successful response. A rejected token also raises the window's `unauthorized` event.
+ * The successful response. A rejection of the tab's token also raises the window's `unauthorized` event.
  * @param {string} path Below `/v1`.
- * @param {RequestInit} init
+ * @param {RequestInit} init @param {CallOptions} [options]
  */
-export async function request(path, init) {
-  const headers = { Authorization: `Bearer ${token()}`, "Content-Type": "application/json" };
+export async function request(path, init, options = {}) {
+  const { bearer = token(), reason } = options;
+  const headers = {
+    "Content-Type": "application/json",
+    ...(bearer && { Authorization: `Bearer ${bearer}` }),
+    ...(reason && { "Stakehold-Reason": encodeURIComponent(reason) }),
+  };
   const response = await fetch(`/v1${path}`, { ...init, headers, cache: "no-store" }).catch(noAnswer);
   if (response.ok) return response;
   const { status } = response;
   // A proxy's error page is not JSON.
   const { error } = await response.json().catch(() => ({}));
-  if (status === 401) dispatchEvent(new Event("unauthorized"));
-  throw new ApiError(status, error?.code ?? "", error?.message ?? `The server answered with status ${status}.`);
+  if (status === 401 && bearer && bearer === token()) dispatchEvent(new Event("unauthorized"));
+  const message = error?.message ?? `The server answered with status ${status}.`;
+  throw new ApiError(status, error?.code ?? "", message, error?.approval ?? undefined);
 }
 
 /**
- * One attempt.
- * @param {string} method @param {string} path @param {object} [body] @returns {Promise<any>}
+ * One attempt, and a second if the first had no effect for want of a fresh login.
+ * @param {string} method @param {string} path @param {object} [body] @param {CallOptions} [options]
+ * @returns {Promise<any>}
  */
-export async function send(method, path, body) {
-  const timeout = new AbortController();
-  const timer = setTimeout(() => timeout.abort(), method === "GET" ? READ_TIMEOUT_MS : WRITE_TIMEOUT_MS);
+export async function send(method, path, body, options = {}) {
   try {
-    const response = await request(path, { method, body: JSON.stringify(body), signal: timeout.signal });
+    return await attempt(method, path, body, options);
+  } catch (error) {
+    if (!(error instanceof ApiError && error.code === "FRESH_LOGIN_REQUIRED" && await renewLogin())) throw error;
+    return attempt(method, path, body, options);
+  }
+}
+
+/** @param {string} method @param {string} path @param {object | undefined} body @param {CallOptions} options */
+async function attempt(method, path, body, options) {
+  const { timeoutMs = method === "GET" ? READ_TIMEOUT_MS : WRITE_TIMEOUT_MS } = options;
+  const timeout = new AbortController();
+  const timer = setTimeout(() => timeout.abort(), timeoutMs);
+  try {
+    const response = await request(path, { method, body: JSON.stringify(body), signal: timeout.signal }, options);
     return response.status === 204 ? null : await response.json().catch(noAnswer);
   } finally {
     clearTimeout(timer);
@@ -101,13 +136,13 @@ export async function getPages(path, field, query, pagesMax) {
 /**
  * Repeats an idempotent request until it has a verdict, or until the retry window that began at `since` ends.
  * @param {string} method @param {string} path @param {object} [body]
- * @param {{ since?: number, onRetry?: () => void }} [options]
+ * @param {CallOptions & { since?: number, onRetry?: () => void }} [options]
  */
 export async function write(method, path, body, options = {}) {
   const { since = Date.now(), onRetry } = options;
   for (;;) {
     try {
-      return await send(method, path, body);
+      return await send(method, path, body, options);
     } catch (error) {
       if (!isUndecided(error)) throw error;
       onRetry?.();

@@ -1,7 +1,9 @@
 // The state that the stream keeps current. Changes are drawn once per animation frame.
 
 export const store = {
-  /** @type {Account | null} `null` for the operator. */
+  /** @type {Me} Set before any screen is shown. */
+  me: { account: null, staff: null, user: null, roles: [], scopes: null, needs_factor: false, fresh_until: null },
+  /** @type {Account | null} `null` for the operator and staff. */
   account: null,
   /** @type {Map<number, import("./book.js").Book>} The followed markets. */
   books: new Map(),

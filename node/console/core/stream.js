@@ -30,6 +30,12 @@ export function follow(ids) {
 
 export const isStreaming = () => current !== "";
 
+/** Opens the stream again, with the tab's present token. */
+export function reopenStream() {
+  current = "";
+  reconcile();
+}
+
 document.addEventListener("visibilitychange", reconcile);
 
 function reconcile() {

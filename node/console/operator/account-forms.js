@@ -4,8 +4,8 @@ import { isUndecided, send, write } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { messageOf, money } from "../core/format.js";
 import { parseMoney } from "../core/parse.js";
+import { nameInput, parsePercent, requiredText } from "../ui/controls.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
-import { nameInput, parsePercent, requiredText } from "./controls.js";
 
 /** @param {{ account: number, name: string, token: string }} created */
 function showToken({ account, name, token }) {
@@ -40,8 +40,9 @@ export function openCap({ account, cap }, done) {
     title: "Set the exposure cap",
     action: "Save",
     body: field("Cap", input, "The most that the account can risk over all markets. Leave it empty for no cap."),
-    submit: (reference) => write("PUT", `/accounts/${account}/cap`,
-      { cap: input.value.trim() ? parseMoney(input.value, "cap") : null, reference }).then(done),
+    explained: true,
+    submit: (reference, options) => write("PUT", `/accounts/${account}/cap`,
+      { cap: input.value.trim() ? parseMoney(input.value, "cap") : null, reference }, options).then(done),
   });
 }
 
@@ -52,7 +53,8 @@ export function openDiscount({ account, discount_bp }, done) {
     title: "Set the discount on commission",
     action: "Save",
     body: field("Discount (%)", input, "Applies in a market from the next order that needs money there."),
-    submit: (reference) => write("PUT", `/accounts/${account}/discount`,
-      { discount_bp: parsePercent(input.value, 2, "discount"), reference }).then(done),
+    explained: true,
+    submit: (reference, options) => write("PUT", `/accounts/${account}/discount`,
+      { discount_bp: parsePercent(input.value, 2, "discount"), reference }, options).then(done),
   });
 }

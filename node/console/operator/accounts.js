@@ -3,13 +3,14 @@
 import { get } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { count, money } from "../core/format.js";
+import { may } from "../core/rights.js";
+import { searchCard, tidy } from "../ui/controls.js";
 import { button, card, heading, link, notice } from "../ui/parts.js";
 import { pagedResource, resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
 import { balances, openTransfer, statement } from "../ui/wallet.js";
 import { openCap, openDiscount, openNewAccount } from "./account-forms.js";
-import { searchCard, tidy } from "./controls.js";
-import { loginCard } from "./login.js";
+import { loginCards } from "./login.js";
 
 const PAGE_ROWS = 50;
 const SCAN_ROWS = 1000;
@@ -82,7 +83,7 @@ function list(signal, text, filter) {
 
 /** @type {ConsoleScreen} */
 export function accountsScreen(root, signal) {
-  const create = button("New account", openNewAccount, { class: "button primary" });
+  const create = may("operate") && button("New account", openNewAccount, { class: "button primary" });
   root.append(heading("Accounts", "Choose an account for its statement, transfers and limits.", create),
     searchCard(signal, "Search by name or number", ["All", "In debt"], list));
 }
@@ -96,11 +97,12 @@ export function accountDetailScreen(root, signal, [id]) {
   }
   const view = resource(signal, () => get(`/accounts/${id}`), (account) => [
     heading(account.name || id, `Account ${id}`,
-      button("Deposit", () => openTransfer("deposit", account, done), { class: "button primary" }),
-      button("Withdraw", () => openTransfer("withdraw", account, done)),
-      button("Set cap", () => openCap(account, done)),
-      button("Set discount", () => openDiscount(account, done))),
+      may("pay") && button("Deposit", () => openTransfer("deposit", account, done), { class: "button primary" }),
+      may("pay") && button("Withdraw", () => openTransfer("withdraw", account, done)),
+      may("restrict") && button("Set cap", () => openCap(account, done)),
+      may("pay") && button("Set discount", () => openDiscount(account, done)),
+      may("readActs") && h("a", { class: "button", href: `#/operator/acts/account/${id}` }, "View acts")),
     balances(account),
   ], POLL_MS);
-  root.append(view.element, loginCard(signal, id), card("Statement", lines.element, button("Refresh", done)));
+  root.append(view.element, loginCards(signal, id), card("Statement", lines.element, button("Refresh", done)));
 }

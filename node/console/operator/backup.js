@@ -3,9 +3,10 @@
 import { write } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { count, dateTime } from "../core/format.js";
+import { may } from "../core/rights.js";
+import { nameInput, requiredText } from "../ui/controls.js";
 import { field, openForm } from "../ui/dialog.js";
 import { button, empty, notice, tiles } from "../ui/parts.js";
-import { nameInput, requiredText } from "./controls.js";
 
 /** @param {number} ms */
 export function age(ms) {
@@ -35,6 +36,6 @@ export function backupInBrief({ backup, hold }, refresh) {
       ? tiles([["Age of the last restorable point", age(backup.age_ms), dateTime(backup.restorable_at)]])
       : empty("No backup has reported. Start stakehold backup run."),
     hold && notice(`Restored to ${dateTime(hold.restored_to)}.`, "warn"),
-    hold && button("Resume payouts", () => openResume(hold.cluster, refresh)),
+    hold && may("operate") && button("Resume payouts", () => openResume(hold.cluster, refresh)),
   ];
 }

@@ -3,6 +3,7 @@
 import { get, send, sleep, token } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { clock, money } from "../core/format.js";
+import { may } from "../core/rights.js";
 import { button, tiles, toastError } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { isBalanced } from "./money.js";
@@ -56,11 +57,12 @@ function switches(signal) {
 }
 
 /**
- * Stays empty outside `dev`.
+ * Stays empty outside `dev`, and for staff.
  * @param {AbortSignal} signal
  */
 export function failoverPanel(signal) {
   const panel = h("div", "failover");
+  if (!may("operate")) return panel;
   detectDev(signal).then((found) => found && panel.append(
     h("section", "card pad row spread",
       h("div", "", h("h2", "", "Try a failure"), h("p", "muted", "Stop a node and watch its cells change leader.")),

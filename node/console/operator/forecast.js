@@ -4,12 +4,13 @@ import { get, send, write } from "../core/api.js";
 import { h, patch } from "../core/dom.js";
 import { count, dateTime } from "../core/format.js";
 import { parseDecimal } from "../core/parse.js";
+import { may } from "../core/rights.js";
 import { chart } from "../ui/chart.js";
+import { nameInput, requiredText } from "../ui/controls.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
 import { button, card, chip, heading, notice, tiles } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
-import { nameInput, requiredText } from "./controls.js";
 
 const POLL_MS = 5000;
 const EVENTS_SHOWN = 12;
@@ -104,7 +105,7 @@ function entryTable(rows, done) {
       ["Commands", (row) => count(row.peak.commands), "num wide"],
       ["Requests", (row) => count(row.peak.requests), "num wide"],
       ["Connections", (row) => count(row.peak.connections), "num wide"],
-      ["", (row) => button("Remove", () => openRemoval(row)), "num"],
+      ["", (row) => may("runMarkets") && button("Remove", () => openRemoval(row)), "num"],
     ],
   });
 }
@@ -124,7 +125,8 @@ export function forecastScreen(root, signal) {
   const view = resource(signal, () => get("/cluster/forecast", { minutes }), (/** @type {Forecast} */ forecast) => {
     for (const { draw } of charts) draw(forecast.minutes);
     patch(calendar,
-      card("Expected peaks", entryTable(forecast.entries, refresh), button("New entry", () => openNewEntry(refresh))),
+      card("Expected peaks", entryTable(forecast.entries, refresh),
+        may("runMarkets") && button("New entry", () => openNewEntry(refresh))),
       card("Next events", eventTable(forecast.events)));
     return figures(forecast);
   }, POLL_MS);

@@ -1,54 +1,68 @@
-// An account's password and keys for the Betfair-compatible API.
+// An account's standing and login, as the operator and staff manage them.
 
-import { get, send } from "../core/api.js";
+import { send } from "../core/api.js";
 import { h } from "../core/dom.js";
-import { dateTime, plural, word } from "../core/format.js";
+import { may } from "../core/rights.js";
+import { factorsCard } from "../security/factors.js";
+import { keysCard } from "../security/keys.js";
+import { LOGIN_POLL_MS, loginCard, readLogin } from "../security/login.js";
+import { openPassword } from "../security/password.js";
+import { sessionsCard } from "../security/sessions.js";
+import { userInput } from "../security/steps.js";
+import { requiredText } from "../ui/controls.js";
 import { field, openForm } from "../ui/dialog.js";
-import { badge, button, card, notice } from "../ui/parts.js";
+import { button } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
-import { table } from "../ui/table.js";
+import { showResetCode } from "../ui/secret.js";
+import { standingCard } from "./standing.js";
 
-/** @param {AbortSignal} signal @param {string} account */
-export function loginCard(signal, account) {
-  const issued = h("div");
-  /** @param {string} title @param {Child} body @param {string} method @param {string} route
-   * @param {() => object} [values] */
-  const ask = (title, body, method, route, values) => openForm({
-    title, body, action: "Confirm", danger: method === "DELETE",
-    async submit() {
-      const { app_key } = await send(method, `/accounts/${account}/${route}`, values?.());
-      issued.replaceChildren(app_key ? notice(["Shown only once: ", h("code", "", app_key)], "good") : "");
-      view.refresh();
+const REMOVED = "The password, second factors, keys and sessions are removed.";
+
+/** @param {Holder} holder @param {Login} login */
+function openReset({ path, refresh }, { user }) {
+  const name = userInput(user);
+  openForm({
+    title: "Reset the login",
+    action: "Reset",
+    danger: true,
+    explained: true,
+    body: [
+      h("p", "", `${REMOVED} You get a one-time code for the holder, and withdrawals are held for 24 hours.`),
+      field("User name", name),
+    ],
+    async submit(_, options) {
+      showResetCode(await send("POST", `${path}/reset`, { user: requiredText(name, "user name") }, options));
+      refresh();
     },
   });
-  /** @param {string | null} value */
-  function setPassword(value) {
-    const [user, password] = [h("input", { value }), h("input", { type: "password", autocomplete: "new-password" })];
-    ask("Set password", [field("User name", user), field("New password", password, "This ends all sessions.")],
-      "PUT", "login", () => ({ user: user.value, password: password.value }));
-  }
-  function addKey() {
-    const name = h("input", { value: "default" });
-    ask("New application key", field("Label", name), "POST", "keys", () => ({ name: name.value }));
-  }
-  const disable = () => ask("Disable login", "The password, keys and sessions are removed.", "DELETE", "login");
-  /** @param {Login} login */
-  const render = ({ user, sessions, locked_until, keys }) => h("div", "",
-    h("div", "row pad spread",
-      h("p", "", user ? `${user} · ${plural(sessions, "session")} ` : "No password",
-        locked_until && badge("Locked", "warn")),
-      h("div", "row",
-        button("Set password", () => setPassword(user)),
-        user && [button("New key", addKey), button("Disable", disable)])),
-    keys.length > 0 && table({
-      label: "Keys", rows: keys, key: ({ key }) => key, none: "",
-      columns: [
-        ["Key", ({ name }) => name],
-        ["Kind", ({ kind }) => word(kind)],
-        ["Created", ({ created }) => dateTime(created), "wide"],
-        ["", ({ key, name }) => button("Revoke", () => ask("Revoke key", name, "DELETE", `keys/${key}`)), "num"],
-      ],
-    }));
-  const view = resource(signal, () => get(`/accounts/${account}/login`), render, 5000);
-  return card("API login", [issued, view.element]);
+}
+
+/** @param {Holder} holder */
+const openDisabling = ({ path, refresh }) => openForm({
+  title: "Disable the login",
+  action: "Disable",
+  danger: true,
+  explained: true,
+  body: h("p", "", `${REMOVED} The account's tokens still work.`),
+  submit: (_, options) => send("DELETE", `${path}/login`, undefined, options).then(refresh),
+});
+
+/** @param {AbortSignal} signal @param {string} account */
+export function loginCards(signal, account) {
+  /** @type {Holder} */
+  const holder = {
+    path: `/accounts/${account}`, isOwn: false, mayRevoke: may("support"), refresh: () => view.refresh(),
+  };
+  const view = resource(signal, () => readLogin(holder.path), (login) => h("div", "columns login",
+    h("div", "stack",
+      standingCard(holder, login),
+      loginCard(login,
+        may("operate") && button("Set password", () => openPassword(holder, login)),
+        may("support") && [
+          button("Reset login", () => openReset(holder, login)),
+          (login.user != null || login.keys.length > 0) && button("Disable login", () => openDisabling(holder)),
+        ])),
+    h("div", "stack", factorsCard(holder, login), sessionsCard(holder, login), keysCard(holder, login)),
+  ), LOGIN_POLL_MS);
+  return view.element;
 }

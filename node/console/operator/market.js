@@ -4,11 +4,12 @@ import { get, send, write } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { dateTime, money, odds, percent, word } from "../core/format.js";
 import { parseDecimal } from "../core/parse.js";
+import { may } from "../core/rights.js";
+import { parsePercent } from "../ui/controls.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
 import { badge, button, card, heading, notice, toastError } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
-import { parsePercent } from "./controls.js";
 import { stateBadge } from "./markets.js";
 import { openNewMarket } from "./new-market.js";
 import { confirmResult, inWords, openResult } from "./result.js";
@@ -59,8 +60,9 @@ function openRemoval({ market, non_runners }, { runner, name, factor }, done) {
         "suspended. This cannot be undone.", non_runners === "UNCOVERED" && " It can leave accounts in debt."),
       field("Reduction factor (%)", input, "Lowers the matched prices of the other runners."),
     ],
-    submit: (reference) => write("POST", `/markets/${market}/remove-runner`,
-      { runner, factor: parsePercent(input.value, 3, "reduction factor"), reference }).then(done),
+    explained: true,
+    submit: (reference, options) => write("POST", `/markets/${market}/remove-runner`,
+      { runner, factor: parsePercent(input.value, 3, "reduction factor"), reference }, options).then(done),
   });
 }
 
@@ -100,7 +102,7 @@ function actions(market, done) {
 
 /** @param {Market} market @param {() => void} done */
 function runnerTable(market, done) {
-  const removable = market.status !== "CLOSED" && market.non_runners !== "NONE";
+  const removable = may("runMarkets") && market.status !== "CLOSED" && market.non_runners !== "NONE";
   return table({
     label: "Runners", rows: market.runners, key: ({ runner }) => runner, none: "The market has no runners.",
     columns: [
@@ -138,11 +140,12 @@ function page(market, done) {
   const { event, event_name, finalised, result } = market;
   return [
     heading(event_name || market.name, `${market.name} · Market ${market.market}`,
-      Number.isSafeInteger(event) && button("Add market", () => openNewMarket({ event, name: event_name })),
+      may("runMarkets") && Number.isSafeInteger(event)
+        && button("Add market", () => openNewMarket({ event, name: event_name })),
       h("a", { class: "button", href: `#/markets/${market.market}` }, "View prices")),
     h("div", "card pad row spread lifecycle",
       h("p", "row", stateBadge(market), finalised ? "The result cannot change." : STATES[market.status]),
-      h("div", "row", !finalised && actions(market, done))),
+      h("div", "row", may("runMarkets") && !finalised && actions(market, done))),
     result && notice(inWords(market, result), "good"),
     h("div", "main-and-side", card("Runners", runnerTable(market, done)), card("Details", facts(market))),
   ];

@@ -3,11 +3,12 @@
 import { get } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { dateTime, money } from "../core/format.js";
+import { may } from "../core/rights.js";
 import { every } from "../core/tasks.js";
+import { searchCard } from "../ui/controls.js";
 import { badge, button, heading, link, statusBadge } from "../ui/parts.js";
 import { pagedResource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
-import { searchCard } from "./controls.js";
 import { openNewMarket } from "./new-market.js";
 
 const PAGE_ROWS = 50;
@@ -55,7 +56,7 @@ function list(signal, text, filter) {
 
 /** @type {ConsoleScreen} */
 export function manageMarketsScreen(root, signal) {
-  const create = button("New market", () => openNewMarket(), { class: "button primary" });
-  root.append(heading("Markets", "Choose a market to run or settle it.", create),
+  const create = may("runMarkets") && button("New market", () => openNewMarket(), { class: "button primary" });
+  root.append(heading("Markets", create && "Choose a market to run or settle it.", create),
     searchCard(signal, "Search markets", Object.keys(FILTERS), list));
 }

@@ -4,9 +4,9 @@ import { send, write } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { dateTime, plural } from "../core/format.js";
 import { parseDecimal } from "../core/parse.js";
+import { select } from "../ui/controls.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
 import { notice, toastError } from "../ui/parts.js";
-import { select } from "./controls.js";
 
 /** @param {JoinToken & { token: string }} issued */
 function showToken({ token, role, expires_at }) {

@@ -3,6 +3,7 @@
 import { get, write } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { clock, count, dateTime, plural, word } from "../core/format.js";
+import { may } from "../core/rights.js";
 import { badge, button, card, heading, notice, tiles, toastError } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
@@ -29,7 +30,7 @@ function memberTable(nodes, done) {
     /** @param {string} label @param {() => void} act */
     const action = (label, act) => button(label, act, { "aria-label": `${label} n${node}`, "data-key": label });
     const undrain = () => write("POST", `/cluster/nodes/${node}/undrain`).then(done, toastError);
-    return state !== "removed" && h("div", "row end",
+    return may("operate") && state !== "removed" && h("div", "row end",
       state === "active" ? action("Drain", () => openDrain(member, done))
         : action(state === "leaving" ? "Keep" : "Undrain", undrain),
       state !== "leaving" && action("Decommission", () => openDecommission(member, done)));
@@ -122,14 +123,14 @@ export function membersScreen(root, signal) {
     card("Members", memberTable(members.nodes, refresh)),
     h("div", "columns members",
       h("div", "stack",
-        card("Moves", moveTable(members.moves),
+        card("Moves", moveTable(members.moves), may("operate") &&
           button(members.settings.paused ? "Resume moves" : "Pause moves", () => setPaused(!members.settings.paused))),
         card("Join tokens", tokenTable(members.join_tokens),
-          members.join_tokens.length > 0 && button("Revoke all", () => openRevocation(refresh)))),
+          may("operate") && members.join_tokens.length > 0 && button("Revoke all", () => openRevocation(refresh)))),
       card("Raft groups", groupTable(members.groups))),
   ], POLL_MS);
   root.append(
     heading("Members", "Nodes join and leave while the cluster serves, and its replicas follow.",
-      button("Add a node", () => openNewToken(refresh), { class: "button primary" })),
+      may("operate") && button("Add a node", () => openNewToken(refresh), { class: "button primary" })),
     view.element);
 }

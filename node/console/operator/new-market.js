@@ -4,9 +4,9 @@ import { getPages, write } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { messageOf } from "../core/format.js";
 import { parseDecimal } from "../core/parse.js";
+import { nameInput, parsePercent, requiredText, select, tidy } from "../ui/controls.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
 import { toast } from "../ui/parts.js";
-import { nameInput, parsePercent, requiredText, select, tidy } from "./controls.js";
 
 const EVENT_PAGES_MAX = 5;
 

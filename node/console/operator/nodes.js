@@ -5,6 +5,7 @@ import { clock, count, plural } from "../core/format.js";
 import { badge, card, heading } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
+import { encryptionCard } from "./encryption.js";
 import { failoverPanel } from "./failover.js";
 import { LAG_MAX, committed, hasLeader, health, nodeBadge, readCluster, votes } from "./health.js";
 
@@ -103,7 +104,10 @@ export function nodesScreen(root, signal) {
     health(cluster),
     typeof cluster !== "string" && h("div", "main-and-side",
       card("Cells", matrix(cluster), h("small", "muted", "Lag counts committed entries that are not yet applied")),
-      h("div", "stack", card("Nodes", nodeTable(cluster.nodes)), card("Recent changes", changes(cluster)))),
+      h("div", "stack",
+        card("Nodes", nodeTable(cluster.nodes)),
+        encryptionCard(cluster.nodes),
+        card("Recent changes", changes(cluster)))),
   ], POLL_MS);
   const about = "A cell holds a share of the markets and wallets, and works while most of its replicas do. "
     + "The cells of a group share one log and one leader.";

@@ -3,9 +3,9 @@
 import { write } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { money, plural } from "../core/format.js";
+import { select } from "../ui/controls.js";
 import { openForm } from "../ui/dialog.js";
 import { notice } from "../ui/parts.js";
-import { select } from "./controls.js";
 
 /** @param {string[]} names */
 const listed = (names) => [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(" and ");
@@ -62,9 +62,10 @@ export function confirmResult(market, result, done) {
         ? "The earlier payout is reversed. What an account cannot repay becomes debt."
         : "The market closes, unmatched orders lapse and accounts are paid at once."),
     ],
-    async submit(reference) {
+    explained: true,
+    async submit(reference, options) {
       const body = result.void ? { void: true, reference } : { fractions: result.fractions, reference };
-      await write("POST", `/markets/${market.market}/${previous ? "resettle" : "settle"}`, body);
+      await write("POST", `/markets/${market.market}/${previous ? "resettle" : "settle"}`, body, options);
       done();
     },
   });

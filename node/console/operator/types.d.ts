@@ -9,6 +9,13 @@ interface ClusterNode {
   note: string | null;
   role?: Member["role"];
   state?: Member["state"];
+  encryption?: Encryption | null;
+}
+
+interface Encryption {
+  key: string | null;
+  pending: number;
+  files: { key: string | null; segments: number; snapshots: number; volumes: number }[];
 }
 
 interface ClusterCell {
@@ -67,13 +74,6 @@ interface Audit extends Record<LedgerClass, number> {
 type AccountSummary = Pick<Account, "account" | "name" | "available" | "in_markets" | "owed">;
 type SportingEvent = { event: number; name: string; sport?: Category | null };
 type MarketResult = NonNullable<Market["result"]>;
-
-interface Login {
-  user: string | null;
-  sessions: number;
-  locked_until: number | null;
-  keys: { key: number; kind: string; name: string; created: number }[];
-}
 
 type MinuteLoad = Record<"commands" | "requests" | "connections", number>;
 type ForecastMinute = { at: number; actual: MinuteLoad | null; forecast: MinuteLoad | null };

@@ -21,7 +21,8 @@ export function accountScreen(root, signal) {
   watch(signal, () => patch(figures, balances(account())));
   root.append(
     heading(account().name || "Account", `Account ${account().account}`,
-      button("Withdraw", () => openTransfer("withdraw", account(), lines.refresh))),
+      (store.me.scopes?.includes("withdraw") ?? true)
+        && button("Withdraw", () => openTransfer("withdraw", account(), lines.refresh))),
     figures,
     h("div", "columns", card("Settled markets", results.element), card("Statement", lines.element)));
 }

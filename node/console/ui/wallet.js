@@ -3,6 +3,7 @@
 import { get, write } from "../core/api.js";
 import { dateTime, money, percent, word } from "../core/format.js";
 import { parseMoney } from "../core/parse.js";
+import { store } from "../core/store.js";
 import { decimalInput, field, openForm } from "./dialog.js";
 import { link, profit, tiles, toast } from "./parts.js";
 import { pagedResource } from "./resource.js";
@@ -54,9 +55,10 @@ export function openTransfer(kind, { account, name, available }, done) {
     title: word(kind),
     action: word(kind),
     body: field("Amount", input, `${name} has ${money(available)} available.`),
-    async submit(reference) {
+    explained: !store.account,
+    async submit(reference, options) {
       const amount = parseMoney(input.value, "amount");
-      await write("POST", `/accounts/${account}/${kind}`, { amount, reference });
+      await write("POST", `/accounts/${account}/${kind}`, { amount, reference }, options);
       toast(`${kind === "deposit" ? "Deposited" : "Withdrew"} ${money(amount)}.`);
       done();
     },

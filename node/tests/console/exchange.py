@@ -13,8 +13,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import httpx
+import pyotp
 
 PATIENCE_S = 60
+PASSWORD = "correct horse battery"
 
 
 def program(*words, token=None, **options):
@@ -77,6 +79,32 @@ class Exchange:
         token = self.post("/accounts", account=number, name=name)["token"]
         self.post(f"/accounts/{number}/deposit", amount=funds, reference="funds")
         return Account(number, token)
+
+    def new_login(self):
+        """A new account, and the user name under which it has `PASSWORD`."""
+        account = self.new_account()
+        user = f"user-{account.id}"
+        self.call("PUT", f"/accounts/{account.id}/login", json={"user": user, "password": PASSWORD})
+        return account, user
+
+    def log_in(self, user):
+        """The API as a new session sees it."""
+        return Exchange(self.urls, self.post("/login", user=user, password=PASSWORD)["token"])
+
+    def new_staff(self, user, *roles, name=None):
+        """The session of a new member of staff who has a second factor."""
+        code = self.post("/staff", user=user, name=name, roles=roles)["code"]
+        self.post("/login/reset", code=code, password=PASSWORD)
+        session = self.log_in(user)
+        secret = session.post("/staff/me/factors", kind="TOTP")["secret"]
+        session.post("/staff/me/factors/confirm", code=pyotp.TOTP(secret).now())
+        return session
+
+    def accepts(self, token):
+        """Whether the first node, which serves the pages, knows the token."""
+        status = self.http.get(f"{self.urls[1]}/v1/me", headers={"Authorization": f"Bearer {token}"}).status_code
+        assert status in (200, 401)
+        return status == 200
 
     def new_market(self, runners=("Home", "Away"), **fields):
         """The id of an open market whose runners are numbered from 1."""

@@ -2,7 +2,7 @@
 
 from playwright.sync_api import expect
 
-from screens import button, expect_toast, fill_slip, go
+from screens import act, button, expect_toast, fill_slip, go, tabs, take_secret
 
 MARKUP = "<img src=x onerror=alert(1)>"
 
@@ -27,8 +27,8 @@ def test_names_stay_text(cluster, visit):
 def test_an_account_gets_no_operator_data(cluster, visit):
     account, other = cluster.new_account(), cluster.new_account()
     page = visit(cluster, "/", account)
-    expect(page.get_by_label("Main").get_by_role("link")).to_have_text(["Exchange", "Positions", "Account", "API"])
-    for screen in "overview", "nodes", "money", "markets", "accounts", f"accounts/{other.id}":
+    expect(tabs(page)).to_have_text(["Exchange", "Positions", "Account", "Security", "API"])
+    for screen in "overview", "nodes", "money", "markets", "accounts", f"accounts/{other.id}", "approvals", "staff":
         go(page, f"/operator/{screen}")
         expect(page.get_by_role("heading")).to_have_text("Not allowed")
     headers = {"Authorization": f"Bearer {account.token}"}
@@ -50,10 +50,10 @@ def test_the_form_signs_in_until_the_token_is_revoked(cluster, new_page):
     account, page = cluster.new_account(), new_page()
     page.goto(cluster.urls[3])
     page.get_by_label("Token").fill("wrong")
-    button(page, "Sign in").click()
+    button(page, "Sign in with a token").click()
     expect(page.get_by_role("alert")).to_contain_text("wrong or has been revoked")
     page.get_by_label("Token").fill(f' "Bearer {account.token}" ')
-    button(page, "Sign in").click()
+    button(page, "Sign in with a token").click()
     expect(page.locator("#balance")).to_have_text("1,000.00")
     cluster.call("DELETE", f"/accounts/{account.id}/tokens")
     expect(page.get_by_text("has been revoked")).to_be_visible()
@@ -63,14 +63,10 @@ def test_the_form_signs_in_until_the_token_is_revoked(cluster, new_page):
 def test_the_operator_sets_up_and_withdraws_a_login(cluster, visit):
     account = cluster.new_account()
     page = visit(cluster, f"/operator/accounts/{account.id}")
-    button(page, "Set password").click()
-    page.get_by_label("User name").fill("Bot-1")
-    page.get_by_label("New password").fill("long enough")
-    for name in "Confirm", "New key", "Confirm":
-        button(page, name).click()
-    expect(page.get_by_text("Shown only once")).to_contain_text("sh_app_")
+    act(page, "Set password", "Save", {"User name": "Bot-1", "New password": "long enough", "Repeat": "long enough"})
+    act(page, "New application key", "Create key")
+    assert take_secret(page).startswith("sh_app_")
     login = cluster.get(f"/accounts/{account.id}/login")
     assert (login["user"], len(login["keys"])) == ("bot-1", 1)
-    for name in "Revoke", "Confirm", "Disable", "Confirm":
-        button(page, name).click()
+    act(page, "Disable login", "Disable")
     expect(page.get_by_text("No password")).to_be_visible()

@@ -7,25 +7,7 @@ import time
 from playwright.sync_api import expect
 
 from exchange import money, wait_for
-from screens import button, expect_toast, go, tile
-
-
-def submit(page, action, values=None):
-    """Fills the open form by its labels, and sends it."""
-    form = page.get_by_role("dialog")
-    for label, value in (values or {}).items():
-        control = form.get_by_label(re.compile(f"^{label}"))
-        if control.evaluate("control => control.tagName") == "SELECT":
-            control.select_option(label=value)
-        else:
-            control.fill(value)
-    button(form, action).click()
-
-
-def act(page, opener, action, values=None):
-    expect(page.get_by_role("dialog")).to_have_count(0)
-    button(page, opener).click()
-    submit(page, action, values)
+from screens import act, button, expect_toast, go, rows, submit, tile
 
 
 def expect_actions(page, *names):
@@ -174,12 +156,15 @@ def test_the_matrix_names_troubles_among_many_cells(cluster, visit):
     cells[9]["group"] = "c0"
     cells[8]["outbox"] = [{"to": "c7", "waiting": 4, "age_ms": 31_000}]
     cells[9]["replicas"] = [replicas[0], replicas[1] | {"halted": "at 9"}, replicas[2] | {"applied": 1}]
+    files = [{"key": key, "segments": 2, "snapshots": 1, "volumes": 4} for key in (None, "0123456789abcdef")]
+    status["nodes"][0]["encryption"] = {"key": "0123456789abcdef", "pending": 7, "files": files}
     page = visit(cluster, "/operator/nodes")
     page.route("**/v1/cluster", lambda route: route.fulfill(json=status | {"cells": cells}))
     troubles = ["No leader in c7.", "over 30 s in c8.", "n2 has halted in c9.", "1,000 entries behind in c9."]
     expect(page.locator(".health li")).to_contain_text(troubles)
     expect(page.locator('[data-key="c9"] td')).to_contain_text(["Leader", "Halted", "lag 4,999", "c0"])
     expect(button(page, "Stop n2")).to_have_count(0)
+    expect(rows(page, "Files by key")).to_have_text(["n1Not encrypted Old7", "n10123456789abcdef 7"])
 
 
 def test_health_is_claimed_only_while_it_is_known(cluster, visit):

@@ -14,6 +14,7 @@ SCREENS = {
     "slip": "/markets/{market}",
     "positions": "/positions",
     "account": "/account",
+    "security": "/security",
     "nodes": "/operator/nodes",
     "members": "/operator/members",
     "forecast": "/operator/forecast",

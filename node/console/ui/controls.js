@@ -1,8 +1,9 @@
-// Inputs that the operator's forms and lists share.
+// Inputs that forms and lists share.
 
 import { h, patch } from "../core/dom.js";
+import { word } from "../core/format.js";
 import { parseDecimal } from "../core/parse.js";
-import { chip } from "../ui/parts.js";
+import { chip } from "./parts.js";
 
 const TYPING_PAUSE_MS = 250;
 
@@ -11,6 +12,19 @@ export const select = (options) => h("select", "", options.map(([value, label]) 
 
 /** @param {string} [value] */
 export const nameInput = (value) => h("input", { value, autocomplete: "off" });
+
+/**
+ * A group of checkboxes, and a function that lists the ticked ones.
+ * @template {string} Name
+ * @param {string} legend @param {Record<Name, string>} meanings @param {Name[]} ticked
+ */
+export function checkboxes(legend, meanings, ticked) {
+  const names = /** @type {Name[]} */ (Object.keys(meanings));
+  const boxes = names.map((name) => h("input", { type: "checkbox", checked: ticked.includes(name) }));
+  const element = h("fieldset", "choices", h("legend", "", legend), names.map((name, index) =>
+    h("label", "", boxes[index], h("b", "", word(name)), " ", h("small", "muted", meanings[name]))));
+  return { element, read: () => names.filter((_, index) => boxes[index].checked) };
+}
 
 /** @param {string} text */
 export const tidy = (text) => text.replace(/\s+/g, " ").trim();

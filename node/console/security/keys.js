@@ -1,0 +1,98 @@
+// An account's API keys, and its application keys and certificates for the Betfair-compatible API.
+
+import { send } from "../core/api.js";
+import { h } from "../core/dom.js";
+import { dateTime, word } from "../core/format.js";
+import { may } from "../core/rights.js";
+import { checkboxes, nameInput, requiredText } from "../ui/controls.js";
+import { field, openForm } from "../ui/dialog.js";
+import { badge, button, card } from "../ui/parts.js";
+import { showSecret } from "../ui/secret.js";
+import { table } from "../ui/table.js";
+
+/** @type {Record<Scope, string>} */
+const SCOPES = {
+  read: "Markets, orders and balances",
+  trade: "Places and cancels orders",
+  withdraw: "Takes money out",
+};
+
+/** @param {Holder} holder */
+function openApiKey({ path, isOwn, refresh }) {
+  const [name, networks, expiry] = [nameInput(), nameInput(), h("input", { type: "datetime-local" })];
+  const scopes = checkboxes("Scopes", SCOPES, ["read"]);
+  openForm({
+    title: "New API key",
+    action: "Create key",
+    explained: !isOwn,
+    body: [
+      field("Name", name),
+      scopes.element,
+      field("Networks", networks, "Up to 16, such as 192.0.2.0/24, 198.51.100.7. Empty allows all."),
+      field("Expires", expiry, "Never, if empty."),
+    ],
+    async submit(_, options) {
+      const key = {
+        name: requiredText(name, "name"), scopes: scopes.read(), networks: networks.value.match(/[^\s,;]+/g) ?? [],
+        expires: expiry.value ? new Date(expiry.value).getTime() : null,
+      };
+      if (!key.scopes.length) throw new Error("Choose at least one scope.");
+      const { token } = await send("POST", `${path}/keys`, key, options);
+      const use = "A program sends it as its bearer token.";
+      showSecret({ title: "The API key", label: "Token", secret: token, use });
+      refresh();
+    },
+  });
+}
+
+/** @param {Holder} holder */
+function openApplicationKey({ path, isOwn, refresh }) {
+  const name = nameInput("default");
+  const use = "A program for the Betfair-compatible API sends it beside its session.";
+  openForm({
+    title: "New application key",
+    action: "Create key",
+    explained: !isOwn,
+    body: field("Name", name, use),
+    async submit(_, options) {
+      const { app_key } = await send("POST", `${path}/keys`, { name: requiredText(name, "name") }, options);
+      showSecret({ title: "The application key", label: "Application key", secret: app_key, use });
+      refresh();
+    },
+  });
+}
+
+/** @param {Holder} holder @param {LoginKey} key */
+const openRevocation = ({ path, isOwn, refresh }, { key, name }) => openForm({
+  title: "Revoke the key",
+  action: "Revoke",
+  danger: true,
+  explained: !isOwn,
+  body: h("p", "anywhere", `Programs that use ${name} lose access within five seconds.`),
+  submit: (_, options) => send("DELETE", `${path}/keys/${key}`, undefined, options).then(refresh),
+});
+
+/** @param {LoginKey} key */
+function expiryOf({ expires }) {
+  if (expires == null) return "Never";
+  return expires > Date.now() ? dateTime(expires) : badge("Expired", "warn");
+}
+
+/** @param {Holder} holder @param {Login} login */
+export function keysCard(holder, { has_password, keys }) {
+  return card("Keys", table({
+    label: "Keys", rows: keys, key: ({ key }) => key, none: "No key.",
+    columns: [
+      ["Name", ({ name, created }) => [name, h("small", "muted", dateTime(created))], "anywhere"],
+      ["Access", ({ kind, scopes, networks }) => (kind === "API"
+        ? [scopes.map(word).join(", "), h("small", "muted anywhere", networks.join(", ") || "Any network")]
+        : word(kind))],
+      ["Expires", expiryOf],
+      ["", (key) => holder.mayRevoke
+        && button("Revoke", () => openRevocation(holder, key), { "aria-label": `Revoke ${key.name}` }), "num"],
+    ],
+  }), (holder.isOwn || may("operate")) && [
+    button("New API key", () => openApiKey(holder)),
+    has_password && button("New application key", () => openApplicationKey(holder)),
+  ]);
+}

@@ -1,0 +1,52 @@
+// The four-eyes policy.
+
+import { get, send } from "../core/api.js";
+import { h } from "../core/dom.js";
+import { money } from "../core/format.js";
+import { parseMoney } from "../core/parse.js";
+import { may } from "../core/rights.js";
+import { fact } from "../security/login.js";
+import { decimalInput, field, openForm } from "../ui/dialog.js";
+import { badge, button, card } from "../ui/parts.js";
+import { resource } from "../ui/resource.js";
+
+const POLL_MS = 5000;
+const ALWAYS = "While it is on, corrections, resets, lifting a block or hold, and changes of staff or of this policy "
+  + "always wait.";
+
+/** @param {Policy} policy @param {() => void} done */
+function openPolicy({ four_eyes, payment_threshold, market_threshold }, done) {
+  const isOn = h("input", { type: "checkbox", checked: four_eyes });
+  const [payments, markets] = [payment_threshold, market_threshold].map((amount) => decimalInput(money(amount)));
+  openForm({
+    title: "Change the four-eyes policy",
+    action: "Save",
+    explained: true,
+    body: [
+      h("label", "row", isOn, "Require a second person"),
+      h("p", "muted", `Turning it on needs two admins with a second factor. ${ALWAYS}`),
+      field("Payment threshold", payments, "For an account's deposits in 24 hours, and for its withdrawals."),
+      field("Market threshold", markets, "A market with more matched needs approval to be settled or voided."),
+    ],
+    submit: (_, options) => send("PUT", "/policy", {
+      four_eyes: isOn.checked,
+      payment_threshold: parseMoney(payments.value, "payment threshold"),
+      market_threshold: parseMoney(markets.value, "market threshold"),
+    }, options).then(done),
+  });
+}
+
+/** @param {AbortSignal} signal */
+export function policyCard(signal) {
+  function done() {
+    view.refresh();
+  }
+  const view = resource(signal, () => get("/policy"), (/** @type {Policy} */ policy) => card("Four-eyes policy", [
+    h("dl", "pad",
+      fact("Second person", policy.four_eyes ? badge("Required", "good") : badge("Not required")),
+      fact("Payments in 24 hours above", money(policy.payment_threshold)),
+      fact("Results of markets above", money(policy.market_threshold))),
+    h("p", "note", ALWAYS),
+  ], may("manageStaff") && button("Change policy", () => openPolicy(policy, done))), POLL_MS);
+  return view.element;
+}

@@ -1,0 +1,46 @@
+// The bodies of staff, the policy, approvals and acts.
+
+type Actor = { kind: "operator" } | { kind: "account"; account: number } | { kind: "staff"; staff: number };
+type Policy = { four_eyes: boolean; payment_threshold: number; market_threshold: number };
+
+interface StaffMember {
+  staff: number;
+  user: string;
+  name: string;
+  roles: Role[];
+  has_password: boolean;
+  has_factor: boolean;
+  created: number;
+}
+
+interface Deed extends Record<"account" | "market" | "staff" | "amount", number | null> {
+  action: string;
+  detail: string;
+}
+
+interface Outcome {
+  deed: Deed;
+  reason: string;
+  status: "DONE" | "REFUSED" | "PROPOSED" | "REJECTED" | "EXPIRED";
+  refusal: string | null;
+  decider: Actor | null;
+}
+
+interface Approval extends Outcome {
+  approval: number;
+  proposer: Actor;
+  user: string | null;
+  role: Role;
+  proposed: number;
+  due: number;
+  runs_unopposed: boolean;
+}
+
+interface Act extends Outcome {
+  at: number;
+  cell: number;
+  number: number;
+  actor: Actor;
+  approval: number | null;
+  decider_reason: string | null;
+}

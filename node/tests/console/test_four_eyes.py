@@ -1,0 +1,37 @@
+"""Proposals and their approval. The policy stays on, so this module has the cluster to itself."""
+
+from playwright.sync_api import expect
+
+from screens import act, button, go, rows, submit, tile
+
+
+def test_a_second_person_approves_and_the_act_names_both(cluster, visit, inspect):
+    admins = [cluster.new_staff(user, "admin", "payments", name=f"<i>{user}") for user in ("ann", "bob")]
+    account = cluster.new_account()
+    first = visit(cluster, "/operator/staff", admins[0])
+    button(first, "Change policy").click()
+    first.get_by_role("checkbox").check()
+    submit(first, "Save", {"Payment threshold": "2,000"})
+    expect(first.get_by_text("Required", exact=True)).to_be_visible()
+    go(first, f"/operator/accounts/{account.id}")
+    act(first, "Deposit", "Deposit", {"Amount": "7,000"})
+    button(first, "Done").click()
+    act(first, "Deposit", "Deposit", {"Amount": "5,000", "Reason": "50% + naïve <b>"})
+    first.get_by_role("dialog", name="Waiting for approval").get_by_role("link").click()
+    expect(first.get_by_role("group", name="Approval")).to_contain_text("Deposit 5,000.00")
+    expect(first.locator("main button")).to_have_text(["Retract"])
+
+    second = visit(cluster, "/operator/approvals", admins[1])
+    button(rows(second, "Pending").filter(has_text="7,000.00"), "Reject").click()
+    submit(second, "Reject")
+    expect(rows(second, "Decided")).to_contain_text(["Rejected"])
+    inspect(second, "approvals")
+    act(second, "Approve", "Approve", {"Reason": "Saw the transfer"})
+    expect(rows(second, "Pending")).to_have_count(0)
+    go(second, f"/operator/accounts/{account.id}")
+    expect(tile(second, "Available")).to_have_text("6,000.00")
+    second.get_by_role("link", name="View acts").click()
+    for text in "<i>ann", "5,000.00", "50% + naïve <b>", "Done", "Approved by <i>bob", "Saw the transfer":
+        expect(rows(second, "Acts").first).to_contain_text(text)
+    second.get_by_label("Person").select_option(label="<i>bob")
+    expect(rows(second, "Acts")).to_have_count(2)

@@ -1,0 +1,92 @@
+"""Staff join, see what their roles allow, and restrict accounts."""
+
+import re
+import time
+
+from playwright.sync_api import expect
+
+from exchange import PASSWORD
+from screens import act, button, enrol_app, go, sign_in, submit, tabs, take_secret
+
+COMMON_TABS = ["Overview", "Nodes", "Members", "Forecast", "Markets", "Approvals", "Staff", "Exchange", "Security"]
+
+
+def test_an_invited_person_sets_a_password_and_a_factor_and_signs_in(cluster, visit):
+    page = visit(cluster, "/operator/staff")
+    button(page, "Add a person").click()
+    page.get_by_role("checkbox", name="Trader").check()
+    submit(page, "Add person", {"User name": "Newcomer"})
+    code = take_secret(page)
+    button(page, "Sign out").click()
+    button(page, "Use a one-time code").click()
+    for label, value in ("One-time code", f" {code} "), ("New password", PASSWORD), ("Repeat", PASSWORD):
+        page.get_by_label(label).fill(value)
+    button(page, "Set password").click()
+    expect(page.get_by_label("User name")).to_have_value("newcomer")
+    sign_in(page, "newcomer", PASSWORD)
+    expect(page.get_by_text("Staff need a second factor.")).to_be_visible()
+    expect(tabs(page)).to_have_text(["Security", "API"])
+    app = enrol_app(page)
+    take_secret(page)
+    expect(tabs(page)).to_have_text([*COMMON_TABS, "API"])
+
+    button(page, "Sign out").click()
+    sign_in(page, "newcomer", PASSWORD)
+    page.get_by_label(re.compile("^Code")).fill(app.at(time.time() + 30))
+    button(page, "Verify").click()
+    expect(page.get_by_role("heading", level=1)).to_have_text("Overview")
+
+
+def test_a_trader_is_offered_nothing_that_the_node_refuses(cluster, visit):
+    market, refused = cluster.new_market(), []
+    page = visit(cluster, "/security", cluster.new_staff("trader", "trader"))
+    page.on("response", lambda response: response.status == 403 and refused.append(response.url))
+    for screen, buttons in {
+        "/operator/overview": ["1 min", "5 min", "15 min"],
+        "/operator/nodes": [],
+        "/operator/members": [],
+        "/operator/forecast": ["1 hour", "6 hours", "1 day", "1 week", "New entry"],
+        f"/operator/markets/{market}": ["Add market", "Suspend", "Turn in play", "Settle", "Void", "Remove", "Remove"],
+        "/operator/approvals": [],
+        "/operator/staff": [],
+    }.items():
+        go(page, screen)
+        expect(page.locator(".loading")).to_have_count(0)
+        expect(page.locator("main button")).to_have_text(buttons)
+        expect(page.get_by_role("alert")).to_have_count(0)
+    go(page, f"/markets/{market}")
+    expect(page.locator(".banner")).to_contain_text("Open")
+    for screen in "money", "accounts", "acts":
+        go(page, f"/operator/{screen}")
+        expect(page.get_by_role("heading")).to_have_text("Not allowed")
+    assert refused == []
+
+
+def test_an_account_is_blocked_reopened_and_reset(cluster, visit):
+    account, user = cluster.new_login()
+    session, path = cluster.log_in(user), f"/accounts/{account.id}"
+    page = visit(cluster, f"/operator{path}", cluster.new_staff("desk", "risk", "support"))
+    standing, hold = (page.locator(f'[data-key="{name}"] dd') for name in ("Account", "Hold on withdrawals"))
+    expect(page.locator(".heading button")).to_have_text(["Set cap"])
+    act(page, "Block account", "Block account")
+    expect(standing).to_have_text("Blocked")
+    assert not cluster.accepts(session.token)
+    act(page, "Reopen account", "Reopen account")
+    expect(standing).to_have_text("Active")
+    act(page, "Reset login", "Reset")
+    assert cluster.post("/login/reset", code=take_secret(page), password=PASSWORD)["user"] == user
+    expect(hold).to_contain_text("Until")
+    act(page, "Release hold", "Release")
+    expect(hold).to_have_text("None")
+
+
+def test_a_persons_roles_are_changed_and_the_person_is_disabled(cluster, visit):
+    session, page = cluster.new_staff("leaver", "trader"), visit(cluster, "/operator/staff")
+    page.get_by_role("link", name="leaver").click()
+    button(page, "Set roles").click()
+    page.get_by_role("checkbox", name="Auditor").check()
+    submit(page, "Save")
+    expect(page.locator(".heading")).to_contain_text("Trader, Auditor")
+    act(page, "Disable", "Disable")
+    expect(page.locator(".heading")).to_contain_text("Disabled")
+    assert not cluster.accepts(session.token)
