@@ -27,8 +27,11 @@ export function passkeyObstacle(host) {
 }
 
 /** @param {object} options From the start of an enrolment. */
-export const createPasskey = (options) =>
-  asJson(navigator.credentials.create({ publicKey: credentialClass().parseCreationOptionsFromJSON(options) }));
+export function createPasskey(options) {
+  // A second factor needs no extension, and Chromium refuses `credProtect` unless user verification is required.
+  const publicKey = credentialClass().parseCreationOptionsFromJSON({ ...options, extensions: {} });
+  return asJson(navigator.credentials.create({ publicKey }));
+}
 
 /** @param {object} options From the first step of a login. */
 export const signWithPasskey = (options) =>
