@@ -61,8 +61,9 @@ export function loginCards(signal, account) {
         may("support") && [
           button("Reset login", () => openReset(holder, login)),
           (login.user != null || login.keys.length > 0) && button("Disable login", () => openDisabling(holder)),
-        ])),
-    h("div", "stack", factorsCard(holder, login), sessionsCard(holder, login), keysCard(holder, login)),
+        ]),
+      factorsCard(holder, login)),
+    h("div", "stack", sessionsCard(holder, login), keysCard(holder, login)),
   ), LOGIN_POLL_MS);
   return view.element;
 }

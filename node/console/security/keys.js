@@ -83,7 +83,7 @@ export function keysCard(holder, { has_password, keys }) {
   return card("Keys", table({
     label: "Keys", rows: keys, key: ({ key }) => key, none: "No key.",
     columns: [
-      ["Name", ({ name, created }) => [name, h("small", "muted", dateTime(created))], "anywhere"],
+      ["Name", ({ name, created }) => [name, h("small", "muted", dateTime(created))], "name-cell"],
       ["Access", ({ kind, scopes, networks }) => (kind === "API"
         ? [scopes.map(word).join(", "), h("small", "muted anywhere", networks.join(", ") || "Any network")]
         : word(kind))],

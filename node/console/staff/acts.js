@@ -17,7 +17,7 @@ function actTable(rows, staff) {
   return table({
     label: "Acts", rows, key: ({ cell, number }) => `${cell} ${number}`, none: "No act matches.",
     columns: [
-      ["By", ({ actor, at }) => [actorName(actor, staff), h("small", "muted", dateTime(at))], "actor"],
+      ["By", ({ actor, at }) => [actorName(actor, staff), h("small", "muted", dateTime(at))], "name-cell"],
       ["Act", (act) => describe(act, staff)],
       ["Outcome", (act) =>
         [verdict(act, staff), act.decider_reason && h("small", "muted anywhere", `Reason: ${act.decider_reason}`)]],
@@ -58,7 +58,7 @@ export function actsScreen(root, signal, [subject, id]) {
   }
   search();
   root.append(
-    heading("Acts", "Each cell keeps its last 1,000 administrative acts. The journal has them all.",
+    heading("Acts", "Each cell keeps its last 1,000 administrative acts. The journal also records them.",
       button("Refresh", search)),
     h("section", "card",
       h("div", { class: "filters pad", onchange: search },

@@ -31,7 +31,7 @@ function staffTable(staff) {
       ["Name", ({ staff: id, name, user }) => [
         h("b", "", may("readStaffLogins") ? link(name, `#/operator/staff/${id}`) : name),
         name !== user && h("small", "muted", user),
-      ], "actor"],
+      ], "name-cell"],
       ["Roles", roleNames],
       ["State", stateBadge],
       ["Added", ({ created }) => dateTime(created), "num wide muted"],

@@ -79,6 +79,6 @@ export function openDialog(title, ...content) {
 /** @param {number} approval */
 export function awaitedApproval(approval) {
   const name = `approval ${approval}`;
-  return notice(["This takes effect only if a second person approves it. It waits as ",
+  return notice(["Nothing has taken effect yet. It waits for a second person as ",
     may("oversee") ? link(name, `#/operator/approvals/${approval}`) : name, "."], "warn");
 }
