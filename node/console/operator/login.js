@@ -20,7 +20,7 @@ const REMOVED = "The password, second factors, keys and sessions are removed.";
 
 /** @param {Holder} holder @param {Login} login */
 function openReset({ path, refresh }, { user }) {
-  const name = userInput(user);
+  const name = userInput(user, user != null && !may("operate"));
   openForm({
     title: "Reset the login",
     action: "Reset",

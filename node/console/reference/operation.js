@@ -68,7 +68,7 @@ function errors(api, { responses }) {
 /** @param {OpenApi} api @param {Operation} operation */
 export function operationPage(api, operation) {
   const { summary, path, description = "", security, requestBody, responses } = operation;
-  const access = !security ? "No token" : description.includes(OPERATOR_ONLY) ? "Operator's token" : "Any token";
+  const access = !security ? "No token" : description.includes(OPERATOR_ONLY) ? "Operator or staff" : "Any token";
   return [
     h("h1", "", inline(summary)),
     h("div", "row", methodBadge(operation), h("code", "path", path), badge(access)),

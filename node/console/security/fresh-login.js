@@ -1,4 +1,4 @@
-// Replaces a session that is too old to withdraw or to change credentials.
+// Replaces a session that is too old to withdraw, or to change credentials, roles or the policy.
 
 import { setToken, token } from "../core/api.js";
 import { h } from "../core/dom.js";
@@ -26,7 +26,7 @@ export function renewLogin() {
     }
     const other = button("Close", () => dialog.close());
     const dialog = openDialog("Sign in again",
-      h("p", "", "Withdrawals and changes of credentials need a login within the last five minutes."),
+      h("p", "", "This action needs a login within the last five minutes."),
       logInForm({ user: store.me.user, isUserFixed: true, other, done }));
     dialog.addEventListener("close", () => resolve(false));
   });

@@ -21,7 +21,7 @@ export function passkeyObstacle(host) {
   }
   if (!isSecureContext || /^[\d.]+$|:/.test(hostname)) return "Passkeys need HTTPS and a host name, or localhost.";
   if (host === "localhost" && hostname !== host) {
-    return "Passkeys work only at localhost until the operator sets this address as the passkey origin.";
+    return "Passkeys work only at localhost until the operator sets passkey_origin to this address.";
   }
   return !credentialClass()?.parseRequestOptionsFromJSON && "This browser is too old for passkeys.";
 }

@@ -51,13 +51,16 @@ async function openDecision(verb, row, staff, done) {
 
 /** @param {Approval} row @param {StaffMember[]} staff @param {() => void} done */
 function decisions(row, staff, done) {
-  const { proposer, role, due, runs_unopposed } = row;
+  const { proposer, deed, role, due, runs_unopposed } = row;
   const isOwn = proposer.kind === "staff" ? proposer.staff === store.me.staff
     : proposer.kind === "operator" && may("operate");
   /** @param {Parameters<typeof openDecision>[0]} verb */
   const action = (verb) => button(verb, () => openDecision(verb, row, staff, done).catch(toastError));
+  // Nobody can veto a proposal about themselves.
+  const choices = store.me.roles.includes(role)
+    && [action("Approve"), deed.staff !== store.me.staff && action("Reject")];
   return [
-    h("div", "row", isOwn ? action("Retract") : store.me.roles.includes(role) && [action("Approve"), action("Reject")]),
+    h("div", "row", isOwn ? action("Retract") : choices),
     h("small", "muted", `Needs the role ${role}. ${runs_unopposed ? "Runs unless rejected" : "Expires"}: `,
       dateTime(due)),
   ];

@@ -3,6 +3,7 @@
 import { get } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { may } from "../core/rights.js";
+import { store } from "../core/store.js";
 import { factorsCard } from "../security/factors.js";
 import { LOGIN_POLL_MS, loginCard, readLogin } from "../security/login.js";
 import { sessionsCard } from "../security/sessions.js";
@@ -29,7 +30,8 @@ export function personScreen(root, signal, [id]) {
     heading(member.name, [stateBadge(member), ` ${roleNames(member)} · Staff ${id}`],
       may("manageStaff") && [
         button("Set roles", () => openRoles(member, refresh)),
-        button("Reset login", () => openReset(member, refresh)),
+        // Resetting one's own login would end the session before the code can be copied.
+        member.staff !== store.me.staff && button("Reset login", () => openReset(member, refresh)),
         button("Disable", () => openDisabling(member, refresh)),
       ],
       h("a", { class: "button", href: `#/operator/acts/staff/${id}` }, "View acts")),

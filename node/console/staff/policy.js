@@ -26,7 +26,7 @@ function openPolicy({ four_eyes, payment_threshold, market_threshold }, done) {
       h("label", "row", isOn, "Require a second person"),
       h("p", "muted", `Turning it on needs two admins with a second factor. ${ALWAYS}`),
       field("Payment threshold", payments, "For an account's deposits in 24 hours, and for its withdrawals."),
-      field("Market threshold", markets, "A market with more matched needs approval to be settled or voided."),
+      field("Market threshold", markets, "A market with more matched needs approval for a result or a non-runner."),
     ],
     submit: (_, options) => send("PUT", "/policy", {
       four_eyes: isOn.checked,
@@ -45,7 +45,7 @@ export function policyCard(signal) {
     h("dl", "pad",
       fact("Second person", policy.four_eyes ? badge("Required", "good") : badge("Not required")),
       fact("Payments in 24 hours above", money(policy.payment_threshold)),
-      fact("Results of markets above", money(policy.market_threshold))),
+      fact("Results and non-runners above", money(policy.market_threshold))),
     h("p", "note", ALWAYS),
   ], may("manageStaff") && button("Change policy", () => openPolicy(policy, done))), POLL_MS);
   return view.element;

@@ -79,6 +79,6 @@ export function openDialog(title, ...content) {
 /** @param {number} approval */
 export function awaitedApproval(approval) {
   const name = `approval ${approval}`;
-  return notice(["Nothing has taken effect yet. It waits for a second person as ",
+  return notice(["This needs a second person, and waits as ",
     may("oversee") ? link(name, `#/operator/approvals/${approval}`) : name, "."], "warn");
 }

@@ -35,8 +35,8 @@ def test_every_operation_has_its_parameters_and_errors(page, document):
 
 
 def test_the_filter_leads_to_access_and_limits(page):
-    expect(page.locator("article")).to_contain_text("Operator's token")
-    page.get_by_label("Filter operations").fill(" REPLACE post ")
+    expect(page.locator("article")).to_contain_text("Operator or staff")
+    page.get_by_label("Filter operations").fill(" REPLACE post orders ")
     expect(page.locator("nav a")).to_contain_text(["Introduction", "Replace"])
     page.locator("nav a").last.click()
     for text in "Any token", "min 101 · max 100000":

@@ -24,7 +24,6 @@ SCREENS = {
     "settle": "/operator/markets/{market}",
     "accounts": "/operator/accounts",
     "operator-account": "/operator/accounts/1001",
-    "acts": "/operator/acts",
     "staff": "/operator/staff",
     "ladder": "/markets/{market}/ladder",
     "chart": "/markets/{market}/chart",
