@@ -28,8 +28,7 @@ export function passkeyObstacle(host) {
 
 /** @param {object} options From the start of an enrolment. */
 export function createPasskey(options) {
-  // A second factor needs no extension, and Chromium refuses `credProtect` unless user verification is required.
-  const publicKey = credentialClass().parseCreationOptionsFromJSON({ ...options, extensions: {} });
+  const publicKey = credentialClass().parseCreationOptionsFromJSON(options);
   return asJson(navigator.credentials.create({ publicKey }));
 }
 

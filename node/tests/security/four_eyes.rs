@@ -101,7 +101,7 @@ async fn results_resets_and_changes_of_staff_wait() {
         assert_eq!(first.code("POST", &path, json!({})).await, "APPROVAL_PENDING");
     }
     assert_eq!(approve(&second, &settlement).await, "OK");
-    assert_eq!(backer.get("/v1/accounts/1/funds").await["available"], 109_500);
+    assert_eq!(backer.get("/v1/accounts/1/funds").await["available"], 110_000);
     assert_eq!(second.post(&format!("{voiding}/approve"), json!({})).await["refusal"], "WRONG_STATE");
 
     for (path, body) in

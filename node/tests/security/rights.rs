@@ -32,9 +32,9 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     (
         "operator owner read payments support risk auditor",
-        "list_orders position account funds statement cleared_markets cleared_market cleared_orders",
+        "list_orders position account funds statement cleared_markets cleared_market",
     ),
-    ("operator owner read trader payments support risk auditor", "order market_order market_orders"),
+    ("operator owner read trader payments support risk auditor", "order market_order market_orders cleared_orders"),
     ("operator owner withdraw payments", "withdraw"),
     ("operator owner payments support risk auditor", "login keys factors sessions"),
     ("operator owner support", "revoke_key end_session end_sessions"),

@@ -32,6 +32,8 @@ impl Passkeys {
         let handle = Digest::of(&postcard::to_stdvec(&holder).ok()?);
         let (handle, name) = (Uuid::from_slice(&handle.0[..16]).ok()?, user.as_str());
         let (mut options, state) = self.0.start_securitykey_registration(handle, name, name, None, None, None).ok()?;
+        // Chromium refuses the library's `credProtect` unless user verification is required.
+        options.public_key.extensions = None;
         // The library's hint would steer browsers away from the device's own authenticator.
         options.public_key.hints = None;
         Some((serde_json::to_value(options.public_key).ok()?, encode(&state)?))
