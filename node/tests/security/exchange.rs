@@ -105,6 +105,7 @@ impl Caller {
 }
 
 /// The code of the present time step, or of a later one.
+#[expect(clippy::disallowed_methods, reason = "real processes live in real time")]
 pub fn totp(seed: &str, steps_ahead: u64) -> String {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap().as_secs();
     let totp = totp_rs::Builder::new().with_secret(totp_rs::Secret::try_from_base32(seed).unwrap()).build().unwrap();
