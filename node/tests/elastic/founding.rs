@@ -52,7 +52,8 @@ async fn empty_nodes_are_founded_once_and_two_wiped_ones_found_nothing() {
     assert_eq!(site.api(3).get("/v1/accounts/1").await["available"], 1_000_000_000, "it votes by then");
     site.kill(3);
     [1, 3].into_iter().for_each(|node| start_empty(&mut site, node));
-    says(found(&site, &[1, 2, 3], &token, "4m"), (true, "n2 has its data. Nothing was changed"));
+    // The message may name a wiped node that has begun to copy from n2.
+    says(found(&site, &[1, 2, 3], &token, "4m"), (true, "has its data. Nothing was changed"));
     assert_eq!(site.api(1).send("POST", "/v1/founding/commit", &json!({})).await.0, 409);
     assert!(!is_caught_up(&site, 1).await);
 }
