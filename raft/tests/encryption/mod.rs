@@ -1,7 +1,7 @@
 //! Key rotation on running hosts, and starts without a key that the data needs.
 
 use stakehold_raft::{
-    CellId, Host, NodeId,
+    CellId, Host,
     disk::MemDisk,
     seal::{Key, Keyring},
 };
@@ -21,7 +21,7 @@ fn keyring(bytes: &[u8]) -> Keyring {
 
 async fn restart_with(cluster: &mut Cluster, keys: &[u8]) {
     cluster.config.keys = keyring(keys);
-    for node in (1..=3).map(NodeId) {
+    for node in Vec::from_iter(cluster.hosts.keys().copied()) {
         cluster.crash(node, 1).await;
         cluster.boot(node).await;
     }
@@ -50,7 +50,8 @@ async fn an_idle_cluster_moves_all_files_to_each_new_key() {
 
 #[tokio::test(start_paused = true)]
 async fn a_halted_replica_keeps_its_old_snapshot_and_so_needs_the_old_key() {
-    let mut config = Cluster::config(1, 3);
+    // A lone voter needs no election, so it halts again before the rotation begins.
+    let mut config = Cluster::config(1, 1);
     config.keys = keyring(&[1]);
     let mut cluster = Cluster::start(config).await;
     fill(&cluster, CELL, 0..70).await;
