@@ -157,6 +157,8 @@ def test_the_matrix_names_troubles_among_many_cells(cluster, visit):
     cells[8]["outbox"] = [{"to": "c7", "waiting": 4, "age_ms": 31_000}]
     cells[9]["replicas"] = [replicas[0], replicas[1] | {"halted": "at 9"}, replicas[2] | {"applied": 1}]
     files = [{"key": key, "segments": 2, "snapshots": 1, "volumes": 4} for key in (None, "0123456789abcdef")]
+    for node in status["nodes"]:
+        node.pop("encryption", None)
     status["nodes"][0]["encryption"] = {"key": "0123456789abcdef", "pending": 7, "files": files}
     page = visit(cluster, "/operator/nodes")
     page.route("**/v1/cluster", lambda route: route.fulfill(json=status | {"cells": cells}))
