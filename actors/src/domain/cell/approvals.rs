@@ -66,7 +66,7 @@ impl Cell {
         if !self.admin.approvals.has_room_for(actor, role) {
             return Err(Refusal::TooManyApprovals);
         }
-        // Nobody may bet on a known result while it waits.
+        // Suspend the market, so that it takes no bets on a known result during the approval.
         if let Some(market) = deed.market {
             // A market that is inactive or closed refuses, and takes no bets anyway.
             let _ = self.suspend(ctx, market);
