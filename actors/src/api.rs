@@ -34,6 +34,7 @@ use crate::domain::{
     options::{MarketOptions, NonRunners},
     order_details::{OrderDetail, OrderFacts, OrderRefs},
     paging::Paged,
+    protection::{ProtectionChange, ProtectionView},
     starting_price::StartingPrices,
     types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderView, Persistence,
@@ -379,6 +380,15 @@ pub enum Request {
     StartingPrices {
         market: MarketId,
     },
+    /// Returns [`Response::Protection`]: the account's limits, time-out and exclusion.
+    GetProtection {
+        account: AccountId,
+    },
+    /// Returns [`Response::Protection`], as it is after the change.
+    Protect {
+        account: AccountId,
+        change: ProtectionChange,
+    },
 }
 
 impl Request {
@@ -422,7 +432,8 @@ impl Request {
     /// Whether the request is recorded as an act, or subject to the four-eyes policy.
     pub fn is_administrative(&self) -> bool {
         let spec = self.spec();
-        (spec.access == Access::Operator && spec.kind != Kind::Read) || matches!(self, Self::Withdraw { .. })
+        (spec.access == Access::Operator && spec.kind != Kind::Read)
+            || matches!(self, Self::Withdraw { .. } | Self::Protect { .. })
     }
 
     /// Whether the request changes nothing, so that its outcome is never unknown.
@@ -470,6 +481,7 @@ pub enum Response {
     Heartbeat { expired_at: Option<u64> },
     Funds { account: AccountView, complete: bool },
     StartingPrices(StartingPrices),
+    Protection(ProtectionView),
 }
 
 /// Facts about a [`Response`] for which its types, whose encoding is fixed, have no field.

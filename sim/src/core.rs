@@ -11,6 +11,7 @@ mod clients;
 mod logins;
 mod operator;
 mod products;
+mod protection;
 mod records;
 mod world;
 
@@ -129,11 +130,10 @@ fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {
     }
     let run = Run::new(seed, watch);
     if run.has_products && watch == Watch::All {
-        logins::episode(seed).and_then(|()| approvals::episode(seed)).map_err(|violation| Failure {
-            seed,
-            step: 0,
-            violation,
-        })?;
+        logins::episode(seed)
+            .and_then(|()| approvals::episode(seed))
+            .and_then(|()| protection::episode(seed))
+            .map_err(|violation| Failure { seed, step: 0, violation })?;
     }
     run.run(seed, steps)
 }

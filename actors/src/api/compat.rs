@@ -3,8 +3,9 @@
 use super::{ApiError, Response};
 use crate::domain::types::{OrderView, Persistence, Refusal};
 
-/// Shows `MARKET_ON_CLOSE` as `LAPSE`, a newer refusal as `WRONG_STATE`, `Held` as `Unavailable` and
-/// `FreshLoginRequired` as `Forbidden`. A call that waits for approval is `Unknown`, since it may still take effect.
+/// Shows `MARKET_ON_CLOSE` as `LAPSE`, a stake or loss limit as `ACCOUNT_CAP`, another newer refusal as `WRONG_STATE`,
+/// `Held` as `Unavailable` and `FreshLoginRequired` as `Forbidden`. A call that waits for approval is `Unknown`, since it
+/// may still take effect.
 ///
 /// # Errors
 /// The error of `answer`.
@@ -34,7 +35,9 @@ fn rewrite_order(order: &mut OrderView) {
 }
 
 fn rewrite_refusal(refusal: &mut Refusal) {
-    if *refusal > Refusal::MarketFinal {
+    if matches!(refusal, Refusal::StakeLimit | Refusal::LossLimit) {
+        *refusal = Refusal::AccountCap;
+    } else if *refusal > Refusal::MarketFinal {
         *refusal = Refusal::WrongState;
     }
 }

@@ -183,6 +183,8 @@ impl Request {
             Self::AwaitCredits { account, market } => (Market(market), Owner(account), Read, Idempotent, None, 1),
             Self::Reconcile { market } => (Market(market), Operator, Write, Idempotent, None, 1),
             Self::StartingPrices { market } => (Market(market), AnyAccount, Read, Idempotent, None, 1),
+            Self::GetProtection { account } => (Account(account), Owner(account), Read, Idempotent, None, 1),
+            Self::Protect { account, .. } => (Account(account), Owner(account), Write, Overwrites, None, HEAVY_COST),
         };
         Spec { key, access, kind, retry, reference, cost: u32::try_from(cost.max(1)).unwrap_or(u32::MAX) }
     }
@@ -241,6 +243,8 @@ impl Request {
             | Self::AwaitCredits { .. }
             | Self::Reconcile { .. }
             | Self::StartingPrices { .. }
+            | Self::GetProtection { .. }
+            | Self::Protect { .. }
             | Self::ListMarkets
             | Self::Status
             | Self::Audit => None,

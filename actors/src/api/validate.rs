@@ -21,6 +21,7 @@ impl Request {
             Self::Amend(call) => check_count(call.changes.len(), CHANGES_MAX),
             Self::PutEvent { event, .. } => event.validate(),
             Self::UpdateMarket { update, .. } => update.validate(),
+            Self::Protect { change, .. } => change.validate(),
             Self::PlaceWith { orders, .. } => orders.iter().try_for_each(|(_, refs)| refs.validate()),
             Self::ListEvents { filter, limit, .. } => filter.validate().and(within("limit", *limit, 1..=ROWS_MAX)),
             Self::FindMarkets { filter, limit, .. } => filter.validate().and(within("limit", *limit, 1..=ROWS_MAX)),
@@ -68,6 +69,7 @@ impl Request {
             | Self::AwaitCredits { .. }
             | Self::Reconcile { .. }
             | Self::StartingPrices { .. }
+            | Self::GetProtection { .. }
             | Self::ListMarkets
             | Self::Status
             | Self::Audit => Ok(()),

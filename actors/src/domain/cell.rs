@@ -1,8 +1,8 @@
 //! The state machine that one Raft group replicates. [`Cell`] describes how to drive it.
 //!
-//! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`.
+//! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`, `protection`.
 //! - Market commands: `orders`, `batch`, `cancel`, `lifecycle`, `settle`.
-//! - Administration: `acts`, `approvals`, `admin`.
+//! - Administration: `acts`, `approvals`, `admin`, `cases`.
 //! - Moving markets to the history: `filing`, `filed_reads`, `archive`.
 //! - Events, searches and reports: `catalogue`, `order_details`, `cleared`.
 //! - All money movement: `apply_context`.
@@ -21,6 +21,7 @@ mod archive;
 mod audit;
 mod batch;
 mod cancel;
+mod cases;
 mod catalogue;
 mod cleared;
 mod dedup;
@@ -35,6 +36,7 @@ mod markets;
 mod order_details;
 mod orders;
 mod prefetch;
+mod protection;
 mod recovery;
 mod refusals;
 mod settle;
@@ -72,6 +74,7 @@ pub use self::{
 use super::{
     admin::AdminState,
     buckets::Buckets,
+    cases::Cases,
     command::{Command, Effect, Message, Verdict},
     deadlines::{Deadline, Deadlines},
     events::Event,
@@ -85,6 +88,7 @@ use super::{
     market::{Changes, Market},
     options::{MarketOptions, NonRunners},
     order_locator::OrderLocator,
+    protection::Protections,
     references::References,
     statement::{Filing, STATEMENT_LINES, Tree},
     types::{AccountId, EventId, MarketId, MarketStatus, OrderId, Refusal},
@@ -147,6 +151,8 @@ pub struct Cell {
     locator: Arc<OrderLocator>,
     logins: Logins,
     admin: AdminState,
+    protections: Protections,
+    cases: Arc<Cases>,
     /// This and the next are empty before [`format::BETTING_PRODUCTS`].
     expiries: Buckets<AccountId, Expiry>,
     cross: CrossIncome,
@@ -231,6 +237,8 @@ impl Cell {
             locator: Arc::default(),
             logins: Logins::default(),
             admin: AdminState::default(),
+            protections: Protections::default(),
+            cases: Arc::default(),
             expiries: Buckets::default(),
             cross: CrossIncome::default(),
             verdicts: Verdicts::default(),
@@ -352,6 +360,8 @@ impl Cell {
             Command::By(attributed) => self.attributed(ctx, *attributed),
             Command::Admin(_) => Err(Refusal::WrongState),
             Command::Decide(decision) => self.decide_approval(ctx, *decision),
+            Command::Protect { account, change } => self.protect(ctx, account, change),
+            Command::OpenCase { actor, finding } => self.open_case(ctx.stamp, actor, *finding),
             Command::Marker { audit } => {
                 self.start_audit(ctx, audit);
                 Ok(Verdict::Done)
@@ -471,6 +481,7 @@ impl Machine for Cell {
                 Message::CancelTakenIn { account } => cell.cancel_admitted(ctx, account),
                 Message::Policy(policy) => cell.learn_policy(policy),
                 Message::Standing { account, standing } => cell.learn_standing(account, standing),
+                Message::Barred { account, until } => cell.learn_bar(account, until),
             }
         });
     }

@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, machine::Stamp};
 
 use super::{
-    admin::{AdminCommand, Approval, ApprovalId, Attributed, Decision, Policy, Standing},
+    admin::{Actor, AdminCommand, Approval, ApprovalId, Attributed, Decision, Policy, Standing},
     batch::{Amendments, Batch},
+    cases::{Case, Finding},
     catalogue::{MarketState, MarketUpdate},
     content::content,
     events::Event,
@@ -17,6 +18,7 @@ use super::{
     login::{LoginCommand, LoginOutcome},
     options::{MarketOptions, NonRunners},
     order_details::OrderRefs,
+    protection::ProtectionChange,
     types::{
         AccountId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderRequest, OrderView, Persistence,
         Reference, Refusal, RunnerId,
@@ -349,6 +351,16 @@ pub enum Command {
     /// Outside [`Command::By`], this gives `WRONG_STATE`.
     Admin(Box<AdminCommand>),
     Decide(Box<Decision>),
+    /// Before format 11, this and `OpenCase` give `WRONG_STATE`.
+    Protect {
+        account: AccountId,
+        change: ProtectionChange,
+    },
+    /// Goes to the subject's cell. A repeat returns the case that exists.
+    OpenCase {
+        actor: Actor,
+        finding: Box<Finding>,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -412,6 +424,8 @@ pub enum Verdict {
     Decided(Box<Approval>),
     /// The actor lacks the role, or the credential has ended. Nothing changed.
     Forbidden,
+    /// For `OpenCase`.
+    Case(Box<Case>),
 }
 
 /// A message between cells. The receiver can always apply it, so no business rule blocks a stream.
@@ -439,6 +453,8 @@ pub enum Message {
     Policy(Policy),
     /// Wallet to every other cell.
     Standing { account: AccountId, standing: Standing },
+    /// Wallet to every other cell: refuse the account's orders before this time.
+    Barred { account: AccountId, until: Stamp },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -86,6 +86,12 @@ pub const LOGINS: u16 = 11;
 /// A cell keeps [staff, approvals, acts and restrictions on accounts](super::admin).
 pub const ADMIN: u16 = 11;
 
+/// A cell enforces [limits, time-outs and exclusions](super::protection).
+pub const PROTECTION: u16 = 11;
+
+/// A cell keeps [cases](super::cases) and their holds.
+pub const CASES: u16 = 11;
+
 /// A market's orders, trades and verdicts are archived soon after its settlement.
 pub const FILED_WHEN_SETTLED: u16 = 11;
 

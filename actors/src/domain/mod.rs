@@ -7,6 +7,7 @@
 //! - Trading: [`ladder`], [`book`], [`position`], `reserve`, [`settlement`], [`batch`], [`cross`],
 //!   [`starting_price`] with its `auction`.
 //! - Staff, approvals and the record of acts: [`admin`].
+//! - Suspected fraud and holds: [`cases`]. Limits and exclusion: [`protection`].
 //! - Orders in flight: [`funding`], [`deadlines`], `interruptions`.
 //! - Deduplication: [`references`], [`content`].
 //! - Archive: [`statement`], [`filed_orders`], [`filed_details`], [`filed_answers`], [`filed_trades`], [`filed_tree`],
@@ -23,6 +24,7 @@ pub mod batch;
 mod bet_result;
 pub mod book;
 pub mod buckets;
+pub mod cases;
 pub mod catalogue;
 pub mod cell;
 pub mod cleared;
@@ -55,6 +57,7 @@ pub mod paging;
 mod participants;
 pub mod position;
 mod prefetch;
+pub mod protection;
 pub mod records;
 pub mod references;
 mod reserve;

@@ -7,12 +7,14 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     admin::Act,
+    cases::Case,
     catalogue::MarketState,
     events::Event,
     ledger::{Account, Checkpoint, Posting},
     order_details::{LapseReason, OrderRefs},
+    protection::ProtectionEvent,
     starting_price::SpTerms,
-    types::{AccountId, MarketId, Minor, OrderId, OrderView, RunnerId, Side},
+    types::{AccountId, MarketId, Minor, OrderId, OrderView, Reference, RunnerId, Side},
     views::Few,
 };
 
@@ -59,6 +61,42 @@ pub enum Record {
     Event(Box<Event>),
     /// An administrative act, a proposal of one, or the end of a proposal.
     Act(Box<Act>),
+    /// An account has logged in, or its credentials have changed.
+    Login {
+        account: AccountId,
+        kind: LoginKind,
+        /// For a login: the account has logged in before with this password, but not lately from this network.
+        new_network: bool,
+    },
+    /// A change of an account's limits, time-out or exclusion.
+    Limit {
+        account: AccountId,
+        event: ProtectionEvent,
+    },
+    /// A case when it is opened, and after each review.
+    Case(Box<Case>),
+    /// A deposit or a withdrawal. Its postings follow.
+    Payment {
+        account: AccountId,
+        kind: PaymentKind,
+        amount: Minor,
+        reference: Reference,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+pub enum LoginKind {
+    Login,
+    /// A password, factor, key or set of recovery codes was added or replaced, or a factor was removed.
+    Credentials,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+pub enum PaymentKind {
+    Deposit,
+    Withdrawal,
 }
 
 /// One side of a match. It does not name the other side.

@@ -313,7 +313,8 @@ pub enum Refusal {
     NotReconciled,
     AccountBlocked,
     AccountClosed,
-    WithdrawalsHeld,
+    /// Not stored under the reference, which can be used again once the hold has ended.
+    WithdrawalHeld,
     /// The command was proposed under this reference, and was rejected or expired.
     ApprovalRejected,
     UnknownApproval,
@@ -325,6 +326,17 @@ pub enum Refusal {
     TooManyStaff,
     TooFewAdmins,
     ApprovalPending,
+    DepositLimit,
+    StakeLimit,
+    LossLimit,
+    /// The account has a running time-out or self-exclusion.
+    Excluded,
+    CoolingOff,
+    NoPendingIncrease,
+    ExclusionRunning,
+    NotExcluded,
+    UnknownCase,
+    TooManyCases,
 }
 
 impl Refusal {
@@ -396,9 +408,19 @@ impl Refusal {
             Refusal::NotReconciled => "Orders wait for the starting price; reconcile the market first, or void it.",
             Refusal::AccountBlocked => "The account is blocked; contact support.",
             Refusal::AccountClosed => "The account is closed.",
-            Refusal::WithdrawalsHeld => {
-                "Withdrawals are held for 24 hours after a reset or the use of a recovery code; use a new reference then."
+            Refusal::WithdrawalHeld => {
+                "The withdrawal is held for a security check, as after a reset or a recent win; try again later, or contact support."
             }
+            Refusal::DepositLimit => "The deposit would exceed the account's deposit limit.",
+            Refusal::StakeLimit => "The order would exceed the account's stake limit.",
+            Refusal::LossLimit => "The order could lose more than the account's loss limit has left.",
+            Refusal::Excluded => "The account has a time-out or is self-excluded; it can only withdraw.",
+            Refusal::CoolingOff => "An increase of a limit can be confirmed 24 hours after it was requested.",
+            Refusal::NoPendingIncrease => "No increase of a limit is pending; a request lapses after 7 days.",
+            Refusal::ExclusionRunning => "A self-exclusion cannot be ended before its term is over.",
+            Refusal::NotExcluded => "The account is not self-excluded; a time-out ends by itself.",
+            Refusal::UnknownCase => "There is no such case; list the cases to see which there are.",
+            Refusal::TooManyCases => "The cell has 5,000 cases that are recent or hold withdrawals; try again later.",
             Refusal::ApprovalRejected => {
                 "This was rejected, or not approved in time; propose it under a new reference."
             }

@@ -40,9 +40,13 @@ pub(crate) fn length(field: &str, text: &str, max: usize) -> Result<(), InvalidF
 
 /// One line of up to [`NAME_CHARS_MAX`] characters.
 pub(crate) fn name(field: &str, text: &str) -> Result<(), InvalidField> {
+    line(field, text, NAME_CHARS_MAX)
+}
+
+pub(crate) fn line(field: &str, text: &str, chars_max: usize) -> Result<(), InvalidField> {
     require(!text.trim().is_empty(), field, "must not be blank")?;
     require(!text.contains(char::is_control), field, "must not contain control characters")?;
-    length(field, text, NAME_CHARS_MAX)
+    length(field, text, chars_max)
 }
 
 pub(crate) fn optional_name(field: &str, text: &Option<String>) -> Result<(), InvalidField> {

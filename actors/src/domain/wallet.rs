@@ -108,7 +108,16 @@ impl Wallet {
             Refusal::AccountCap => self.cap? - self.in_markets(),
             _ => return None,
         };
-        Some(left + self.market_index(market).map_or(Minor::ZERO, |at| self.markets[at].1))
+        Some(left + self.in_market(market))
+    }
+
+    /// The same under a `cap` on the account's money in all markets.
+    pub(super) fn means_under(&self, market: MarketId, cap: Minor) -> Minor {
+        cap - self.in_markets() + self.in_market(market)
+    }
+
+    fn in_market(&self, market: MarketId) -> Minor {
+        self.market_index(market).map_or(Minor::ZERO, |at| self.markets[at].1)
     }
 
     /// Adds money, repaying debt first.

@@ -529,6 +529,14 @@ impl Exchange {
         self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::pending_approvals))).collect()
     }
 
+    /// The numbers of open cases, of holds, and of accounts with a time-out or exclusion in each local cell.
+    pub fn integrity_counts(&self) -> Vec<(CellId, [u64; 3])> {
+        let now = self.router.now_ms();
+        let count =
+            |cell: &Cell| [cell.open_cases(), cell.holding_cases(now).count() as u64, cell.barred_accounts(now)];
+        self.replicas.iter().map(|replica| (replica.id, replica.read(count))).collect()
+    }
+
     /// Time from proposal to verdict, over all cells that this node has led.
     pub fn commit_latency(&self) -> LatencyView {
         gauges::commit_latency(&self.replicas)

@@ -28,7 +28,8 @@ use crate::domain::{
     command::{Command, Effect, OrderKey, Verdict},
     format::FIRST,
     market::Market,
-    types::MarketId,
+    protection::ProtectionView,
+    types::{AccountId, MarketId, Refusal},
 };
 
 /// The state machine that every Raft group of an exchange replicates.
@@ -84,6 +85,11 @@ impl CellReplica {
     /// The market's bet delay, or 0 for an unknown market.
     pub fn bet_delay_ms(&self, market: MarketId) -> u64 {
         self.read(|cell| cell.market(market).map_or(0, Market::bet_delay_ms))
+    }
+
+    /// The account's protection by this node's clock.
+    pub fn protection(&self, account: AccountId) -> Result<ProtectionView, Refusal> {
+        self.read(|cell| cell.protection(self.clock.now_ms(), account)).ok_or(Refusal::UnknownAccount)
     }
 
     /// Whether the cell is new and not yet in its founding format. It serves no call until then.

@@ -135,7 +135,7 @@ fn a_reset_holds_withdrawals_for_a_day() {
     let mut office = Office::new(false);
     office.admin(Actor::Operator, AdminCommand::Reset { holder: Holder::Account(ACCOUNT), user: user(), code: CODE });
     office.now += HOLD_MS - 1;
-    assert_eq!(office.withdraw(), Err(Refusal::WithdrawalsHeld));
+    assert_eq!(office.withdraw(), Err(Refusal::WithdrawalHeld));
     office.now += 1;
     assert_eq!(office.withdraw(), Ok(()));
 }

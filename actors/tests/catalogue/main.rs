@@ -6,6 +6,7 @@ mod filing;
 mod markets;
 mod orders;
 mod products;
+mod protection;
 mod rig;
 mod screens;
 mod upgrade;

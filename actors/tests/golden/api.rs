@@ -183,6 +183,8 @@ pub(crate) fn requests() -> Vec<(&'static str, Request)> {
         "get funds": Request::GetFunds { .. } => Request::GetFunds { account: ACCOUNT },
         "await credits": Request::AwaitCredits { .. } => Request::AwaitCredits { account: ACCOUNT, market: MARKET },
         "starting prices": Request::StartingPrices { .. } => Request::StartingPrices { market: MARKET },
+        "get protection": Request::GetProtection { .. } => Request::GetProtection { account: ACCOUNT },
+        "protect": Request::Protect { .. } => Request::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
     });
     samples.0
 }
@@ -393,6 +395,7 @@ fn response_encoding_is_stable() {
             "heartbeat": Response::Heartbeat { .. } => Response::Heartbeat { expired_at: Some(1_000) },
             "funds": Response::Funds { .. } => Response::Funds { account: account(), complete: true },
             "starting prices": Response::StartingPrices(_) => Response::StartingPrices(samples::starting_prices()),
+            "protection": Response::Protection(_) => Response::Protection(samples::protection()),
         });
         lines.value(
             "change",

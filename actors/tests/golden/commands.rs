@@ -151,6 +151,9 @@ fn command_encoding_is_stable() {
                 approves: true,
                 reason: "why".into(),
             })),
+            "protect": Command::Protect { .. } => Command::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
+            "open case": Command::OpenCase { .. } =>
+                Command::OpenCase { actor: Actor::Operator, finding: Box::new(samples::case().finding) },
         });
     });
 }

@@ -50,8 +50,10 @@ fn enum_encoding_is_stable() {
             InvalidReduction InvalidAmount InvalidDefinition AccountExists ReferenceReused WrongState OrderDone
             InvalidFactor MarketFinal RemovalNotAllowed UnknownEvent InPlayNotAllowed PersistenceNotAllowed
             StartingPriceNotAvailable StartingPriceBinding Reconciling NotReconciled
-            AccountBlocked AccountClosed WithdrawalsHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
+            AccountBlocked AccountClosed WithdrawalHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
             TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending
+            DepositLimit StakeLimit LossLimit Excluded CoolingOff NoPendingIncrease ExclusionRunning NotExcluded
+            UnknownCase TooManyCases
         });
         unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed Reconciled });
         unit_variants!(lines, FillKind { Direct Cross StartingPrice });

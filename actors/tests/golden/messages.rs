@@ -55,8 +55,9 @@ fn message_encoding_is_stable() {
             "cancel taken in": Message::CancelTakenIn { .. } => Message::CancelTakenIn { account: ACCOUNT },
             "unpaid": Message::Unpaid { .. } => Message::Unpaid { funded: unpaid(), means: Minor(1_000) },
             "policy": Message::Policy(_) =>
-                Message::Policy(Policy { four_eyes: true, payment_threshold: Minor(1), market_threshold: Minor(2) }),
+                Message::Policy(Policy { four_eyes: true, payment_threshold: Minor(1), market_threshold: Minor(2), rest_s: 120 }),
             "standing": Message::Standing { .. } => Message::Standing { account: ACCOUNT, standing: Standing::Closed },
+            "barred": Message::Barred { .. } => Message::Barred { account: ACCOUNT, until: 1_700_000_000_000 },
         });
     });
 }

@@ -6,7 +6,8 @@ use stakehold_actors::domain::{
     filed_orders::Sheet,
     ledger::{Account, Checkpoint, Posting},
     order_details::LapseReason,
-    records::{Fill, FillKind, Record},
+    protection::ProtectionEvent,
+    records::{Fill, FillKind, LoginKind, PaymentKind, Record},
     types::{Minor, Side},
 };
 
@@ -67,6 +68,19 @@ fn record_encoding_is_stable() {
                 approval: Some(ApprovalId(1_061)),
                 decider: Some((Actor::Staff(StaffId(300)), "seen".into())),
             })),
+            "login": Record::Login { .. } =>
+                Record::Login { account: ACCOUNT, kind: LoginKind::Credentials, new_network: true },
+            "limit": Record::Limit { .. } => Record::Limit {
+                account: ACCOUNT,
+                event: ProtectionEvent::IncreaseRequested { key: samples::LIMIT, amount: Some(Minor(900)) },
+            },
+            "case": Record::Case(_) => Record::Case(samples::case()),
+            "payment": Record::Payment { .. } => Record::Payment {
+                account: ACCOUNT,
+                kind: PaymentKind::Withdrawal,
+                amount: Minor(900),
+                reference: crate::reference("withdraw-1"),
+            },
         });
         lines.value("details", &Sheet::Details(vec![UnsettledBet { detail: samples::detail(), rounded_off: 7 }]));
     });

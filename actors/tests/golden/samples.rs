@@ -1,7 +1,9 @@
 //! Samples of the catalogue, order details and reports.
 
 use stakehold_actors::domain::{
+    admin::Actor,
     batch::{Amendment, Amendments, Batch, BatchOrder},
+    cases::{Case, CaseId, Figure, Finding, Review, Rule, Subject},
     catalogue::{
         BettingType, Catalogue, LadderType, MarketFlags, MarketRow, MarketState, MarketUpdate, RunnerCatalogue,
     },
@@ -14,6 +16,9 @@ use stakehold_actors::domain::{
     },
     options::NonRunners,
     order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill, OrderRefs},
+    protection::{
+        Exclusion, LimitKey, LimitKind, LimitView, PendingIncrease, Period, ProtectionChange, ProtectionView,
+    },
     starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices},
     types::{EventId, MarketStatus, Minor, Persistence, Side},
 };
@@ -206,4 +211,39 @@ pub fn starting_prices() -> StartingPrices {
         lays: vec![(350, Minor(2_000))],
     };
     StartingPrices { market: MARKET, sequence: 600, reconciliation: Reconciliation::Running, runners: vec![runner] }
+}
+
+pub const LIMIT: LimitKey = LimitKey { kind: LimitKind::Loss, period: Period::Week };
+pub const SET_LIMIT: ProtectionChange = ProtectionChange::SetLimit { key: LIMIT, amount: Some(Minor(9_000)) };
+
+pub fn protection() -> ProtectionView {
+    let pending = Some(PendingIncrease { amount: Some(Minor(9_500)), requested: 300 });
+    ProtectionView {
+        account: crate::ACCOUNT,
+        limits: vec![LimitView { key: LIMIT, amount: Minor(9_000), used: Minor(700), pending }],
+        time_out_ends: Some(400),
+        exclusion: Some(Exclusion { term_ends: 500, ends: Some(600) }),
+    }
+}
+
+pub fn case() -> Box<Case> {
+    let finding = Finding {
+        rule: Rule::LateBetting,
+        subject: Subject::Account(crate::ACCOUNT),
+        at: 300,
+        summary: "late".into(),
+        figures: vec![Figure { name: "score".into(), value: "13".into(), threshold: Some("12".into()) }],
+        leaves: vec![(stakehold_raft::CellId(37), 9)],
+        related: vec![crate::ACCOUNT],
+        hold: true,
+    };
+    let review = Some((Review { confirms: true, reviewer: Actor::Operator, note: "seen".into() }, 500));
+    Box::new(Case {
+        id: CaseId(1_061),
+        finding,
+        opened: 400,
+        opened_by: Actor::Operator,
+        hold_lapses: Some(600),
+        review,
+    })
 }

@@ -43,6 +43,8 @@ fn every_request_has_the_expected_spec() {
             "set account cap" => (wallet, Operator, Write, Idempotent, 1, Some("cap-1")),
             "set account discount" => (wallet, Operator, Write, Idempotent, 1, Some("discount-1")),
             "statement" => (wallet, owner, Read, Idempotent, 1, None),
+            "get protection" => (wallet, owner, Read, Idempotent, 1, None),
+            "protect" => (wallet, owner, Write, Overwrites, 10, None),
             "heartbeat" | "renew heartbeat" => (wallet, owner, Write, Idempotent, 1, None),
             "create market with options" => (event, Operator, Write, Idempotent, 1, Some("market-1")),
             "create market" => (event, Operator, Write, Idempotent, 1, Some("market-1")),

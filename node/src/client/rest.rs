@@ -10,6 +10,7 @@ use stakehold_actors::{
     api::{ApiError, Request, Response},
     domain::{
         batch::{Amendments, Batch},
+        protection::{LimitKey, ProtectionChange},
         types::{AccountId, MarketId, OrderId, Reference},
     },
 };
@@ -23,7 +24,7 @@ use super::ClientError;
 use crate::protocol::{
     json::{
         Empty, ErrorBody, accounts, all, batches, books, catalogue, changes, cluster, market_data, markets, orders,
-        word,
+        protection, word,
     },
     problem::Problem,
 };
@@ -262,6 +263,21 @@ pub fn outgoing(request: Request) -> Outgoing {
         R::AwaitCredits { account, .. } => get(format!("/v1/accounts/{account}/funds"), decode::credited),
         R::Reconcile { market: id } => post(format!("/v1/markets/{id}/reconcile"), &Empty {}, market),
         R::StartingPrices { market } => get(format!("/v1/markets/{market}/starting-prices"), decode::starting_prices),
+        R::GetProtection { account } => get(format!("/v1/accounts/{account}/limits"), decode::protection),
+        R::Protect { account, change } => protect(account, change),
+    }
+}
+
+fn protect(account: AccountId, change: ProtectionChange) -> Outgoing {
+    let (path, decode) = (|route| format!("/v1/accounts/{account}/{route}"), decode::protection);
+    match change {
+        ProtectionChange::SetLimit { key: LimitKey { kind, period }, amount } => {
+            send(Method::PUT, path("limits"), &protection::SetLimit { kind, period, amount }, decode)
+        }
+        ProtectionChange::ConfirmLimits => post(path("limits/confirm"), &Empty {}, decode),
+        ProtectionChange::TimeOut { hours } => post(path("time-out"), &protection::TimeOut { hours }, decode),
+        ProtectionChange::Exclude { months } => post(path("exclusion"), &protection::Exclude { months }, decode),
+        ProtectionChange::RequestReturn => post(path("exclusion/return"), &Empty {}, decode),
     }
 }
 

@@ -8,6 +8,7 @@ use stakehold_actors::{
         filters::{EventFilter, MarketFilter, TimeRange},
         market_data::{HistoryQuery, TradesQuery},
         options::MarketOptions,
+        protection::{LimitKey, LimitKind, Period, ProtectionChange},
         starting_price::SpTerms,
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, Persistence,
@@ -190,6 +191,18 @@ fn batch_requests() -> Vec<Request> {
         Request::GetFunds { account },
         Request::Reconcile { market },
         Request::StartingPrices { market },
+        Request::GetProtection { account },
+        Request::Protect {
+            account,
+            change: ProtectionChange::SetLimit {
+                key: LimitKey { kind: LimitKind::Stake, period: Period::Month },
+                amount: Some(Minor(7)),
+            },
+        },
+        Request::Protect { account, change: ProtectionChange::ConfirmLimits },
+        Request::Protect { account, change: ProtectionChange::TimeOut { hours: 48 } },
+        Request::Protect { account, change: ProtectionChange::Exclude { months: 12 } },
+        Request::Protect { account, change: ProtectionChange::RequestReturn },
     ]
 }
 

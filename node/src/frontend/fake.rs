@@ -239,6 +239,9 @@ impl Fake {
                 Ok(Response::Funds { account: account_view(account, "Ada".into()), complete: true })
             }
             Request::StartingPrices { .. } => Ok(Response::StartingPrices(samples::starting_prices())),
+            Request::GetProtection { account } | Request::Protect { account, .. } => {
+                Ok(Response::Protection(samples::protection(account)))
+            }
             Request::Status => Ok(Response::Status(Box::new(status()))),
             Request::Audit => Ok(Response::Audit(Box::new(audit()))),
             Request::ListAccounts { after, limit } => {

@@ -91,6 +91,8 @@ pub fn check(request: &Request) -> Result<(), String> {
         | Request::AwaitCredits { .. }
         | Request::Reconcile { .. }
         | Request::StartingPrices { .. }
+        | Request::GetProtection { .. }
+        | Request::Protect { .. }
         | Request::Status
         | Request::Audit => Ok(()),
     }

@@ -36,10 +36,14 @@ pub enum EventType {
     Account,
     Cut,
     Act,
+    Login,
+    Limit,
+    Case,
+    Payment,
 }
 
 impl EventType {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 13] = [
         Self::Open,
         Self::Post,
         Self::Order,
@@ -49,6 +53,10 @@ impl EventType {
         Self::Account,
         Self::Cut,
         Self::Act,
+        Self::Login,
+        Self::Limit,
+        Self::Case,
+        Self::Payment,
     ];
 
     pub fn of(record: &Record) -> Self {
@@ -62,6 +70,10 @@ impl EventType {
             Record::Account { .. } => Self::Account,
             Record::Cut { .. } => Self::Cut,
             Record::Act(_) => Self::Act,
+            Record::Login { .. } => Self::Login,
+            Record::Limit { .. } => Self::Limit,
+            Record::Case(_) => Self::Case,
+            Record::Payment { .. } => Self::Payment,
         }
     }
 
@@ -76,6 +88,10 @@ impl EventType {
             Self::Account => "account",
             Self::Cut => "cut",
             Self::Act => "act",
+            Self::Login => "login",
+            Self::Limit => "limit",
+            Self::Case => "case",
+            Self::Payment => "payment",
         }
     }
 

@@ -65,6 +65,7 @@ impl Problem {
             | Refusal::UnknownOrder
             | Refusal::UnknownEvent
             | Refusal::UnknownApproval
+            | Refusal::UnknownCase
             | Refusal::UnknownStaff => StatusCode::NOT_FOUND,
             Refusal::MarketNotOpen
             | Refusal::MarketSuspended
@@ -85,7 +86,13 @@ impl Problem {
             | Refusal::NotReconciled
             | Refusal::AccountBlocked
             | Refusal::AccountClosed
-            | Refusal::WithdrawalsHeld
+            | Refusal::WithdrawalHeld
+            | Refusal::Excluded
+            | Refusal::CoolingOff
+            | Refusal::NoPendingIncrease
+            | Refusal::ExclusionRunning
+            | Refusal::NotExcluded
+            | Refusal::TooManyCases
             | Refusal::ApprovalRejected
             | Refusal::ApprovalDecided
             | Refusal::OwnProposal
@@ -109,6 +116,9 @@ impl Problem {
             | Refusal::AccountCap
             | Refusal::MarketCap
             | Refusal::EventCap
+            | Refusal::DepositLimit
+            | Refusal::StakeLimit
+            | Refusal::LossLimit
             | Refusal::InsufficientFunds
             | Refusal::InvalidResult
             | Refusal::InvalidReduction

@@ -120,6 +120,10 @@ impl Backend for Gateway {
         self.0.pending_approvals()
     }
 
+    fn integrity_counts(&self) -> Vec<(CellId, [u64; 3])> {
+        self.0.integrity_counts()
+    }
+
     fn ticket_key(&self) -> Option<[u8; 32]> {
         self.0.ticket_key()
     }

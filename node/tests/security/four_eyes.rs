@@ -115,10 +115,7 @@ async fn results_resets_and_changes_of_staff_wait() {
     }
     let withdraw = async || backer.code("POST", "/v1/accounts/1/withdraw", json!({"amount": 1})).await;
     let release = propose(&first, "DELETE", "/v1/accounts/1/hold", json!({})).await;
-    assert_eq!(
-        [withdraw().await, approve(&second, &release).await, withdraw().await],
-        ["WITHDRAWALS_HELD", "OK", "OK"]
-    );
+    assert_eq!([withdraw().await, approve(&second, &release).await, withdraw().await], ["WITHDRAWAL_HELD", "OK", "OK"]);
 
     first.ctl_text(&["accounts", "block", "2"]);
     propose(&first, "PUT", "/v1/accounts/2/standing", json!({"standing": "CLOSED"})).await;

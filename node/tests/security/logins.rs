@@ -38,7 +38,7 @@ async fn a_code_works_once_across_nodes_and_a_revocation_reaches_them_all() {
     assert_eq!([present(&spent, "000000").await.0, present(&spent, recovery_code).await.0], [401; 2]);
     let second = others[1].with_token(&present(&ticket().await, &recovery_code.to_uppercase()).await.1["token"]);
     assert_eq!(try_code(&first, recovery_code).await.0, 401);
-    assert_eq!(second.code("POST", &format!("{ME}/withdraw"), json!({"amount": 1})).await, "WITHDRAWALS_HELD");
+    assert_eq!(second.code("POST", &format!("{ME}/withdraw"), json!({"amount": 1})).await, "WITHDRAWAL_HELD");
 
     let key =
         second.with_token(&second.post(&format!("{ME}/keys"), json!({"name": "b", "scopes": ["read"]})).await["token"]);

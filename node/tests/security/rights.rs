@@ -32,7 +32,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ),
     (
         "operator owner read payments support risk auditor",
-        "list_orders position account funds statement cleared_markets cleared_market",
+        "list_orders position account funds statement cleared_markets cleared_market limits",
     ),
     ("operator owner read trader payments support risk auditor", "order market_order market_orders cleared_orders"),
     ("operator owner withdraw payments", "withdraw"),
@@ -51,7 +51,10 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator payments risk auditor", "audit"),
     ("operator payments", "deposit set_discount"),
     ("operator support", "set_profile disable_login reset_login"),
-    ("operator risk", "set_cap set_standing release_hold"),
+    ("operator risk", "set_cap set_standing release_hold open_case confirm_case dismiss_case"),
+    ("operator risk auditor", "cases case"),
+    ("operator owner support risk", "set_limit time_out exclude"),
+    ("operator owner", "confirm_limits request_return"),
     ("operator risk auditor admin", "acts"),
     ("operator auditor admin", "staff_login staff_factors staff_sessions"),
     (
@@ -106,6 +109,10 @@ fn body(route: &str) -> Value {
         "settle" | "resettle" => json!({"winners": [1]}),
         "remove_runner" => json!({"runner": 2, "factor": 20_000}),
         "deposit" | "withdraw" => json!({"amount": 1}),
+        "set_limit" => json!({"kind": "DEPOSIT", "period": "DAY", "amount": 1_000_000}),
+        "time_out" => json!({"hours": 24}),
+        "exclude" => json!({"months": 6}),
+        "open_case" => json!({"rule": "wash", "account": 99, "at": 1, "summary": "Wash trades."}),
         "set_cap" => json!({"cap": 100_000}),
         "set_discount" => json!({"discount_bp": 0}),
         // Too short, so no session ends.

@@ -136,6 +136,7 @@ impl<'a> Facts<'a> {
             | Command::SetDiscount { account, .. }
             | Command::Heartbeat { account, .. }
             | Command::RenewHeartbeat { account, .. }
+            | Command::Protect { account, .. }
             | Command::CancelEverywhere { account } => self.accounts.push(*account),
             Command::Fund(fund) => {
                 self.accounts.push(fund.instruction.account());
@@ -164,6 +165,7 @@ impl<'a> Facts<'a> {
             | Command::By(_)
             | Command::Admin(_)
             | Command::Decide(_)
+            | Command::OpenCase { .. }
             | Command::Raise { .. } => {}
         }
     }
@@ -178,7 +180,7 @@ impl<'a> Facts<'a> {
             Message::CancelAll { account, market } => self.stake(*market, *account),
             Message::Left { accounts, .. } => self.accounts.extend_from_slice(accounts),
             Message::CancelTakenIn { account } => self.accounts.push(*account),
-            Message::Marker { .. } | Message::Policy(_) | Message::Standing { .. } => {}
+            Message::Marker { .. } | Message::Policy(_) | Message::Standing { .. } | Message::Barred { .. } => {}
         }
     }
 

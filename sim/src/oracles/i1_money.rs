@@ -73,7 +73,8 @@ fn value(message: &Message) -> i128 {
         | Message::Left { .. }
         | Message::Marker { .. }
         | Message::Policy(_)
-        | Message::Standing { .. } => 0,
+        | Message::Standing { .. }
+        | Message::Barred { .. } => 0,
     }
 }
 

@@ -348,6 +348,8 @@ fn name(refusal: Refusal) -> &'static str {
         InvalidReduction InvalidAmount InvalidDefinition AccountExists ReferenceReused WrongState OrderDone
         InvalidFactor MarketFinal RemovalNotAllowed UnknownEvent InPlayNotAllowed PersistenceNotAllowed
         StartingPriceNotAvailable StartingPriceBinding Reconciling NotReconciled
-        AccountBlocked AccountClosed WithdrawalsHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
-        TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending)
+        AccountBlocked AccountClosed WithdrawalHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
+        TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending
+        DepositLimit StakeLimit LossLimit Excluded CoolingOff NoPendingIncrease ExclusionRunning NotExcluded
+        UnknownCase TooManyCases)
 }

@@ -74,7 +74,15 @@ impl Reader {
                 *size += fill.size;
                 *value += i128::from(fill.size.0) * i128::from(fill.price);
             }
-            Record::Market(_) | Record::Account { .. } | Record::Cut { .. } | Record::Event(_) | Record::Act(_) => {}
+            Record::Market(_)
+            | Record::Account { .. }
+            | Record::Cut { .. }
+            | Record::Event(_)
+            | Record::Act(_)
+            | Record::Login { .. }
+            | Record::Limit { .. }
+            | Record::Case(_)
+            | Record::Payment { .. } => {}
         }
     }
 

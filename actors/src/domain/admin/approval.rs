@@ -23,6 +23,7 @@ const PENDING_MAX: usize = 1_000;
 const PENDING_PER_ACCOUNT_MAX: usize = 4;
 const PENDING_PER_STAFF_MAX: usize = 100;
 const DECIDED_KEPT: usize = 256;
+const REST_S_MAX: u32 = 3_600;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Policy {
@@ -31,19 +32,22 @@ pub struct Policy {
     pub payment_threshold: Minor,
     /// A market with more matched than this needs approval for a result or a non-runner.
     pub market_threshold: Minor,
+    /// Seconds for which winnings cannot be withdrawn, so that a payout cannot outrun the fraud watcher.
+    pub rest_s: u32,
 }
 
 impl Default for Policy {
     fn default() -> Self {
-        Self { four_eyes: false, payment_threshold: Minor(1_000_000), market_threshold: Minor(10_000_000) }
+        Self { four_eyes: false, payment_threshold: Minor(1_000_000), market_threshold: Minor(10_000_000), rest_s: 0 }
     }
 }
 
 impl Policy {
     /// # Errors
-    /// If a threshold is out of range.
+    /// If a value is out of range.
     pub fn validate(&self) -> Result<(), InvalidField> {
         validation::within("payment_threshold", self.payment_threshold.0, 0..=Minor::MAX_AMOUNT.0)?;
+        validation::within("rest_s", self.rest_s, 0..=REST_S_MAX)?;
         validation::within("market_threshold", self.market_threshold.0, 0..=Minor::MAX_AMOUNT.0)
     }
 }

@@ -6,6 +6,7 @@ use super::{AdminCommand, Policy, StaffId};
 use crate::domain::{
     command::Command,
     login::{Holder, LoginAction},
+    protection::ProtectionChange,
     references::Key,
     types::{AccountId, MarketId, MarketResult, Minor, Reference},
 };
@@ -69,6 +70,7 @@ impl Deed {
             }
             Command::Finalise { market } => on("finalise", market),
             Command::Admin(command) => Self::of_admin(command),
+            Command::Protect { account, change } => Self::of_protection(*change).about(Holder::Account(*account)),
             Command::Fund(_)
             | Command::Heartbeat { .. }
             | Command::RenewHeartbeat { .. }
@@ -83,6 +85,7 @@ impl Deed {
             | Command::TrimJournal { .. }
             | Command::Login(_)
             | Command::By(_)
+            | Command::OpenCase { .. }
             | Command::Decide(_) => return None,
         })
     }
@@ -98,13 +101,29 @@ impl Deed {
                 Self::new("set_standing").about(Holder::Account(*account)).with(standing.name().into())
             }
             AdminCommand::ReleaseHold { account } => Self::new("release_hold").about(Holder::Account(*account)),
-            AdminCommand::SetPolicy(Policy { four_eyes, payment_threshold, market_threshold }) => {
+            AdminCommand::SetPolicy(Policy { four_eyes, payment_threshold, market_threshold, rest_s }) => {
                 let state = if *four_eyes { "on" } else { "off" };
                 Self::new("set_policy").with(format!(
-                    "four eyes {state}, payments above {payment_threshold}, markets above {market_threshold}"
+                    "four eyes {state}, payments above {payment_threshold}, markets above {market_threshold}, \
+                     winnings rest {rest_s} s"
                 ))
             }
+            AdminCommand::ReviewCase { case, review } => {
+                Self::new(if review.confirms { "confirm_case" } else { "dismiss_case" }).with(format!("case {case}"))
+            }
             AdminCommand::Note(deed) => deed.clone(),
+        }
+    }
+
+    fn of_protection(change: ProtectionChange) -> Self {
+        match change {
+            ProtectionChange::SetLimit { key, amount } => {
+                Self { amount, ..Self::new("set_limit") }.with(format!("{} per {}", key.kind.name(), key.period.name()))
+            }
+            ProtectionChange::ConfirmLimits => Self::new("confirm_limits"),
+            ProtectionChange::TimeOut { hours } => Self::new("time_out").with(format!("{hours} hours")),
+            ProtectionChange::Exclude { months } => Self::new("exclude").with(format!("{months} months")),
+            ProtectionChange::RequestReturn => Self::new("request_return"),
         }
     }
 

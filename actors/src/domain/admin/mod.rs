@@ -29,6 +29,7 @@ pub use self::{
 };
 pub(in crate::domain) use self::{restrictions::Direction, state::AdminState};
 use super::{
+    cases::{Case, CaseId, CaseQuery, Finding, Review},
     command::Command,
     login::{Digest, Holder, UserName},
     types::AccountId,
@@ -83,6 +84,11 @@ pub enum AdminCommand {
     SetPolicy(Policy),
     /// Only records an act, whose effect lies outside the cells.
     Note(Deed),
+    /// Confirming makes the case's hold permanent, and dismissing ends it. A later review replaces an earlier one.
+    ReviewCase {
+        case: CaseId,
+        review: Review,
+    },
 }
 
 impl AdminCommand {
@@ -92,6 +98,7 @@ impl AdminCommand {
             Self::SetStanding { account, .. } | Self::ReleaseHold { account } => {
                 cells.cell_of(kind::ACCOUNT, account.0)
             }
+            Self::ReviewCase { case, .. } => case.cell(),
             Self::AddStaff { .. }
             | Self::SetRoles { .. }
             | Self::DisableStaff { .. }
@@ -109,7 +116,7 @@ impl AdminCommand {
             | Self::Reset { holder: Holder::Staff(_), .. }
             | Self::SetPolicy(_) => Some(Role::Admin),
             Self::Reset { holder: Holder::Account(_), .. } => Some(Role::Support),
-            Self::SetStanding { .. } | Self::ReleaseHold { .. } => Some(Role::Risk),
+            Self::SetStanding { .. } | Self::ReleaseHold { .. } | Self::ReviewCase { .. } => Some(Role::Risk),
             Self::Note(_) => None,
         }
     }
@@ -138,16 +145,23 @@ pub enum AdminRequest {
     /// Returns [`AdminOutcome::Decided`].
     Decide(Box<Decision>),
     Read(CellId, AdminQuery),
+    /// Returns [`AdminOutcome::Cases`], with the one case.
+    OpenCase {
+        actor: Actor,
+        finding: Box<Finding>,
+    },
 }
 
 impl AdminRequest {
-    /// `None` for the approval of a cell that does not exist.
+    /// `None` for an approval, a case or a market of a cell that does not exist.
     pub fn cell(&self, cells: Cells) -> Option<CellId> {
-        match self {
-            Self::Change { command, .. } => Some(command.cell(cells)),
-            Self::Decide(decision) => Some(decision.approval.cell()).filter(|cell| cell.0 < cells.count()),
-            Self::Read(cell, _) => Some(*cell),
-        }
+        let cell = match self {
+            Self::Change { command, .. } => command.cell(cells),
+            Self::Decide(decision) => decision.approval.cell(),
+            Self::Read(cell, _) => *cell,
+            Self::OpenCase { finding, .. } => finding.subject.cell(cells)?,
+        };
+        (cell.0 < cells.count()).then_some(cell)
     }
 }
 
@@ -157,6 +171,9 @@ pub enum AdminQuery {
     Policy,
     Approvals,
     Acts(ActQuery),
+    Cases(CaseQuery),
+    /// Returns [`AdminOutcome::Cases`], which is empty for an unknown case.
+    Case(CaseId),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -168,6 +185,8 @@ pub enum AdminOutcome {
     Approvals(Vec<Approval>),
     /// Newest first.
     Acts(Vec<Act>),
+    /// Newest first.
+    Cases(Vec<Case>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

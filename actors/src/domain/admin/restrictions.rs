@@ -1,4 +1,4 @@
-//! What an account may not do, and the payments that count towards the four-eyes threshold.
+//! What an account may not do, its resting winnings, and the payments that count towards the four-eyes threshold.
 
 use serde::{Deserialize, Serialize};
 use stakehold_raft::machine::Stamp;
@@ -59,6 +59,8 @@ pub(in crate::domain) struct Restrictions {
     pub held_until: Stamp,
     /// Sums by the hour, so a payment counts for 24 to 25 hours.
     payments: Vec<(u64, Direction, Minor)>,
+    /// Winnings that cannot be withdrawn yet, by the whole second at which they can.
+    resting: Vec<(Stamp, Minor)>,
 }
 
 impl Restrictions {
@@ -66,8 +68,21 @@ impl Restrictions {
         match (direction, self.standing) {
             (Direction::Deposit, Standing::Closed) => Err(Refusal::AccountClosed),
             (Direction::Withdrawal, Standing::Blocked) => Err(Refusal::AccountBlocked),
-            (Direction::Withdrawal, _) if now < self.held_until => Err(Refusal::WithdrawalsHeld),
+            (Direction::Withdrawal, _) if now < self.held_until => Err(Refusal::WithdrawalHeld),
             (Direction::Deposit | Direction::Withdrawal, _) => Ok(()),
+        }
+    }
+
+    pub fn resting(&self, now: Stamp) -> Minor {
+        self.resting.iter().filter(|(until, _)| now < *until).map(|(_, amount)| *amount).sum()
+    }
+
+    pub fn rest(&mut self, now: Stamp, rest_ms: u64, winnings: Minor) {
+        self.resting.retain(|(until, _)| now < *until);
+        let until = now.saturating_add(rest_ms).div_ceil(1_000).saturating_mul(1_000);
+        match self.resting.last_mut().filter(|(last, _)| *last == until) {
+            Some((_, sum)) => *sum += winnings,
+            None => self.resting.push((until, winnings)),
         }
     }
 

@@ -10,6 +10,7 @@ use crate::domain::{
     content::content,
     format,
     ledger::Account,
+    records::{PaymentKind, Record},
     references::{Key, Known, Refused, Stored},
     settlement::BASIS_POINTS,
     statement::LineKind,
@@ -56,6 +57,7 @@ impl Cell {
         self.wallet_call(stamp, account, reference, &Call::Deposit(amount), amount, |cell| {
             check_amount(amount)?;
             cell.admin.check_payment(stamp, account, Direction::Deposit)?;
+            cell.protections.check_deposit(stamp, account, amount)?;
             let split = cell
                 .wallets
                 .change(account, |wallet| {
@@ -70,6 +72,11 @@ impl Cell {
             cell.head.books.measured.external -= i128::from(amount.0);
             ctx.post(Account::External, Account::Wallet(account), split.available);
             ctx.post(Account::External, Account::Owed(account), split.owed);
+            if cell.format >= format::PROTECTION {
+                cell.protections.count_deposit(stamp, account, amount);
+            }
+            let (kind, reference) = (PaymentKind::Deposit, reference.clone());
+            cell.record(stamp, &Record::Payment { account, kind, amount, reference });
             Ok(())
         })
     }
@@ -85,6 +92,7 @@ impl Cell {
         self.wallet_call(stamp, account, reference, &Call::Withdraw(amount), amount, |cell| {
             check_amount(amount)?;
             cell.admin.check_payment(stamp, account, Direction::Withdrawal)?;
+            cell.check_holds(stamp, account, amount)?;
             cell.wallets
                 .change(account, |wallet| {
                     wallet.take(amount)?;
@@ -94,6 +102,8 @@ impl Cell {
                 .ok_or(Refusal::UnknownAccount)??;
             cell.head.books.measured.external += i128::from(amount.0);
             ctx.post(Account::Wallet(account), Account::External, amount);
+            let (kind, reference) = (PaymentKind::Withdrawal, reference.clone());
+            cell.record(stamp, &Record::Payment { account, kind, amount, reference });
             Ok(())
         })
     }
@@ -147,6 +157,7 @@ impl Cell {
             Known::Same(verdict) => verdict,
             Known::New => {
                 let verdict = match act(self) {
+                    Err(Refusal::WithdrawalHeld) => return Err(Refusal::WithdrawalHeld),
                     Err(refusal) => Stored::Refused(refusal),
                     Ok(()) => {
                         if matches!(call, Call::Cap(_) | Call::Discount(_)) {

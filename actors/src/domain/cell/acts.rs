@@ -6,7 +6,7 @@ use stakehold_raft::machine::Stamp;
 
 use super::{Cell, apply_context::ApplyContext};
 use crate::domain::{
-    admin::{Act, ActKey, ActOutcome, Actor, Attributed, Deed, Direction, HOME, Role},
+    admin::{Act, ActKey, ActOutcome, Actor, AdminCommand, Attributed, Deed, Direction, HOME, Role},
     command::{Command, Verdict},
     content::ANY_CONTENT,
     format,
@@ -22,8 +22,13 @@ impl Cell {
         if deed.key().is_some_and(|key| self.lookup_call(key, ANY_CONTENT) != Known::New) {
             return self.dispatch(given.command, ctx);
         }
-        if self.has_lost_admin_role(&given) {
+        if self.has_lost_admin_role(&given) || self.relaxes_for_customer(&given) {
             return Ok(Verdict::Forbidden);
+        }
+        if let Command::Admin(command) = &given.command
+            && let AdminCommand::ReviewCase { case, .. } = **command
+        {
+            deed.account = self.cases.get(case).and_then(|case| case.finding.subject.account());
         }
         if let Some(pending) = self.admin.approvals.pending().find(|pending| pending.command == given.command) {
             return Ok(Verdict::ApprovalRequired(pending.id));
@@ -35,7 +40,7 @@ impl Cell {
         if let Ok(Verdict::MarketCreated(market)) = verdict {
             deed.market = Some(market);
         }
-        // A customer's own withdrawal is attributed only so that the policy applies to it.
+        // A customer's own commands are attributed only so that the policy applies to them.
         if !matches!(given.actor, Actor::Account(_)) {
             self.record_act(self.new_act(ctx.stamp, given.actor, given.reason, deed, (&verdict).into()));
         }
@@ -46,6 +51,14 @@ impl Cell {
     fn has_lost_admin_role(&self, given: &Attributed) -> bool {
         let (Actor::Staff(staff), Command::Admin(command)) = (given.actor, &given.command) else { return false };
         self.head.id == HOME && command.role() == Some(Role::Admin) && !self.roles_of(staff).has(Role::Admin)
+    }
+
+    /// Staff may only tighten an account's protection.
+    fn relaxes_for_customer(&self, given: &Attributed) -> bool {
+        let (Actor::Staff(_), &Command::Protect { account, change }) = (given.actor, &given.command) else {
+            return false;
+        };
+        self.protections.is_relaxed_by(account, change)
     }
 
     /// Runs a command that needs no approval, or has it.

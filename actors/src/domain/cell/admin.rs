@@ -51,6 +51,7 @@ impl Cell {
                 self.admin.restrictions(account).held_until = 0;
             }
             AdminCommand::SetPolicy(policy) => self.set_policy(ctx, policy)?,
+            AdminCommand::ReviewCase { case, review } => self.review_case(ctx.stamp, case, review)?,
             AdminCommand::Note(_) => {}
         }
         Ok(())
@@ -88,7 +89,7 @@ impl Cell {
         Ok(())
     }
 
-    fn broadcast(&mut self, ctx: &mut ApplyContext<'_>, message: &Message) {
+    pub(super) fn broadcast(&mut self, ctx: &mut ApplyContext<'_>, message: &Message) {
         let (own, cells) = (self.head.id, self.head.cells);
         for to in cells.all().filter(|to| *to != own) {
             self.send(ctx, to, message.clone());
@@ -122,6 +123,8 @@ impl Cell {
             AdminQuery::Policy => AdminOutcome::Policy(self.admin.policy),
             AdminQuery::Approvals => AdminOutcome::Approvals(self.admin.approvals.all().cloned().collect()),
             AdminQuery::Acts(query) => AdminOutcome::Acts(self.admin.acts.find(query)),
+            AdminQuery::Cases(query) => AdminOutcome::Cases(self.cases.find(query)),
+            AdminQuery::Case(id) => AdminOutcome::Cases(Vec::from_iter(self.cases.get(*id).cloned())),
         }
     }
 }

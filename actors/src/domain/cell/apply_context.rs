@@ -114,6 +114,7 @@ impl Message {
             | Message::Marker { .. }
             | Message::Policy(_)
             | Message::Standing { .. }
+            | Message::Barred { .. }
             | Message::CancelTakenIn { .. } => 0,
         }
     }
@@ -215,6 +216,7 @@ impl Cell {
         });
         let split = split
             .unwrap_or_else(|| panic!("money comes back only to a wallet that gave some, not to account {account}"));
+        self.count_credit(stamp, line);
         reached!("money.paid_a_debt", split.owed.is_positive());
         ctx.post(source, Account::Wallet(account), split.available);
         ctx.post(source, Account::Owed(account), split.owed);
@@ -240,6 +242,9 @@ impl Cell {
         let split = split.unwrap_or_else(|| {
             panic!("a market collects only from a wallet that gave some, not from account {account}")
         });
+        if line.kind == CollectKind::Correction {
+            self.protections.count_result(stamp, account, Minor::ZERO, line.amount);
+        }
         reached!("money.collected", split.available.is_positive());
         reached!("money.owed", split.owed.is_positive());
         ctx.post(Account::Wallet(account), target, split.available);

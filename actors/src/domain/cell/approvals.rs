@@ -41,6 +41,9 @@ impl Cell {
                 AdminCommand::SetStanding { account, standing } => {
                     command.role().filter(|_| self.admin.standing(account).is_relaxed_by(standing))
                 }
+                AdminCommand::ReviewCase { case, ref review } => command
+                    .role()
+                    .filter(|_| !review.confirms && self.cases.get(case).is_some_and(|case| case.holds(now))),
                 _ => command.role(),
             },
             _ => None,
@@ -51,7 +54,10 @@ impl Cell {
     fn is_large_payment(&self, now: Stamp, account: AccountId, direction: Direction, amount: Minor) -> bool {
         let Some(wallet) = self.wallets.get(account) else { return false };
         let is_possible = check_amount(amount).and(self.admin.check_payment(now, account, direction)).is_ok()
-            && (direction == Direction::Deposit || amount <= wallet.available());
+            && match direction {
+                Direction::Deposit => self.protections.check_deposit(now, account, amount).is_ok(),
+                Direction::Withdrawal => amount <= wallet.available() && self.check_holds(now, account, amount).is_ok(),
+            };
         let earlier = self.admin.accounts.get(&account).map_or(Minor::ZERO, |paid| paid.paid_lately(now, direction));
         is_possible && earlier + amount > self.admin.policy.payment_threshold
     }

@@ -50,6 +50,8 @@ impl Cell {
         let discount_bp = wallet.map_or(0, |wallet| wallet.discount_bp);
         let reports_means = self.format >= format::WALLET_TELLS_ITS_MEANS;
         let means = refusal.filter(|_| reports_means).and_then(|refusal| wallet?.means(market, refusal));
+        let is_limited = matches!(refusal, Some(Refusal::StakeLimit | Refusal::LossLimit));
+        let means = if is_limited { self.limited_means(ctx.stamp, account, market) } else { means };
         let funded = Funded { instruction, admission, attempt, amount, refusal, discount_bp };
         reached!("fund.wallet_could_not_pay", refusal.is_some());
         if to == self.head.id {
@@ -75,6 +77,7 @@ impl Cell {
         market: MarketId,
         amount: Minor,
     ) -> Result<(), Refusal> {
+        self.check_funding(ctx.stamp, account, amount)?;
         self.wallets
             .change(account, |wallet| {
                 if wallet.cap.is_some_and(|cap| wallet.in_markets() + amount > cap) {

@@ -8,6 +8,7 @@ use crate::domain::{
     command::Verdict,
     format,
     login::{Asker, FactorUse, Holder, LoginAction, LoginCommand, LoginOutcome, LoginQuery, LoginView},
+    records::{LoginKind, Record},
     types::Refusal,
 };
 
@@ -37,14 +38,32 @@ impl Cell {
             action,
             LoginAction::Redeem { .. } | LoginAction::Finish { factor: Some(FactorUse::RecoveryCode(_)), .. }
         );
+        let record = self.login_record(holder, action);
         let outcome = self.logins.apply(now, command);
         if outcome != LoginOutcome::Denied {
             if is_recovery {
                 self.hold_withdrawals(now, holder);
             }
             act.into_iter().for_each(|act| self.record_act(act));
+            record.iter().for_each(|record| self.record(now, record));
         }
         Ok(Verdict::Login(outcome))
+    }
+
+    /// What the journal says if the action succeeds.
+    fn login_record(&self, holder: Holder, action: &LoginAction) -> Option<Record> {
+        let Holder::Account(account) = holder else { return None };
+        let (kind, new_network) = match action {
+            LoginAction::Finish { attempt, .. } => (LoginKind::Login, self.logins.is_new_network(holder, *attempt)?),
+            LoginAction::SetPassword { .. }
+            | LoginAction::Redeem { .. }
+            | LoginAction::AddKey { .. }
+            | LoginAction::AddFactor { .. }
+            | LoginAction::RemoveFactor { .. }
+            | LoginAction::SetRecoveryCodes(_) => (LoginKind::Credentials, false),
+            _ => return None,
+        };
+        Some(Record::Login { account, kind, new_network })
     }
 
     pub(super) fn hold_withdrawals(&mut self, now: Stamp, holder: Holder) {

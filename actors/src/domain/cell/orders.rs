@@ -149,7 +149,10 @@ impl Cell {
     /// Whether to retry despite the wallet's refusal. The first amount was estimated while other orders were in flight,
     /// and may exceed the actual shortfall.
     fn may_ask_for_less(&self, attempt: u8, refusal: Refusal) -> bool {
-        let for_money = matches!(refusal, Refusal::InsufficientFunds | Refusal::AccountCap);
+        let for_money = matches!(
+            refusal,
+            Refusal::InsufficientFunds | Refusal::AccountCap | Refusal::StakeLimit | Refusal::LossLimit
+        );
         for_money && attempt == 1 && self.format >= format::ASKS_FOR_LESS
     }
 
@@ -185,6 +188,7 @@ impl Cell {
             return Err(Refusal::Expired.into());
         }
         self.admin.standing(account).require_active()?;
+        self.protections.require_not_barred(ctx.stamp, account)?;
         if admission.cancel_epoch < self.cancel_epoch(slot, account) {
             reached!("order.cancelled_on_its_way");
             return Err(Refusal::Cancelled.into());

@@ -19,8 +19,11 @@
 //! wallets' refusals; journal                           format 11
 //! buckets of events, of results; order locator         format 11
 //! buckets of heartbeat expiries; cross income          format 11
-//! has logins (bit 0), has administration (bit 1) u8    format 11
-//! logins; administration                               if flagged
+//! flags of the following parts u8                      format 11
+//! logins                                               if bit 0
+//! administration                                       if bit 1
+//! protection                                           if bit 3
+//! cases                                                if bit 4
 //! ```
 //!
 //! The parts are concatenated postcard values, except for verdicts. Before format 3 those are buckets. Since then they
@@ -44,6 +47,7 @@ use crate::domain::{
     funding::Funding,
     login::Logins,
     market::{Changes, Market},
+    protection::Protections,
     references::References,
     types::MarketId,
     wallet::Wallets,
@@ -55,6 +59,8 @@ const VERSION_PLAIN: u8 = 3;
 const VERSION_WITH_FORMAT: u8 = 4;
 const HAS_LOGINS: u8 = 1;
 const HAS_ADMIN: u8 = 2;
+const HAS_PROTECTION: u8 = 8;
+const HAS_CASES: u8 = 16;
 /// Maximum chunk size in bytes.
 const MAX_CHUNK: usize = 256 * 1024;
 
@@ -115,8 +121,17 @@ impl Cell {
     fn optional_chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
         let logins = (!self.logins.is_empty()).then(|| self.logins.chunks());
         let admin = (!self.admin.is_empty()).then(|| self.admin.chunks());
-        let flags = logins.as_ref().map_or(0, |_| HAS_LOGINS) | admin.as_ref().map_or(0, |_| HAS_ADMIN);
-        iter::once(vec![flags]).chain(logins.into_iter().flatten()).chain(admin.into_iter().flatten())
+        let protections = (!self.protections.is_empty()).then(|| self.protections.chunks());
+        let cases = (!self.cases.is_empty()).then_some(&*self.cases);
+        let flags = logins.as_ref().map_or(0, |_| HAS_LOGINS)
+            | admin.as_ref().map_or(0, |_| HAS_ADMIN)
+            | protections.as_ref().map_or(0, |_| HAS_PROTECTION)
+            | cases.map_or(0, |_| HAS_CASES);
+        iter::once(vec![flags])
+            .chain(logins.into_iter().flatten())
+            .chain(admin.into_iter().flatten())
+            .chain(protections.into_iter().flatten())
+            .chain(cases.into_iter().map(bytes))
     }
 
     fn verdict_chunks(&self, by_market: bool) -> Chunks<'_> {
@@ -226,6 +241,9 @@ impl Cell {
         let logins = logins.map_err(|e| format!("the snapshot's logins are unreadable: {e}"))?;
         let admin = if flags & HAS_ADMIN > 0 { AdminState::read(rest) } else { Ok(AdminState::default()) };
         let admin = admin.map_err(|e| format!("the snapshot's administration is unreadable: {e}"))?;
+        let protections = if flags & HAS_PROTECTION > 0 { Protections::read(rest) } else { Ok(Protections::default()) };
+        let protections = protections.map_err(|e| format!("the snapshot's limits are unreadable: {e}"))?;
+        let cases = if flags & HAS_CASES > 0 { Arc::new(take(rest, "cases")?) } else { Arc::default() };
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));
         }
@@ -246,6 +264,8 @@ impl Cell {
             results,
             logins,
             admin,
+            protections,
+            cases,
             locator,
             expiries,
             cross,

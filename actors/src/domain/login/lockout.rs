@@ -47,6 +47,11 @@ impl Lockout {
         self.networks.truncate(NETWORKS_MAX);
     }
 
+    /// False before the first login, when no network is known.
+    pub fn is_new(&self, network: Network) -> bool {
+        !self.networks.is_empty() && !self.networks.contains(&network)
+    }
+
     pub fn locked_until(&self) -> Stamp {
         self.known.locked_until.max(self.unknown.locked_until)
     }

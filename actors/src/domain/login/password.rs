@@ -71,6 +71,10 @@ impl Password {
         self.attempts.iter().any(|attempt| attempt.id == id)
     }
 
+    pub fn is_new_network(&self, id: u64) -> Option<bool> {
+        self.attempts.iter().find(|attempt| attempt.id == id).map(|attempt| self.lockout.is_new(attempt.network))
+    }
+
     /// Ends the attempt, and returns its network.
     pub fn succeed(&mut self, id: u64) -> Option<Network> {
         let network = self.attempts.extract_if(.., |attempt| attempt.id == id).next()?.network;

@@ -85,6 +85,11 @@ impl Logins {
         self.holders.get(&holder).is_some_and(|login| !login.factors.all.is_empty())
     }
 
+    /// Whether the attempt comes from a new network. `None` if it is unknown or finished.
+    pub(in crate::domain) fn is_new_network(&self, holder: Holder, attempt: u64) -> Option<bool> {
+        self.holders.get(&holder)?.password.as_ref()?.is_new_network(attempt)
+    }
+
     pub(in crate::domain) fn enrolment(&self, holder: Holder) -> Option<Enrolment> {
         self.holders.get(&holder)?.factors.enrolment.clone()
     }

@@ -43,6 +43,8 @@ fn roles_for(request: &Request) -> Roles {
             Roles::of(&[Payments])
         }
         (Request::SetAccountCap { .. }, ..) => Roles::of(&[Risk]),
+        // The cell lets staff only tighten.
+        (Request::Protect { .. }, ..) => Roles::of(&[Support, Risk]),
         (_, Access::Operator, _, RoutingKey::Market(_) | RoutingKey::Event(_)) => Roles::of(&[Trader]),
         (_, _, Kind::ReducesRisk | Kind::Bet | Kind::Write, _) => Roles::NONE,
     }

@@ -38,13 +38,17 @@ impl Direct for AdminRequest {
     type Outcome = AdminOutcome;
 
     fn target(&self, cells: Cells) -> Result<CellId, Failure> {
-        Ok(self.cell(cells).ok_or(Refusal::UnknownApproval)?)
+        Ok(self.cell(cells).ok_or(match self {
+            Self::Decide(_) => Refusal::UnknownApproval,
+            Self::OpenCase { .. } => Refusal::UnknownMarket,
+            Self::Change { .. } | Self::Read(..) => Refusal::UnknownCase,
+        })?)
     }
 
     fn repeat(&self) -> Repeat {
         match self {
             Self::Read(..) => Repeat::Read,
-            Self::Decide(_) => Repeat::Idempotent,
+            Self::Decide(_) | Self::OpenCase { .. } => Repeat::Idempotent,
             Self::Change { command, .. } if matches!(**command, AdminCommand::Note(_)) => Repeat::Idempotent,
             Self::Change { .. } => Repeat::Never,
         }
@@ -69,9 +73,11 @@ impl Direct for AdminRequest {
                 attribute(leader, *actor, reason, Command::Admin(command.clone())).await?
             }
             Self::Decide(decision) => Command::Decide(decision.clone()),
+            Self::OpenCase { actor, finding } => Command::OpenCase { actor: *actor, finding: finding.clone() },
         };
         match leader.wallet_command(COMMON_ACTOR, command).await? {
             Verdict::Decided(approval) => Ok(AdminOutcome::Decided(approval)),
+            Verdict::Case(case) => Ok(AdminOutcome::Cases(vec![*case])),
             verdict => verdicts::plain(verdict).map(|_| AdminOutcome::Done),
         }
     }

@@ -74,6 +74,7 @@ impl Priority {
             | Command::CancelEverywhere { .. }
             | Command::Cancel { .. }
             | Command::CancelAll { .. }
+            | Command::Protect { .. }
             | Command::SetPersistence { .. } => Self::Other,
             Command::CreateAccount { .. }
             | Command::Deposit { .. }
@@ -95,6 +96,7 @@ impl Priority {
             | Command::TrimJournal { .. }
             | Command::Admin(_)
             | Command::Decide(_)
+            | Command::OpenCase { .. }
             | Command::Raise { .. } => Self::Operator,
         }
     }

@@ -141,6 +141,8 @@ enum Target {
     Account(AccountId),
     /// The response shows the event.
     Event(EventId),
+    /// The wallet's actor, and the response shows the account's protection.
+    Protection(AccountId),
 }
 
 async fn serve_command(
@@ -151,7 +153,7 @@ async fn serve_command(
     reason: Option<&str>,
 ) -> Result<Response, Failure> {
     use Request as R;
-    use Target::{Account, Event, Market, Reconciled, Wallet};
+    use Target::{Account, Event, Market, Protection, Reconciled, Wallet};
     let (target, command) = match request {
         R::CreateAccount { account, name } => (Account(account), Command::CreateAccount { account, name }),
         R::Deposit { account, amount, reference } => (Wallet(account), Command::Deposit { account, amount, reference }),
@@ -199,12 +201,14 @@ async fn serve_command(
             (Wallet(account), Command::RenewHeartbeat { account, timeout_ms, nonce })
         }
         R::Reconcile { market } => (Reconciled(market), Command::Reconcile { market }),
+        R::Protect { account, change } => (Protection(account), Command::Protect { account, change }),
         R::PlaceBatch(_)
         | R::ReplaceAll { .. }
         | R::Place { .. }
         | R::GetFunds { .. }
         | R::AwaitCredits { .. }
         | R::StartingPrices { .. }
+        | R::GetProtection { .. }
         | R::PlaceWith { .. }
         | R::ReplaceWith { .. }
         | R::Replace { .. }
@@ -247,6 +251,10 @@ async fn serve_command(
                 timer::sleep(POLL_PAUSE).await;
             }
             verdicts::with_market(Verdict::Done, replica, market)
+        }
+        Protection(account) => {
+            verdicts::plain(leader.wallet_command(account, command).await?)?;
+            Ok(Response::Protection(replica.protection(account)?))
         }
         Wallet(account) => verdicts::plain(leader.wallet_command(account, command).await?),
         Account(account) => verdicts::with_account(leader.wallet_command(account, command).await?, replica, account),

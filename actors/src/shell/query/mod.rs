@@ -92,6 +92,7 @@ impl Queries {
             Request::PriceHistory { market, query } => {
                 self.price_history(replica, market, query).await.map(Response::PriceHistory)
             }
+            Request::GetProtection { account } => Ok(Response::Protection(replica.protection(account)?)),
             _ => replica.read(|cell| read_in_memory(cell, request)),
         }
     }

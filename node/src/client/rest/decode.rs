@@ -15,7 +15,7 @@ use stakehold_actors::{
 use super::{ClientError, failure, read};
 use crate::protocol::json::{
     Empty, ErrorBody, accounts, all, catalogue, changes, cleared, cluster, market_data, markets, orders,
-    starting_prices::StartingPrices,
+    protection::Protection, starting_prices::StartingPrices,
 };
 
 /// Reads the details from the body that `response` was decoded from.
@@ -191,4 +191,8 @@ pub fn credited(bytes: &[u8]) -> Result<Response, ClientError> {
 
 pub fn starting_prices(bytes: &[u8]) -> Result<Response, ClientError> {
     Ok(Response::StartingPrices(read::<StartingPrices>(bytes)?.into()))
+}
+
+pub(super) fn protection(bytes: &[u8]) -> Result<Response, ClientError> {
+    Ok(Response::Protection(read::<Protection>(bytes)?.into()))
 }

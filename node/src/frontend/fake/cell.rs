@@ -44,13 +44,14 @@ pub fn admin(cell: &mut Cell, request: AdminRequest) -> Result<AdminOutcome, Api
     let command = match request {
         AdminRequest::Read(_, query) => return Ok(cell.query_admin(&query)),
         AdminRequest::Decide(decision) => Command::Decide(decision),
+        AdminRequest::OpenCase { actor, finding } => Command::OpenCase { actor, finding },
         AdminRequest::Change { actor, reason, command } => {
             Command::By(Box::new(Attributed { actor, reason, command: Command::Admin(command) }))
         }
     };
-    Ok(if let Verdict::Decided(approval) = apply(cell, command)? {
-        AdminOutcome::Decided(approval)
-    } else {
-        AdminOutcome::Done
+    Ok(match apply(cell, command)? {
+        Verdict::Decided(approval) => AdminOutcome::Decided(approval),
+        Verdict::Case(case) => AdminOutcome::Cases(vec![*case]),
+        _ => AdminOutcome::Done,
     })
 }

@@ -12,8 +12,9 @@ use stakehold_actors::{
         options::NonRunners,
         order_details::{BetOutcome, ClearedBet, LapseReason, OrderDetail, OrderFacts, OrderFill, OrderRefs},
         paging::Paged,
+        protection::{Exclusion, LimitKey, LimitKind, LimitView, PendingIncrease, Period, ProtectionView},
         starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices},
-        types::{EventId, Minor, Reference, RunnerId},
+        types::{AccountId, EventId, Minor, Reference, RunnerId},
     },
 };
 
@@ -165,4 +166,16 @@ pub fn details(response: &Response) -> Details {
         _ => {}
     }
     details
+}
+
+pub fn protection(account: AccountId) -> ProtectionView {
+    let (key, pending) =
+        (LimitKey { kind: LimitKind::Loss, period: Period::Week }, PendingIncrease { amount: None, requested: AT });
+    let limits = vec![LimitView { key, amount: Minor(10_000), used: Minor(2_500), pending: Some(pending) }];
+    ProtectionView {
+        account,
+        limits,
+        time_out_ends: Some(AT),
+        exclusion: Some(Exclusion { term_ends: AT, ends: None }),
+    }
 }

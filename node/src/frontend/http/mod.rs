@@ -34,6 +34,7 @@ pub mod answer;
 mod backup;
 pub mod body;
 mod call;
+mod cases;
 mod cluster;
 pub(super) mod console;
 mod cors;

@@ -34,7 +34,7 @@ impl Kind {
             "open" | "heartbeat" | "traded" | "in_play" | "include_final" | "first" | "virtual" | "cached"
             | "caught_up" | "decided" => Self::Flag,
             "from" | "to" => Self::Time,
-            "cursor" | "ticket" | "text" => Self::Text,
+            "cursor" | "ticket" | "text" | "status" => Self::Text,
             "types" | "cells" | "markets" | "events" | "sports" | "competitions" | "countries" | "market_types"
             | "statuses" => Self::List,
             _ => Self::Integer,

@@ -50,6 +50,7 @@ fn roles(special: Special) -> Option<Roles> {
         | Special::Login(_)
         | Special::SignIn(_)
         | Special::Admin(_)
+        | Special::Cases(_)
         | Special::Live
         | Special::Ready
         | Special::Metrics

@@ -14,7 +14,7 @@ use stakehold_actors::{
 use super::{
     accept, admin,
     answer::{Reply, authenticated},
-    backup, call, cluster, forecast, founding, idempotency,
+    backup, call, cases, cluster, forecast, founding, idempotency,
     input::Input,
     logins, members, openapi, reads,
     routes::{Answer, Special},
@@ -127,6 +127,7 @@ impl Api {
             Special::Login(route) => Box::pin(logins::serve(self, route, authenticated(context)?, &input)).await,
             Special::SignIn(route) => Box::pin(sign_in::serve(self, route, context, &input, address)).await,
             Special::Admin(route) => Box::pin(admin::serve(route, authenticated(context)?, &input, request_id)).await,
+            Special::Cases(route) => Box::pin(cases::serve(route, authenticated(context)?, &input, request_id)).await,
             Special::Forecast => forecast::show(self, authenticated(context)?, &input).await,
             Special::AddCalendarEntry => forecast::add_entry(self, &input).await,
             Special::RemoveCalendarEntry => forecast::remove_entry(self, &input).await,

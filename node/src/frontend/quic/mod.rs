@@ -369,6 +369,7 @@ fn bytes_of_list(response: &Response) -> usize {
         | Response::Depth(_)
         | Response::PriceHistory(_)
         | Response::StartingPrices(_)
+        | Response::Protection(_)
         | Response::Trades(_) => postcard::experimental::serialized_size(response).unwrap_or(0),
         _ => 0,
     }

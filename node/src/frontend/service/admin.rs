@@ -39,7 +39,7 @@ pub(crate) struct IssuedCode {
 pub(crate) type Gathered<T> = (Vec<T>, bool);
 
 impl Api {
-    async fn read_admin(&self, cell: CellId, query: AdminQuery) -> Result<AdminOutcome, ApiError> {
+    pub(super) async fn read_admin(&self, cell: CellId, query: AdminQuery) -> Result<AdminOutcome, ApiError> {
         self.backend.admin(AdminRequest::Read(cell, query)).await
     }
 
@@ -52,7 +52,11 @@ impl Api {
     }
 
     /// Fails only if no cell answers.
-    async fn gather<T>(&self, query: AdminQuery, items: fn(AdminOutcome) -> Vec<T>) -> Result<Gathered<T>, ApiError> {
+    pub(super) async fn gather<T>(
+        &self,
+        query: AdminQuery,
+        items: fn(AdminOutcome) -> Vec<T>,
+    ) -> Result<Gathered<T>, ApiError> {
         let answers = self.read_all(&query).await?;
         if let (Some(Err(error)), false) = (answers.first(), answers.iter().any(Result::is_ok)) {
             return Err(error.clone());
@@ -188,7 +192,10 @@ impl RequestContext<'_> {
             }
             AdminCommand::SetStanding { account, .. } => self.api.renew_lease(Holder::Account(account)).await,
             AdminCommand::Reset { holder, .. } => self.api.renew_lease(holder).await,
-            AdminCommand::AddStaff { .. } | AdminCommand::ReleaseHold { .. } | AdminCommand::Note(_) => {}
+            AdminCommand::AddStaff { .. }
+            | AdminCommand::ReleaseHold { .. }
+            | AdminCommand::ReviewCase { .. }
+            | AdminCommand::Note(_) => {}
         }
         Ok(())
     }

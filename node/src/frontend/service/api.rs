@@ -13,7 +13,10 @@ use futures::future::BoxFuture;
 use hyper::header::HeaderValue;
 use stakehold_actors::{
     api::{self, ApiError, Call, Details, Principal},
-    domain::format::CATALOGUE,
+    domain::{
+        format::CATALOGUE,
+        protection::ProtectionChange::{Exclude, TimeOut},
+    },
     shell::permitted,
 };
 use stakehold_raft::seam::{Clock, Entropy};
@@ -274,6 +277,10 @@ impl Api {
     ) -> Result<(api::Response, Details), ApiError> {
         permitted(who, &request)?;
         bounds::check(&request).map_err(ApiError::Invalid)?;
+        if matches!(request, api::Request::Protect { change: TimeOut { .. } | Exclude { .. }, .. }) {
+            // Every cell must be able to store the bar.
+            Box::pin(self.require_admin_format()).await?;
+        }
         self.metrics.count_commands(&request);
         let good_until = self.clock.now_ms() + u64::try_from(self.limits.deadline.as_millis()).unwrap_or(10_000);
         let call_of = move |request| Call { principal: who, request_id, good_until, request };

@@ -122,6 +122,11 @@ pub trait Backend: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// The numbers of open cases, of holds, and of accounts with a time-out or exclusion in each local cell.
+    fn integrity_counts(&self) -> Vec<(CellId, [u64; 3])> {
+        Vec::new()
+    }
+
     /// The cluster's key for stream tickets, once one has been issued.
     fn ticket_key(&self) -> Option<[u8; 32]> {
         None

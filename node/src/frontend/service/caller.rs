@@ -114,6 +114,8 @@ impl Caller {
     /// The limits of a session or key on a request. The principal's rights are checked separately.
     pub(super) fn allows(&self, api: &Api, request: &Request) -> Result<(), ApiError> {
         match self.reach {
+            // A leaked key must not lift a limit, or exclude its account for good.
+            Reach::Key { .. } if matches!(request, Request::Protect { .. }) => Err(ApiError::Forbidden),
             Reach::Key { .. } => self.require_scope(scope_for(request)),
             Reach::Session { .. } if scope_for(request) == Scope::Withdraw => {
                 stakehold_actors::shell::permitted(self.principal, request).and(self.require_fresh(api))

@@ -118,6 +118,8 @@ impl Efforts {
             | Request::Reconcile { .. }
             | Request::RenewHeartbeat { .. }
             | Request::StartingPrices { .. }
+            | Request::GetProtection { .. }
+            | Request::Protect { .. }
             | Request::Status
             | Request::Audit => None,
         }

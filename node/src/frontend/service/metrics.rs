@@ -279,9 +279,14 @@ impl Collector for Counts {
             groups(&mut to, &topology)?;
             self.members.encode(&mut to, &topology)?;
         }
+        let integrity = self.backend.integrity_counts();
+        let nth = |n: usize| integrity.iter().map(|(cell, counts)| (*cell, counts[n])).collect();
         for (name, help, counts) in [
             ("orders_in_memory", "Orders that have not moved to the archive", self.backend.orders_in_memory()),
             ("approvals_pending", "Proposals that wait for a second person", self.backend.pending_approvals()),
+            ("cases_open", "Cases of suspected fraud that wait for review", nth(0)),
+            ("withdrawal_holds", "Cases that hold an account's withdrawals", nth(1)),
+            ("accounts_excluded", "Accounts with a running time-out or self-exclusion", nth(2)),
         ] {
             to.family(name, help, MetricType::Gauge, None, &|encoder| {
                 for (cell, count) in &counts {

@@ -30,6 +30,7 @@ pub mod backend;
 pub(crate) mod backup;
 pub(crate) mod cached_books;
 mod caller;
+mod cases;
 mod clients;
 mod context;
 pub(crate) mod dev;

@@ -1,14 +1,17 @@
 //! Journal records as JSON. The text depends only on the record, so every node sends the same bytes.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use stakehold_actors::domain::{
     ledger,
-    records::{Fill, FillKind, Record},
+    records::{Fill, FillKind, LoginKind, PaymentKind, Record},
     types::{AccountId, MarketId, Minor, OrderId, RunnerId, Side},
 };
 use utoipa::ToSchema;
 
-use super::{acts::ActRecord, catalogue::CatalogueEvent, markets::Market, mirror, named, orders::Order};
+use super::{
+    acts::ActRecord, cases::Case, catalogue::CatalogueEvent, markets::Market, mirror, named, orders::Order,
+    protection::LimitEvent,
+};
 use crate::protocol::events::Event;
 
 /// One record of a cell's journal.
@@ -52,6 +55,26 @@ pub enum EventContent {
     Cut { audit: u64, checkpoint: LedgerCheckpoint },
     /// An administrative act.
     Act(Box<ActRecord>),
+    /// An account has logged in, or its credentials have changed.
+    Login {
+        account: u64,
+        #[schema(value_type = named::LoginKind)]
+        kind: LoginKind,
+        /// Whether a login came from none of the networks of the last logins.
+        new_network: bool,
+    },
+    /// A change of an account's limits, time-out or exclusion.
+    Limit(LimitEvent),
+    /// A case when it is opened, and after each review.
+    Case(Box<Case>),
+    /// A deposit or a withdrawal.
+    Payment {
+        account: u64,
+        #[schema(value_type = named::PaymentKind)]
+        kind: PaymentKind,
+        amount: i64,
+        reference: String,
+    },
 }
 
 mirror! {
@@ -79,14 +102,14 @@ mirror! {
 }
 
 /// `amount` leaves `debit` and arrives at `credit`.
-#[derive(Clone, Copy, Debug, Serialize, ToSchema)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, ToSchema)]
 pub struct LedgerPosting {
     pub debit: LedgerAccount,
     pub credit: LedgerAccount,
     pub amount: i64,
 }
 
-#[derive(Clone, Copy, Debug, Serialize, ToSchema)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, ToSchema)]
 pub struct LedgerBalance {
     pub of: LedgerAccount,
     pub amount: i128,
@@ -99,7 +122,7 @@ pub struct LedgerCheckpoint {
     pub hash: String,
 }
 
-#[derive(Clone, Copy, Debug, Serialize, ToSchema)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "kind", rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum LedgerAccount {
@@ -144,6 +167,12 @@ impl From<Record> for EventContent {
             }
             Record::Cut { audit, checkpoint } => Self::Cut { audit, checkpoint: checkpoint.into() },
             Record::Act(act) => Self::Act(Box::new((*act).into())),
+            Record::Login { account, kind, new_network } => Self::Login { account: account.0, kind, new_network },
+            Record::Limit { account, event } => Self::Limit(LimitEvent::new(account, event)),
+            Record::Case(case) => Self::Case(Box::new(Case::recorded(*case))),
+            Record::Payment { account, kind, amount, reference } => {
+                Self::Payment { account: account.0, kind, amount: amount.0, reference: reference.as_str().into() }
+            }
         }
     }
 }

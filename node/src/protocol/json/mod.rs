@@ -5,6 +5,7 @@
 //! - [`logins`]: passwords, keys, sessions and profiles.
 //! - [`sign_in`], [`factors`]: logging in, and second factors.
 //! - [`staff`], [`acts`]: staff and the policy; acts and approvals.
+//! - [`protection`], [`cases`]: limits and exclusion; suspected fraud.
 //! - [`markets`], [`new_market`]: definitions and results.
 //! - [`catalogue`]: sporting events, and updates of markets.
 //! - [`market_list`]: lists of markets.
@@ -36,6 +37,7 @@ pub mod acts;
 pub mod backup;
 pub mod batches;
 pub mod books;
+pub mod cases;
 pub mod catalogue;
 pub mod changes;
 pub mod cleared;
@@ -56,6 +58,7 @@ pub mod named;
 mod new_market;
 mod order_state;
 pub mod orders;
+pub mod protection;
 pub(crate) mod sign_in;
 pub(crate) mod staff;
 pub mod starting_prices;
@@ -224,6 +227,7 @@ pub fn encode_detailed(response: Response, mut details: Details) -> Vec<u8> {
         R::Heartbeat { expired_at } => bytes(&accounts::HeartbeatReport { expired_at }),
         R::Funds { account, complete } => bytes(&accounts::Funds { account: account.into(), complete }),
         R::StartingPrices(prices) => bytes(&starting_prices::StartingPrices::from(prices)),
+        R::Protection(view) => bytes(&protection::Protection::from(view)),
     }
 }
 

@@ -141,3 +141,17 @@ words!(
     "ACTIVE" "BLOCKED" "CLOSED",
     "Only an active account can log in and bet. A blocked one cannot withdraw, and a closed one takes no deposits."
 );
+words!(
+    LimitKind,
+    "DEPOSIT" "STAKE" "LOSS",
+    "What a limit caps. Money that is in markets counts towards both stake and loss limits."
+);
+words!(Period, "DAY" "WEEK" "MONTH", "A rolling period of 24 hours, 7 days or 31 days.");
+words!(
+    Rule,
+    "dumping" "wash" "spoofing" "late_betting" "velocity" "takeover" "debt" "odds" "traffic" "anomaly",
+    "The detector that opened a case."
+);
+words!(CaseStatus, "OPEN" "CONFIRMED" "DISMISSED", "An open case waits for review.");
+words!(LoginKind, "LOGIN" "CREDENTIALS", "A login, or a change of a password, factor, key or recovery codes.");
+words!(PaymentKind, "DEPOSIT" "WITHDRAWAL", "Whether money entered or left the exchange.");

@@ -65,5 +65,9 @@ mirror! {
         /// A market with more matched than this needs approval for a result or a non-runner.
         #[schema(value_type = i64, minimum = 0)]
         market_threshold: Minor,
+        /// Seconds for which winnings cannot be withdrawn.
+        #[serde(default)]
+        #[schema(maximum = 3600)]
+        rest_s: u32,
     }
 }

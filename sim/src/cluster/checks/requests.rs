@@ -132,6 +132,7 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         | Command::SetDiscount { account, .. }
         | Command::Heartbeat { account, .. }
         | Command::RenewHeartbeat { account, .. }
+        | Command::Protect { account, .. }
         | Command::CancelEverywhere { account } => Some(cells.cell_of(kind::ACCOUNT, account.0)),
         Command::Fund(Fund { instruction, .. }) => Some(cells.cell_of(kind::ACCOUNT, instruction.account().0)),
         Command::CreateMarket { definition, .. } | Command::CreateMarketWith { definition, .. } => {
@@ -158,6 +159,7 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         | Command::Login(_)
         | Command::By(_)
         | Command::Admin(_)
+        | Command::OpenCase { .. }
         | Command::Decide(_) => None,
     }
 }
@@ -214,6 +216,7 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         }
         Request::Amend(call) => Command::Amend(call),
         Request::Reconcile { market } => Command::Reconcile { market },
+        Request::Protect { account, change } => Command::Protect { account, change },
         Request::RenewHeartbeat { account, timeout_ms, nonce } => {
             Command::RenewHeartbeat { account, timeout_ms, nonce }
         }
@@ -245,6 +248,7 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         | Request::GetFunds { .. }
         | Request::AwaitCredits { .. }
         | Request::StartingPrices { .. }
+        | Request::GetProtection { .. }
         | Request::Status
         | Request::Audit
         | Request::ListAccounts { .. } => return Vec::new(),

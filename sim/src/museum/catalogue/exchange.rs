@@ -255,4 +255,10 @@ pub const EXHIBITS: &[Exhibit] = &[
         what: "A large payment that is split into small ones needs no approval." },
     Exhibit { name: "approval.by_the_proposer", layer: "approvals", level: Core, oracle: "Reference", also: &[], needs: &[],
         what: "Staff can approve their own proposals." },
+    Exhibit { name: "limit.no_cooling_off", layer: "protection", level: Core, oracle: "Reference", also: &[], needs: &[],
+        what: "An increase of a limit can be confirmed at once." },
+    Exhibit { name: "limit.ignores_open_bets", layer: "protection", level: Core, oracle: "Reference", also: &[], needs: &[],
+        what: "Stake and loss limits do not count the money that is still in markets." },
+    Exhibit { name: "bar.only_in_the_wallet", layer: "protection", level: Core, oracle: "Reference", also: &[], needs: &[],
+        what: "An excluded account can still place orders that need no new money." },
 ];

@@ -309,8 +309,13 @@ impl Cell {
                 Ok(Verdict::Done)
             }
             Command::Marker { .. } | Command::TrimJournal { .. } => Ok(Verdict::Done),
-            Command::Login(_) | Command::By(_) | Command::Admin(_) | Command::Decide(_) => {
-                unreachable!("logins and administration have their own models at the core level")
+            Command::Login(_)
+            | Command::By(_)
+            | Command::Admin(_)
+            | Command::Decide(_)
+            | Command::Protect { .. }
+            | Command::OpenCase { .. } => {
+                unreachable!("logins, administration, protection and cases have their own models at the core level")
             }
             Command::Raise { format } => {
                 let before = self.format;

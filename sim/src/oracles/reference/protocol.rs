@@ -58,7 +58,7 @@ impl Cell {
                 }
             }
             Message::CancelTakenIn { account } => self.cancel_taken_in(*account),
-            Message::Marker { .. } | Message::Policy(_) | Message::Standing { .. } => {}
+            Message::Marker { .. } | Message::Policy(_) | Message::Standing { .. } | Message::Barred { .. } => {}
         }
     }
 

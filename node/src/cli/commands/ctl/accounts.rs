@@ -7,7 +7,8 @@ use stakehold_actors::{
 };
 
 use super::{
-    Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, cleared, logins, parse, show, standing, unexpected,
+    Failure, Output, Session, TOKENS_KEPT, TOKENS_REVOKED, cleared, logins, parse, protection, show, standing,
+    unexpected,
 };
 use crate::{
     client::{ClientError, target::renew_token},
@@ -121,11 +122,14 @@ pub enum AccountsCommand {
     Login(logins::LoginCommand),
     #[command(flatten)]
     Standing(standing::StandingCommand),
+    #[command(flatten)]
+    Protection(protection::ProtectionCommand),
 }
 
 pub async fn run(session: &Session<'_>, command: AccountsCommand) -> Result<Output, ClientError> {
     match command {
         AccountsCommand::Create { name, id, deposit } => create(session, name, id, deposit).await,
+        AccountsCommand::Protection(command) => protection::run(session, command).await,
         AccountsCommand::List => list(session).await,
         AccountsCommand::Show { account } => {
             let account = session.account(account, "stakehold ctl accounts show ACCOUNT")?;

@@ -34,6 +34,9 @@ pub enum PolicyCommand {
         /// The matched amount above which a market's result or non-runner needs approval.
         #[arg(long, value_name = "AMOUNT", value_parser = parse::amount)]
         market_threshold: Option<Minor>,
+        /// Seconds for which winnings cannot be withdrawn, up to 3600.
+        #[arg(long, value_name = "SECONDS")]
+        rest_s: Option<u32>,
     },
 }
 
@@ -61,11 +64,12 @@ pub enum ApprovalsCommand {
 
 pub async fn run_policy(session: &Session<'_>, command: PolicyCommand) -> Result<Output, ClientError> {
     let mut policy: Policy = session.client.get("/v1/policy").await?;
-    if let PolicyCommand::Set { four_eyes, payment_threshold, market_threshold } = command {
+    if let PolicyCommand::Set { four_eyes, payment_threshold, market_threshold, rest_s } = command {
         policy = Policy {
             four_eyes: four_eyes.unwrap_or(policy.four_eyes),
             payment_threshold: payment_threshold.unwrap_or(policy.payment_threshold),
             market_threshold: market_threshold.unwrap_or(policy.market_threshold),
+            rest_s: rest_s.unwrap_or(policy.rest_s),
         };
         let Empty {} = session.writer().json(Method::PUT, "/v1/policy", Some(&policy)).await?;
     }
@@ -73,6 +77,7 @@ pub async fn run_policy(session: &Session<'_>, command: PolicyCommand) -> Result
         ("Four eyes", if policy.four_eyes { "on" } else { "off" }.to_owned()),
         ("Payment threshold", policy.payment_threshold.to_string()),
         ("Market threshold", policy.market_threshold.to_string()),
+        ("Winnings rest", format!("{} s", policy.rest_s)),
     ];
     Ok(Output::with_body(show::facts(&facts), &policy))
 }

@@ -27,7 +27,8 @@ pub struct EventsArgs {
     /// Where to begin: now (the default), start, or the cursor of an earlier run with the same --cells.
     #[arg(long, allow_hyphen_values = true)]
     cursor: Option<String>,
-    /// Only these types, separated by commas: open, post, order, fill, market, event, account, cut, act.
+    /// Only these types, separated by commas: open, post, order, fill, market, event, account, cut, act, login,
+    /// limit, case, payment.
     #[arg(long, value_name = "LIST", value_delimiter = ',')]
     types: Vec<String>,
     /// Only these cells, such as 0,3.

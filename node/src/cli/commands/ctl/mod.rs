@@ -3,6 +3,7 @@
 //! - [`accounts`], [`logins`], [`markets`], [`orders`], [`cluster`], [`nodes`], [`events`], [`forecast`]: the commands.
 //! - [`sign_in`], [`factors`], [`sessions`], [`keys`], [`staff`], [`approvals`], [`acts`], [`standing`]: logins and
 //!   administration. [`secrets`]: reads passwords and codes.
+//! - [`protection`], [`cases`]: limits and exclusion; suspected fraud.
 //! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`], [`book`],
 //!   [`starting_price`]: further commands. [`hook`]: market operations for test harnesses.
 //! - [`parse`]: argument parsers. [`selection`]: shared filters. [`show`]: tables and JSON.
@@ -16,6 +17,7 @@ mod acts;
 mod approvals;
 mod backup;
 mod book;
+mod cases;
 mod catalogue;
 mod cleared;
 mod cluster;
@@ -37,6 +39,7 @@ mod nodes;
 mod order_details;
 mod orders;
 pub(super) mod parse;
+mod protection;
 mod secrets;
 mod selection;
 mod sessions;
@@ -201,6 +204,9 @@ pub enum CtlCommand {
     Approvals(approvals::ApprovalsCommand),
     /// List administrative acts, newest first.
     Acts(acts::ActsArgs),
+    /// Cases of suspected fraud: review them, and end their holds.
+    #[command(subcommand, visible_alias = "case")]
+    Cases(cases::CasesCommand),
 }
 
 /// Notices about earlier tokens, printed with a new one.
@@ -323,6 +329,7 @@ impl<'a> Session<'a> {
             CtlCommand::Policy(command) => approvals::run_policy(self, command).await,
             CtlCommand::Approvals(command) => approvals::run(self, command).await,
             CtlCommand::Acts(args) => acts::run(self, args).await,
+            CtlCommand::Cases(command) => cases::run(self, command).await,
         }
     }
 

@@ -7,6 +7,7 @@ mod accounts;
 mod admin;
 mod backup;
 mod batches;
+mod cases;
 mod catalogue;
 mod cleared;
 mod cluster;
@@ -19,6 +20,7 @@ mod markets;
 mod members;
 mod node;
 mod orders;
+mod protection;
 mod sign_in;
 mod streams;
 mod tokens;
@@ -28,7 +30,8 @@ use stakehold_actors::api::Request;
 use utoipa::ToSchema;
 
 pub use self::{
-    admin::AdminRoute, backup::BackupRoute, logins::LoginRoute, members::MemberRoute, sign_in::SignInRoute,
+    admin::AdminRoute, backup::BackupRoute, cases::CaseRoute, logins::LoginRoute, members::MemberRoute,
+    sign_in::SignInRoute,
 };
 use super::{
     input::{Input, ME, STAFF_ME},
@@ -120,6 +123,7 @@ pub enum Special {
     CommitFounding,
     SignIn(SignInRoute),
     Admin(AdminRoute),
+    Cases(CaseRoute),
 }
 
 /// Name and description of a query parameter.
@@ -288,6 +292,17 @@ pub static ROUTES: &[Route] = &[
     admin::APPROVE,
     admin::REJECT,
     admin::ACTS,
+    cases::LIST,
+    cases::SHOW,
+    cases::OPEN,
+    cases::CONFIRM,
+    cases::DISMISS,
+    protection::LIMITS,
+    protection::SET_LIMIT,
+    protection::CONFIRM_LIMITS,
+    protection::TIME_OUT,
+    protection::EXCLUDE,
+    protection::REQUEST_RETURN,
     accounts::DEPOSIT,
     accounts::WITHDRAW,
     accounts::SET_CAP,

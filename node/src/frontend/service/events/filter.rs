@@ -55,10 +55,17 @@ impl Filter {
             return None;
         }
         let record = match record {
-            Record::Order { .. } | Record::Fill(_) | Record::Account { .. } | Record::Market(_) | Record::Event(_) => {
+            Record::Order { .. }
+            | Record::Fill(_)
+            | Record::Account { .. }
+            | Record::Market(_)
+            | Record::Event(_)
+            | Record::Login { .. }
+            | Record::Limit { .. }
+            | Record::Payment { .. } => {
                 return Some(entry.clone());
             }
-            Record::Open { .. } | Record::Cut { .. } | Record::Act(_) => return None,
+            Record::Open { .. } | Record::Cut { .. } | Record::Act(_) | Record::Case(_) => return None,
             Record::Post(all) => {
                 Record::Post(all.iter().filter(|posting| party(posting) == Some(own)).copied().collect())
             }
@@ -74,11 +81,20 @@ impl Filter {
 pub(super) fn owners(record: &Record) -> SmallVec<[AccountId; 2]> {
     let mut owners = SmallVec::<[AccountId; 2]>::new();
     match record {
-        Record::Order { account, .. } | Record::Account { account, .. } => owners.push(*account),
+        Record::Order { account, .. }
+        | Record::Account { account, .. }
+        | Record::Login { account, .. }
+        | Record::Limit { account, .. }
+        | Record::Payment { account, .. } => owners.push(*account),
         Record::Fill(fill) => owners.push(fill.account),
         Record::Post(postings) => owners.extend(postings.iter().filter_map(party)),
         Record::Balances(balances) => owners.extend(balances.iter().filter_map(|(account, _)| holder(*account))),
-        Record::Open { .. } | Record::Cut { .. } | Record::Market(_) | Record::Event(_) | Record::Act(_) => {}
+        Record::Open { .. }
+        | Record::Cut { .. }
+        | Record::Market(_)
+        | Record::Event(_)
+        | Record::Act(_)
+        | Record::Case(_) => {}
     }
     owners.sort_unstable();
     owners.dedup();

@@ -62,7 +62,7 @@ impl From<Refusal> for Failure {
             R::ReferenceReused => Cause::DuplicateTransaction.into(),
             R::Busy | R::Expired | R::WrongState => Cause::ServiceUnavailable.into(),
             R::InsufficientFunds => Self::Refused(Cause::InsufficientFunds, Flaw::InsufficientFunds),
-            R::AccountCap | R::MarketCap | R::EventCap => {
+            R::AccountCap | R::MarketCap | R::EventCap | R::StakeLimit | R::LossLimit => {
                 Self::Refused(Cause::LossLimitExceeded, Flaw::LossLimitExceeded)
             }
             R::UnknownOrder => Flaw::InvalidBetId.into(),
@@ -77,7 +77,7 @@ impl From<Refusal> for Failure {
             R::PersistenceNotAllowed => Flaw::InvalidPersistenceType.into(),
             R::StartingPriceNotAvailable => Flaw::MarketNotOpenForBspBetting.into(),
             R::StartingPriceBinding => Flaw::InvalidBidType.into(),
-            R::AccountBlocked | R::AccountClosed => Cause::InvalidAccountState.into(),
+            R::AccountBlocked | R::AccountClosed | R::Excluded => Cause::InvalidAccountState.into(),
             // Only payments and the operator's requests get these.
             R::InvalidResult
             | R::InvalidDefinition
@@ -86,7 +86,14 @@ impl From<Refusal> for Failure {
             | R::RemovalNotAllowed
             | R::UnknownEvent
             | R::InPlayNotAllowed
-            | R::WithdrawalsHeld
+            | R::WithdrawalHeld
+            | R::DepositLimit
+            | R::CoolingOff
+            | R::NoPendingIncrease
+            | R::ExclusionRunning
+            | R::NotExcluded
+            | R::UnknownCase
+            | R::TooManyCases
             | R::ApprovalRejected
             | R::UnknownApproval
             | R::ApprovalDecided

@@ -1,0 +1,98 @@
+//! Applies [player protection](crate::domain::protection) to the cell's wallets and orders.
+
+use stakehold_raft::machine::Stamp;
+
+use super::{Cell, apply_context::ApplyContext};
+use crate::domain::{
+    command::{CreditKind, CreditLine, Message, Verdict},
+    format,
+    protection::{ProtectionChange, ProtectionEvent, ProtectionView},
+    records::Record,
+    types::{AccountId, MarketId, Minor, Refusal},
+};
+
+impl Cell {
+    pub(super) fn protect(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        account: AccountId,
+        change: ProtectionChange,
+    ) -> Result<Verdict, Refusal> {
+        if self.format < format::PROTECTION {
+            return Err(Refusal::WrongState);
+        }
+        self.wallets.get(account).ok_or(Refusal::UnknownAccount)?;
+        change.validate().map_err(|_| Refusal::InvalidAmount)?;
+        let events = self.protections.change(ctx.stamp, account, change)?;
+        self.publish_protection(ctx, account, events);
+        Ok(Verdict::Done)
+    }
+
+    fn publish_protection(&mut self, ctx: &mut ApplyContext<'_>, account: AccountId, events: Vec<ProtectionEvent>) {
+        for event in events {
+            self.record(ctx.stamp, &Record::Limit { account, event });
+        }
+        if let Some(until) = self.protections.new_bar(account) {
+            self.protections.bar(account, until);
+            // The bar goes ahead of the cancels, so that no order can rest behind them.
+            self.broadcast(ctx, &Message::Barred { account, until });
+            self.cancel_in_all(ctx, account);
+        }
+    }
+
+    /// Applies [`Message::Barred`]. An older snapshot format could not store it.
+    pub(super) fn learn_bar(&mut self, account: AccountId, until: Stamp) {
+        if self.format >= format::PROTECTION {
+            self.protections.bar(account, until);
+        }
+    }
+
+    /// Checks that the account may send this much more to markets.
+    pub(super) fn check_funding(&self, now: Stamp, account: AccountId, amount: Minor) -> Result<(), Refusal> {
+        self.protections.require_not_barred(now, account)?;
+        let Some((cap, refusal)) = self.protections.cap(now, account) else { return Ok(()) };
+        let wallet = self.wallets.get(account).ok_or(Refusal::UnknownAccount)?;
+        if wallet.in_markets() + amount > cap { Err(refusal) } else { Ok(()) }
+    }
+
+    /// As [`Wallet::means`](crate::domain::wallet::Wallet::means), for the refusal of a limit.
+    pub(super) fn limited_means(&self, now: Stamp, account: AccountId, market: MarketId) -> Option<Minor> {
+        let (cap, _) = self.protections.cap(now, account)?;
+        Some(self.wallets.get(account)?.means_under(market, cap))
+    }
+
+    /// Counts a payout towards the limits, and lets any winnings rest.
+    pub(super) fn count_credit(&mut self, now: Stamp, line: &CreditLine) {
+        let stake = match line.kind {
+            CreditKind::Settlement => line.left_market,
+            CreditKind::Correction => Minor::ZERO,
+            CreditKind::Release | CreditKind::Return => return,
+        };
+        let winnings = line.amount - line.left_market;
+        self.protections.count_result(now, line.account, stake, -winnings);
+        let rest_ms = u64::from(self.admin.policy.rest_s) * 1_000;
+        if rest_ms > 0 && winnings.is_positive() {
+            self.admin.restrictions(line.account).rest(now, rest_ms, winnings);
+        }
+    }
+
+    /// After a restore, no account may be less protected than in the `latest` known state.
+    pub(super) fn recover_protection(&mut self, ctx: &mut ApplyContext<'_>, latest: &Cell) {
+        for account in latest.protections.accounts() {
+            if self.wallets.get(account).is_some() {
+                let events = self.protections.tighten_as_in(ctx.stamp, account, &latest.protections);
+                self.publish_protection(ctx, account, events);
+            }
+        }
+    }
+
+    /// `None` for an unknown account.
+    pub fn protection(&self, now: Stamp, account: AccountId) -> Option<ProtectionView> {
+        Some(self.protections.view(now, account, self.wallets.get(account)?.in_markets()))
+    }
+
+    /// The number of this cell's accounts with a running time-out or exclusion.
+    pub fn barred_accounts(&self, now: Stamp) -> u64 {
+        self.protections.barred(now).filter(|account| self.holds_wallet(*account)).count() as u64
+    }
+}
