@@ -30,6 +30,7 @@ use self::commands::{
     keys::{self, KeysCommand},
     recover_token::{self, RecoverTokenArgs},
     replay::{self, ReplayArgs},
+    report::{self, ReportArgs},
     restore::{self, RestoreArgs},
     serve::{self, ServeArgs},
     sink::{self, SinkCommand},
@@ -76,6 +77,7 @@ enum Command {
     #[command(subcommand)]
     Keys(KeysCommand),
     Replay(ReplayArgs),
+    Report(ReportArgs),
     Bench(Box<BenchCommand>),
     /// Copy the event stream to another system.
     #[command(subcommand)]
@@ -111,6 +113,7 @@ pub fn run() -> ExitCode {
         Command::Restore(args) => on_runtime(restore::run(*args)),
         Command::Keys(command) => on_runtime(keys::run(command)),
         Command::Replay(args) => on_runtime(replay::run(&args)),
+        Command::Report(args) => on_runtime(report::run(&args)),
         Command::Bench(command) => on_runtime(bench::run_command(&command)),
         Command::Sink(command) => on_runtime(sink::run(&command)),
         Command::Forecast(command) => forecast::run(&command),

@@ -6,6 +6,7 @@
 //! - [`backup`]: copies a cluster to a directory or to S3.
 //! - [`recording`]: reads and generates recorded market streams.
 //! - [`replay`]: plays recordings against a cluster and checks the books.
+//! - [`report`]: writes the reports for a regulator.
 //! - [`kafka`]: copies the event stream to a Kafka topic.
 //! - [`logins`]: sets up passwords and keys.
 //! - [`bots`]: the demo's traders.
@@ -23,6 +24,7 @@ pub mod kafka;
 pub(crate) mod logins;
 pub mod recording;
 pub mod replay;
+pub(crate) mod report;
 
 #[cfg(test)]
 pub(crate) mod model;

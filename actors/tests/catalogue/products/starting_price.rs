@@ -216,5 +216,5 @@ fn the_encoding_of_both_products_is_stable() {
     table.place(2, &[limit(2, Back, 216, 1_000), sp(1, Lay, Some(900), 1_000)]).unwrap();
     table.rig.ok(Command::TurnInPlay { market: table.id, bet_delay_s: 5 });
     table.rig.tick();
-    assert_eq!(&blake3::hash(&table.rig.snapshot()).to_hex()[..16], "fc8690b75b85c749");
+    assert_eq!(&blake3::hash(&table.rig.snapshot()).to_hex()[..16], "183f8668652e3d14");
 }

@@ -13,6 +13,7 @@ pub mod init;
 pub(crate) mod keys;
 pub(crate) mod recover_token;
 pub mod replay;
+pub(crate) mod report;
 pub(crate) mod restore;
 pub mod serve;
 pub mod sink;
