@@ -49,6 +49,17 @@ tests:
           - {labels: '{alertname="NodeAbsent",member="n2"}', value: 1}
           - {labels: '{alertname="ZoneHoldsMajority"}', value: 1}
       - {expr: *alerts, eval_time: 55m, exp_samples: [*not_ready]}
+  - name: two replicas report the same cases, which wait for a day, and then many holds begin
+    interval: 1m
+    input_series:
+      - {series: 'stakehold_cases_open{instance="n1",cell="c0"}', values: 1x1499 0x200}
+      - {series: 'stakehold_withdrawal_holds{instance="n1",cell="c0"}', values: 0x99 15x1419 40x180}
+      - {series: 'stakehold_withdrawal_holds{instance="n2",cell="c0"}', values: 0x99 15x1419 40x180}
+    promql_expr_test:
+      - {expr: &case_alerts 'count by (alertname) (ALERTS{alertstate="firing",alertname=~"CasesWait|ManyHolds"})', eval_time: 2h, exp_samples: []}
+      - {expr: *case_alerts, eval_time: 24h30m, exp_samples: [{labels: '{alertname="CasesWait"}', value: 1}]}
+      - {expr: *case_alerts, eval_time: 25h30m, exp_samples: [{labels: '{alertname="ManyHolds"}', value: 1}]}
+      - {expr: *case_alerts, eval_time: 27h, exp_samples: []}
   - name: a restored cluster is resumed, has no backup at first, and then one that stalls while n2 is cut off
     interval: 1m
     input_series:

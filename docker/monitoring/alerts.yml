@@ -83,6 +83,17 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $value }} Raft groups would stop with one zone or region. `stakehold ctl cluster moves` names them."
+      - alert: CasesWait
+        expr: sum(max by (cell) (stakehold_cases_open)) > 0
+        for: 24h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} cases wait for review, and their holds lapse after 72 hours. Run `stakehold ctl cases list --status open`."
+      - alert: ManyHolds
+        expr: sum(max by (cell) (stakehold_withdrawal_holds)) - sum(max by (cell) (stakehold_withdrawal_holds offset 1h)) > 20
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} more cases hold withdrawals than an hour ago. Review them, and check the watcher's thresholds."
       - alert: BackupIsStale
         # The youngest, because a node that is cut off keeps an old point.
         expr: min(stakehold_backup_age_seconds) > 60
