@@ -34,6 +34,7 @@ use self::commands::{
     restore::{self, RestoreArgs},
     serve::{self, ServeArgs},
     sink::{self, SinkCommand},
+    watch::{self, WatchCommand},
 };
 use crate::{
     server::logging,
@@ -82,6 +83,7 @@ enum Command {
     /// Copy the event stream to another system.
     #[command(subcommand)]
     Sink(SinkCommand),
+    Watch(WatchCommand),
     /// Try the traffic forecast on recorded load.
     #[command(subcommand)]
     Forecast(ForecastCommand),
@@ -116,6 +118,7 @@ pub fn run() -> ExitCode {
         Command::Report(args) => on_runtime(report::run(&args)),
         Command::Bench(command) => on_runtime(bench::run_command(&command)),
         Command::Sink(command) => on_runtime(sink::run(&command)),
+        Command::Watch(command) => watch::run(&command),
         Command::Forecast(command) => forecast::run(&command),
         Command::Autoscale(args) => on_runtime(autoscale::run(args)),
         Command::Completions(args) => completions::run(&args),

@@ -8,6 +8,7 @@
 //! - [`replay`]: plays recordings against a cluster and checks the books.
 //! - [`report`]: writes the reports for a regulator.
 //! - [`kafka`]: copies the event stream to a Kafka topic.
+//! - [`watch`]: detects fraud in the event stream.
 //! - [`logins`]: sets up passwords and keys.
 //! - [`bots`]: the demo's traders.
 //! - [`demo`]: the events and markets of `dev`.
@@ -25,6 +26,7 @@ pub(crate) mod logins;
 pub mod recording;
 pub mod replay;
 pub(crate) mod report;
+pub mod watch;
 
 #[cfg(test)]
 pub(crate) mod model;

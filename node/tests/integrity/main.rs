@@ -7,3 +7,4 @@ mod exchange;
 mod cases;
 mod protection;
 mod reports;
+mod watch;

@@ -1,11 +1,12 @@
 //! `stakehold dev`: a local cluster of three real nodes, with loopback QUIC and real files. It creates demo accounts
-//! and markets, runs bots that move the odds, and prints the command for a first bet.
+//! and markets, runs bots and the fraud watcher, and prints the command for a first bet.
 
 mod addresses;
 mod demo;
 mod exchange_api;
 mod nodes;
 mod supervisor;
+mod watcher;
 
 use std::{
     io::IsTerminal as _,
@@ -97,6 +98,7 @@ pub(crate) fn run_with(args: &DevArgs, groups: Option<u16>) -> Result<(), String
         let ports = nodes::choose_ports(args)?;
         let secrets = nodes::found_once(args, groups)?;
         let cluster = nodes::Running::start(args, &ports, &leave).await?;
+        let watcher = watcher::start(cluster.target(&secrets, args)?, &args.data, leave.clone())?;
         let played = tokio::select! {
             biased;
             () = leave.clone().asked() => Ok(()),
@@ -105,6 +107,8 @@ pub(crate) fn run_with(args: &DevArgs, groups: Option<u16>) -> Result<(), String
         // On an error the nodes are not drained: they stop with the process, as in a crash.
         played?;
         leave.asked().await;
+        // An error means that its thread has panicked, which the log shows.
+        let _ = watcher.await;
         cluster.end().await
     })
 }

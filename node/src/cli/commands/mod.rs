@@ -17,3 +17,4 @@ pub(crate) mod report;
 pub(crate) mod restore;
 pub mod serve;
 pub mod sink;
+pub(crate) mod watch;

@@ -5,7 +5,9 @@
 //! - [`odds`]: chances and results.
 //! - [`schedule`]: a market's next step.
 //! - [`series`], [`market`]: send the requests.
+//! - [`collusion`]: two bots that give the fraud watcher a case.
 
+mod collusion;
 mod fixtures;
 mod market;
 mod odds;
@@ -36,6 +38,8 @@ use crate::client::{ClientError, cluster::Exchange, unexpected};
 /// The bots' accounts, which the caller creates.
 pub const MAKER: AccountId = AccountId(9001);
 pub const TAKER: AccountId = AccountId(9002);
+/// The numbers and names of the giver and the receiver in [`collusion`], which creates them.
+pub const COLLUDERS: [(u64, &str); 2] = [(9003, "Demo giver"), (9004, "Demo receiver")];
 /// A bot's opening balance. It gets as much again whenever less than half is available.
 pub const BANKROLL: Minor = Minor(100_000_000);
 /// How long the operator can correct a result. A final market's orders leave memory.
@@ -75,7 +79,7 @@ impl Demo {
         }
         join_all(all.iter_mut().map(async |series| tolerate(series.list().await))).await;
         let run = async move {
-            tokio::join!(join_all(all.into_iter().map(LiveSeries::run)), self.upkeep());
+            tokio::join!(join_all(all.into_iter().map(LiveSeries::run)), self.upkeep(), collusion::run(self));
         };
         Ok((first_bet, run))
     }

@@ -1,0 +1,59 @@
+//! Runs the fraud watcher inside `dev`, on a thread of its own so that it delays no bet.
+
+use std::{path::Path, time::Duration};
+
+use tokio::sync::oneshot;
+use tracing::{Level, subscriber::NoSubscriber};
+
+use super::demo::BETTORS;
+use crate::{
+    client::Target,
+    server::logging,
+    sys::{signals::Leave, world::on_runtime},
+    tools::{
+        demo::{COLLUDERS, MAKER, TAKER},
+        watch::{
+            Settings,
+            live::{self, Options},
+        },
+    },
+};
+
+const STATE_FILE: &str = "watch.state";
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
+/// The first attempts fail while the cluster starts, or upgrades an old data directory.
+const SILENT_FAILURES: u32 = 12;
+
+/// Starts the watcher. The receiver resolves once it has stopped and saved its state.
+pub fn start(target: Target, data: &Path, leave: Leave) -> Result<oneshot::Receiver<()>, String> {
+    let settings = Settings {
+        // The two trade almost only with each other.
+        exempt: [MAKER.0, TAKER.0].into(),
+        // `replay` and `bench` look like collusion, and must be able to take their money back.
+        hold_only: Some(BETTORS.iter().chain(&COLLUDERS).map(|(account, _)| *account).collect()),
+        ..Settings::default()
+    };
+    let options = Options { targets: vec![target], settings, state: data.join(STATE_FILE) };
+    let (stopped, receiver) = oneshot::channel();
+    let is_verbose = tracing::enabled!(Level::INFO);
+    let watch = move || {
+        // A visitor who stops a node does not need the watcher's warnings about reconnecting.
+        let _quiet = (!is_verbose).then(|| tracing::subscriber::set_default(NoSubscriber::new()));
+        on_runtime(keep_watching(&options, leave));
+        let _ = stopped.send(());
+    };
+    let spawned = std::thread::Builder::new().name("watch".into()).spawn(watch);
+    spawned.map(|_| receiver).map_err(|error| format!("The fraud watcher cannot be started: {error}."))
+}
+
+async fn keep_watching(options: &Options, leave: Leave) {
+    for failures in 0.. {
+        let Err(error) = live::run(options, leave.clone().asked()).await else { return };
+        if failures == SILENT_FAILURES {
+            logging::print_error(&format!("The fraud watcher is not running. {error}"));
+        }
+        if tokio::time::timeout(RETRY_PAUSE, leave.clone().asked()).await.is_ok() {
+            return;
+        }
+    }
+}

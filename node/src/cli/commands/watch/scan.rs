@@ -1,0 +1,87 @@
+//! `stakehold watch scan`: runs the detectors over saved events.
+
+use std::{
+    fs::File,
+    io::{self, BufRead, BufReader, Read as _},
+    path::{Path, PathBuf},
+};
+
+use clap::Args;
+use serde_json::json;
+
+use super::SettingsArg;
+use crate::{
+    cli::{self, commands::ctl::show},
+    server::logging,
+    tools::{
+        recording::find::STDIN,
+        watch::{self, Alert, Scanned},
+    },
+};
+
+/// An event's record has at most 1 MiB, and its JSON a few times that.
+const LINE_BYTES_MAX: u64 = 8 << 20;
+
+/// Run the detectors over saved events, and print the cases that they would open.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Nothing is sent to a cluster. The exit code is 0 whether or not there are findings.
+
+Example:
+  stakehold ctl events --json --cursor start --limit 1000000 > events.jsonl
+  stakehold watch scan events.jsonl")]
+pub struct ScanArgs {
+    /// The output of `ctl events --json`, or - for standard input.
+    file: PathBuf,
+    #[command(flatten)]
+    settings: SettingsArg,
+    /// Print JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+pub fn run(args: &ScanArgs) -> Result<(), String> {
+    let (settings, name) = (args.settings.load()?, args.file.display());
+    let input = open(&args.file).map_err(|error| format!("{name} cannot be read: {error}."))?;
+    let scanned = watch::scan(lines(input), &settings).map_err(|cause| format!("{name}: {cause}."))?;
+    print(&scanned, args.json)
+}
+
+fn print(Scanned { events, alerts, evicted }: &Scanned, json: bool) -> Result<(), String> {
+    if *evicted > 0 {
+        logging::print_error(&format!("The detectors dropped {evicted} entries early; raise `entries_max`."));
+    }
+    if json {
+        return cli::print(json!({"events": events, "alerts": Vec::from_iter(alerts.iter().map(Alert::to_json))}));
+    }
+    let mut table = show::table(&["Time", "Rule", "Subject", "Hold", "Evidence"], &[]);
+    for Alert { at, rule, subject, hold, summary, .. } in alerts {
+        let hold = if *hold { "yes" } else { "no" };
+        table.add_row([&show::time(*at), rule.name(), &subject.to_string(), hold, summary]);
+    }
+    cli::print(format!("{}\nEvents read: {events}", show::rows(&table, "findings")))
+}
+
+fn open(path: &Path) -> io::Result<Box<dyn BufRead>> {
+    Ok(if path == Path::new(STDIN) {
+        Box::new(io::stdin().lock())
+    } else {
+        Box::new(BufReader::new(File::open(path)?))
+    })
+}
+
+fn lines(mut input: impl BufRead) -> impl Iterator<Item = io::Result<String>> {
+    std::iter::from_fn(move || {
+        let mut line = String::new();
+        match input.by_ref().take(LINE_BYTES_MAX + 1).read_line(&mut line) {
+            Ok(0) => None,
+            Ok(length) if length as u64 > LINE_BYTES_MAX => {
+                Some(Err(io::Error::other(format!("it is longer than {} MiB", LINE_BYTES_MAX >> 20))))
+            }
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+                Some(Err(io::Error::other("it is not UTF-8 text, so the file may be compressed or UTF-16")))
+            }
+            read => Some(read.map(|_| line)),
+        }
+    })
+}

@@ -1,0 +1,68 @@
+//! The state file. It can always be rebuilt from the journal, so a damaged one, or one of another layout, is ignored.
+//!
+//! ```text
+//! "stakehold-watch\n" | XXH3 of the rest, seeded with the layout's version (u64 LE) | `Saved` in postcard
+//! ```
+
+use std::{
+    collections::{BTreeMap, VecDeque},
+    path::Path,
+};
+
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::WatchError;
+use crate::{
+    sys::files,
+    tools::watch::{Alert, Detectors},
+};
+
+const MAGIC: &[u8] = b"stakehold-watch\n";
+/// Raise it with any change to a type within [`Saved`], the forest's included.
+const LAYOUT: u64 = 1;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Saved {
+    pub cluster: String,
+    /// By cell: resumes after the last event that the detectors took.
+    pub cursors: BTreeMap<u16, String>,
+    pub detectors: Detectors,
+    pub unfiled: VecDeque<Alert>,
+}
+
+impl Saved {
+    pub fn new(cluster: String, detectors: Detectors) -> Self {
+        Self { cluster, cursors: BTreeMap::new(), detectors, unfiled: VecDeque::new() }
+    }
+}
+
+pub fn load(path: &Path) -> Result<Option<Saved>, WatchError> {
+    if path.metadata().is_ok_and(|metadata| !metadata.is_file()) {
+        return Err(WatchError::of_file(path, "is not a regular file"));
+    }
+    let bytes = files::read(path).map_err(|error| WatchError::of_file(path, format!("cannot be read: {error}")))?;
+    let Some(bytes) = bytes.filter(|bytes| !bytes.is_empty()) else { return Ok(None) };
+    let Some(rest) = bytes.strip_prefix(MAGIC) else {
+        return Err(WatchError::of_file(path, "holds something else; name another with --state"));
+    };
+    let intact = rest.split_first_chunk().filter(|(sum, body)| **sum == checksum(body));
+    let saved = intact.and_then(|(_, body)| postcard::from_bytes(body).ok());
+    if saved.is_none() {
+        tracing::warn!(file = %path.display(), "the saved state is damaged or of another version, and is replaced");
+    }
+    Ok(saved)
+}
+
+pub fn save(path: &Path, saved: &Saved) -> Result<(), WatchError> {
+    let start = MAGIC.len() + size_of::<u64>();
+    let mut bytes = postcard::to_extend(saved, vec![0; start]).expect("plain data");
+    let header = [MAGIC, &checksum(&bytes[start..])].concat();
+    bytes[..start].copy_from_slice(&header);
+    files::replace(path, &bytes, files::SECRET)
+        .map_err(|error| WatchError::of_file(path, format!("cannot be written: {error}")))
+}
+
+fn checksum(body: &[u8]) -> [u8; 8] {
+    xxh3_64_with_seed(body, LAYOUT).to_le_bytes()
+}

@@ -1,0 +1,136 @@
+//! The rules about payments, logins, debt and traffic, and the model.
+
+use serde_json::json;
+use stakehold::tools::watch::{Detectors, Rates, Settings, Subject};
+use stakehold_actors::domain::cases::Rule;
+
+use super::journal::{DAY, HOUR, Journal, MINUTE, SECOND, WALLETS, assert_is_a_valid_case};
+
+#[test]
+fn velocity_reports_five_deposits_in_an_hour() {
+    for (deposits, pause, expected) in [(5, 15 * MINUTE, true), (4, MINUTE, false), (5, 15 * MINUTE + 1, false)] {
+        let mut journal = Journal::new();
+        (0..deposits).for_each(|_| _ = journal.pay(1, 1_000).wait(pause));
+        assert_eq!(journal.suspects(Rule::Velocity), Vec::from_iter(expected.then_some(1)), "{deposits} {pause}");
+    }
+}
+
+#[test]
+fn velocity_reports_money_that_passes_through_with_hardly_a_bet() {
+    for row @ (paid_in, staked, pause, withdrawn, expected) in [
+        (100_000, 9_999, DAY, 80_000, true),
+        (99_999, 1, HOUR, 99_998, false),
+        (100_000, 10_000, HOUR, 80_000, false),
+        (100_000, 1, DAY + 10 * MINUTE, 80_000, false),
+        (100_000, 1, HOUR, 79_999, false),
+    ] {
+        let mut journal = Journal::new();
+        journal.pay(1, paid_in).bet(1, 2, 500, staked).wait(pause).pay(1, -withdrawn);
+        let found: Vec<_> = journal.alerts(Rule::Velocity).iter().map(|alert| (alert.subject, alert.hold)).collect();
+        assert_eq!(found, Vec::from_iter(expected.then_some((Subject::Account(1), false))), "{row:?}");
+    }
+}
+
+#[test]
+fn takeover_needs_a_new_network_new_credentials_and_most_of_the_money_within_an_hour() {
+    for row @ (balance, new_network, change, pause, withdrawn, expected) in [
+        (10_000, true, "CREDENTIALS", HOUR, 8_000, true),
+        (10_000, false, "CREDENTIALS", MINUTE, 8_000, false),
+        (10_000, true, "LOGIN", MINUTE, 8_000, false),
+        (10_000, true, "CREDENTIALS", HOUR + 1, 8_000, false),
+        (10_000, true, "CREDENTIALS", MINUTE, 7_999, false),
+        (4_999, true, "CREDENTIALS", MINUTE, 4_999, false),
+    ] {
+        let mut journal = Journal::new();
+        journal.open(1).pay(1, balance).wait(DAY).login(1, "LOGIN", new_network).login(1, change, false);
+        journal.pay(1, -1_000).wait(pause).pay(1, 1_000 - withdrawn);
+        let found: Vec<_> = journal.alerts(Rule::Takeover).iter().map(|alert| (alert.subject, alert.hold)).collect();
+        assert_eq!(found, Vec::from_iter(expected.then_some((Subject::Account(1), true))), "{row:?}");
+    }
+}
+
+#[test]
+fn takeover_counts_bets_at_unfair_prices_in_another_cell_but_not_fair_ones() {
+    let mut stolen = Journal::new();
+    stolen.open(2).pay(2, 10_000).login(2, "LOGIN", true).login(2, "CREDENTIALS", false).wait(MINUTE);
+    assert!(stolen.clone().quote(199, 201).bet(1, 2, 200, 10_000).suspects(Rule::Takeover).is_empty());
+    let [alert] = &stolen.dump(4_000).alerts(Rule::Takeover)[..] else { panic!("one alert") };
+    assert_eq!((alert.subject, &alert.related[..]), (Subject::Account(2), &[1][..]));
+}
+
+#[test]
+fn debt_needs_a_non_runner_the_amount_and_one_main_counterparty_whichever_cell_comes_first() {
+    for row @ (others, is_settled, owed, expected) in [
+        (25_000, false, 20_000, true),
+        (25_001, false, 20_000, false),
+        (1, false, 19_999, false),
+        (1, true, 20_000, false),
+    ] {
+        for wallet_is_ahead in [false, true] {
+            let mut journal = Journal::new();
+            journal.bet(2, 1, 300, 50_000).bet(3, 1, 300, 25_000).bet(4, 1, 300, others);
+            journal.define(if is_settled { "CLOSED" } else { "SUSPENDED" }, false, ["ACTIVE", "ACTIVE", "REMOVED"]);
+            let transit = json!({"kind": "transit", "from": 1, "to": 0});
+            journal.post(1, transit.clone(), json!({"kind": "margin", "market": 1, "account": 1}), 30_000);
+            journal.at = if wallet_is_ahead { journal.at - SECOND } else { journal.at + SECOND };
+            journal.post(WALLETS, json!({"kind": "owed", "account": 1}), transit, owed);
+            let found: Vec<_> =
+                journal.alerts(Rule::Debt).into_iter().map(|a| (a.subject, a.related, a.hold)).collect();
+            assert_eq!(found, Vec::from_iter(expected.then_some((Subject::Account(2), vec![1], true))), "{row:?}");
+        }
+    }
+}
+
+#[test]
+fn traffic_must_stay_six_deviations_above_its_median_for_30_s() {
+    let usual = |n: u64| Rates { requests: 90.0 + 10.0 * (n % 3) as f64, ..Rates::default() };
+    for row @ (history, surge, samples, expected) in [
+        (300, Rates { requests: 161.0, ..usual(1) }, 7, true),
+        (300, Rates { requests: 160.0, ..usual(1) }, 7, false),
+        (300, Rates { requests: 1e6, ..usual(1) }, 6, false),
+        (300, Rates { refusals: 6.1, ..usual(1) }, 7, true),
+        (300, Rates { failed_logins: 6.1, ..usual(1) }, 7, true),
+        (300, Rates { failed_logins: 6.0, ..usual(1) }, 7, false),
+        (59, Rates { requests: 1e6, ..usual(1) }, 7, false),
+    ] {
+        let (mut detectors, settings) = (Detectors::default(), Settings::default());
+        let rates = (0..history).map(usual).chain(std::iter::repeat_n(surge, samples)).chain([usual(1), surge]);
+        let sample = |(n, rates): (u64, Rates)| detectors.sample(&settings, 20_000 * DAY + n * 5 * SECOND, rates);
+        let alerts: Vec<_> = (0..).zip(rates).flat_map(sample).inspect(assert_is_a_valid_case).collect();
+        let found: Vec<_> = alerts.iter().map(|alert| (alert.rule, alert.subject, alert.hold)).collect();
+        assert_eq!(found, Vec::from_iter(expected.then_some((Rule::Traffic, Subject::Cluster, false))), "{row:?}");
+    }
+}
+
+/// Settles `markets` markets, in each of which the accounts 1 to 100 bet 5.00 to 50.00 in pairs.
+pub fn ordinary_betting(journal: &mut Journal, markets: u64) {
+    for _ in 0..markets {
+        journal.market += 1;
+        for pair in 0..50 {
+            let size = 500 + (journal.market * 7_919 + pair * 104_729) % 4_500;
+            journal.bet(1 + 2 * pair, 2 + 2 * pair, 200, size as i64);
+        }
+        journal.wait(MINUTE).define("CLOSED", false, ["WINNER", "LOSER", "LOSER"]);
+    }
+}
+
+/// The accounts 1 and 2 bet 50,000.00.
+pub fn huge_bet(journal: &mut Journal) {
+    journal.market += 1;
+    journal.bet(1, 2, 200, 5_000_000).wait(DAY).define("CLOSED", false, ["WINNER", "LOSER", "LOSER"]);
+}
+
+#[test]
+fn the_trained_model_reports_a_huge_stake_names_it_and_asks_for_no_hold() {
+    let (mut journal, mut untrained) = (Journal::new(), Journal::new());
+    ordinary_betting(&mut journal, 30);
+    assert!(journal.alerts(Rule::Anomaly).len() <= 3);
+    huge_bet(&mut journal);
+    let alerts = journal.alerts(Rule::Anomaly);
+    let alert = alerts.iter().find(|alert| alert.at == journal.at && alert.subject == Subject::Account(1)).unwrap();
+    assert!(!alert.hold && alert.summary.contains("stake 50000.00 (median 2"), "{alert:?}");
+    assert!(alert.figures[..2].iter().all(|figure| figure.name.starts_with("Stake")), "{alert:?}");
+    ordinary_betting(&mut untrained, 5);
+    huge_bet(&mut untrained);
+    assert!(untrained.alerts(Rule::Anomaly).is_empty());
+}
