@@ -43,12 +43,12 @@ pub struct WatchCommand {
     #[command(subcommand)]
     offline: Option<Offline>,
     /// URL of a node. Name every node: the traffic rule sees only these. Defaults to STAKEHOLD_URL, then to `dev`.
-    #[arg(long, value_name = "URL")]
+    #[arg(long, alias = "url", value_name = "URL")]
     target: Vec<String>,
     /// Data directory of a `dev` cluster. Defaults to STAKEHOLD_DATA, then to ./stakehold-data.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// File for the detectors' state. Without it, the watcher rereads the last 7 days.
+    /// File for the detectors' state. If it is missing, the watcher rereads the last 7 days.
     #[arg(long, value_name = "FILE", default_value = "stakehold-watch.state")]
     state: PathBuf,
     #[command(flatten)]
