@@ -41,7 +41,9 @@ impl Operator {
     async fn market(&self, event: u64) -> String {
         let runners = Vec::from_iter((1..=3).map(|id| json!({"id": id, "name": format!("Runner {id}")})));
         let reference = format!("market-{event}");
-        let body = json!({"event": event, "name": "Winner", "runners": runners, "non_runners": "UNCOVERED", "reference": reference});
+        let body = json!({
+            "event": event, "name": "Winner", "runners": runners, "non_runners": "UNCOVERED", "reference": reference,
+        });
         let path = format!("/v1/markets/{}", self.post("/v1/markets", body).await["market"]);
         self.post(&format!("{path}/open"), json!({})).await;
         path
@@ -49,7 +51,9 @@ impl Operator {
 
     async fn bet(&self, market: &str, account: u64, (runner, side, price, size): (u64, &str, u32, i64)) {
         let reference = format!("{runner}-{side}-{price}");
-        let body = json!({"account": account, "runner": runner, "side": side, "price": price, "size": size, "reference": reference});
+        let body = json!({
+            "account": account, "runner": runner, "side": side, "price": price, "size": size, "reference": reference,
+        });
         self.post(&format!("{market}/orders"), body).await;
     }
 

@@ -25,7 +25,7 @@ pub struct Report {
     /// The share of schemes of strength 2 that their own rule reported. A rule without any is left out.
     pub recall: BTreeMap<&'static str, f64>,
     pub by_strength: BTreeMap<&'static str, BTreeMap<u32, Found>>,
-    /// In the deals with schemes: the share of reported subjects that took part in one, and the share of accounts that did.
+    /// In the deals with schemes: the shares of reported subjects, and of all accounts, that took part in one.
     pub precision: Option<f64>,
     pub injected_share: f64,
     /// Honest subjects that each rule reported.

@@ -37,7 +37,7 @@ struct Claim {
 impl Debt {
     pub fn posting(&mut self, posting: &Posting, positions: &Positions, context: &mut Context<'_>) {
         let (Posting { debit, credit, amount }, at) = (*posting, context.at);
-        // An order's money reaches the margin from `held`. A settled market has no positions, so a correction is no claim.
+        // An order's money reaches the margin from `held`. A correction finds no positions.
         if credit.kind == LedgerKind::Margin
             && matches!(debit.kind, LedgerKind::Wallet | LedgerKind::Owed | LedgerKind::Transit)
             && let Some(counterparty) = positions.top_counterparty(credit.market, credit.account)
@@ -71,8 +71,8 @@ impl Debt {
         });
         let Some((market, owed, Counterparty { account, share, last_fill }, claim)) = found else { return };
         let summary = format!(
-            "A non-runner in market {market} left account {debtor} owing {}. Account {account} was on the other side of \
-             {} of its bets there.",
+            "A non-runner in market {market} left account {debtor} owing {}. Account {account} was on the other side \
+             of {} of its bets there.",
             money(owed),
             percent(share),
         );

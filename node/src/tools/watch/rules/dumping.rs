@@ -61,8 +61,8 @@ impl Dumping {
             return;
         }
         let summary = format!(
-            "Account {giver} passed {} to account {receiver} through bets at unfair prices, the last in market {}. Their \
-             bets with each other are {} of all that account {giver} matched in 7 days.",
+            "Account {giver} passed {} to account {receiver} through bets at unfair prices, the last in market {}. \
+             Their bets with each other are {} of all that account {giver} matched in 7 days.",
             money(given),
             low.fill.market,
             percent(share),

@@ -43,8 +43,8 @@ impl Odds {
         let Some(&from) = extremes.find(|quote| distance(quote) + EPSILON >= points as f64 / 100.0) else { return };
         let seconds = after.at.saturating_sub(from.at).div_ceil(SECOND_MS).max(1);
         let summary = format!(
-            "Before play, the chance of runner {runner} in market {market} moved from {} to {} within {seconds} s, and no \
-             runner was removed.",
+            "Before play, the chance of runner {runner} in market {market} moved from {} to {} within {seconds} s, and \
+             no runner was removed.",
             percent(from.fair),
             percent(after.fair),
         );

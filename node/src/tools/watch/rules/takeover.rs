@@ -91,8 +91,8 @@ impl Takeover {
         let Visit { login_at, withdrawn, dumped, receiver, leaves, .. } = std::mem::take(visit);
         let minutes = at.saturating_sub(login_at).div_ceil(MINUTE_MS).max(1);
         let summary = format!(
-            "Within {minutes} min of a login from a new network, the credentials of account {account} changed, and {} of \
-             its money was withdrawn or bet at unfair prices.",
+            "Within {minutes} min of a login from a new network, the credentials of account {account} changed, and {} \
+             of its money was withdrawn or bet at unfair prices.",
             percent(share),
         );
         let alert = Alert::new(Rule::Takeover, Subject::Account(account), at, summary)

@@ -48,8 +48,8 @@ impl Traffic {
             self.high_since[index] = is_high.then(|| self.high_since[index].unwrap_or(at));
             if self.high_since[index].is_some_and(|since| at >= since + LASTING_MS) {
                 let summary = format!(
-                    "{name} have been unusually frequent for 30 s: {rate:.0} a second, against a median of {median:.0} in \
-                     the last hour."
+                    "{name} have been unusually frequent for 30 s: {rate:.0} a second, against a median of {median:.0} \
+                     in the last hour."
                 );
                 let first = alert.unwrap_or_else(|| Alert::new(Rule::Traffic, Subject::Cluster, at, summary));
                 alert =

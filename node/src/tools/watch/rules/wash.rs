@@ -48,8 +48,8 @@ impl Wash {
         }
         let Pair { fills, volume, net, leaves } = std::mem::take(pair);
         let summary = format!(
-            "Accounts {low} and {high} traded {} back and forth on runner {runner} of market {market}, in {fills} fills \
-             that leave a position of only {}.",
+            "Accounts {low} and {high} traded {} back and forth on runner {runner} of market {market}, in {fills} \
+             fills that leave a position of only {}.",
             money(volume),
             money(net.abs()),
         );
