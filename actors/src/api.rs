@@ -5,6 +5,7 @@
 
 mod compat;
 pub mod journal;
+pub mod ledger_log;
 mod spec;
 pub mod stats;
 mod validate;

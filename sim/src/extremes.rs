@@ -44,7 +44,9 @@ pub fn twisted_command(command: &Command, rng: &mut Rng) -> Option<Command> {
             Command::Execute { instruction: twisted(instruction, rng)?, admission: *admission }
         }
         Command::Fund(fund) => Command::Fund(Fund { instruction: twisted(&fund.instruction, rng)?, ..fund.clone() }),
-        Command::Marker { .. } | Command::Raise { .. } | Command::TrimJournal { .. } => return None,
+        Command::Marker { .. } | Command::Raise { .. } | Command::TrimJournal { .. } | Command::OpenLog { .. } => {
+            return None;
+        }
         other => twisted(other, rng)?,
     })
 }

@@ -7,7 +7,7 @@
 //! - Events, searches and reports: `catalogue`, `order_details`, `cleared`.
 //! - All money movement: `apply_context`.
 //! - Stored verdicts and their eviction: `dedup`, `refusals`.
-//! - The record of all changes: `journal`.
+//! - The record of all changes: `journal`, `ledger_log`.
 //! - Reads: [`views`], `audit`, `snapshot`.
 //! - After a restore: `recovery`.
 //! - Memory access: `markets`, `prefetch`.
@@ -30,6 +30,7 @@ mod filing;
 mod fund;
 mod heartbeat;
 mod journal;
+mod ledger_log;
 mod lifecycle;
 mod logins;
 mod markets;
@@ -84,6 +85,7 @@ use super::{
     funding::Funding,
     interruptions::{Interruption, Interruptions},
     ledger::{self, Checkpoint, Posting, Totals},
+    ledger_log::LedgerLog,
     login::Logins,
     market::{Changes, Market},
     options::{MarketOptions, NonRunners},
@@ -145,6 +147,7 @@ pub struct Cell {
     filed: Buckets<AccountId, Vec<Tree>>,
     filing: Filing,
     recorder: Recorder,
+    ledger_log: LedgerLog,
     /// The events that have a record. This and the next two are empty before [`format::CATALOGUE`].
     events: Buckets<EventId, Event>,
     results: Buckets<AccountId, Results>,
@@ -232,6 +235,7 @@ impl Cell {
             filed: Buckets::default(),
             filing: Filing::default(),
             recorder: Recorder::default(),
+            ledger_log: LedgerLog::default(),
             events: Buckets::default(),
             results: Buckets::default(),
             locator: Arc::default(),
@@ -366,10 +370,8 @@ impl Cell {
                 self.start_audit(ctx, audit);
                 Ok(Verdict::Done)
             }
-            Command::TrimJournal { before } => {
-                self.recorder.journal.trim(before);
-                Ok(Verdict::Done)
-            }
+            Command::TrimJournal { before } => self.trim_journal(before),
+            Command::OpenLog { secret } => self.open_log(secret),
             Command::Raise { format } => {
                 self.raise(format, ctx.stamp);
                 Ok(Verdict::Done)

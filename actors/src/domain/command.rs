@@ -15,6 +15,7 @@ use super::{
     content::content,
     events::Event,
     ledger::{Checkpoint, Posting, Totals},
+    ledger_log::SaltSecret,
     login::{LoginCommand, LoginOutcome},
     options::{MarketOptions, NonRunners},
     order_details::OrderRefs,
@@ -317,7 +318,8 @@ pub enum Command {
         default_non_runners: NonRunners,
         reference: Reference,
     },
-    /// Drops the journal's closed volumes whose records are all older than `before`.
+    /// Drops the journal's closed volumes whose records are all older than `before`. Once the ledger log is open,
+    /// this gives `WRONG_STATE`.
     TrimJournal {
         before: Stamp,
     },
@@ -360,6 +362,11 @@ pub enum Command {
     OpenCase {
         actor: Actor,
         finding: Box<Finding>,
+    },
+    /// Opens the [ledger log](super::ledger_log). An open log keeps its secret. Before format 11, or on a journal that
+    /// was trimmed, this gives `WRONG_STATE`.
+    OpenLog {
+        secret: SaltSecret,
     },
 }
 

@@ -8,6 +8,7 @@
 //!   [`starting_price`] with its `auction`.
 //! - Staff, approvals and the record of acts: [`admin`].
 //! - Suspected fraud and holds: [`cases`]. Limits and exclusion: [`protection`].
+//! - What a cell stores for the signed Merkle tree over its records: [`ledger_log`].
 //! - Orders in flight: [`funding`], [`deadlines`], `interruptions`.
 //! - Deduplication: [`references`], [`content`].
 //! - Archive: [`statement`], [`filed_orders`], [`filed_details`], [`filed_answers`], [`filed_trades`], [`filed_tree`],
@@ -46,6 +47,7 @@ mod index;
 mod interruptions;
 pub mod ladder;
 pub mod ledger;
+pub mod ledger_log;
 pub mod login;
 pub mod market;
 pub mod market_data;

@@ -19,7 +19,7 @@ use super::{
     auth::{Auth, rights::permitted, ticket_key},
     failure::Failure,
     feed::{BookReader, Feeds, subscription::MarketFeed},
-    journal::Journals,
+    journal::{Journals, LogAccess},
     leader::{self, Leaders},
     limits::Limits,
     query::{Queries, fan_out::FanOut, funds::await_credits},
@@ -212,6 +212,11 @@ impl Exchange {
         self.journals.read(cell, read).await
     }
 
+    /// What a node needs to build the ledger log. Checks no rights.
+    pub fn ledger_log(&self) -> LogAccess<'_> {
+        LogAccess(&self.journals)
+    }
+
     /// Reads or changes a login. Checks no rights: the gateway decides which client may cause which request.
     ///
     /// # Errors
@@ -263,6 +268,9 @@ impl Exchange {
             }
             R::Admin(ref request) => {
                 Box::pin(leader::direct::serve(&self.leaders, request)).await.map(PeerResponse::Admin)
+            }
+            R::Log { cell, must_lead, ref request } => {
+                Box::pin(self.ledger_log().serve(cell, must_lead, request)).await.map(PeerResponse::Log)
             }
             R::Traced { parent, ref request } => self.serve_traced(parent, request).await,
             R::Stats { from, to } => Ok(PeerResponse::Stats(self.stats.local(from..to))),

@@ -34,6 +34,7 @@ pub mod trace;
 pub use auth::rights::{ACCOUNT_READERS, is_harmless, permitted, scope_for};
 pub use exchange::Exchange;
 pub use feed::subscription::{FeedEvent, MarketFeed};
+pub use journal::LogAccess;
 pub use limits::Limits;
 pub use replica::hold::Hold;
 pub use status::gauges::{CellGauge, LatencyView, Load};

@@ -22,6 +22,7 @@ pub(crate) fn resolve(config: &mut Config, overrides: &[Override], working_dir: 
         ("tls.ca_key", &mut config.ca_key),
         ("encryption.key_file", &mut config.encryption.key_file),
         ("otlp.headers_file", &mut config.otlp.headers_file),
+        ("log.key", &mut config.ledger_log.key),
     ];
     let required = [
         ("data", &mut config.data),

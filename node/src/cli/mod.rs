@@ -34,7 +34,9 @@ use self::commands::{
     restore::{self, RestoreArgs},
     serve::{self, ServeArgs},
     sink::{self, SinkCommand},
+    verify::{self, VerifyCommand},
     watch::{self, WatchCommand},
+    witness::{self, WitnessArgs},
 };
 use crate::{
     server::logging,
@@ -74,9 +76,13 @@ enum Command {
     #[command(subcommand)]
     Backup(BackupCommand),
     Restore(Box<RestoreArgs>),
-    /// Manage the keys that encrypt data on disk and in backups.
+    /// Manage the keys that encrypt data on disk and in backups, and create the ledger log's key.
     #[command(subcommand)]
     Keys(KeysCommand),
+    /// Check a receipt or an export of the ledger log, offline.
+    #[command(subcommand)]
+    Verify(VerifyCommand),
+    Witness(WitnessArgs),
     Replay(ReplayArgs),
     Report(ReportArgs),
     Bench(Box<BenchCommand>),
@@ -114,6 +120,8 @@ pub fn run() -> ExitCode {
         Command::Backup(command) => on_runtime(backup::run(command)),
         Command::Restore(args) => on_runtime(restore::run(*args)),
         Command::Keys(command) => on_runtime(keys::run(command)),
+        Command::Verify(command) => verify::run(&command),
+        Command::Witness(args) => on_runtime(witness::run(args)),
         Command::Replay(args) => on_runtime(replay::run(&args)),
         Command::Report(args) => on_runtime(report::run(&args)),
         Command::Bench(command) => on_runtime(bench::run_command(&command)),

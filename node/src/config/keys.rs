@@ -27,6 +27,8 @@ pub enum Kind {
     },
     /// IP networks: one text with commas, or an array in the file.
     Networks,
+    /// One text with commas, or an array in the file.
+    List,
 }
 
 /// One setting.
@@ -220,7 +222,8 @@ pub const KEYS: &[Key] = &[
         "journal_keep_days",
         Kind::Integer { min: 0, max: 36_500 },
         "0",
-        "Days to keep the journal. Records older than this are dropped in whole 2 MiB volumes. 0 keeps them for good",
+        "Days to keep the journal. Records older than this are dropped in whole 2 MiB volumes. 0 keeps them for good. A node \
+         with this setting opens no ledger log, and an open one keeps all records",
     ),
     key(
         "frontend_threads",
@@ -281,6 +284,24 @@ pub const KEYS: &[Key] = &[
         Kind::Text,
         "info",
         "Log level: error, warn, info, debug, or a filter such as info,stakehold::server::mesh=debug",
+    ),
+    key(
+        "log.key",
+        Kind::Path,
+        "log.key",
+        "File of the key that signs the ledger log. The default file may be missing; the node then opens no log",
+    ),
+    key(
+        "log.witnesses",
+        Kind::List,
+        "",
+        "Witnesses of the ledger log, separated by commas. Each is a verifier key, a space and a URL",
+    ),
+    key(
+        "log.witness_quorum",
+        Kind::Integer { min: 0, max: 16 },
+        "0",
+        "Witnesses that must cosign a checkpoint of the ledger log before it is published",
     ),
 ];
 

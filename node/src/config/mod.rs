@@ -8,6 +8,7 @@ pub mod encryption;
 pub mod exchange_api;
 pub mod forecast;
 pub mod keys;
+pub mod ledger_log;
 pub mod mesh;
 pub mod origins;
 pub mod otlp;
@@ -105,6 +106,7 @@ pub struct Config {
     pub drain_delay: Duration,
     pub forecast: forecast::Forecast,
     pub otlp: otlp::Otlp,
+    pub ledger_log: ledger_log::LedgerLog,
     pub log: Log,
 }
 
@@ -192,7 +194,7 @@ struct Raw {
     drain_delay_ms: u64,
     forecast: forecast::Forecast,
     otlp: otlp::RawOtlp,
-    log: Log,
+    log: ledger_log::RawLog,
 }
 
 #[derive(Deserialize)]
@@ -366,7 +368,8 @@ impl Config {
             drain_delay: Duration::from_millis(raw.drain_delay_ms),
             forecast: raw.forecast,
             otlp: raw.otlp.check(base)?,
-            log: raw.log,
+            ledger_log: raw.log.ledger_log(base),
+            log: raw.log.output,
         })
     }
 }
@@ -457,6 +460,7 @@ fn expected(kind: Kind) -> String {
         Kind::Boolean => "true or false".into(),
         Kind::Word(words) => words.join(" or "),
         Kind::Origins => "origins in quotes, in an array or separated by commas".into(),
+        Kind::List => "texts in quotes, in an array or separated by commas".into(),
         Kind::Networks => "networks in quotes, in an array or separated by commas".into(),
     }
 }
@@ -466,8 +470,8 @@ fn check_value(key: &Key, found: &Value, origin: &str) -> Result<Value, ConfigEr
     let fits = match (key.kind, found) {
         (Kind::Text | Kind::Path, Value::String(text)) => !text.is_empty() || key.default == Some(""),
         (Kind::Integer { min, max }, Value::Integer(n)) => (min..=max).contains(n),
-        (Kind::Boolean, Value::Boolean(_)) | (Kind::Origins | Kind::Networks, Value::String(_)) => true,
-        (Kind::Origins | Kind::Networks, Value::Array(entries)) if entries.iter().all(Value::is_str) => {
+        (Kind::Boolean, Value::Boolean(_)) | (Kind::Origins | Kind::Networks | Kind::List, Value::String(_)) => true,
+        (Kind::Origins | Kind::Networks | Kind::List, Value::Array(entries)) if entries.iter().all(Value::is_str) => {
             return Ok(entries.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(",").into());
         }
         (Kind::Word(words), Value::String(text)) => words.contains(&text.as_str()),
@@ -491,7 +495,7 @@ fn value(key: &Key, text: &str, origin: &str) -> Result<Value, ConfigError> {
     let parsed = match key.kind {
         Kind::Integer { .. } | Kind::AutoOrCount { .. } => text.parse().ok().map(Value::Integer),
         Kind::Boolean => text.parse().ok().map(Value::Boolean),
-        Kind::Text | Kind::Path | Kind::Word(_) | Kind::Origins | Kind::Networks => None,
+        Kind::Text | Kind::Path | Kind::Word(_) | Kind::Origins | Kind::Networks | Kind::List => None,
     };
     check_value(key, &parsed.unwrap_or_else(|| Value::String(text.into())), origin)
 }

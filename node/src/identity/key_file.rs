@@ -105,7 +105,7 @@ pub(super) fn parse_key(word: &str) -> Option<Key> {
 }
 
 /// UTF-16 is recognised by its byte order mark, or by the zero byte of its first character.
-fn decode(bytes: &[u8]) -> String {
+pub(crate) fn decode(bytes: &[u8]) -> String {
     let unit = match bytes {
         [0xFF, 0xFE, ..] | [1..=0x7F, 0, ..] => u16::from_le_bytes,
         [0xFE, 0xFF, ..] | [0, 1..=0x7F, ..] => u16::from_be_bytes,

@@ -5,6 +5,7 @@
 //! - [`frames`]: messages and framing of the native QUIC protocol.
 //! - [`bounds`]: size limits on a single request.
 //! - [`events`], [`cursor`]: the event stream.
+//! - [`log`]: leaves, checkpoints and proofs of the ledger log.
 //! - [`feed`]: a feed's image with definition and missed trades.
 //! - [`book`]: rebuilds a market's book from a feed.
 //! - [`order_pages`]: pages through an account's orders.
@@ -23,6 +24,7 @@ pub mod events;
 pub mod feed;
 pub mod frames;
 pub mod json;
+pub mod log;
 pub mod order_pages;
 pub mod problem;
 pub(crate) mod rule_texts;

@@ -7,6 +7,7 @@
 //! - [`admission`]: joins, and contact between members that the mesh does not connect.
 //! - [`forecast`]: records the load, and decides how many nodes the cluster needs.
 //! - [`backup`]: serves the shipper. [`seed`] writes a restored node's data.
+//! - [`ledger_log`]: builds, signs and serves the Merkle trees over the journals.
 //! - [`founder`]: serves `stakehold found`.
 //! - [`logging`]: the process's log output. [`otlp`] exports it, and traces.
 
@@ -16,6 +17,7 @@ mod forecast;
 mod founder;
 pub mod gateway;
 pub mod kernel;
+mod ledger_log;
 pub mod logging;
 pub mod mesh;
 pub mod node;

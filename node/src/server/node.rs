@@ -44,6 +44,7 @@ use crate::{
         founder::NodeFounder,
         gateway::Gateway,
         kernel::{Kernel, Record},
+        ledger_log,
         mesh::{Mesh, MeshConfig, MeshError},
         otlp::{self, Exporter},
     },
@@ -91,6 +92,8 @@ pub enum StartError {
     Otlp(String),
     #[error("{0}")]
     Keys(String),
+    #[error("{0}")]
+    LedgerLog(String),
 }
 
 /// A running node.
@@ -128,6 +131,7 @@ impl Node {
         let founding = FoundingRecord::load(&config.founding, config.node)?;
         let credentials = credentials(&config)?;
         let keys = encryption_keys(&config).await?;
+        let log_settings = ledger_log::Settings::load(&config).map_err(StartError::LedgerLog)?;
         let clock = Arc::new(SystemClock::default());
         let now = clock.now_ms();
         let authority = cluster::authority(&config, &founding, now)?;
@@ -226,6 +230,8 @@ impl Node {
         api.membership.get_or_init(|| membership);
         super::forecast::start(&kernel, &api, config.forecast);
         api.use_backup(Arc::new(Backup { kernel: kernel.clone(), clock: api.clock.clone() }));
+        ledger_log::start(log_settings, &kernel.exchange, founding.cells, &api)
+            .map_err(|error| StartError::LedgerLog(format!("The ledger log's thread cannot be started: {error}.")))?;
         let permit_granted = CancellationToken::new();
         if let Some(control) = control {
             api.node_control.get_or_init(|| control);

@@ -9,6 +9,7 @@
 //! - [`report`]: writes the reports for a regulator.
 //! - [`kafka`]: copies the event stream to a Kafka topic.
 //! - [`watch`]: detects fraud in the event stream.
+//! - [`log`]: exports, verifies and witnesses the ledger log.
 //! - [`logins`]: sets up passwords and keys.
 //! - [`bots`]: the demo's traders.
 //! - [`demo`]: the events and markets of `dev`.
@@ -22,6 +23,7 @@ pub mod bots;
 pub(crate) mod demo;
 pub mod harness;
 pub mod kafka;
+pub mod log;
 pub(crate) mod logins;
 pub mod recording;
 pub mod replay;

@@ -34,7 +34,10 @@ const ALLOWED: &[(&str, &str)] = &[
         "operator owner read payments support risk auditor",
         "list_orders position account funds statement cleared_markets cleared_market limits",
     ),
-    ("operator owner read trader payments support risk auditor", "order market_order market_orders cleared_orders"),
+    (
+        "operator owner read trader payments support risk auditor",
+        "order market_order market_orders cleared_orders receipt",
+    ),
     ("operator owner withdraw payments", "withdraw"),
     ("operator owner payments support risk auditor", "login keys factors sessions"),
     ("operator owner support", "revoke_key end_session end_sessions"),
@@ -55,6 +58,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("operator risk auditor", "cases case"),
     ("operator owner support risk", "set_limit time_out exclude"),
     ("operator owner", "confirm_limits request_return"),
+    ("operator risk auditor", "log_entries log_record"),
+    ("operator admin", "reopen_log"),
     ("operator risk auditor admin", "acts"),
     ("operator auditor admin", "staff_login staff_factors staff_sessions"),
     (
@@ -76,8 +81,8 @@ const ALLOWED: &[(&str, &str)] = &[
 ];
 
 /// These take no token, or check a credential of their own.
-const PUBLIC: &str =
-    "log_in present_factor redeem_reset_code prepare_founding commit_founding livez readyz metrics openapi";
+const PUBLIC: &str = "log_in present_factor redeem_reset_code log_status log_checkpoint log_tile prepare_founding \
+                      commit_founding livez readyz metrics openapi";
 
 fn is_allowed(route: &str, caller: &str) -> bool {
     let rows: Vec<_> =

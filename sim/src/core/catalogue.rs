@@ -7,6 +7,7 @@ use stakehold_actors::domain::{
     command::{Command, Instruction},
     events::Event,
     format,
+    ledger_log::SaltSecret,
     order_details::OrderRefs,
     types::Reference,
 };
@@ -22,7 +23,10 @@ impl Run {
         let command = match self.rng.below(5) {
             0 => {
                 let before = self.world.books.replica(cell).stamp().saturating_sub(self.rng.below(5_000));
-                Command::TrimJournal { before }
+                match before % 16 {
+                    0 => Command::OpenLog { secret: SaltSecret([self.count as u8; 32]) },
+                    _ => Command::TrimJournal { before },
+                }
             }
             1 => Command::PutEvent { event: Box::new(Event::named(*self.rng.pick(&self.events), &name)), reference },
             _ => {

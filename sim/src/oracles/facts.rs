@@ -161,6 +161,7 @@ impl<'a> Facts<'a> {
             | Command::Marker { .. }
             | Command::PutEvent { .. }
             | Command::TrimJournal { .. }
+            | Command::OpenLog { .. }
             | Command::Login(_)
             | Command::By(_)
             | Command::Admin(_)

@@ -32,7 +32,7 @@ use stakehold_actors::{
     },
 };
 use stakehold_raft::{
-    CellId, Cells,
+    CellId, Cells, Machine as _,
     replica::{Item, Outcome},
 };
 
@@ -83,6 +83,7 @@ impl Exchange {
                 naive.message(&taken.message);
             }
         }
+        naive.is_trimmed = real.journal().is_some_and(|journal| journal.start().sequence > 0);
         told(&mut naive.told, entry.effects)?;
         sent(&naive.sent, &facts.sent)?;
         touched(naive, real, facts)?;

@@ -83,6 +83,7 @@ impl Deed {
             | Command::Marker { .. }
             | Command::Raise { .. }
             | Command::TrimJournal { .. }
+            | Command::OpenLog { .. }
             | Command::Login(_)
             | Command::By(_)
             | Command::OpenCase { .. }
@@ -110,6 +111,10 @@ impl Deed {
             }
             AdminCommand::ReviewCase { case, review } => {
                 Self::new(if review.confirms { "confirm_case" } else { "dismiss_case" }).with(format!("case {case}"))
+            }
+            AdminCommand::ReopenLog { cell, epoch, abandoned } => {
+                let abandoned = abandoned.as_deref().unwrap_or("not known");
+                Self::new("reopen_log").with(format!("{cell}, epoch {epoch}, abandoned checkpoint: {abandoned}"))
             }
             AdminCommand::Note(deed) => deed.clone(),
         }

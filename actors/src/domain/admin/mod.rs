@@ -89,12 +89,20 @@ pub enum AdminCommand {
         case: CaseId,
         review: Review,
     },
+    /// Lets the cell's ledger log continue under a higher epoch. Any other epoch gives `WRONG_STATE`.
+    ReopenLog {
+        cell: CellId,
+        epoch: u32,
+        /// The last known checkpoint of the old history, on one line.
+        abandoned: Option<String>,
+    },
 }
 
 impl AdminCommand {
     pub fn cell(&self, cells: Cells) -> CellId {
         match self {
             Self::Reset { holder, .. } => holder.cell(cells),
+            Self::ReopenLog { cell, .. } => *cell,
             Self::SetStanding { account, .. } | Self::ReleaseHold { account } => {
                 cells.cell_of(kind::ACCOUNT, account.0)
             }
@@ -114,6 +122,7 @@ impl AdminCommand {
             | Self::SetRoles { .. }
             | Self::DisableStaff { .. }
             | Self::Reset { holder: Holder::Staff(_), .. }
+            | Self::ReopenLog { .. }
             | Self::SetPolicy(_) => Some(Role::Admin),
             Self::Reset { holder: Holder::Account(_), .. } => Some(Role::Support),
             Self::SetStanding { .. } | Self::ReleaseHold { .. } | Self::ReviewCase { .. } => Some(Role::Risk),

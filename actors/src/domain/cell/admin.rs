@@ -52,6 +52,7 @@ impl Cell {
             }
             AdminCommand::SetPolicy(policy) => self.set_policy(ctx, policy)?,
             AdminCommand::ReviewCase { case, review } => self.review_case(ctx.stamp, case, review)?,
+            AdminCommand::ReopenLog { epoch, .. } => self.reopen_log(epoch)?,
             AdminCommand::Note(_) => {}
         }
         Ok(())

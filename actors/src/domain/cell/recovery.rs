@@ -59,6 +59,7 @@ impl Cell {
             self.with_context(stamp, out, |cell, ctx| cell.recover_protection(ctx, latest));
             self.recover_cases(stamp, latest);
         }
+        self.recover_log(latest);
         for id in self.markets.live_after(None).collect::<Vec<_>>() {
             let slot = self.markets.get_mut(&id).expect("it was listed");
             Arc::make_mut(&mut slot.market).skip_sequences(latest.and_then(|cell| cell.market(id)), SEQUENCE_JUMP);

@@ -22,6 +22,7 @@
 //! flags of the following parts u8                      format 11
 //! logins                                               if bit 0
 //! administration                                       if bit 1
+//! ledger log                                           if bit 2
 //! protection                                           if bit 3
 //! cases                                                if bit 4
 //! ```
@@ -45,6 +46,7 @@ use crate::domain::{
     filed_details::DetailTree,
     format,
     funding::Funding,
+    ledger_log::LedgerLog,
     login::Logins,
     market::{Changes, Market},
     protection::Protections,
@@ -59,6 +61,7 @@ const VERSION_PLAIN: u8 = 3;
 const VERSION_WITH_FORMAT: u8 = 4;
 const HAS_LOGINS: u8 = 1;
 const HAS_ADMIN: u8 = 2;
+const HAS_LOG: u8 = 4;
 const HAS_PROTECTION: u8 = 8;
 const HAS_CASES: u8 = 16;
 /// Maximum chunk size in bytes.
@@ -121,15 +124,18 @@ impl Cell {
     fn optional_chunks(&self) -> impl Iterator<Item = Vec<u8>> + Send {
         let logins = (!self.logins.is_empty()).then(|| self.logins.chunks());
         let admin = (!self.admin.is_empty()).then(|| self.admin.chunks());
+        let log = (self.ledger_log != LedgerLog::default()).then(|| bytes(&self.ledger_log));
         let protections = (!self.protections.is_empty()).then(|| self.protections.chunks());
         let cases = (!self.cases.is_empty()).then_some(&*self.cases);
         let flags = logins.as_ref().map_or(0, |_| HAS_LOGINS)
             | admin.as_ref().map_or(0, |_| HAS_ADMIN)
+            | log.as_ref().map_or(0, |_| HAS_LOG)
             | protections.as_ref().map_or(0, |_| HAS_PROTECTION)
             | cases.map_or(0, |_| HAS_CASES);
         iter::once(vec![flags])
             .chain(logins.into_iter().flatten())
             .chain(admin.into_iter().flatten())
+            .chain(log)
             .chain(protections.into_iter().flatten())
             .chain(cases.into_iter().map(bytes))
     }
@@ -241,6 +247,7 @@ impl Cell {
         let logins = logins.map_err(|e| format!("the snapshot's logins are unreadable: {e}"))?;
         let admin = if flags & HAS_ADMIN > 0 { AdminState::read(rest) } else { Ok(AdminState::default()) };
         let admin = admin.map_err(|e| format!("the snapshot's administration is unreadable: {e}"))?;
+        let ledger_log = if flags & HAS_LOG > 0 { take(rest, "ledger log")? } else { LedgerLog::default() };
         let protections = if flags & HAS_PROTECTION > 0 { Protections::read(rest) } else { Ok(Protections::default()) };
         let protections = protections.map_err(|e| format!("the snapshot's limits are unreadable: {e}"))?;
         let cases = if flags & HAS_CASES > 0 { Arc::new(take(rest, "cases")?) } else { Arc::default() };
@@ -260,6 +267,7 @@ impl Cell {
             filed,
             filing,
             recorder,
+            ledger_log,
             events,
             results,
             logins,

@@ -3,9 +3,14 @@
 //! Every replica holds the same records, so the local one serves whatever it has. Only the leader can tell that a
 //! position does not exist, since a follower may merely lag. Readers pull, and a replica keeps nothing for them.
 
+mod ledger_log;
 mod volumes;
 
-use std::{pin::pin, sync::Arc, time::Duration};
+use std::{
+    pin::pin,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use stakehold_raft::{
     CellId, Machine as _, NodeId,
@@ -14,6 +19,7 @@ use stakehold_raft::{
 };
 use tokio::time::Instant;
 
+pub use self::ledger_log::LogAccess;
 use self::volumes::VolumeCache;
 use super::{
     failure::Failure,
@@ -26,7 +32,10 @@ use super::{
     },
 };
 use crate::{
-    api::journal::{JournalError, JournalRead, PAGE_BYTES},
+    api::{
+        journal::{JournalError, JournalRead, PAGE_BYTES},
+        ledger_log::LogHandler,
+    },
     domain::cell::Cell,
 };
 
@@ -40,11 +49,17 @@ pub struct Journals {
     router: Arc<Router>,
     replicas: LocalCells,
     volumes: Arc<VolumeCache>,
+    log_handler: OnceLock<Arc<dyn LogHandler>>,
 }
 
 impl Journals {
     pub fn new(router: Arc<Router>, replicas: LocalCells) -> Self {
-        Self { volumes: Arc::new(VolumeCache::new(router.host.clone())), router, replicas }
+        Self {
+            volumes: Arc::new(VolumeCache::new(router.host.clone())),
+            router,
+            replicas,
+            log_handler: OnceLock::new(),
+        }
     }
 
     pub async fn read(&self, cell: CellId, read: JournalRead) -> Outcome {

@@ -94,6 +94,7 @@ impl Priority {
             | Command::Finalise { .. }
             | Command::Marker { .. }
             | Command::TrimJournal { .. }
+            | Command::OpenLog { .. }
             | Command::Admin(_)
             | Command::Decide(_)
             | Command::OpenCase { .. }

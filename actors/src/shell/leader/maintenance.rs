@@ -85,7 +85,7 @@ fn finalise_settled(replica: &CellReplica, before: u64) {
 
 fn trim_journal(replica: &CellReplica, before: u64) {
     let is_due = |cell: &Cell| cell.journal().is_some_and(|journal| journal.volumes_before(before) > 0);
-    if replica.group.is_leader() && replica.read(is_due) {
+    if replica.group.is_leader() && replica.read(|cell| is_due(cell) && cell.ledger_log().secret.is_none()) {
         // A failed proposal is repeated next time.
         drop(replica.group.propose(MetaOr::Cell(Command::TrimJournal { before })));
     }

@@ -56,6 +56,8 @@ pub enum PeerRequest {
     CallBecause { cell: CellId, call: Call, reason: String },
     /// For the leader of the request's cell.
     Admin(AdminRequest),
+    /// For the node's [`LogHandler`](crate::api::ledger_log::LogHandler).
+    Log { cell: CellId, must_lead: bool, request: Vec<u8> },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -81,6 +83,7 @@ pub enum PeerResponse {
     Fundings(Vec<Result<(), Failure>>),
     KeyUsage(KeyUsage),
     Admin(AdminOutcome),
+    Log(Vec<u8>),
 }
 
 impl From<(Response, Details)> for PeerResponse {

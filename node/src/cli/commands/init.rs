@@ -4,6 +4,7 @@
 //! D/ca.pem            CA certificate, trusted by nodes and clients
 //! D/ca.key            signs node certificates; needed only to renew them and to admit nodes (0600)
 //! D/encryption.keys   with --encrypt: the key for data at rest, of which each nK/ has a copy (0600)
+//! D/log.key           signs the ledger log; each nK/ has a copy (0600)
 //! D/nK/node.toml      the node's annotated configuration
 //! D/nK/node.pem .key  its certificate and key (0600)
 //! D/nK/ca.pem         a copy, so that nK/ is self-contained
@@ -34,7 +35,7 @@ pub(super) use self::encryption::ClusterKeys;
 use self::exchange_ports::ExchangePorts;
 use crate::{
     cli::{print, tell},
-    config::annotated,
+    config::{annotated, ledger_log::LOG_KEY_FILE},
     frontend::service::auth::new_token,
     identity::{
         ClusterId, format_for,
@@ -42,6 +43,7 @@ use crate::{
         grant_permit_with,
         pki::Authority,
     },
+    protocol::log::keys::{KeyKind, SigningKey, VerifierKey, check_name},
     server::{logging, mesh::supports_family},
     sys::{
         files,
@@ -134,6 +136,16 @@ pub(crate) struct InitOptions {
     /// Encrypt the data on disk with a new key, which is written to encryption.keys.
     #[arg(long, conflicts_with = "renew")]
     pub encrypt: bool,
+    /// Name of the ledger log, such as example.org/ledger. It is part of the log's new key and of every checkpoint.
+    /// [default: stakehold/ and the cluster's id]
+    #[arg(long, value_name = "NAME", value_parser = check_name, conflicts_with = "renew")]
+    pub log_origin: Option<String>,
+    /// Sign the ledger log with the key in this file, instead of a new one.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["renew", "log_origin"])]
+    pub log_key: Option<PathBuf>,
+    /// Write no key for the ledger log. An open log keeps the whole journal, whatever journal_keep_days says later.
+    #[arg(long, conflicts_with_all = ["renew", "log_origin", "log_key"])]
+    pub no_log: bool,
     #[command(flatten)]
     pub exchange: ExchangePorts,
     // For a restore, which fills the data directories instead.
@@ -177,6 +189,7 @@ pub(super) struct NewCluster {
     pub founding: FoundingRecord,
     pub operator_token: String,
     pub encryption: ClusterKeys,
+    pub log_key: Option<VerifierKey>,
 }
 
 /// Creates or renews a cluster directory and prints the next steps. A new cluster has one Raft group per cell.
@@ -247,6 +260,7 @@ pub(super) fn check(args: &InitArgs, options: &InitOptions) -> Result<(Cells, Op
             args.nodes
         ));
     }
+    options.log_key.as_deref().map(|file| SigningKey::read(file, KeyKind::Log)).transpose()?;
     check_families(args)?;
     match files::is_unused(dir) {
         Ok(false) => Err(format!(
@@ -286,6 +300,13 @@ pub(super) fn make_with(
     let issued: Vec<_> = (1..=args.nodes)
         .map(|n| authority.issue(NodeId(n), &hosts(args, n), now_ms).map_err(|e| format!("--host or --san: {e}")))
         .collect::<Result<_, _>>()?;
+    let log_key = match (&options.log_key, &options.log_origin) {
+        _ if options.no_log => None,
+        (Some(file), _) => Some(SigningKey::read(file, KeyKind::Log)?),
+        (None, Some(origin)) => Some(SigningKey::generate(origin, KeyKind::Log, entropy)?),
+        (None, None) => Some(SigningKey::generate(&format!("stakehold/{cluster}"), KeyKind::Log, entropy)?),
+    };
+    let write_log_key = |dir: &Path| log_key.iter().try_for_each(|key| key.create_file(&dir.join(LOG_KEY_FILE)));
     let write = |path: &Path, text: &str, mode: u32| {
         files::create(path, text.as_bytes(), mode).map_err(|error| failed(path, error))
     };
@@ -294,6 +315,7 @@ pub(super) fn make_with(
     write(&dir.join("ca.key"), &authority.key_pem, files::SECRET)?;
     let encryption = if options.encrypt { ClusterKeys::generate(entropy) } else { options.inherited_keys.clone() };
     encryption.write(dir).map_err(|error| failed(dir, error))?;
+    write_log_key(dir)?;
     let record = serde_json::to_string_pretty(&founding).map_err(|e| e.to_string())?;
     for (n, certificate) in (1..=args.nodes).zip(issued) {
         let node = node_dir(dir, n);
@@ -305,12 +327,13 @@ pub(super) fn make_with(
         let settings = settings(args, exchange, n).into_iter().chain(encryption.setting()).collect();
         write(&node.join("node.toml"), &annotated(&settings), files::PUBLIC)?;
         encryption.write(&node).map_err(|error| failed(&node, error))?;
+        write_log_key(&node)?;
         let data = node.join("data");
         if !options.without_permit {
             grant_permit_with(&data, cluster, NodeId(n), groups).map_err(|error| failed(&data, error))?;
         }
     }
-    Ok(NewCluster { founding, operator_token, encryption })
+    Ok(NewCluster { founding, operator_token, encryption, log_key: log_key.map(|key| key.verifier().clone()) })
 }
 
 /// The nodes' hosts that are IP addresses. Names are not resolved: they may exist only where the nodes run.
@@ -413,6 +436,9 @@ pub(super) fn json(args: &InitArgs, made: &NewCluster) -> serde_json::Value {
         "ca": args.dir.join("ca.pem"),
         "nodes": nodes,
     });
+    if let Some(key) = &made.log_key {
+        result["log_key"] = json!(key.to_string());
+    }
     if let Some(key) = made.encryption.keys.current() {
         result["encryption_key_id"] = json!(key.id());
     }
@@ -442,6 +468,11 @@ fn as_text(args: &InitArgs, made: &NewCluster) -> String {
          Keep {dir}/ca.key safe: a node started with --tls-ca-key uses it to admit new nodes.\n",
         made.operator_token,
     ));
+    if let Some(key) = &made.log_key {
+        text.push_str(&format!(
+            "Keep {dir}/{LOG_KEY_FILE} safe too. Publish its verifier key, which checks receipts:\n  {key}\n"
+        ));
+    }
     text + &made.encryption.advice(&args.dir)
 }
 

@@ -1,4 +1,4 @@
-//! `stakehold keys`: adds, lists and drops the keys in a key file.
+//! `stakehold keys`: adds, lists and drops the keys in a key file, and creates the ledger log's key.
 
 mod in_use;
 
@@ -18,6 +18,7 @@ use crate::{
         key_file::{KeyFile, KeyFileError, generate_key},
         key_source,
     },
+    protocol::log::keys::{KeyKind, SigningKey, check_name},
     sys::{files, world::SystemEntropy},
 };
 
@@ -57,6 +58,17 @@ pub(crate) enum KeysCommand {
         #[arg(long)]
         json: bool,
     },
+    /// Print the verifier key of a ledger log's key file. With --origin, create the file first.
+    Log {
+        /// The key file. A node finds it as log.key beside its configuration.
+        file: PathBuf,
+        /// The name of a new log, such as example.org/ledger.
+        #[arg(long, value_name = "NAME", value_parser = check_name)]
+        origin: Option<String>,
+        /// Print the result as JSON.
+        #[arg(long)]
+        json: bool,
+    },
 }
 
 pub(crate) async fn run(command: KeysCommand) -> Result<(), String> {
@@ -66,6 +78,13 @@ pub(crate) async fn run(command: KeysCommand) -> Result<(), String> {
             let keys = key_source::read(&file)?.keyring().map_err(invalid(&file))?;
             let line = |(id, is_current)| format!("{id}{}", if is_current { "  current" } else { "" });
             report(&keys, json, ids(&keys).map(line).collect::<Vec<_>>().join("\n"))
+        }
+        KeysCommand::Log { file, origin, json } => {
+            if let Some(origin) = origin {
+                SigningKey::generate(&origin, KeyKind::Log, &SystemEntropy)?.create_file(&file)?;
+            }
+            let key = SigningKey::read(&file, KeyKind::Log)?.verifier().to_string();
+            if json { print(json!({"key": key})) } else { print(key) }
         }
         KeysCommand::Drop { file, id, users, force, json } => {
             let id = id.trim().parse().map_err(|why| format!("That is not a key id: {why}, as `keys list` shows."))?;

@@ -17,4 +17,6 @@ pub(crate) mod report;
 pub(crate) mod restore;
 pub mod serve;
 pub mod sink;
+pub(crate) mod verify;
 pub(crate) mod watch;
+pub(crate) mod witness;

@@ -28,7 +28,7 @@ use super::{
 };
 use crate::{
     cli::tell,
-    config::{Config, encryption::KEY_FILE},
+    config::{Config, encryption::KEY_FILE, ledger_log::LOG_KEY_FILE},
     server::{backup::SPACES_NOT_RESTORED, logging, seed},
     sys::{
         files,
@@ -46,6 +46,8 @@ const REPORT_FILE: &str = "restore.json";
 /// unmatched orders cancelled. It pays nothing out until `stakehold ctl cluster resume`.
 ///
 /// With --key-file or --key-command, the cluster's data is encrypted with those keys, unless --encrypt makes a new one.
+///
+/// A backup does not hold the ledger log's key: give it with --log-key. The log then waits for `stakehold ctl log reopen`.
 #[derive(Debug, Args)]
 #[command(
     after_help = "\
@@ -54,7 +56,10 @@ Examples:
   stakehold restore s3://backups/exchange --at 2030-06-01T15:00:00Z --dir ./restored --nodes 5",
     mut_arg("dir", |dir| dir.help("Output directory. Must be missing or empty")),
     mut_arg("cells", |cells| cells.hide(true)),
-    mut_arg("renew", |renew| renew.hide(true))
+    mut_arg("renew", |renew| renew.hide(true)),
+    mut_arg("no_log", |flag| flag.hide(true)),
+    mut_arg("log_key", |flag| flag.help("The old cluster's log.key, with which the ledger log continues")),
+    mut_arg("log_origin", |flag| flag.help("Sign the ledger log with a new key of this name instead"))
 )]
 pub(crate) struct RestoreArgs {
     #[command(flatten)]
@@ -81,6 +86,8 @@ pub(crate) async fn run(args: RestoreArgs) -> Result<(), String> {
         return Err(format!("--cells: a restored cluster has the backup's {} cells.", catalog.cells().count()));
     }
     (layout.cells, options.without_permit) = (catalog.cells().count(), true);
+    // A new key would be unknown to witnesses and customers, so it must be asked for.
+    options.no_log = options.log_key.is_none() && options.log_origin.is_none();
     // Before the replay, which can take long.
     init::check(&layout, &options)?;
 
@@ -118,7 +125,8 @@ pub(crate) async fn run(args: RestoreArgs) -> Result<(), String> {
     let text = if layout.json {
         report.with_cluster(init::json(&layout, &made)).to_string()
     } else {
-        format!("{}\n{}", report.text(&layout, &made), made.encryption.advice(&layout.dir)).trim_end().into()
+        let reopen = if made.log_key.is_some() { "  stakehold ctl log reopen --abandoned CHECKPOINTS\n" } else { "" };
+        format!("{}\n{reopen}{}", report.text(&layout, &made), made.encryption.advice(&layout.dir)).trim_end().into()
     };
     tell(text).map_err(|sentence| format!("{sentence} Remove {} and run this again.", layout.dir.display()))
 }
@@ -156,7 +164,7 @@ fn remove_written(layout: &InitArgs) {
     for node in 1..=layout.nodes {
         let _ = fs::remove_dir_all(init::node_dir(&layout.dir, node));
     }
-    for file in ["ca.pem", "ca.key", KEY_FILE, REPORT_FILE].map(Path::new) {
+    for file in ["ca.pem", "ca.key", KEY_FILE, LOG_KEY_FILE, REPORT_FILE].map(Path::new) {
         let _ = files::remove(&layout.dir.join(file));
     }
 }

@@ -29,6 +29,8 @@ const SIGN_IN: &[Code] = &[
 ];
 const CHANGE_REFUSED: Code = (409, "CHANGE_REFUSED");
 const NODE_CHANGE: &[Code] = &[(404, "UNKNOWN_NODE"), CHANGE_REFUSED];
+const LOG_OFF: Code = (404, "LOG_OFF");
+const LOG_READ: &[Code] = &[LOG_OFF, NOT_FOUND, (409, "LOG_RESTORED"), (503, "LOG_PENDING"), (503, "UNAVAILABLE")];
 const CURSOR: &[Code] =
     &[(400, "INVALID_CURSOR"), (409, "CURSOR_MISMATCH"), (410, "CURSOR_TRIMMED"), (503, "NOT_UPGRADED")];
 
@@ -208,6 +210,13 @@ const ROWS: &[Row] = &[
     ("report_backup", &[], &[]),
     ("forget_backup", &[], &[]),
     ("resume", &[], &[]),
+    ("receipt", &[&[UnknownOrder]], LOG_READ),
+    ("log_status", &[], &[LOG_OFF, (503, "UNAVAILABLE")]),
+    ("log_checkpoint", &[], LOG_READ),
+    ("log_entries", &[], LOG_READ),
+    ("log_tile", &[], LOG_READ),
+    ("log_record", &[], LOG_READ),
+    ("reopen_log", &[&[WrongState, TooManyApprovals]], &[LOG_OFF, NOT_FOUND, APPROVAL]),
     ("prepare_founding", &[], &[UNAUTHORIZED]),
     ("commit_founding", &[], &[UNAUTHORIZED, CHANGE_REFUSED]),
     ("dev_nodes", &[], &[NOT_FOUND]),

@@ -16,6 +16,7 @@
 //! - [`rights`]: who may enter each route.
 //! - [`members`]: those that list and change the nodes.
 //! - [`forecast`]: those for the traffic forecast.
+//! - [`ledger_log`]: those for checkpoints, tiles and receipts.
 //! - [`console`]: the web console's files.
 //! - [`openapi`]: the document generated from the route table.
 //! - [`error_codes`]: the errors that each operation can return.
@@ -44,6 +45,7 @@ mod founding;
 pub mod http3;
 mod idempotency;
 pub mod input;
+mod ledger_log;
 mod lifetime;
 mod logins;
 mod members;

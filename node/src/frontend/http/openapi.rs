@@ -207,6 +207,7 @@ fn tag(path: &str) -> &'static str {
     by_name.unwrap_or(match path.split('/').nth(2) {
         Some("login" | "logout" | "me") => "login",
         Some("policy" | "approvals" | "acts") => "staff",
+        Some("log") => "log",
         _ => "cluster",
     })
 }
@@ -233,6 +234,10 @@ fn path_parameter(name: &str, access: Access) -> ParameterBuilder {
     let about = match name {
         "account" if access != Access::Operator => "An account's number, or `me` for the token's account.",
         "staff" => "The number of a member of staff, or `me` for the caller.",
+        "tile" => {
+            let about = "The tile's number, also in the form `x001/067`. Append `.p/WIDTH` for a partial tile.";
+            return parameter.description(Some(about));
+        }
         _ => return parameter,
     };
     let schema = integer_or(name, typed(Type::String).enum_values(Some([ME])));

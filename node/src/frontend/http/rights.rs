@@ -5,7 +5,7 @@ use stakehold_actors::{
     domain::admin::{Role, Roles},
 };
 
-use super::routes::{Access, Act, MemberRoute, Route, Special};
+use super::routes::{Access, Act, LogRoute, MemberRoute, Route, Special};
 use crate::frontend::service::{CallError, RequestContext};
 
 pub(super) fn check(route: &Route, context: &RequestContext<'_>) -> Result<(), CallError> {
@@ -25,6 +25,8 @@ fn roles(special: Special) -> Option<Roles> {
             Some(Roles::ALL)
         }
         Special::AddCalendarEntry | Special::RemoveCalendarEntry => Some(Roles::of(&[Role::Trader])),
+        Special::Log(LogRoute::Entries | LogRoute::Record) => Some(Roles::of(&[Role::Risk, Role::Auditor])),
+        Special::Log(LogRoute::Reopen) => Some(Roles::of(&[Role::Admin])),
         // Tokens, members and backups would each let their holder act as someone else.
         Special::CreateAccount
         | Special::IssueToken
@@ -51,6 +53,7 @@ fn roles(special: Special) -> Option<Roles> {
         | Special::SignIn(_)
         | Special::Admin(_)
         | Special::Cases(_)
+        | Special::Log(LogRoute::Status | LogRoute::Checkpoint | LogRoute::Tile | LogRoute::Receipt)
         | Special::Live
         | Special::Ready
         | Special::Metrics

@@ -16,7 +16,7 @@ use super::{
     answer::{Reply, authenticated},
     backup, call, cases, cluster, forecast, founding, idempotency,
     input::Input,
-    logins, members, openapi, reads,
+    ledger_log, logins, members, openapi, reads,
     routes::{Answer, Special},
     sign_in,
     streams::StreamRequest,
@@ -132,6 +132,9 @@ impl Api {
             Special::AddCalendarEntry => forecast::add_entry(self, &input).await,
             Special::RemoveCalendarEntry => forecast::remove_entry(self, &input).await,
             Special::Backup(route) => Box::pin(backup::serve(self, route, &input)).await,
+            Special::Log(route) => {
+                Box::pin(ledger_log::serve(self, route, context, &input, (address, request_id))).await
+            }
             Special::PrepareFounding => founding::prepare(self, headers).await,
             Special::CommitFounding => founding::commit(self, headers).await,
             Special::Live => Ok(health(if self.inspect(|api| api.backend.live()).await {

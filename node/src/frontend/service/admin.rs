@@ -195,6 +195,7 @@ impl RequestContext<'_> {
             AdminCommand::AddStaff { .. }
             | AdminCommand::ReleaseHold { .. }
             | AdminCommand::ReviewCase { .. }
+            | AdminCommand::ReopenLog { .. }
             | AdminCommand::Note(_) => {}
         }
         Ok(())

@@ -34,6 +34,7 @@ use super::{
     feed::Feeds,
     forecast::ForecastSource,
     founding::Founder,
+    ledger_log::LogService,
     limits::{Buckets, InFlight, Limits, Permit, Share, Shares},
     login::Logins,
     membership::Membership,
@@ -106,6 +107,7 @@ pub struct Api {
     pub(super) forecast: OnceLock<Arc<dyn ForecastSource>>,
     /// Set by [`Api::use_backup`].
     pub(super) backup: OnceLock<Arc<dyn BackupSource>>,
+    pub(super) ledger_log: LogService,
     /// Set on a real node that `stakehold serve` runs.
     pub(crate) founder: OnceLock<Box<dyn Founder>>,
 }
@@ -154,6 +156,7 @@ impl Api {
             node_control: OnceLock::new(),
             forecast: OnceLock::new(),
             backup: OnceLock::new(),
+            ledger_log: LogService::default(),
             founder: OnceLock::new(),
             stop,
             limits,

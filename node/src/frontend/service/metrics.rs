@@ -5,6 +5,7 @@ mod encryption;
 mod exchange_api;
 mod forecast;
 mod format;
+mod ledger_log;
 mod logins;
 mod members;
 pub(crate) mod otlp;
@@ -74,6 +75,7 @@ struct Counts {
     exchange_api: ExchangeApiMetrics,
     forecast: forecast::ForecastMetrics,
     backup: backup::BackupMetrics,
+    ledger_log: ledger_log::LogMetrics,
     members: members::MemberMetrics,
     threads: OnceLock<Threads>,
     otlp: OnceLock<Arc<otlp::OtlpCounts>>,
@@ -114,6 +116,7 @@ impl Metrics {
             exchange_api: ExchangeApiMetrics::default(),
             forecast: forecast::ForecastMetrics::default(),
             backup: backup::BackupMetrics::default(),
+            ledger_log: ledger_log::LogMetrics::default(),
             members: members::MemberMetrics::default(),
             threads: OnceLock::new(),
             otlp: OnceLock::new(),
@@ -268,6 +271,7 @@ impl Collector for Counts {
         self.exchange_api.encode(&mut to)?;
         self.forecast.encode(&mut to)?;
         self.backup.encode(&mut to)?;
+        self.ledger_log.encode(&mut to)?;
         self.otlp.get().map_or(Ok(()), |otlp| otlp.encode(&mut to))?;
         if let Some(threads) = self.threads.get() {
             threads::encode(&mut to, threads)?;

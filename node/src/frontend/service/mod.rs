@@ -20,6 +20,7 @@
 //! - [`ticket`]: stream tickets for browsers.
 //! - [`membership`]: lists and changes the cluster's members.
 //! - [`forecast`], [`backup`], [`founding`]: access to the traffic forecast, the backup and `stakehold found`.
+//! - [`ledger_log`]: access to checkpoints, tiles and receipts.
 //! - [`dev`]: stops and starts nodes under `stakehold dev`.
 //! - [`metrics`]: the counters and gauges behind `/metrics`.
 
@@ -40,6 +41,7 @@ pub mod feed;
 pub(crate) mod follow;
 pub(crate) mod forecast;
 pub(crate) mod founding;
+pub(crate) mod ledger_log;
 pub mod limits;
 pub(crate) mod login;
 pub(crate) mod membership;

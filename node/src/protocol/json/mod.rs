@@ -21,6 +21,7 @@
 //! - [`dev`]: the nodes of `stakehold dev`.
 //! - [`stats`]: recent activity.
 //! - [`backup`], [`founding`]: the backup's state and resuming, and `stakehold found`.
+//! - [`log`]: the ledger log and receipts.
 //! - [`forecast`]: the traffic forecast and its calendar.
 //! - [`events`], [`streams`]: journal records, and the other items of streams.
 //! - [`named`]: schemas of bounded scalars and enumerations.
@@ -49,6 +50,7 @@ pub(crate) mod factors;
 pub(crate) mod forecast;
 pub(crate) mod founding;
 pub(crate) mod lenient;
+pub mod log;
 pub(crate) mod logins;
 pub mod market_data;
 mod market_list;

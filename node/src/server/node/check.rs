@@ -14,6 +14,7 @@ use crate::{
     config::Config,
     identity::{self, IdentityError, Standing, founding::FoundingRecord, pki},
     server::{
+        ledger_log,
         mesh::{MeshError, supports_family},
         otlp,
     },
@@ -33,6 +34,7 @@ pub(crate) async fn check(config: &Config) -> Result<Vec<String>, StartError> {
     let standing = identity::inspect(&config.data, founding.cluster, config.node, founding.groups)?;
     check_writable(&config.data)?;
     let keys = encryption_keys(config).await?;
+    let log = ledger_log::Settings::load(config).map_err(StartError::LedgerLog)?;
     let holder = RealDisk::holder(&config.data);
     let quic =
         UdpSocket::bind(config.listen_quic).map_err(|error| MeshError::binding(config.listen_quic, error).into());
@@ -69,6 +71,7 @@ pub(crate) async fn check(config: &Config) -> Result<Vec<String>, StartError> {
         format!("When started, the node will {action}."),
     ];
     report.extend(keys.current().map(|key| format!("New data is encrypted with key {}.", key.id())));
+    report.extend(log.key.map(|key| format!("The ledger log is signed with key {}.", key.verifier())));
     report.extend(config.exchange_api.listen.map(|address| format!("Betfair-compatible API on {address}.")));
     report.extend(config.exchange_api.listen_stream.map(|address| format!("Betfair-compatible stream on {address}.")));
     report.extend(holder.map(|pid| format!("Process {pid} is using the data directory now.")));

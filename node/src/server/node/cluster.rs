@@ -72,6 +72,8 @@ fn shared_settings(config: &Config) -> BTreeMap<String, String> {
         ("passkey_origin", config.access.passkey_origin.as_ref().map(ToString::to_string).unwrap_or_default()),
         // Not the keys, but a name: a node that joins must not store its data in the clear by oversight.
         ("encryption.key_file", if config.encryption.is_on() { KEY_FILE } else { "" }.to_owned()),
+        ("log.witnesses", config.ledger_log.witnesses.clone()),
+        ("log.witness_quorum", config.ledger_log.witness_quorum.to_string()),
         ("tls.http", config.tls_http.to_string()),
         ("mesh.frame_bytes", config.mesh.frame_bytes.to_string()),
         ("mesh.raft_queue_bytes", config.mesh.raft_queue_bytes.to_string()),

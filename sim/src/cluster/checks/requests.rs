@@ -156,6 +156,7 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         Command::Marker { .. }
         | Command::Raise { .. }
         | Command::TrimJournal { .. }
+        | Command::OpenLog { .. }
         | Command::Login(_)
         | Command::By(_)
         | Command::Admin(_)

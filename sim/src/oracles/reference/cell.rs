@@ -131,6 +131,9 @@ pub struct Cell {
     pub(super) due: BTreeSet<(Stamp, Due)>,
     /// How many accounts a settlement pays at once.
     step: usize,
+    /// Whether the journal lacks its first records. The reference has no volumes, so it is told after each entry.
+    pub is_trimmed: bool,
+    has_log: bool,
     pub commission: i64,
     pub rounding: i64,
     pub cross: i64,
@@ -164,6 +167,8 @@ impl Cell {
             expiries: BTreeMap::new(),
             due: BTreeSet::new(),
             step: step as usize,
+            is_trimmed: false,
+            has_log: false,
             commission: 0,
             rounding: 0,
             cross: 0,
@@ -308,7 +313,13 @@ impl Cell {
                 }
                 Ok(Verdict::Done)
             }
+            Command::TrimJournal { .. } if self.has_log => Err(Refusal::WrongState),
             Command::Marker { .. } | Command::TrimJournal { .. } => Ok(Verdict::Done),
+            Command::OpenLog { .. } if self.format < PRODUCTS || self.is_trimmed => Err(Refusal::WrongState),
+            Command::OpenLog { .. } => {
+                self.has_log = true;
+                Ok(Verdict::Done)
+            }
             Command::Login(_)
             | Command::By(_)
             | Command::Admin(_)

@@ -106,6 +106,7 @@ fn request_encoding_is_stable() {
             "key usage": PeerRequest::KeyUsage => PeerRequest::KeyUsage,
             "call because": PeerRequest::CallBecause { .. } => PeerRequest::CallBecause { cell: CELL, call: call.clone(), reason: "why".into() },
             "admin": PeerRequest::Admin(_) => PeerRequest::Admin(AdminRequest::Read(CELL, AdminQuery::Policy)),
+            "log": PeerRequest::Log { .. } => PeerRequest::Log { cell: CELL, must_lead: true, request: vec![4] },
         });
     });
 }
@@ -146,6 +147,7 @@ fn response_encoding_is_stable() {
             "fundings": PeerResponse::Fundings(_) => PeerResponse::Fundings(vec![Ok(()), Err(Failure::WalletDown)]),
             "key usage": PeerResponse::KeyUsage(_) => PeerResponse::KeyUsage(key_usage()),
             "admin": PeerResponse::Admin(_) => PeerResponse::Admin(AdminOutcome::Done),
+            "log": PeerResponse::Log(_) => PeerResponse::Log(vec![4]),
         });
         variants!(lines, Failure {
             "error": Failure::Api(_) => Failure::Api(ApiError::Refused(Refusal::InsufficientFunds)),

@@ -6,6 +6,7 @@
 //! - [`protection`], [`cases`]: limits and exclusion; suspected fraud.
 //! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`], [`book`],
 //!   [`starting_price`]: further commands. [`hook`]: market operations for test harnesses.
+//! - [`log`]: the ledger log.
 //! - [`parse`]: argument parsers. [`selection`]: shared filters. [`show`]: tables and JSON.
 //! - [`mod@failure`], [`invocation`]: errors, and the command that retries. [`local_status`]: status without a quorum.
 //!
@@ -31,6 +32,7 @@ mod hook;
 mod invocation;
 mod keys;
 mod local_status;
+mod log;
 mod logins;
 mod market_catalogue;
 mod market_data;
@@ -207,6 +209,9 @@ pub enum CtlCommand {
     /// Cases of suspected fraud: review them, and end their holds.
     #[command(subcommand, visible_alias = "case")]
     Cases(cases::CasesCommand),
+    /// The signed ledger log: checkpoints, receipts and exports.
+    #[command(subcommand)]
+    Log(log::LogCommand),
 }
 
 /// Notices about earlier tokens, printed with a new one.
@@ -330,6 +335,7 @@ impl<'a> Session<'a> {
             CtlCommand::Approvals(command) => approvals::run(self, command).await,
             CtlCommand::Acts(args) => acts::run(self, args).await,
             CtlCommand::Cases(command) => cases::run(self, command).await,
+            CtlCommand::Log(command) => log::run(self, command).await,
         }
     }
 

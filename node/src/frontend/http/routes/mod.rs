@@ -14,6 +14,7 @@ mod cluster;
 mod dev;
 mod forecast;
 mod founding;
+pub(super) mod ledger_log;
 mod logins;
 mod market_data;
 mod markets;
@@ -30,14 +31,14 @@ use stakehold_actors::api::Request;
 use utoipa::ToSchema;
 
 pub use self::{
-    admin::AdminRoute, backup::BackupRoute, cases::CaseRoute, logins::LoginRoute, members::MemberRoute,
-    sign_in::SignInRoute,
+    admin::AdminRoute, backup::BackupRoute, cases::CaseRoute, ledger_log::LogRoute, logins::LoginRoute,
+    members::MemberRoute, sign_in::SignInRoute,
 };
 use super::{
     input::{Input, ME, STAFF_ME},
     openapi::Schemas,
 };
-use crate::protocol::{json::Empty, problem::Problem};
+use crate::protocol::{json::Empty, log::tree::TilePath, problem::Problem};
 
 /// Registers a type's schema and returns a reference to it.
 pub type Shape = fn(&mut Schemas) -> utoipa::openapi::Ref;
@@ -45,7 +46,7 @@ pub type Shape = fn(&mut Schemas) -> utoipa::openapi::Ref;
 #[derive(Debug)]
 pub struct Route {
     pub method: Method,
-    /// Path template, with integer parameters in braces.
+    /// Path template, with integer parameters in braces. A last `{tile}` takes the rest of the path: see [`TilePath`].
     pub path: &'static str,
     /// The OpenAPI `operationId`, and the `route` label in metrics.
     pub name: &'static str,
@@ -124,6 +125,7 @@ pub enum Special {
     SignIn(SignInRoute),
     Admin(AdminRoute),
     Cases(CaseRoute),
+    Log(LogRoute),
 }
 
 /// Name and description of a query parameter.
@@ -332,6 +334,13 @@ pub static ROUTES: &[Route] = &[
     backup::REPORT,
     backup::FORGET,
     backup::RESUME,
+    ledger_log::RECEIPT,
+    ledger_log::STATUS,
+    ledger_log::CHECKPOINT,
+    ledger_log::ENTRIES,
+    ledger_log::TILE,
+    ledger_log::RECORD,
+    ledger_log::REOPEN,
     founding::PREPARE,
     founding::COMMIT,
     node::LIVEZ,
@@ -393,6 +402,12 @@ fn matches(template: &'static str, path: &str) -> Match {
     loop {
         match (wanted.next(), given.next()) {
             (None, None) => break,
+            (Some("{tile}"), Some(first)) => {
+                let rest = Vec::from_iter([first].into_iter().chain(given)).join("/");
+                let Some(TilePath { number, width }) = TilePath::parse(&rest) else { return Match::No };
+                values.extend([("tile", number), ("width", width)]);
+                break;
+            }
             (Some(wanted), Some(given)) => match wanted.strip_prefix('{').and_then(|w| w.strip_suffix('}')) {
                 Some(name) => match given.parse() {
                     Ok(value) => values.push((name, value)),

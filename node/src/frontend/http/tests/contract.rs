@@ -145,6 +145,7 @@ pub(super) fn body(name: &str) -> Value {
         "set_cap" => json!({"cap": 100_000}),
         "set_discount" => json!({"discount_bp": 2_500}),
         "add_calendar_entry" => json!({"name": "Final", "start": 1_700_003_600_000_u64, "peak": {"commands": 9}}),
+        "reopen_log" => json!({"epoch": 1}),
         "report_backup" => json!({"restorable_at": 1_700_000_000_000_u64}),
         "resume" => json!({"stopped": crate::frontend::fake::backup::OLD_CLUSTER}),
         _ => json!({}),
@@ -183,6 +184,8 @@ async fn every_route_answers_as_the_document_says() {
         let expected = match route.name {
             "withdraw" => 422,
             "remove_calendar_entry" => 404,
+            // The fake has no ledger log.
+            "receipt" | "log_status" | "reopen_log" => 404,
             "prepare_founding" | "commit_founding" | "log_in" | "present_factor" | "redeem_reset_code" => 401,
             // The operator has no session or factors, and approves nothing.
             "log_out" | "approve" | "staff_set_password" => 403,
