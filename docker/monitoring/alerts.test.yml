@@ -60,6 +60,15 @@ tests:
       - {expr: *case_alerts, eval_time: 24h30m, exp_samples: [{labels: '{alertname="CasesWait"}', value: 1}]}
       - {expr: *case_alerts, eval_time: 25h30m, exp_samples: [{labels: '{alertname="ManyHolds"}', value: 1}]}
       - {expr: *case_alerts, eval_time: 27h, exp_samples: []}
+  - name: a witness is down for ten minutes
+    interval: 1m
+    input_series:
+      - {series: 'stakehold_leader{instance="n1",cell="c0"}', values: 1x30}
+      - {series: 'stakehold_ledger_checkpoint_age_seconds{instance="n1"}', values: 1x9 1+60x10 1x10}
+    promql_expr_test:
+      - {expr: *alerts, eval_time: 10m, exp_samples: []}
+      - {expr: *alerts, eval_time: 13m, exp_samples: [{labels: '{alertname="LedgerCheckpointIsStale"}', value: 1}]}
+      - {expr: *alerts, eval_time: 25m, exp_samples: []}
   - name: a restored cluster is resumed, has no backup at first, and then one that stalls while n2 is cut off
     interval: 1m
     input_series:

@@ -106,6 +106,12 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "No backup has reported a restorable point. Start `stakehold backup run`."
+      - alert: LedgerCheckpointIsStale
+        # A new leader starts at zero, so this looks back over a change of leader.
+        expr: max(max_over_time(stakehold_ledger_checkpoint_age_seconds[2m])) > 60
+        labels: {severity: ticket}
+        annotations:
+          summary: "A cell's bets have had no receipts for {{ $value | humanizeDuration }}. `stakehold ctl log status` shows why."
       - alert: RestoreNotResumed
         expr: min(stakehold_restore_held and on (instance) stakehold_ready == 1) > 0
         for: 30m

@@ -29,6 +29,7 @@ if [ ! -e "$home/founding.json" ]; then
         (cd "$work/files" && cp node.toml ca.pem node.pem node.key "$home")
         if [ -e "$work/files/ca.key" ]; then cp "$work/files/ca.key" "$home"; fi
         if [ -e "$work/files/encryption.keys" ]; then cp "$work/files/encryption.keys" "$home"; fi
+        if [ -e "$work/files/log.key" ]; then cp "$work/files/log.key" "$home"; fi
         cp "$work/files/founding.json" "$home"
     else
         cp "$work/secret" "$home/join.token"

@@ -9,6 +9,7 @@ use stakehold_actors::{
         admin::{Actor, AdminCommand, ApprovalId, Attributed, Decision, Roles, StaffId},
         cell::Cell,
         command::{Command, Fund},
+        ledger_log::SaltSecret,
         login::{Asker, Holder, LoginAction, LoginCommand},
         options::{MarketOptions, NonRunners},
         types::{EventId, MarketDefinition, MarketResult, Minor, Persistence, RunnerDefinition, RunnerId, WinFraction},
@@ -154,7 +155,10 @@ fn command_encoding_is_stable() {
             "protect": Command::Protect { .. } => Command::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
             "open case": Command::OpenCase { .. } =>
                 Command::OpenCase { actor: Actor::Operator, finding: Box::new(samples::case().finding) },
+            "open log": Command::OpenLog { .. } => Command::OpenLog { secret: SaltSecret([7; 32]) },
         });
+        let reopen = AdminCommand::ReopenLog { cell: CellId(37), epoch: 2, abandoned: Some("old".into()) };
+        lines.value("reopen log", &Command::Admin(Box::new(reopen)));
     });
 }
 

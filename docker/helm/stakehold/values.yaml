@@ -77,6 +77,10 @@ encryption:
   # A Secret with the key encryption.keys. Nodes and backups then encrypt their data with it.
   secret: ""
 
+ledgerLog:
+  # A Secret with the key log.key. Storage nodes then sign the ledger log with it.
+  secret: ""
+
 backup:
   enabled: false
   # Set either `claim`, an existing PersistentVolumeClaim, or `s3.url`.

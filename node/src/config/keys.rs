@@ -289,7 +289,8 @@ pub const KEYS: &[Key] = &[
         "log.key",
         Kind::Path,
         "log.key",
-        "File of the key that signs the ledger log. The default file may be missing; the node then opens no log",
+        "File of the key that signs the ledger log. Without one, the node opens no log. Only the default file may \
+         be missing",
     ),
     key(
         "log.witnesses",

@@ -468,7 +468,9 @@ fn expected(kind: Kind) -> String {
 /// Checks a value's type and range.
 fn check_value(key: &Key, found: &Value, origin: &str) -> Result<Value, ConfigError> {
     let fits = match (key.kind, found) {
-        (Kind::Text | Kind::Path, Value::String(text)) => !text.is_empty() || key.default == Some(""),
+        (Kind::Text | Kind::Path, Value::String(text)) => {
+            !text.is_empty() || key.default == Some("") || key.path == "log.key"
+        }
         (Kind::Integer { min, max }, Value::Integer(n)) => (min..=max).contains(n),
         (Kind::Boolean, Value::Boolean(_)) | (Kind::Origins | Kind::Networks | Kind::List, Value::String(_)) => true,
         (Kind::Origins | Kind::Networks | Kind::List, Value::Array(entries)) if entries.iter().all(Value::is_str) => {

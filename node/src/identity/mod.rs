@@ -61,6 +61,8 @@ const PERMIT: &str = "permit.json";
 const LOCK: &str = "LOCK";
 /// Where replication keeps its files. Each may be a mount point, and so exist before the first start.
 pub(crate) const SUBDIRECTORIES: [&str; 3] = ["wal", "snapshots", "archive"];
+/// Holds the Merkle trees of the ledger log, which a node checks and can rebuild.
+pub(crate) const TREES: &str = "trees";
 
 /// A cluster's permanent id: 128 random bits, written as 32 hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -424,7 +426,7 @@ pub(crate) fn inspect(
         };
     }
     // Entries left by the file system or an interrupted first start do not make the directory foreign.
-    let ours = [PERMIT, LOCK, "identity.json.new"];
+    let ours = [PERMIT, LOCK, TREES, "identity.json.new"];
     for name in names.iter().map(String::as_str) {
         let entry = path.join(name);
         let harmless = if SUBDIRECTORIES.contains(&name) && entry.is_dir() {

@@ -70,6 +70,16 @@ def test_the_encryption_keys_reach_every_pod_that_stores_data():
         assert {"name": "STAKEHOLD_ENCRYPTION_KEY_FILE", "value": file} in container["env"]
 
 
+def test_the_ledger_logs_key_reaches_only_storage_pods_and_only_if_it_is_named():
+    assert "log.key" not in str(render("found=true"))
+    objects = render('ledgerLog.secret="my-log"')
+    [(name, workload)] = [(name, found) for (_, name), found in objects.items() if "my-log" in str(found)]
+    pod = workload["spec"]["template"]["spec"]
+    volume = next(volume for volume in pod["volumes"] if volume["secret"]["secretName"] == "my-log")
+    mount = next(mount for mount in pod["containers"][0]["volumeMounts"] if mount["name"] == volume["name"])
+    assert name.endswith("-storage") and f"--log-key={mount['mountPath']}/log.key" in pod["containers"][0]["args"]
+
+
 def test_the_keda_example_names_the_charts_workloads_and_never_shrinks_storage():
     edge, storage = [scaler["spec"] for scaler in yaml.safe_load_all((DOCKER / "helm/keda.yaml").read_text())]
     objects = render("found=true")

@@ -5,6 +5,7 @@
 mod exchange;
 
 mod cases;
+mod log;
 mod protection;
 mod reports;
 mod watch;

@@ -128,16 +128,22 @@ pub struct Exchange {
 }
 
 impl Exchange {
-    /// Four cells. Loopback counts as a proxy, so that tests can name other addresses.
+    /// As [`Self::launch`], and waits for the newest format.
     pub async fn start(nodes: usize, settings: &[(&str, &str)]) -> Self {
+        let exchange = Self::launch(nodes, settings).await;
+        eventually("every cell has its format", async || {
+            exchange.operator.send("GET", "/v1/acts", &json!({})).await.1["complete"] == true
+        })
+        .await;
+        exchange
+    }
+
+    /// Four cells. Loopback counts as a proxy, so that tests can name other addresses.
+    pub async fn launch(nodes: usize, settings: &[(&str, &str)]) -> Self {
         let settings = [&[("TRUSTED_PROXIES", "127.0.0.1"), ("LOG_LEVEL", "debug")], settings].concat();
         let cluster = Cluster::start_with_cells(Path::new(PROGRAM), nodes, Some(4), &settings).await.unwrap();
         let (target, client) = (cluster.target(), Client::builder(TokioExecutor::new()).build_http());
         let operator = Caller { url: target.http, token: target.token.unwrap(), headers: Vec::new(), client };
-        eventually("every cell has its format", async || {
-            operator.send("GET", "/v1/acts", &json!({})).await.1["complete"] == true
-        })
-        .await;
         Self { cluster, operator }
     }
 

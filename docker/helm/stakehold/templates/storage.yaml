@@ -25,6 +25,9 @@ spec:
             {{- if .Values.admitNodes }}
             - --tls-ca-key=/etc/stakehold/ca/ca.key
             {{- end }}
+            {{- if .Values.ledgerLog.secret }}
+            - --log-key=/etc/stakehold/log/log.key
+            {{- end }}
             {{- include "stakehold.joinArgs" $this | nindent 12 }}
           {{- include "stakehold.nodeContainer" $this | nindent 10 }}
             - name: POD_INDEX
@@ -37,6 +40,9 @@ spec:
             {{- end }}
             {{- if .Values.admitNodes }}
             - {name: ca, mountPath: /etc/stakehold/ca, readOnly: true}
+            {{- end }}
+            {{- if .Values.ledgerLog.secret }}
+            - {name: log, mountPath: /etc/stakehold/log, readOnly: true}
             {{- end }}
             - {name: join, mountPath: /etc/stakehold/join, readOnly: true}
             {{- include "stakehold.keysMount" . | nindent 12 }}
@@ -60,6 +66,14 @@ spec:
             defaultMode: 0440
             items:
               - {key: ca.key, path: ca.key}
+        {{- end }}
+        {{- with .Values.ledgerLog.secret }}
+        - name: log
+          secret:
+            secretName: {{ quote . }}
+            defaultMode: 0440
+            items:
+              - {key: log.key, path: log.key}
         {{- end }}
         {{- include "stakehold.joinVolume" $this | nindent 8 }}
         {{- include "stakehold.keysVolume" . | nindent 8 }}

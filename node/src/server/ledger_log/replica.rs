@@ -3,6 +3,7 @@
 
 use std::{
     cell::{Cell, Ref, RefCell},
+    collections::btree_map::Entry,
     ops::{ControlFlow, Range},
     rc::Rc,
     sync::atomic::Ordering::Relaxed,
@@ -193,7 +194,7 @@ impl Replica {
     ) -> Result<T, LogError> {
         let mut leaves = LeafTiles::new();
         for tile in around.into_iter().chain(size.checked_sub(1)).map(|index| index / TILE_WIDTH) {
-            if let std::collections::btree_map::Entry::Vacant(entry) = leaves.entry(tile) {
+            if let Entry::Vacant(entry) = leaves.entry(tile) {
                 entry.insert(self.leaf_hashes(tile).await?);
             }
         }

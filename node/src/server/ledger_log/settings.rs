@@ -8,6 +8,7 @@ use super::witnesses::Witness;
 use crate::{
     config::Config,
     frontend::service::ledger_log::LogError,
+    identity::TREES,
     protocol::log::keys::{KeyKind, SigningKey},
 };
 
@@ -44,7 +45,7 @@ impl Settings {
         if quorum > witnesses.len() {
             return Err(format!("`log.witness_quorum` is {quorum}, and `log.witnesses` names {}.", witnesses.len()));
         }
-        let (directory, trims_journal) = (config.data.join("trees"), config.journal_keep_days.is_some());
+        let (directory, trims_journal) = (config.data.join(TREES), config.journal_keep_days.is_some());
         Ok(Self { key: key.transpose()?, witnesses, quorum, directory, trims_journal })
     }
 

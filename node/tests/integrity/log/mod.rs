@@ -1,0 +1,9 @@
+//! The ledger log: its formats and rules, then clusters of real processes.
+
+mod cell;
+mod crash;
+mod formats;
+mod keys;
+mod restore;
+mod support;
+mod witness;
