@@ -5,7 +5,8 @@
 //! DIR/witness.key         the signing key (0600)
 //! DIR/witness.vkey        its verifier key
 //! DIR/checkpoints/ORIGIN  the last checkpoint that it cosigned
-//! DIR/refused/ORIGIN      the last signed request that did not extend it
+//! DIR/refused/ORIGIN      the last signed request whose proof failed
+//! DIR/refused/ORIGIN.fork two signed checkpoints of one size with different roots
 //! ```
 
 use std::{
@@ -115,7 +116,16 @@ impl Witness {
         let is_fork = checkpoint.size == size && checkpoint.root != root;
         if is_fork || (proof.old_size == size && !proof.is_valid(root)) {
             tracing::warn!(%origin, size, "refused a signed checkpoint that was not shown to extend the last one");
-            drop(files::replace(&self.file(REFUSED, origin), request.as_bytes(), files::PUBLIC));
+            let file = self.file(REFUSED, origin);
+            // Anyone can send a bad proof, and that must not replace the evidence of a fork.
+            let _ = match last.as_ref().filter(|_| is_fork) {
+                Some(last) => files::replace(
+                    &file.with_extension("fork"),
+                    format!("{last}\n{checkpoint}").as_bytes(),
+                    files::PUBLIC,
+                ),
+                None => files::replace(&file, request.as_bytes(), files::PUBLIC),
+            };
             return Err(if is_fork { Refusal::Conflict(size) } else { Refusal::Inconsistent });
         }
         if proof.old_size != size {

@@ -54,5 +54,9 @@ fn a_witness_cosigns_only_extensions_of_what_it_has_seen_even_after_a_restart() 
     }
     let shrunk = witness.add_checkpoint(&request(&key, 0, "abc", 5).to_string(), 1);
     assert!(matches!(shrunk, Err(Refusal::Malformed(_))), "{shrunk:?}");
-    assert_eq!(std::fs::read_dir(dir.path().join("refused")).unwrap().count(), 1);
+    let refused = std::fs::read_dir(dir.path().join("refused")).unwrap().map(|entry| entry.unwrap().path());
+    let (forks, bad_proofs): (Vec<_>, Vec<_>) = refused.partition(|path| path.extension().is_some());
+    assert_eq!((forks.len(), bad_proofs.len()), (1, 1));
+    let evidence = std::fs::read_to_string(&forks[0]).unwrap();
+    assert_eq!(evidence, format!("{}\n{}", first.checkpoint, request(&key, 0, "abX", 3).checkpoint));
 }
