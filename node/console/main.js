@@ -7,14 +7,17 @@ import { may } from "./core/rights.js";
 import { guardSession, signOut } from "./core/session.js";
 import { changed, store, watch } from "./core/store.js";
 import { follow, isStreaming } from "./core/stream.js";
-import { keepLoaded } from "./core/tasks.js";
+import { every, keepLoaded } from "./core/tasks.js";
+import { barText } from "./protection/words.js";
 import { ROUTES } from "./routes.js";
 import { renewLogin } from "./security/fresh-login.js";
 import { signIn, takeTokenFromLink } from "./sign-in.js";
 import { resumeBets } from "./trading/bets.js";
-import { badge, button, heading, link } from "./ui/parts.js";
+import { badge, button, heading, link, notice } from "./ui/parts.js";
 
-const [bar, main] = [byId("bar"), byId("screen")];
+const BAR_POLL_MS = 30000;
+
+const [bar, main, barred] = [byId("bar"), byId("screen"), h("div", { id: "barred", role: "status" })];
 let visit = new AbortController();
 
 const currentPath = () => location.hash.slice(1).replace(/\/$/, "");
@@ -37,6 +40,12 @@ function drawBar() {
       h("span", "muted name wide", account?.name ?? me.user ?? "Operator"),
       account && h("b", { id: "balance", title: "Available to bet" }, money(account.available)),
       button("Sign out", leave)));
+  patch(barred, store.bar && notice([h("b", "", store.bar), " You can still withdraw. ", link("Details", "#/limits")],
+    "warn"));
+}
+
+async function loadBar() {
+  store.bar = barText(await get("/accounts/me/limits"));
 }
 
 function leave() {
@@ -51,7 +60,7 @@ function showScreen() {
   visit = new AbortController();
   for (const dialog of document.querySelectorAll("dialog")) dialog.close();
   const root = h("div", "stack");
-  main.replaceChildren(root);
+  main.replaceChildren(barred, root);
   main.focus({ preventScroll: true });
   scrollTo(0, 0);
   document.title = `${tabs().find(isCurrent)?.tab ?? "Console"} · Stakehold`;
@@ -97,6 +106,9 @@ async function start() {
   const { signal } = new AbortController();
   if (store.account) {
     keepLoaded(signal, ["connected", "post", "account"], async () => (store.account = await get("/accounts/me")));
+    keepLoaded(signal, ["connected", "limit"], loadBar);
+    // No event marks the end of a bar. The next poll repeats a failed read.
+    every(signal, BAR_POLL_MS, () => store.bar && loadBar().then(changed, () => {}));
     resumeBets();
   }
   showScreen();

@@ -33,6 +33,11 @@ const approvalsScreen = lazy(() => import("./staff/approvals.js"), "approvalsScr
 const actsScreen = lazy(() => import("./staff/acts.js"), "actsScreen");
 const staffScreen = lazy(() => import("./staff/list.js"), "staffScreen");
 const personScreen = lazy(() => import("./staff/person.js"), "personScreen");
+const casesScreen = lazy(() => import("./cases/queue.js"), "casesScreen");
+const caseScreen = lazy(() => import("./cases/case.js"), "caseScreen");
+const limitsScreen = lazy(() => import("./protection/screen.js"), "limitsScreen");
+const receiptsScreen = lazy(() => import("./trading/receipt.js"), "receiptsScreen");
+const receiptScreen = lazy(() => import("./trading/receipt.js"), "receiptScreen");
 const securityScreen = lazy(() => import("./security/screen.js"), "securityScreen");
 
 /**
@@ -49,6 +54,8 @@ export const ROUTES = [
   { path: "/operator/markets/(\\d+)", screen: manageMarketScreen, right: "oversee" },
   { path: "/operator/accounts", screen: accountsScreen, right: "readAccounts", tab: "Accounts" },
   { path: "/operator/accounts/(\\d+)", screen: accountDetailScreen, right: "readAccounts" },
+  { path: "/operator/cases", screen: casesScreen, right: "readCases", tab: "Cases" },
+  { path: "/operator/cases/(\\d+)", screen: caseScreen, right: "readCases" },
   { path: "/operator/approvals", screen: approvalsScreen, right: "oversee", tab: "Approvals" },
   { path: "/operator/approvals/(\\d+)", screen: approvalsScreen, right: "oversee" },
   { path: "/operator/acts", screen: actsScreen, right: "readActs", tab: "Acts" },
@@ -57,7 +64,10 @@ export const ROUTES = [
   { path: "/operator/staff/(\\d+)", screen: personScreen, right: "readStaffLogins" },
   { path: "/markets", screen: marketsScreen, right: "readMarkets", tab: "Exchange" },
   { path: "/markets/(\\d+)(?:/(ladder|chart))?", screen: marketScreen, right: "readMarkets" },
+  { path: "/markets/(\\d+)/receipts", screen: receiptsScreen, right: "ownAccount" },
+  { path: "/markets/(\\d+)/receipts/(\\d+)", screen: receiptScreen, right: "ownAccount" },
   { path: "/positions", screen: positionsScreen, right: "ownAccount", tab: "Positions" },
   { path: "/account", screen: accountScreen, right: "ownAccount", tab: "Account" },
+  { path: "/limits", screen: limitsScreen, right: "ownAccount", tab: "Limits" },
   { path: "/security", screen: securityScreen, right: "ownLogin", tab: "Security" },
 ];

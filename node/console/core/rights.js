@@ -6,8 +6,8 @@ import { store } from "./store.js";
 export const ROLES = {
   trader: "Creates, runs and settles markets",
   payments: "Deposits, withdrawals and discounts",
-  support: "Resets logins, ends sessions, revokes keys",
-  risk: "Caps, blocks and holds on withdrawals",
+  support: "Resets logins, ends sessions, revokes keys, lowers limits",
+  risk: "Caps, limits, blocks, holds and cases",
   auditor: "Reads everything",
   admin: "Staff and the four-eyes policy",
 };
@@ -27,6 +27,9 @@ const RIGHTS = {
   pay: ["operator", "payments"],
   support: ["operator", "support"],
   restrict: ["operator", "risk"],
+  protect: ["operator", "account", "support", "risk"],
+  relaxLimits: ["operator", "account"],
+  readCases: ["operator", "risk", "auditor"],
   readActs: ["operator", "risk", "auditor", "admin"],
   readStaffLogins: ["operator", "auditor", "admin"],
   manageStaff: ["operator", "admin"],

@@ -5,6 +5,8 @@ export const store = {
   me: { account: null, staff: null, user: null, roles: [], scopes: null, needs_factor: false, fresh_until: null },
   /** @type {Account | null} `null` for the operator and staff. */
   account: null,
+  /** Why the account cannot bet, if it has a time-out or is self-excluded. */
+  bar: "",
   /** @type {Map<number, import("./book.js").Book>} The followed markets. */
   books: new Map(),
   /** Whether the books are current. */
@@ -17,7 +19,7 @@ const bus = new EventTarget();
 let frame = 0;
 
 /** @typedef {"frame" | "connected" | "image" | "delta" | "definition" | "order" | "post" | "account"
- *   | "cancelled"} Topic */
+ *   | "limit" | "cancelled"} Topic */
 
 /** @param {Topic} topic @param {unknown} [detail] */
 export function emit(topic, detail) {
@@ -50,4 +52,4 @@ export function watch(signal, draw) {
 }
 
 /** @param {Market} market */
-export const canBet = (market) => store.live && store.account !== null && market.status === "OPEN";
+export const canBet = (market) => store.live && store.account !== null && !store.bar && market.status === "OPEN";

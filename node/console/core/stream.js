@@ -11,6 +11,8 @@ import { changed, emit, store } from "./store.js";
 const STALE_MS = 3000;
 const SILENCE_MS_MAX = 8000;
 const RECONNECT_MS = 700;
+/** @type {import("./store.js").Topic[]} */
+const OWN_EVENTS = ["order", "post", "account", "limit"];
 
 /** @type {number[]} */
 let markets = [];
@@ -39,7 +41,7 @@ export function reopenStream() {
 document.addEventListener("visibilitychange", reconcile);
 
 function reconcile() {
-  const query = [store.account && "types=order,post,account", markets.length && `markets=${markets}`].filter(Boolean);
+  const query = [store.account && `types=${OWN_EVENTS}`, markets.length && `markets=${markets}`].filter(Boolean);
   const wanted = document.hidden || !query.length ? "" : `/stream?${query.join("&")}`;
   if (wanted === current) return;
   current = wanted;
@@ -101,8 +103,8 @@ function apply(event, data) {
     store.books.get(data.market)?.apply(data);
     emit("delta");
     if (data.definition) emit("definition");
-  } else if (event === "order" || event === "post" || event === "account") {
-    emit(event, data.data);
+  } else {
+    for (const topic of OWN_EVENTS) if (topic === event) emit(topic, data.data);
   }
 }
 

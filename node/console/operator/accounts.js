@@ -1,9 +1,11 @@
 // The operator's search for accounts, and one account's page.
 
+import { caseList } from "../cases/queue.js";
 import { get } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { count, money } from "../core/format.js";
 import { may } from "../core/rights.js";
+import { protectionCards } from "../protection/screen.js";
 import { searchCard, tidy } from "../ui/controls.js";
 import { button, card, heading, link, notice } from "../ui/parts.js";
 import { pagedResource, resource } from "../ui/resource.js";
@@ -90,10 +92,11 @@ export function accountsScreen(root, signal) {
 
 /** @type {ConsoleScreen} */
 export function accountDetailScreen(root, signal, [id]) {
-  const lines = statement(signal, Number(id));
+  const [lines, protection] = [statement(signal, Number(id)), protectionCards(signal, id)];
   function done() {
     view.refresh();
     lines.refresh();
+    protection.refresh();
   }
   const view = resource(signal, () => get(`/accounts/${id}`), (account) => [
     heading(account.name || id, `Account ${id}`,
@@ -104,5 +107,7 @@ export function accountDetailScreen(root, signal, [id]) {
       may("readActs") && h("a", { class: "button", href: `#/operator/acts/account/${id}` }, "View acts")),
     balances(account),
   ], POLL_MS);
-  root.append(view.element, loginCards(signal, id), card("Statement", lines.element, button("Refresh", done)));
+  const cases = may("readCases") && card("Cases", caseList(signal, { account: id }, "No case names this account."));
+  root.append(view.element, protection.element, cases || "", loginCards(signal, id),
+    card("Statement", lines.element, button("Refresh", done)));
 }

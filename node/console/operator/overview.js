@@ -3,6 +3,7 @@
 import { get } from "../core/api.js";
 import { h, patch } from "../core/dom.js";
 import { count, money, plural, shortMoney } from "../core/format.js";
+import { may } from "../core/rights.js";
 import { chart } from "../ui/chart.js";
 import { card, chip, empty, heading, link, loading, notice, tiles } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
@@ -11,6 +12,7 @@ import { health, nodeBadge, readCluster } from "./health.js";
 
 const PERIODS_MINUTES = [1, 5, 15];
 const POLL_MS = 1000;
+const CASES_POLL_MS = 5000;
 
 /** @param {number | null} us */
 function latency(us) {
@@ -69,6 +71,15 @@ function nodesInBrief({ nodes, cells }) {
       h("i", { class: node.reachable && leader === node.node && "leads", title: cell })))));
 }
 
+/** @param {{ cases: Case[], next?: string | null }} page The first. */
+function openCases({ cases, next }) {
+  const held = cases.filter((found) => found.held).length;
+  return cases.length > 0 && notice([
+    link(`${next ? "At least " : ""}${plural(cases.length, "open case")}`, "#/operator/cases"), " to review",
+    held > 0 && `, ${held} with a hold on withdrawals`, ".",
+  ], "warn");
+}
+
 /** @type {ConsoleScreen} */
 export function overviewScreen(root, signal) {
   let minutes = PERIODS_MINUTES[0];
@@ -84,6 +95,9 @@ export function overviewScreen(root, signal) {
     if (stats.seconds.length) for (const { draw } of charts) draw(stats.seconds);
     return figures(stats);
   }, POLL_MS);
+  // The health above already reports a cluster that does not answer.
+  const readCases = () => get("/cases", { status: "open" }).catch(() => ({ cases: [] }));
+  const cases = may("readCases") ? resource(signal, readCases, openCases, CASES_POLL_MS).element : "";
   function showPeriods() {
     patch(periods, PERIODS_MINUTES.map((period) => chip(`${period} min`, period === minutes, () => {
       minutes = period;
@@ -92,7 +106,7 @@ export function overviewScreen(root, signal) {
     })));
   }
   showPeriods();
-  root.append(heading("Overview", "", periods), status.element, activity.element,
+  root.append(heading("Overview", "", periods), status.element, cases, activity.element,
     h("div", "dashboard",
       charts.map(({ element }) => element), card("Nodes", nodes, link("All cells", "#/operator/nodes")),
       card("Backup", backup)));

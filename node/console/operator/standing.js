@@ -40,7 +40,7 @@ const openRelease = ({ path, refresh }) => openForm({
 export function standingCard(holder, { standing, withdrawals_held_until: held }) {
   return card("Standing", h("dl", "pad",
     fact("Account", badge(word(standing), standing === "ACTIVE" ? "good" : "bad")),
-    fact("Hold on withdrawals", held ? badge(`Until ${dateTime(held)}`, "warn") : "None")),
+    fact("Withdrawal hold after a reset", held ? badge(`Until ${dateTime(held)}`, "warn") : "None")),
   may("restrict") && [
     held && button("Release hold", () => openRelease(holder), { "data-key": "hold" }),
     CHANGES.filter(([to]) => to !== standing)

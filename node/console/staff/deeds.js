@@ -8,6 +8,11 @@ import { badge, link, notice } from "../ui/parts.js";
 
 /** @type {Record<Outcome["status"], import("../ui/parts.js").Tone>} */
 const TONES = { DONE: "good", REFUSED: "bad", PROPOSED: "warn", REJECTED: "", EXPIRED: "" };
+/** @type {Record<string, string>} The actions whose own names say too little. */
+const ACTIONS = {
+  confirm_limits: "Confirm higher limits", time_out: "Start time-out", exclude: "Start self-exclusion",
+  request_return: "Request return from self-exclusion", reopen_log: "Reopen ledger log",
+};
 
 /**
  * Empty while the cell of the staff is down. The other cells' records then show numbers instead of names.
@@ -19,8 +24,23 @@ export const readStaff = () => get("/staff").then(({ staff }) => staff, () => []
 const staffName = (id, staff) => staff.find((member) => member.staff === id)?.name ?? `Staff ${id}`;
 
 /** @param {number} id */
-const accountLink = (id) =>
+export const accountLink = (id) =>
   (may("readAccounts") ? link(`Account ${id}`, `#/operator/accounts/${id}`) : `Account ${id}`);
+
+/** @param {number} id */
+export const marketLink = (id) => link(`Market ${id}`, `#/operator/markets/${id}`);
+
+/** @param {Deed} deed */
+function title({ action, amount }) {
+  if (action === "set_limit" && amount == null) return "Request removal of limit";
+  return `${ACTIONS[action] ?? word(action)}${amount == null ? "" : ` ${money(amount)}`}`;
+}
+
+/** @param {Deed} deed */
+function detail({ action, detail: text }) {
+  const id = action.endsWith("_case") && may("readCases") && /^case (\d+)$/.exec(text)?.[1];
+  return id ? link(`Case ${id}`, `#/operator/cases/${id}`) : text;
+}
 
 /** @param {Actor} actor @param {StaffMember[]} staff */
 export function actorName(actor, staff) {
@@ -35,12 +55,12 @@ export function actorName(actor, staff) {
 export function describe({ deed, reason, user }, staff) {
   const parts = [
     deed.account != null && accountLink(deed.account),
-    deed.market != null && link(`Market ${deed.market}`, `#/operator/markets/${deed.market}`),
+    deed.market != null && marketLink(deed.market),
     user ? `User ${user}` : deed.staff != null && staffName(deed.staff, staff),
-    deed.detail,
+    detail(deed),
   ].filter(Boolean);
   return h("div", "deed",
-    h("b", "", word(deed.action), deed.amount != null && ` ${money(deed.amount)}`),
+    h("b", "", title(deed)),
     h("p", "", parts.map((part, index) => [index > 0 && " · ", part])),
     reason && h("small", "muted", `Reason: ${reason}`));
 }

@@ -3,7 +3,7 @@
 import { get, send } from "../core/api.js";
 import { h } from "../core/dom.js";
 import { money } from "../core/format.js";
-import { parseMoney } from "../core/parse.js";
+import { parseDecimal, parseMoney } from "../core/parse.js";
 import { may } from "../core/rights.js";
 import { fact } from "../security/login.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
@@ -11,13 +11,22 @@ import { badge, button, card } from "../ui/parts.js";
 import { resource } from "../ui/resource.js";
 
 const POLL_MS = 5000;
+const REST_S_MAX = 3600;
 const ALWAYS = "While it is on, corrections, resets, lifting a block or hold, and changes of staff or of this policy "
   + "always wait.";
 
+/** @param {string} text */
+function parseRest(text) {
+  const seconds = parseDecimal(text, 0, "rest");
+  if (seconds > REST_S_MAX) throw new Error(`Winnings can rest for at most ${REST_S_MAX} seconds.`);
+  return seconds;
+}
+
 /** @param {Policy} policy @param {() => void} done */
-function openPolicy({ four_eyes, payment_threshold, market_threshold }, done) {
+function openPolicy({ four_eyes, payment_threshold, market_threshold, rest_s }, done) {
   const isOn = h("input", { type: "checkbox", checked: four_eyes });
   const [payments, markets] = [payment_threshold, market_threshold].map((amount) => decimalInput(money(amount)));
+  const rest = decimalInput(String(rest_s));
   openForm({
     title: "Change the four-eyes policy",
     action: "Save",
@@ -27,11 +36,14 @@ function openPolicy({ four_eyes, payment_threshold, market_threshold }, done) {
       h("p", "muted", `Turning it on needs two admins with a second factor. ${ALWAYS}`),
       field("Payment threshold", payments, "For an account's deposits in 24 hours, and for its withdrawals."),
       field("Market threshold", markets, "A market with more matched needs approval for a result or a non-runner."),
+      field("Winnings rest (seconds)", rest,
+        "They cannot be withdrawn for this long, so that the fraud watcher can act first. 120 is advised."),
     ],
     submit: (_, options) => send("PUT", "/policy", {
       four_eyes: isOn.checked,
       payment_threshold: parseMoney(payments.value, "payment threshold"),
       market_threshold: parseMoney(markets.value, "market threshold"),
+      rest_s: parseRest(rest.value),
     }, options).then(done),
   });
 }
@@ -45,7 +57,8 @@ export function policyCard(signal) {
     h("dl", "pad",
       fact("Second person", policy.four_eyes ? badge("Required", "good") : badge("Not required")),
       fact("Payments in 24 hours above", money(policy.payment_threshold)),
-      fact("Results and non-runners above", money(policy.market_threshold))),
+      fact("Results and non-runners above", money(policy.market_threshold)),
+      fact("Winnings rest", policy.rest_s ? `${policy.rest_s} s` : "No")),
     h("p", "note", ALWAYS),
   ], may("manageStaff") && button("Change policy", () => openPolicy(policy, done))), POLL_MS);
   return view.element;

@@ -1,7 +1,7 @@
 // The bodies of staff, the policy, approvals and acts.
 
 type Actor = { kind: "operator" } | { kind: "account"; account: number } | { kind: "staff"; staff: number };
-type Policy = { four_eyes: boolean; payment_threshold: number; market_threshold: number };
+type Policy = { four_eyes: boolean; payment_threshold: number; market_threshold: number; rest_s: number };
 
 interface StaffMember {
   staff: number;

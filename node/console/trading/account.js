@@ -34,7 +34,8 @@ function resultsTable(rows) {
     columns: [
       ["Market", (row) => [
         link(row.event_name, `#/markets/${row.market}`),
-        h("small", "muted", row.name, row.settlement > 1 && " · corrected"),
+        h("small", "muted", row.name, row.settlement > 1 && " · corrected", " · ",
+          link("Receipts", `#/markets/${row.market}/receipts`)),
       ]],
       ["Settled", (row) => dateTime(row.settled_at), "wide"],
       ["Commission", (row) => money(row.commission), "num"],

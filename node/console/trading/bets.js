@@ -4,7 +4,8 @@ import { RETRY_WINDOW_MS, ApiError, isUndecided, newReference, write } from "../
 import { h } from "../core/dom.js";
 import { messageOf, money, odds, plural, word } from "../core/format.js";
 import { restore, save } from "../core/saved.js";
-import { canBet, changed } from "../core/store.js";
+import { canBet, changed, store } from "../core/store.js";
+import { withFigures } from "../protection/words.js";
 import { button, toast } from "../ui/parts.js";
 import { spBet } from "./starting-price.js";
 
@@ -76,6 +77,7 @@ export function move(book, orders, price) {
 
 /** @param {Market} market @param {string} label @param {string} route @param {Bet["body"]} body */
 function submit(market, label, route, body) {
+  if (store.bar) throw new Error(store.bar);
   if (market.status !== "OPEN") throw new Error("The market is not open.");
   if (!canBet(market)) throw new Error("Prices are out of date.");
   if (bets.filter(({ state }) => state !== "unknown").length >= IN_FLIGHT_MAX) {
@@ -115,7 +117,7 @@ async function decide(bet) {
       bet.state = "unknown";
       toast(`${bet.label}: the outcome is unknown. ${messageOf(error)}`, "warn");
     } else {
-      refusal = messageOf(error);
+      refusal = messageOf(await withFigures(error, "me"));
       toast(`${bet.label}: ${refusal}`, "bad");
     }
   }

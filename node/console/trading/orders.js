@@ -6,7 +6,7 @@ import { money, odds, word } from "../core/format.js";
 import { canBet, emit } from "../core/store.js";
 import { parsePrice } from "../core/ticks.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
-import { badge, button, card, empty, loading, notice, toast, toastError } from "../ui/parts.js";
+import { badge, button, card, empty, link, loading, notice, toast, toastError } from "../ui/parts.js";
 import { move } from "./bets.js";
 import { nearSp, spBet } from "./starting-price.js";
 
@@ -83,5 +83,6 @@ export function ordersCard(state) {
     state.problem && notice(state.problem, "bad"),
     groups.some(Boolean) ? groups : state.loaded ? empty("No bets in this market yet.") : loading(),
     exposure > 0 && h("p", "row spread total", "Exposure", h("b", { id: "exposure" }, money(exposure))),
-  ], unmatched.length > 0 && button("Cancel all", () => cancelAll(book.market.market)));
+  ], orders.length > 0 && link("Receipts", `#/markets/${book.market.market}/receipts`),
+  unmatched.length > 0 && button("Cancel all", () => cancelAll(book.market.market)));
 }

@@ -78,7 +78,8 @@ function holdingCard({ market, position, orders, unmatched, prices }) {
   return h("section", { class: "card", "data-key": market.market },
     h("header", "",
       h("div", "row",
-        h("h2", "", link(market.event_name, `#/markets/${market.market}`)), market.name, statusBadge(market)),
+        h("h2", "", link(market.event_name, `#/markets/${market.market}`)), market.name, statusBadge(market),
+        link("Receipts", `#/markets/${market.market}/receipts`)),
       h("p", "", h("span", "muted", "Exposure "), h("b", "", money(position.exposure)))),
     h("div", "holding",
       table({

@@ -5,7 +5,7 @@ import { h, patch } from "../core/dom.js";
 import { messageOf, money, odds, shortMoney, word } from "../core/format.js";
 import { parseDecimal, parseMoney } from "../core/parse.js";
 import { restore, save } from "../core/saved.js";
-import { canBet, changed, watch } from "../core/store.js";
+import { canBet, changed, store, watch } from "../core/store.js";
 import { nextTick, parsePrice } from "../core/ticks.js";
 import { decimalInput, field } from "../ui/dialog.js";
 import { button, card, chip, empty, notice } from "../ui/parts.js";
@@ -164,7 +164,8 @@ export class Slip {
     const pending = pendingBets();
     this.form.hidden = !draft;
     this.element.classList.toggle("in-use", draft !== null || pending.length > 0);
-    const hint = book.market.status === "CLOSED" ? "This market is closed." : "Choose a price to back or lay.";
+    const hint = book.market.status === "CLOSED" ? "This market is closed."
+      : store.bar || "Choose a price to back or lay.";
     patch(this.pending, pending, !draft && !pending.length && empty(hint));
     if (!draft) return;
     this.drawInputs(draft, book.market);
@@ -174,7 +175,7 @@ export class Slip {
       sides.map((side) => chip(word(side), side === draft.side, () => this.edit({ side }))));
     patch(this.foot,
       draft.option === "SP" ? spSummary(nearSp(this.state.startingPrices, draft.runner)) : summary(draft),
-      this.problem && notice(this.problem, "bad"),
+      (store.bar || this.problem) && notice(store.bar || this.problem, "bad"),
       h("div", "row",
         button("Clear", () => this.close()),
         h("button", { class: "button primary grow", disabled: !canBet(book.market) }, "Place bet")));

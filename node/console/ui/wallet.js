@@ -4,6 +4,7 @@ import { get, write } from "../core/api.js";
 import { dateTime, money, percent, word } from "../core/format.js";
 import { parseMoney } from "../core/parse.js";
 import { store } from "../core/store.js";
+import { withFigures } from "../protection/words.js";
 import { decimalInput, field, openForm } from "./dialog.js";
 import { link, profit, tiles, toast } from "./parts.js";
 import { pagedResource } from "./resource.js";
@@ -58,7 +59,8 @@ export function openTransfer(kind, { account, name, available }, done) {
     explained: !store.account,
     async submit(reference, options) {
       const amount = parseMoney(input.value, "amount");
-      await write("POST", `/accounts/${account}/${kind}`, { amount, reference }, options);
+      await write("POST", `/accounts/${account}/${kind}`, { amount, reference }, options)
+        .catch(async (error) => Promise.reject(await withFigures(error, account)));
       toast(`${kind === "deposit" ? "Deposited" : "Withdrew"} ${money(amount)}.`);
       done();
     },

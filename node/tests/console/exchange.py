@@ -118,6 +118,11 @@ class Exchange:
         order = {"account": account.id, "runner": runner, "side": side, "price": price, "size": size}
         return self.post(f"/markets/{market}/orders", reference=uuid.uuid4().hex, **order)["orders"][0]
 
+    def new_case(self, account, **fields):
+        """The id of a case that holds the account's withdrawals."""
+        finding = {"rule": "dumping", "at": int(time.time() * 1000), "summary": "Money was dumped.", "hold": True}
+        return self.post("/cases", account=account.id, **finding | fields)["case"]
+
     def orders(self, account, market):
         return self.get(f"/markets/{market}/orders", account=account.id)["orders"]
 

@@ -80,6 +80,10 @@ def tile(page, label):
     return page.locator(f'.tiles [data-key="{label}"] .figure')
 
 
+def fact(page, name):
+    return page.locator(f'.fact[data-key="{name}"] dd')
+
+
 def expect_toast(page, text):
     expect(page.locator("#toasts")).to_contain_text(text)
 

@@ -27,8 +27,9 @@ def test_names_stay_text(cluster, visit):
 def test_an_account_gets_no_operator_data(cluster, visit):
     account, other = cluster.new_account(), cluster.new_account()
     page = visit(cluster, "/", account)
-    expect(tabs(page)).to_have_text(["Exchange", "Positions", "Account", "Security", "API"])
-    for screen in "overview", "nodes", "money", "markets", "accounts", f"accounts/{other.id}", "approvals", "staff":
+    expect(tabs(page)).to_have_text(["Exchange", "Positions", "Account", "Limits", "Security", "API"])
+    screens = "overview", "nodes", "money", "markets", "accounts", f"accounts/{other.id}", "cases", "approvals", "staff"
+    for screen in screens:
         go(page, f"/operator/{screen}")
         expect(page.get_by_role("heading")).to_have_text("Not allowed")
     headers = {"Authorization": f"Bearer {account.token}"}

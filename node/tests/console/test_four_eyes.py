@@ -1,18 +1,26 @@
 """Proposals and their approval. The policy stays on, so this module has the cluster to itself."""
 
+import pytest
 from playwright.sync_api import expect
 
-from screens import act, button, go, rows, submit, tile
+from screens import act, button, fact, go, rows, submit, tile
 
 
-def test_a_second_person_approves_and_the_act_names_both(cluster, visit, inspect):
-    admins = [cluster.new_staff(user, "admin", "payments", name=f"<i>{user}") for user in ("ann", "bob")]
+@pytest.fixture(scope="module")
+def admins(nodes):
+    nodes.start_all()
+    return [nodes.new_staff(user, "admin", "payments", "risk", name=f"<i>{user}") for user in ("ann", "bob")]
+
+
+def test_a_second_person_approves_and_the_act_names_both(cluster, admins, visit, inspect):
     account = cluster.new_account()
     first = visit(cluster, "/operator/staff", admins[0])
     button(first, "Change policy").click()
     first.get_by_role("checkbox").check()
-    submit(first, "Save", {"Payment threshold": "2,000"})
+    submit(first, "Save", {"Payment threshold": "2,000", "Winnings rest": "120"})
     expect(first.get_by_text("Required", exact=True)).to_be_visible()
+    button(first, "Change policy").click()
+    expect(first.get_by_label("Winnings rest")).to_have_value("120")
     go(first, f"/operator/accounts/{account.id}")
     act(first, "Deposit", "Deposit", {"Amount": "7,000"})
     button(first, "Done").click()
@@ -35,3 +43,20 @@ def test_a_second_person_approves_and_the_act_names_both(cluster, visit, inspect
         expect(rows(second, "Acts").first).to_contain_text(text)
     second.get_by_label("Person").select_option(label="<i>bob")
     expect(rows(second, "Acts")).to_have_count(2)
+
+
+def test_dismissing_a_case_that_holds_waits_for_a_second_person(cluster, admins, visit):
+    if not (policy := cluster.get("/policy"))["four_eyes"]:
+        cluster.call("PUT", "/policy", json=policy | {"four_eyes": True})
+    case = cluster.new_case(cluster.new_account())
+    page = visit(cluster, f"/operator/cases/{case}", admins[0])
+    act(page, "Dismiss", "Dismiss", {"Reason": "A fair price"})
+    button(page, "Done").click()
+    expect(page.locator("main")).to_contain_text("<i>ann has proposed to dismiss this case")
+    expect(page.locator("main button")).to_have_text(["Confirm"])
+
+    page = visit(cluster, "/operator/approvals", admins[1])
+    act(page, "Approve", "Approve")
+    rows(page, "Decided").get_by_role("link", name=f"Case {case}").click()
+    expect(fact(page, "Status")).to_have_text("Dismissed")
+    expect(page.locator("main")).to_contain_text("Note: A fair price")

@@ -14,6 +14,8 @@ SCREENS = {
     "slip": "/markets/{market}",
     "positions": "/positions",
     "account": "/account",
+    "receipts": "/markets/{market}/receipts",
+    "limits": "/limits",
     "security": "/security",
     "nodes": "/operator/nodes",
     "members": "/operator/members",
@@ -24,6 +26,8 @@ SCREENS = {
     "settle": "/operator/markets/{market}",
     "accounts": "/operator/accounts",
     "operator-account": "/operator/accounts/1001",
+    "cases": "/operator/cases",
+    "case": "/operator/cases/{case}",
     "staff": "/operator/staff",
     "ladder": "/markets/{market}/ladder",
     "chart": "/markets/{market}/chart",
@@ -42,6 +46,16 @@ def market(dev):
     return race
 
 
+@pytest.fixture(scope="module")
+def case(dev):
+    """A case about the first account, which also gets a limit with a pending increase."""
+    first, second = dev.accounts[:2]
+    for amount in 100_000_000, 200_000_000:
+        dev.call("PUT", f"/accounts/{first.id}/limits", json={"kind": "LOSS", "period": "WEEK", "amount": amount})
+    figures = [{"name": "Net gain in 7 days", "value": "400.00", "threshold": "200.00"}]
+    return dev.new_case(first, figures=figures, related=[second.id], leaves=[{"cell": 0, "sequence": 7}])
+
+
 def test_the_links_of_dev_sign_in(dev, new_page):
     page = new_page()
     links = wait_for(lambda: re.findall(r"http\S+#token=\S+", dev.banner.read_text()))
@@ -58,8 +72,9 @@ def test_a_public_page_is_accessible(dev, new_page, inspect, name, path):
 
 
 @pytest.mark.parametrize(("name", "screen"), SCREENS.items(), ids=list(SCREENS))
-def test_a_screen_is_accessible(dev, market, visit, inspect, name, screen):
-    page = visit(dev, screen.format(market=market), None if screen.startswith("/operator") else dev.accounts[0])
+def test_a_screen_is_accessible(dev, market, case, visit, inspect, name, screen):
+    account = None if screen.startswith("/operator") else dev.accounts[0]
+    page = visit(dev, screen.format(market=market, case=case), account)
     if name == "slip":
         fill_slip(page, "lay", "10")
     elif name == "settle":

@@ -6,7 +6,7 @@ import time
 from playwright.sync_api import expect
 
 from exchange import PASSWORD
-from screens import act, button, enrol_app, go, sign_in, submit, tabs, take_secret
+from screens import act, button, enrol_app, fact, go, sign_in, submit, tabs, take_secret
 
 COMMON_TABS = ["Overview", "Nodes", "Members", "Forecast", "Markets", "Approvals", "Staff", "Exchange", "Security"]
 
@@ -56,7 +56,7 @@ def test_a_trader_is_offered_nothing_that_the_node_refuses(cluster, visit):
         expect(page.get_by_role("alert")).to_have_count(0)
     go(page, f"/markets/{market}")
     expect(page.locator(".banner")).to_contain_text("Open")
-    for screen in "money", "accounts", "acts":
+    for screen in "money", "accounts", "cases", "acts":
         go(page, f"/operator/{screen}")
         expect(page.get_by_role("heading")).to_have_text("Not allowed")
     assert refused == []
@@ -66,7 +66,7 @@ def test_an_account_is_blocked_reopened_and_reset(cluster, visit):
     account, user = cluster.new_login()
     session, path = cluster.log_in(user), f"/accounts/{account.id}"
     page = visit(cluster, f"/operator{path}", cluster.new_staff("desk", "risk", "support"))
-    standing, hold = (page.locator(f'[data-key="{name}"] dd') for name in ("Account", "Hold on withdrawals"))
+    standing, hold = fact(page, "Account"), fact(page, "Withdrawal hold after a reset")
     expect(page.locator(".heading button")).to_have_text(["Set cap"])
     act(page, "Block account", "Block account")
     expect(standing).to_have_text("Blocked")

@@ -8,6 +8,8 @@ macro_rules! embed {
 
 /// Each file's path below `/console/`, and its content.
 pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
+    "cases/case.js",
+    "cases/queue.js",
     "core/api.js",
     "core/book.js",
     "core/cross.js",
@@ -48,6 +50,10 @@ pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
     "operator/overview.js",
     "operator/result.js",
     "operator/standing.js",
+    "protection/bars.js",
+    "protection/limits.js",
+    "protection/screen.js",
+    "protection/words.js",
     "reference/main.js",
     "reference/operation.js",
     "reference/schema.js",
@@ -82,6 +88,7 @@ pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
     "trading/markets.js",
     "trading/orders.js",
     "trading/positions.js",
+    "trading/receipt.js",
     "trading/slip.js",
     "trading/starting-price.js",
     "ui/chart.js",
