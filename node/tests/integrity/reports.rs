@@ -85,6 +85,20 @@ async fn totals_equal_the_audit_and_text_stays_text() {
         assert!(csv.contains(text), "{text} is not in\n{csv}");
     }
 
+    let dir = tempfile::tempdir().unwrap();
+    let export = dir.path().join("export").to_str().unwrap().to_owned();
+    auditor.ctl_text(&["log", "export", &export]);
+    let without_period = |csv: &str| csv.split("\nto,").next().unwrap().to_owned();
+    for (kind, live) in [("payments", &payments), ("revenue", &revenue), ("wagers", &wagers), ("voids", &voids)] {
+        let exported = report(&auditor, &[kind, "--export", &export]);
+        assert_eq!(exported, report(&auditor, &[kind, "--export", &export]));
+        assert_eq!(without_period(&exported), without_period(live));
+    }
+    let scan = Command::new(PROGRAM).args(["watch", "scan", &export, "--json"]).output().unwrap();
+    assert!(
+        serde_json::from_slice::<Value>(&scan.stdout).unwrap()["events"].as_u64() > Some(wagers.lines().count() as u64)
+    );
+
     let idle = "entry,time,count,market,commission,rounding,cross,revenue\r\nno activity,,0,,,,,\r\n\
                 from,2020-01-01T00:00:00.000Z,,,,,,\r\nto,2020-01-02T00:00:00.000Z,,,,,,\r\n";
     assert_eq!(report(&auditor, &["revenue", "--from", "2020-01-01", "--to", "2020-01-02"]), idle);

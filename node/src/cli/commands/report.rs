@@ -10,7 +10,7 @@ use clap::Args;
 use super::ctl::parse;
 use crate::{
     client::{Target, target::Sources},
-    tools::report::{Kind, Period, Report, ReportError, live},
+    tools::report::{self, Kind, Period, Report, ReportError, live},
 };
 
 /// Write a report for a regulator as CSV, from a running cluster or from an export of its ledger log.
@@ -33,6 +33,9 @@ pub struct ReportArgs {
     /// Write to this file instead of standard output. It appears only when the report is complete.
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
+    /// Read this export of the ledger log instead of a cluster. Check it with `stakehold verify export` first.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["target", "data"])]
+    export: Option<PathBuf>,
     /// URL of a node; repeat it for failover. Defaults to STAKEHOLD_URL, then to the local `dev` cluster.
     #[arg(long, visible_alias = "url", value_name = "URL")]
     target: Vec<String>,
@@ -63,6 +66,9 @@ pub async fn run(args: &ReportArgs) -> Result<(), String> {
 async fn write(args: &ReportArgs, period: Period, output: &mut dyn Write) -> Result<(), ReportError> {
     let mut output = BufWriter::new(output);
     let report = Report::new(args.kind, period, &mut output);
+    if let Some(dir) = &args.export {
+        return report::from_export(dir, report);
+    }
     let urls = Some(args.target.join(",")).filter(|urls| !urls.is_empty());
     let targets = Target::all_from_sources(&Sources::of_process(urls.as_deref(), args.data.as_deref()));
     live::run(&targets.map_err(|error| ReportError::Source(error.to_string()))?, report).await

@@ -20,6 +20,7 @@ use stakehold_raft::{CellId, Cells, journal::Position};
 
 use crate::protocol::{
     events::Event,
+    json::{self, events::JournalEvent},
     log::leaf::{self, LEAF_BYTES_MAX},
 };
 
@@ -45,6 +46,16 @@ pub fn read_export(dir: &Path) -> Result<Vec<CellEvents>, ExportError> {
         CellEvents { cell: CellId(cell), files, lines: None, next: 0, end: cut.saturating_add(1) }
     };
     Ok((0..).zip(cuts).map(cell).collect())
+}
+
+/// As [`read_export`], one cell after the other, with each event's time and its JSON as `/v1/events` sends it.
+pub(crate) fn read_as_json(
+    dir: &Path,
+) -> Result<impl Iterator<Item = Result<(u64, String), ExportError>>, ExportError> {
+    let render = |event: Event| {
+        (event.position.at, String::from_utf8_lossy(&json::bytes(&JournalEvent::from(event))).into_owned())
+    };
+    Ok(read_export(dir)?.into_iter().flatten().map(move |event| event.map(render)))
 }
 
 /// One cell's events, in order. It ends after its first error.

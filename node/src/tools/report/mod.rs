@@ -12,13 +12,17 @@ mod oversight;
 mod sheet;
 mod trading;
 
-use std::io::{self, Write};
+use std::{
+    io::{self, Write},
+    path::Path,
+};
 
 use clap::ValueEnum;
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::value::RawValue;
 
 use self::sheet::{Field, Sheet};
+use super::log::export::{self, ExportError};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Kind {
@@ -56,6 +60,26 @@ pub enum ReportError {
     Write(#[from] io::Error),
     #[error("{0}")]
     Source(String),
+}
+
+impl From<ExportError> for ReportError {
+    fn from(ExportError(sentence): ExportError) -> Self {
+        Self::Source(sentence)
+    }
+}
+
+/// Writes the report from an export of the ledger log. It checks no signature.
+///
+/// # Errors
+/// If the export cannot be read, or the output fails.
+pub fn from_export(dir: &Path, mut report: Report<'_>) -> Result<(), ReportError> {
+    let mut known_until = 0;
+    for event in export::read_as_json(dir)? {
+        let (at, json) = event?;
+        known_until = known_until.max(at);
+        report.take(&json)?;
+    }
+    report.finish(known_until)
 }
 
 /// A journal event whose data is not parsed yet.

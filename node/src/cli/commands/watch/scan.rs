@@ -14,6 +14,7 @@ use crate::{
     cli::{self, commands::ctl::show},
     server::logging,
     tools::{
+        log::export,
         recording::find::STDIN,
         watch::{self, Alert, Scanned},
     },
@@ -31,7 +32,7 @@ Example:
   stakehold ctl events --json --cursor start --limit 1000000 > events.jsonl
   stakehold watch scan events.jsonl")]
 pub struct ScanArgs {
-    /// The output of `ctl events --json`, or - for standard input.
+    /// The output of `ctl events --json`, or - for standard input, or the directory of `ctl log export`.
     file: PathBuf,
     #[command(flatten)]
     settings: SettingsArg,
@@ -42,9 +43,17 @@ pub struct ScanArgs {
 
 pub fn run(args: &ScanArgs) -> Result<(), String> {
     let (settings, name) = (args.settings.load()?, args.file.display());
-    let input = open(&args.file).map_err(|error| format!("{name} cannot be read: {error}."))?;
-    let scanned = watch::scan(lines(input), &settings).map_err(|cause| format!("{name}: {cause}."))?;
-    print(&scanned, args.json)
+    let scanned = if args.file.is_dir() {
+        // The export's own error names the file and line, which a count of events would not.
+        let (events, mut failure) = (export::read_as_json(&args.file).map_err(|error| error.0)?, None);
+        let events = events.map_while(|event| event.map_err(|error| failure = Some(error.0)).ok());
+        let scanned = watch::scan(events.map(|(_, json)| Ok(json)), &settings);
+        failure.map_or(Ok(scanned), Err)?
+    } else {
+        let input = open(&args.file).map_err(|error| format!("{name} cannot be read: {error}."))?;
+        watch::scan(lines(input), &settings)
+    };
+    print(&scanned.map_err(|cause| format!("{name}: {cause}."))?, args.json)
 }
 
 fn print(Scanned { events, alerts, evicted }: &Scanned, json: bool) -> Result<(), String> {
