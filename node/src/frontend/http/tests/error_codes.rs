@@ -44,7 +44,7 @@ fn an_operation_lists_its_own_codes_by_status() {
     let responses = |request: &str| &operation_of(request.as_bytes()).unwrap()["responses"];
     let (withdraw, deposit) = (responses("POST /v1/accounts/7/withdraw"), responses("POST /v1/accounts/7/deposit"));
     assert_eq!(withdraw["422"]["description"], "Error codes: `INSUFFICIENT_FUNDS`, `INVALID_AMOUNT`.");
-    assert_eq!(deposit["422"]["x-error-codes"], json!(["INVALID_AMOUNT"]));
+    assert_eq!(deposit["422"]["x-error-codes"], json!(["DEPOSIT_LIMIT", "INVALID_AMOUNT"]));
     assert_eq!(withdraw["403"]["x-error-codes"], json!(["FORBIDDEN", "FRESH_LOGIN_REQUIRED"]));
     assert!(responses("GET /livez")["401"].is_null());
     assert_eq!(deposit["default"]["content"], deposit["422"]["content"]);

@@ -61,6 +61,7 @@ pub(super) fn sample_path(route: &Route) -> String {
         .replace("{factor}", "1")
         .replace("{session}", "1")
         .replace("{approval}", "1024")
+        .replace("{case}", "1024")
         .replace("{cell}", "0")
         .replace("{level}", "0")
         .replace("{tile}", "000")
