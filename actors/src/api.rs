@@ -7,6 +7,7 @@ mod compat;
 pub mod journal;
 pub mod ledger_log;
 mod spec;
+pub mod sportsbook;
 pub mod stats;
 mod validate;
 
@@ -36,6 +37,7 @@ use crate::domain::{
     order_details::{OrderDetail, OrderFacts, OrderRefs},
     paging::Paged,
     protection::{ProtectionChange, ProtectionView},
+    sportsbook::HouseTotals,
     starting_price::StartingPrices,
     types::{
         AccountId, EventId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderView, Persistence,
@@ -390,6 +392,8 @@ pub enum Request {
         account: AccountId,
         change: ProtectionChange,
     },
+    /// Returns [`Response::Sportsbook`].
+    Sportsbook(Box<sportsbook::BookRequest>),
 }
 
 impl Request {
@@ -483,6 +487,7 @@ pub enum Response {
     Funds { account: AccountView, complete: bool },
     StartingPrices(StartingPrices),
     Protection(ProtectionView),
+    Sportsbook(Box<sportsbook::BookResponse>),
 }
 
 /// Facts about a [`Response`] for which its types, whose encoding is fixed, have no field.
@@ -503,6 +508,12 @@ pub struct Details {
     pub settlements: BTreeMap<u64, ClearedAmounts>,
     /// The part of [`AuditView::rounding`] that is income from cross-matching.
     pub cross: i128,
+    /// The sportsbook at an audit's cut. Its stakes are part of [`AuditView::margin`], and its result of
+    /// [`AuditView::rounding`].
+    pub sportsbook: HouseTotals,
+    /// For [`Response::Account`], the part of [`AccountView::in_markets`] that is stakes of undecided tickets. HTTP
+    /// does not carry it.
+    pub in_tickets: Minor,
 }
 
 /// Why a call failed.
@@ -641,7 +652,7 @@ pub struct AuditView {
     pub held: i128,
     pub owed: i128,
     pub commission: i128,
-    /// Includes [`Details::cross`].
+    /// Includes [`Details::cross`] and the result of [`Details::sportsbook`].
     pub rounding: i128,
     pub clearing: i128,
     pub in_flight: i128,

@@ -10,7 +10,7 @@ use crate::domain::{
 };
 
 /// Cost of a request that goes to every cell, or that a cell remembers permanently.
-const HEAVY_COST: usize = 10;
+pub(super) const HEAVY_COST: usize = 10;
 /// Statement lines that cost as much as one request. They are archived in groups of about this size.
 const STATEMENT_LINES_PER_REQUEST: usize = 25;
 
@@ -185,6 +185,7 @@ impl Request {
             Self::StartingPrices { market } => (Market(market), AnyAccount, Read, Idempotent, None, 1),
             Self::GetProtection { account } => (Account(account), Owner(account), Read, Idempotent, None, 1),
             Self::Protect { account, .. } => (Account(account), Owner(account), Write, Overwrites, None, HEAVY_COST),
+            Self::Sportsbook(ref request) => request.properties(),
         };
         Spec { key, access, kind, retry, reference, cost: u32::try_from(cost.max(1)).unwrap_or(u32::MAX) }
     }
@@ -210,6 +211,7 @@ impl Request {
             | Self::Replace { reference, .. } => Some(reference),
             Self::PlaceBatch(batch) => Some(&mut batch.reference),
             Self::Amend(call) => call.reference.as_mut(),
+            Self::Sportsbook(request) => request.reference_mut(),
             Self::Cancel { .. }
             | Self::CancelAll { .. }
             | Self::CreateAccount { .. }

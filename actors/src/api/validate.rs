@@ -22,6 +22,7 @@ impl Request {
             Self::PutEvent { event, .. } => event.validate(),
             Self::UpdateMarket { update, .. } => update.validate(),
             Self::Protect { change, .. } => change.validate(),
+            Self::Sportsbook(request) => request.validate(),
             Self::PlaceWith { orders, .. } => orders.iter().try_for_each(|(_, refs)| refs.validate()),
             Self::ListEvents { filter, limit, .. } => filter.validate().and(within("limit", *limit, 1..=ROWS_MAX)),
             Self::FindMarkets { filter, limit, .. } => filter.validate().and(within("limit", *limit, 1..=ROWS_MAX)),

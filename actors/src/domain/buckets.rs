@@ -28,7 +28,7 @@ pub trait Keyed: Ord + Copy {
 
 #[derive(Clone, Debug)]
 pub struct Buckets<K, V> {
-    /// Ends at the last non-empty bucket, so that a small map is cheap to clone, encode and iterate.
+    /// Ends at the last bucket that was ever used, so that a small map is cheap to clone, encode and iterate.
     buckets: Vec<Bucket<K, V>>,
     len: u64,
 }
@@ -86,6 +86,19 @@ impl<K: Ord + Clone, V: Clone> Bucket<K, V> {
         None
     }
 
+    fn remove(&mut self, key: &K) -> Option<V> {
+        let place = self.run_of(key);
+        let run = self.0.get_mut(place)?;
+        let at = run.keys.binary_search(key).ok()?;
+        let Run { keys, values } = Arc::make_mut(run);
+        keys.remove(at);
+        let value = values.remove(at);
+        if keys.is_empty() {
+            self.0.remove(place);
+        }
+        Some(value)
+    }
+
     /// The entries with a greater key, or all for `None`.
     fn after(&self, key: Option<K>) -> impl Iterator<Item = (&K, &V)> {
         let first = key.as_ref().map_or(0, |key| self.run_of(key));
@@ -130,6 +143,22 @@ impl<K: Keyed, V: Clone> Buckets<K, V> {
         let before = self.buckets[place].insert(key, value);
         self.len += u64::from(before.is_none());
         before
+    }
+
+    pub(super) fn get_or_default(&mut self, key: K) -> &mut V
+    where
+        V: Default,
+    {
+        if self.get(&key).is_none() {
+            self.insert(key, V::default());
+        }
+        self.get_mut(&key).expect("inserted above")
+    }
+
+    pub(super) fn remove(&mut self, key: &K) -> Option<V> {
+        let value = self.buckets.get_mut(key.bucket() % BUCKETS)?.remove(key)?;
+        self.len -= 1;
+        Some(value)
     }
 
     /// Prefetches, by depth, the key's bucket, its run, the run's keys and the value.

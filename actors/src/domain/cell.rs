@@ -2,6 +2,7 @@
 //!
 //! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`, `protection`.
 //! - Market commands: `orders`, `batch`, `cancel`, `lifecycle`, `settle`.
+//! - Tickets and fixed odds: `sportsbook`.
 //! - Administration: `acts`, `approvals`, `admin`, `cases`.
 //! - Moving markets to the history: `filing`, `filed_reads`, `archive`.
 //! - Events, searches and reports: `catalogue`, `order_details`, `cleared`.
@@ -42,6 +43,7 @@ mod recovery;
 mod refusals;
 mod settle;
 mod snapshot;
+mod sportsbook;
 pub mod views;
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -92,6 +94,7 @@ use super::{
     order_locator::OrderLocator,
     protection::Protections,
     references::References,
+    sportsbook::state::Sportsbook,
     statement::{Filing, STATEMENT_LINES, Tree},
     types::{AccountId, EventId, MarketId, MarketStatus, OrderId, Refusal},
     wallet::Wallets,
@@ -156,6 +159,7 @@ pub struct Cell {
     admin: AdminState,
     protections: Protections,
     cases: Arc<Cases>,
+    sportsbook: Sportsbook,
     /// This and the next are empty before [`format::BETTING_PRODUCTS`].
     expiries: Buckets<AccountId, Expiry>,
     cross: CrossIncome,
@@ -200,7 +204,7 @@ struct MarketSlot {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Books {
     posted: Totals,
-    /// Wallets and debts are measured in [`Wallets`] and are zero here.
+    /// Without what [`Wallets`] and the sportsbook measure.
     measured: Totals,
     journal: ledger::Journal,
 }
@@ -243,6 +247,7 @@ impl Cell {
             admin: AdminState::default(),
             protections: Protections::default(),
             cases: Arc::default(),
+            sportsbook: Sportsbook::default(),
             expiries: Buckets::default(),
             cross: CrossIncome::default(),
             verdicts: Verdicts::default(),
@@ -300,7 +305,14 @@ impl Cell {
 
     /// The ledger totals, as measured from the balances.
     pub fn totals(&self) -> Totals {
-        Totals { wallet: self.wallets.available(), owed: -self.wallets.owed(), ..self.head.books.measured }
+        let (measured, house) = (self.head.books.measured, self.house_totals());
+        Totals {
+            wallet: self.wallets.available(),
+            owed: -self.wallets.owed(),
+            margin: measured.margin + house.stakes,
+            rounding: measured.rounding + house.result,
+            ..measured
+        }
     }
 
     /// The count and hash of all postings so far.
@@ -366,6 +378,7 @@ impl Cell {
             Command::Decide(decision) => self.decide_approval(ctx, *decision),
             Command::Protect { account, change } => self.protect(ctx, account, change),
             Command::OpenCase { actor, finding } => self.open_case(ctx.stamp, actor, *finding),
+            Command::Sportsbook(command) => self.book_command(ctx, *command),
             Command::Marker { audit } => {
                 self.start_audit(ctx, audit);
                 Ok(Verdict::Done)
@@ -484,6 +497,7 @@ impl Machine for Cell {
                 Message::Policy(policy) => cell.learn_policy(policy),
                 Message::Standing { account, standing } => cell.learn_standing(account, standing),
                 Message::Barred { account, until } => cell.learn_bar(account, until),
+                Message::Sportsbook(message) => cell.book_message(ctx, from, *message),
             }
         });
     }
@@ -512,6 +526,8 @@ impl Machine for Cell {
                 Deadline::Seal(market) => cell.seal(ctx, market),
                 Deadline::FilingStep => cell.filing_step(ctx),
                 Deadline::Approval(approval) => cell.approval_due(ctx, approval),
+                Deadline::Ticket(ticket) => cell.ticket_due(ctx, ticket),
+                Deadline::TicketStep => cell.ticket_step(ctx),
             });
         }
     }

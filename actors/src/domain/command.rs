@@ -20,6 +20,7 @@ use super::{
     options::{MarketOptions, NonRunners},
     order_details::OrderRefs,
     protection::ProtectionChange,
+    sportsbook::{BookCommand, BookMessage, TicketId},
     types::{
         AccountId, MarketDefinition, MarketId, MarketResult, Minor, OrderId, OrderRequest, OrderView, Persistence,
         Reference, Refusal, RunnerId,
@@ -368,6 +369,8 @@ pub enum Command {
     OpenLog {
         secret: SaltSecret,
     },
+    /// Before format 11, this gives `WRONG_STATE`.
+    Sportsbook(Box<BookCommand>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -433,6 +436,8 @@ pub enum Verdict {
     Forbidden,
     /// For `OpenCase`.
     Case(Box<Case>),
+    /// For [`BookCommand::Place`]. [`Cell::ticket`](super::cell::Cell::ticket) has its state.
+    Ticket(TicketId),
 }
 
 /// A message between cells. The receiver can always apply it, so no business rule blocks a stream.
@@ -462,6 +467,8 @@ pub enum Message {
     Standing { account: AccountId, standing: Standing },
     /// Wallet to every other cell: refuse the account's orders before this time.
     Barred { account: AccountId, until: Stamp },
+    /// Between a ticket's cell and those of its legs.
+    Sportsbook(Box<BookMessage>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

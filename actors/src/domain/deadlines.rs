@@ -9,6 +9,7 @@ use stakehold_raft::machine::Stamp;
 use super::{
     admin::ApprovalId,
     references::Key,
+    sportsbook::TicketId,
     types::{AccountId, MarketId},
 };
 
@@ -35,6 +36,10 @@ pub enum Deadline {
     FilingStep,
     /// A proposal expires, or takes effect unopposed.
     Approval(ApprovalId),
+    /// A waiting ticket is refused, or a refused one is forgotten.
+    Ticket(TicketId),
+    /// The next step of reviewing tickets after an outcome.
+    TicketStep,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -92,6 +92,9 @@ pub const PROTECTION: u16 = 11;
 /// A cell keeps [cases](super::cases) and their holds.
 pub const CASES: u16 = 11;
 
+/// A cell keeps the tickets and offers of the [sportsbook](super::sportsbook).
+pub const SPORTSBOOK: u16 = 11;
+
 /// A market's orders, trades and verdicts are archived soon after its settlement.
 pub const FILED_WHEN_SETTLED: u16 = 11;
 

@@ -11,7 +11,10 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use stakehold_raft::{CellId, plain};
 
-use super::types::{AccountId, MarketId, Minor};
+use super::{
+    sportsbook::TicketId,
+    types::{AccountId, MarketId, Minor},
+};
 
 /// A ledger account. Balances are the exchange's liabilities: customers' money is positive, while debt and the external
 /// account are negative.
@@ -39,6 +42,10 @@ pub enum Account {
     },
     /// This cell's income from cross-matching.
     Cross,
+    /// The stake of a ticket that has not been decided.
+    Ticket(TicketId, AccountId),
+    /// This cell's result from tickets. It can be negative.
+    Book,
 }
 
 /// One posting: `amount` (never negative) moves from `debit` to `credit`.
@@ -66,11 +73,12 @@ pub struct Totals {
     pub external: i128,
     pub wallet: i128,
     pub owed: i128,
+    /// Includes [`Account::Ticket`].
     pub margin: i128,
     pub held: i128,
     pub clearing: i128,
     pub commission: i128,
-    /// Includes [`Account::Cross`], the income from rounding virtual prices to the ladder.
+    /// Includes [`Account::Cross`], the income from rounding virtual prices to the ladder, and [`Account::Book`].
     pub rounding: i128,
     pub transit: i128,
 }
@@ -95,11 +103,11 @@ impl Totals {
             Account::External => &mut self.external,
             Account::Wallet(_) => &mut self.wallet,
             Account::Owed(_) => &mut self.owed,
-            Account::Margin(..) => &mut self.margin,
+            Account::Margin(..) | Account::Ticket(..) => &mut self.margin,
             Account::Held(..) => &mut self.held,
             Account::Clearing(_) => &mut self.clearing,
             Account::Commission => &mut self.commission,
-            Account::Rounding | Account::Cross => &mut self.rounding,
+            Account::Rounding | Account::Cross | Account::Book => &mut self.rounding,
             Account::Transit { .. } => &mut self.transit,
         }
     }

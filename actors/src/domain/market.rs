@@ -9,6 +9,7 @@ mod chunks;
 mod details;
 mod extension;
 mod fills;
+mod fixed_odds;
 mod forecast;
 mod house;
 mod lifecycle;

@@ -6,6 +6,7 @@
 //! - Entities: a [`cell`] holds each [`wallet`], [`login`] and [`market`], and a [`ledger`].
 //! - Trading: [`ladder`], [`book`], [`position`], `reserve`, [`settlement`], [`batch`], [`cross`],
 //!   [`starting_price`] with its `auction`.
+//! - Fixed-odds tickets: [`sportsbook`].
 //! - Staff, approvals and the record of acts: [`admin`].
 //! - Suspected fraud and holds: [`cases`]. Limits and exclusion: [`protection`].
 //! - What a cell stores for the signed Merkle tree over its records: [`ledger_log`].
@@ -64,6 +65,7 @@ pub mod records;
 pub mod references;
 mod reserve;
 pub mod settlement;
+pub mod sportsbook;
 pub mod starting_price;
 pub mod statement;
 mod tape;

@@ -13,6 +13,7 @@ use super::{
     ledger::{Account, Checkpoint, Posting},
     order_details::{LapseReason, OrderRefs},
     protection::ProtectionEvent,
+    sportsbook::Ticket,
     starting_price::SpTerms,
     types::{AccountId, MarketId, Minor, OrderId, OrderView, Reference, RunnerId, Side},
     views::Few,
@@ -82,6 +83,8 @@ pub enum Record {
         amount: Minor,
         reference: Reference,
     },
+    /// A ticket when it is accepted, when its stake returns after a refusal, and when a leg's result changes.
+    Ticket(Box<Ticket>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -337,6 +337,19 @@ pub enum Refusal {
     NotExcluded,
     UnknownCase,
     TooManyCases,
+    /// The sportsbook has no live price for the runner.
+    NotOffered,
+    PriceChanged,
+    EachWayNotOffered,
+    RelatedLegs,
+    /// A runner's limit or the house's bankroll.
+    LiabilityLimit,
+    ReturnLimit,
+    StakeTooSmall,
+    TooManyTickets,
+    UnknownTicket,
+    NoOddsFeed,
+    InvalidPlaceMarket,
 }
 
 impl Refusal {
@@ -421,6 +434,17 @@ impl Refusal {
             Refusal::NotExcluded => "The account is not self-excluded; a time-out ends by itself.",
             Refusal::UnknownCase => "There is no such case; list the cases to see which there are.",
             Refusal::TooManyCases => "The cell has 5,000 cases that are recent or hold withdrawals; try again later.",
+            Refusal::NotOffered => "The sportsbook has no price for this runner at the moment.",
+            Refusal::PriceChanged => "The price has changed; read the odds again, or accept price changes.",
+            Refusal::EachWayNotOffered => "The sportsbook does not offer this runner each-way on these terms.",
+            Refusal::RelatedLegs => "Two legs are in one market or depend on each other; place them as singles.",
+            Refusal::LiabilityLimit => "The house takes no more risk on this; try a smaller stake.",
+            Refusal::ReturnLimit => "The ticket could return more than the sportsbook's maximum; lower the stake.",
+            Refusal::StakeTooSmall => "The ticket's total stake is below the sportsbook's minimum.",
+            Refusal::TooManyTickets => "The account has 10,000 tickets that are not final; try again later.",
+            Refusal::UnknownTicket => "The account has no such ticket; list its tickets.",
+            Refusal::NoOddsFeed => "The market takes no odds from a feed; first give it an offer without `derived`.",
+            Refusal::InvalidPlaceMarket => "The place market must belong to the same event and have more winners.",
             Refusal::ApprovalRejected => {
                 "This was rejected, or not approved in time; propose it under a new reference."
             }

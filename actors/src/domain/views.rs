@@ -18,7 +18,7 @@ pub struct AccountView {
     pub available: Minor,
     /// Debt from corrected results and non-runners. Credits repay it first.
     pub owed: Minor,
-    /// Money that left the wallet for markets and has not come back.
+    /// Money that left the wallet for markets or tickets and has not come back.
     pub in_markets: Minor,
     pub cap: Option<Minor>,
     /// Commission discount in basis points.

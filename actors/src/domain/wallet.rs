@@ -53,6 +53,9 @@ pub struct Wallet {
     /// id.
     markets: SmallVec<[(MarketId, Minor); 4]>,
     statement: Statement,
+    /// The stakes of undecided tickets. The encoding is fixed, so the cell restores this from its tickets.
+    #[serde(skip)]
+    pub(super) in_tickets: Minor,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,6 +82,7 @@ impl Wallet {
             heartbeat: None,
             markets: SmallVec::new(),
             statement: Statement::default(),
+            in_tickets: Minor::ZERO,
         }
     }
 
@@ -95,9 +99,14 @@ impl Wallet {
         self.markets.iter().map(|(market, _)| *market)
     }
 
-    /// Money that left for markets and has not come back.
+    /// Money that left for markets or tickets and has not come back.
     pub fn in_markets(&self) -> Minor {
-        self.markets.iter().map(|(_, money)| *money).sum()
+        self.markets.iter().map(|(_, money)| *money).sum::<Minor>() + self.in_tickets
+    }
+
+    /// The part of [`in_markets`](Self::in_markets) that is stakes of undecided tickets.
+    pub fn in_tickets(&self) -> Minor {
+        self.in_tickets
     }
 
     /// The account's *means*: the largest margin that it could hold in `market` without getting `refusal`. Includes its

@@ -29,6 +29,7 @@ use super::{
         call::{LocalHandler, route, route_because},
         rpc::{PeerRequest, PeerResponse, decode, encode},
     },
+    sportsbook::BookGateway,
     status::{
         Status,
         gauges::{self, CellGauge, LatencyView, Load},
@@ -48,6 +49,7 @@ use crate::{
         catalogue::MarketState,
         cell::Cell,
         login::{LoginOutcome, LoginRequest},
+        sportsbook::HouseTotals,
         types::{MarketId, Refusal},
     },
 };
@@ -163,6 +165,10 @@ impl Exchange {
             Request::Status => Response::Status(Box::new(Box::pin(self.status.cluster()).await)),
             Request::Audit => return Box::pin(self.auditor.audit(call.good_until)).await,
             Request::GetFunds { account } => Box::pin(fan_out.funds(account)).await?,
+            Request::Sportsbook(ref request) => {
+                let gateway = BookGateway { router: &self.router, leaders: &self.leaders, local: self, call };
+                Box::pin(gateway.serve(request, reason)).await?
+            }
             ref request => {
                 let cell = self.router.cell_of(request.spec().key)?;
                 let reason = reason.filter(|_| request.is_administrative());
@@ -268,6 +274,9 @@ impl Exchange {
             }
             R::Admin(ref request) => {
                 Box::pin(leader::direct::serve(&self.leaders, request)).await.map(PeerResponse::Admin)
+            }
+            R::Ticket(ref ticket) => {
+                Box::pin(leader::direct::serve(&self.leaders, &**ticket)).await.map(PeerResponse::Response)
             }
             R::Log { cell, must_lead, ref request } => {
                 Box::pin(self.ledger_log().serve(cell, must_lead, request)).await.map(PeerResponse::Log)
@@ -543,6 +552,11 @@ impl Exchange {
         let count =
             |cell: &Cell| [cell.open_cases(), cell.holding_cases(now).count() as u64, cell.barred_accounts(now)];
         self.replicas.iter().map(|replica| (replica.id, replica.read(count))).collect()
+    }
+
+    /// The sportsbook's position in each local cell.
+    pub fn house_totals(&self) -> Vec<(CellId, HouseTotals)> {
+        self.replicas.iter().map(|replica| (replica.id, replica.read(Cell::house_totals))).collect()
     }
 
     /// Time from proposal to verdict, over all cells that this node has led.

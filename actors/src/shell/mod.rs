@@ -28,6 +28,7 @@ mod query;
 pub mod recovery;
 mod replica;
 mod router;
+mod sportsbook;
 mod status;
 pub mod trace;
 

@@ -6,6 +6,7 @@ use stakehold_actors::{
         ClusterStatus, LedgerView, LevelChange, MarketDelta, MarketSummary, MarketView, NewOrder, NodeView, OrdersPage,
         PlaceReport, Principal, ReplicaView, Request, Response, RunnerBook, RunnerView, StatementLine, Trade,
         WalletReceipt, WhichOrder,
+        sportsbook::{BookRequest, BookResponse},
     },
     domain::{
         batch::BatchRefusal,
@@ -185,6 +186,7 @@ pub(crate) fn requests() -> Vec<(&'static str, Request)> {
         "starting prices": Request::StartingPrices { .. } => Request::StartingPrices { market: MARKET },
         "get protection": Request::GetProtection { .. } => Request::GetProtection { account: ACCOUNT },
         "protect": Request::Protect { .. } => Request::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
+        "sportsbook": Request::Sportsbook(_) => BookRequest::Place(crate::sportsbook::request()).into(),
     });
     samples.0
 }
@@ -396,6 +398,7 @@ fn response_encoding_is_stable() {
             "funds": Response::Funds { .. } => Response::Funds { account: account(), complete: true },
             "starting prices": Response::StartingPrices(_) => Response::StartingPrices(samples::starting_prices()),
             "protection": Response::Protection(_) => Response::Protection(samples::protection()),
+            "sportsbook": Response::Sportsbook(_) => BookResponse::Ticket(crate::sportsbook::ticket()).into(),
         });
         lines.value(
             "change",

@@ -12,6 +12,7 @@ use stakehold_actors::{
         ledger_log::SaltSecret,
         login::{Asker, Holder, LoginAction, LoginCommand},
         options::{MarketOptions, NonRunners},
+        sportsbook::BookCommand,
         types::{EventId, MarketDefinition, MarketResult, Minor, Persistence, RunnerDefinition, RunnerId, WinFraction},
     },
 };
@@ -156,6 +157,8 @@ fn command_encoding_is_stable() {
             "open case": Command::OpenCase { .. } =>
                 Command::OpenCase { actor: Actor::Operator, finding: Box::new(samples::case().finding) },
             "open log": Command::OpenLog { .. } => Command::OpenLog { secret: SaltSecret([7; 32]) },
+            "sportsbook": Command::Sportsbook(_) =>
+                Command::Sportsbook(Box::new(BookCommand::SetTerms(crate::sportsbook::TERMS))),
         });
         let reopen = AdminCommand::ReopenLog { cell: CellId(37), epoch: 2, abandoned: Some("old".into()) };
         lines.value("reopen log", &Command::Admin(Box::new(reopen)));

@@ -23,6 +23,7 @@ use crate::{
     commands::dead_heat,
     lines::{check, variants},
     place, reference, replace, samples,
+    sportsbook::TICKET,
 };
 
 /// Pins every variant of a fieldless enum.
@@ -54,6 +55,8 @@ fn enum_encoding_is_stable() {
             TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending
             DepositLimit StakeLimit LossLimit Excluded CoolingOff NoPendingIncrease ExclusionRunning NotExcluded
             UnknownCase TooManyCases
+            NotOffered PriceChanged EachWayNotOffered RelatedLegs LiabilityLimit ReturnLimit StakeTooSmall
+            TooManyTickets UnknownTicket NoOddsFeed InvalidPlaceMarket
         });
         unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed Reconciled });
         unit_variants!(lines, FillKind { Direct Cross StartingPrice });
@@ -140,6 +143,8 @@ fn stored_state_encoding_is_stable() {
             "seal": Deadline::Seal(_) => Deadline::Seal(MARKET),
             "filing step": Deadline::FilingStep => Deadline::FilingStep,
             "approval": Deadline::Approval(_) => Deadline::Approval(ApprovalId(1_061)),
+            "ticket due": Deadline::Ticket(_) => Deadline::Ticket(TICKET),
+            "ticket step": Deadline::TicketStep => Deadline::TicketStep,
         });
         // Ledger checkpoints hash this encoding, so it can never change.
         variants!(lines, Account {
@@ -153,6 +158,8 @@ fn stored_state_encoding_is_stable() {
             "rounding": Account::Rounding => Account::Rounding,
             "transit": Account::Transit { .. } => Account::Transit { from: CellId(3), to: CellId(200) },
             "cross": Account::Cross => Account::Cross,
+            "ticket stake": Account::Ticket(..) => Account::Ticket(TICKET, ACCOUNT),
+            "book": Account::Book => Account::Book,
         });
         let posting = Posting::new(Account::External, Account::Wallet(ACCOUNT), Minor(50_000));
         lines.value("posting", &posting);

@@ -15,6 +15,7 @@ mod samples;
 mod sizes;
 mod snapshot;
 mod spec;
+mod sportsbook;
 
 use stakehold_actors::domain::{
     command::{Admission, Instruction, Replacement},

@@ -4,6 +4,7 @@
 use stakehold_actors::domain::{
     admin::{Policy, Standing},
     command::{CollectKind, CollectLine, CreditKind, CreditLine, Funded, Message},
+    sportsbook::BookMessage,
     types::{AccountId, Minor, Refusal},
 };
 
@@ -11,6 +12,7 @@ use crate::{
     ACCOUNT, MARKET, admission,
     lines::{check, variants},
     place, replace,
+    sportsbook::TERMS,
 };
 
 #[test]
@@ -58,6 +60,7 @@ fn message_encoding_is_stable() {
                 Message::Policy(Policy { four_eyes: true, payment_threshold: Minor(1), market_threshold: Minor(2), rest_s: 120 }),
             "standing": Message::Standing { .. } => Message::Standing { account: ACCOUNT, standing: Standing::Closed },
             "barred": Message::Barred { .. } => Message::Barred { account: ACCOUNT, until: 1_700_000_000_000 },
+            "sportsbook": Message::Sportsbook(_) => Message::Sportsbook(Box::new(BookMessage::Terms(TERMS))),
         });
     });
 }

@@ -45,6 +45,7 @@ fn every_request_has_the_expected_spec() {
             "statement" => (wallet, owner, Read, Idempotent, 1, None),
             "get protection" => (wallet, owner, Read, Idempotent, 1, None),
             "protect" => (wallet, owner, Write, Overwrites, 10, None),
+            "sportsbook" => (wallet, owner, Bet, Idempotent, 2, Some("ticket-1")),
             "heartbeat" | "renew heartbeat" => (wallet, owner, Write, Idempotent, 1, None),
             "create market with options" => (event, Operator, Write, Idempotent, 1, Some("market-1")),
             "create market" => (event, Operator, Write, Idempotent, 1, Some("market-1")),

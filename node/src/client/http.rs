@@ -204,6 +204,7 @@ impl HttpClient {
         // JSON cannot express all invalid requests: it would drop the metadata of an unknown runner, for example.
         request.validate().map_err(|invalid| ClientError::Api(invalid.into()))?;
         let is_batch = matches!(request, Request::PlaceBatch(_));
+        let is_ticket = matches!(&request, Request::Sportsbook(_)) && request.spec().reference.is_some();
         let repeat = match (request.is_read(), request.spec().reference) {
             (true, _) => Repeat::Read,
             (false, Some(_)) => Repeat::UnderReference,
@@ -214,6 +215,7 @@ impl HttpClient {
         let response = match status.as_u16() {
             200..300 => decode(&answer),
             status if is_batch => rest::batch_refusal(status, &answer),
+            status if is_ticket => rest::ticket_refusal(status, &answer),
             status => Err(rest::failure(status, &answer)),
         };
         Ok((response?, answer))

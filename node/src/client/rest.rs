@@ -2,6 +2,7 @@
 //! request through both.
 
 mod decode;
+mod sportsbook;
 mod url;
 
 use hyper::Method;
@@ -15,10 +16,13 @@ use stakehold_actors::{
     },
 };
 
-pub(super) use self::decode::{batch_refusal, details};
 use self::{
     decode::{account_view, cancelled, done, market, order_view, orders_list, placed, receipt},
     url::Url,
+};
+pub(super) use self::{
+    decode::{batch_refusal, details},
+    sportsbook::ticket_refusal,
 };
 use super::ClientError;
 use crate::protocol::{
@@ -265,6 +269,7 @@ pub fn outgoing(request: Request) -> Outgoing {
         R::StartingPrices { market } => get(format!("/v1/markets/{market}/starting-prices"), decode::starting_prices),
         R::GetProtection { account } => get(format!("/v1/accounts/{account}/limits"), decode::protection),
         R::Protect { account, change } => protect(account, change),
+        R::Sportsbook(request) => sportsbook::outgoing(*request),
     }
 }
 

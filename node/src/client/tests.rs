@@ -1,7 +1,10 @@
 //! Tests both clients against real servers: requests and responses must arrive unchanged.
 
 use stakehold_actors::{
-    api::{ApiError, CancelOrder, MarketDelta, NewOrder, OrdersPage, Principal, Request, Response, WhichOrder},
+    api::{
+        ApiError, CancelOrder, MarketDelta, NewOrder, OrdersPage, Principal, Request, Response, WhichOrder,
+        sportsbook::{BookRequest, BookResponse},
+    },
     domain::{
         batch::{Amendment, Amendments, Batch, BatchOrder, BatchRefusal},
         catalogue::MarketUpdate,
@@ -9,6 +12,7 @@ use stakehold_actors::{
         market_data::{HistoryQuery, TradesQuery},
         options::MarketOptions,
         protection::{LimitKey, LimitKind, Period, ProtectionChange},
+        sportsbook::{FeedOdds, HouseTerms, LegRequest, PricePolicy, TicketId, TicketRequest},
         starting_price::SpTerms,
         types::{
             AccountId, EventId, MarketDefinition, MarketId, MarketResult, MarketStatus, Minor, OrderId, Persistence,
@@ -206,6 +210,46 @@ fn batch_requests() -> Vec<Request> {
     ]
 }
 
+fn sportsbook_requests() -> Vec<Request> {
+    let (account, market, runner) = (ADA, MARKET, RunnerId(1));
+    let ticket = TicketRequest {
+        account,
+        reference: Reference::new("t-1").unwrap(),
+        legs: vec![LegRequest { market, runner, price: 275 }; 3],
+        unit: Minor(30),
+        sizes: vec![1, 3],
+        each_way: true,
+        price_changes: PricePolicy::Better,
+    };
+    let odds = FeedOdds { epoch: 2, sequence: 3, prices: vec![(runner, 275)], valid_until: samples::AT };
+    let requests = [
+        BookRequest::Place(ticket),
+        BookRequest::Ticket { account, ticket: TicketId(7) },
+        BookRequest::Tickets { account, finalised: true, before: Some(9), limit: 5 },
+        BookRequest::Odds { market },
+        BookRequest::SetOdds { market, odds },
+        BookRequest::Offer { market },
+        BookRequest::SetOffer { market, offer: Some(crate::frontend::fake::sportsbook::offer()) },
+        BookRequest::SetOffer { market, offer: None },
+        BookRequest::House,
+        BookRequest::SetTerms(HouseTerms::default()),
+        BookRequest::AllOdds { after: Some(market), limit: 5 },
+    ];
+    requests.map(Request::from).into()
+}
+
+#[tokio::test]
+async fn a_refused_ticket_names_its_leg_through_either_client() {
+    let bridged = bridged(Limits::default()).await;
+    let refused = BookResponse::Refused(BatchRefusal { refusal: Refusal::PriceChanged, index: Some(2) });
+    for client in both(&bridged, ADA_TOKEN) {
+        for answer in [Ok(refused.clone().into()), Err(ApiError::Refused(Refusal::ReferenceReused))] {
+            bridged.fake().answer_next(answer.clone());
+            assert_eq!(client.call(sportsbook_requests().remove(0)).await, answer.map_err(ClientError::Api));
+        }
+    }
+}
+
 #[tokio::test]
 async fn a_refused_batch_names_its_order_through_either_client() {
     let bridged = bridged(Limits::default()).await;
@@ -222,7 +266,9 @@ async fn a_refused_batch_names_its_order_through_either_client() {
 async fn every_request_arrives_and_every_answer_comes_back() {
     let bridged = bridged(Limits::default()).await;
     let [http, quic] = both(&bridged, OPERATOR_TOKEN);
-    for request in requests().into_iter().chain(catalogue_requests()).chain(batch_requests()) {
+    for request in
+        requests().into_iter().chain(catalogue_requests()).chain(batch_requests()).chain(sportsbook_requests())
+    {
         let over_quic = quic.call_detailed(request.clone()).await;
         assert_eq!(bridged.fake().last().request, request);
         let before = bridged.fake().asked();

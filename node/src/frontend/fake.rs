@@ -7,6 +7,7 @@ pub mod forecast;
 pub mod journal;
 pub mod members;
 pub mod samples;
+pub mod sportsbook;
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -242,6 +243,7 @@ impl Fake {
             Request::GetProtection { account } | Request::Protect { account, .. } => {
                 Ok(Response::Protection(samples::protection(account)))
             }
+            Request::Sportsbook(request) => Ok(sportsbook::answer(*request).into()),
             Request::Status => Ok(Response::Status(Box::new(status()))),
             Request::Audit => Ok(Response::Audit(Box::new(audit()))),
             Request::ListAccounts { after, limit } => {

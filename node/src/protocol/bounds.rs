@@ -93,6 +93,7 @@ pub fn check(request: &Request) -> Result<(), String> {
         | Request::StartingPrices { .. }
         | Request::GetProtection { .. }
         | Request::Protect { .. }
+        | Request::Sportsbook(_)
         | Request::Status
         | Request::Audit => Ok(()),
     }

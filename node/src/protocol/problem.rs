@@ -66,6 +66,7 @@ impl Problem {
             | Refusal::UnknownEvent
             | Refusal::UnknownApproval
             | Refusal::UnknownCase
+            | Refusal::UnknownTicket
             | Refusal::UnknownStaff => StatusCode::NOT_FOUND,
             Refusal::MarketNotOpen
             | Refusal::MarketSuspended
@@ -93,6 +94,11 @@ impl Problem {
             | Refusal::ExclusionRunning
             | Refusal::NotExcluded
             | Refusal::TooManyCases
+            | Refusal::NotOffered
+            | Refusal::PriceChanged
+            | Refusal::EachWayNotOffered
+            | Refusal::TooManyTickets
+            | Refusal::NoOddsFeed
             | Refusal::ApprovalRejected
             | Refusal::ApprovalDecided
             | Refusal::OwnProposal
@@ -119,6 +125,11 @@ impl Problem {
             | Refusal::DepositLimit
             | Refusal::StakeLimit
             | Refusal::LossLimit
+            | Refusal::RelatedLegs
+            | Refusal::LiabilityLimit
+            | Refusal::ReturnLimit
+            | Refusal::StakeTooSmall
+            | Refusal::InvalidPlaceMarket
             | Refusal::InsufficientFunds
             | Refusal::InvalidResult
             | Refusal::InvalidReduction
@@ -128,6 +139,18 @@ impl Problem {
         let mut problem = Self::new(status, "", refusal.sentence());
         problem.code = code_of(refusal).into();
         if refusal == Refusal::Busy { problem.after(100) } else { problem }
+    }
+
+    /// A ticket's refusal, whose message counts the legs from 1.
+    pub(crate) fn of_ticket(BatchRefusal { refusal, index }: BatchRefusal) -> Self {
+        let mut problem = Self::refused(refusal);
+        if refusal == Refusal::Expired {
+            problem.message = "The ticket was not confirmed before its deadline, and costs nothing.".into();
+        }
+        if let Some(index) = index {
+            problem.message = format!("Leg {}: {}", index + 1, problem.message).into();
+        }
+        problem
     }
 
     #[must_use]
@@ -167,7 +190,7 @@ impl Problem {
         self
     }
 
-    /// The body for a batch that was refused for the order at `index`.
+    /// The body for a batch or ticket that was refused for the order or leg at `index`.
     pub(crate) fn body_at(&self, index: Option<u16>, request_id: &str) -> ErrorBody {
         ErrorBody { error: ErrorDetail { index, ..self.body(request_id).error } }
     }

@@ -15,6 +15,7 @@ use stakehold_actors::{
     domain::{
         admin::{AdminOutcome, AdminRequest},
         login::{LoginOutcome, LoginRequest},
+        sportsbook::HouseTotals,
         types::MarketId,
     },
     shell::{Exchange, FeedEvent},
@@ -118,6 +119,10 @@ impl Backend for Gateway {
 
     fn pending_approvals(&self) -> Vec<(CellId, u64)> {
         self.0.pending_approvals()
+    }
+
+    fn house_totals(&self) -> Vec<(CellId, HouseTotals)> {
+        self.0.house_totals()
     }
 
     fn integrity_counts(&self) -> Vec<(CellId, [u64; 3])> {

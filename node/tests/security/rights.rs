@@ -24,12 +24,17 @@ const ALLOWED: &[(&str, &str)] = &[
     (
         "operator staff owner stranger read",
         "book feed market markets traded prices trades starting_prices catalogue_events catalogue_event events stream
-         issue_stream_ticket",
+         issue_stream_ticket odds all_odds",
     ),
     (
         "operator owner trade",
         "place cancel cancel_order replace persistence cancel_all heartbeat place_batch replace_orders amend_orders",
     ),
+    ("operator owner trade", "place_ticket"),
+    ("operator owner read payments support risk auditor", "tickets ticket"),
+    ("operator trader", "set_odds set_offer end_offer"),
+    ("operator trader risk auditor", "offer sportsbook"),
+    ("operator risk", "set_sportsbook"),
     (
         "operator owner read payments support risk auditor",
         "list_orders position account funds statement cleared_markets cleared_market limits",
@@ -118,6 +123,10 @@ fn body(route: &str) -> Value {
         "time_out" => json!({"hours": 24}),
         "exclude" => json!({"months": 6}),
         "open_case" => json!({"rule": "wash", "account": 99, "at": 1, "summary": "Wash trades."}),
+        "place_ticket" => json!({"legs": [{"market": 99, "runner": 1, "price": 275}], "unit": 100}),
+        "set_odds" => json!({"epoch": 1, "sequence": 1, "prices": [], "valid_until": 1_700_000_000_000_u64}),
+        "set_offer" => json!({"singles_limit": 100, "multiples_limit": 100}),
+        "set_sportsbook" => json!({"bankroll": 0, "min_stake": 100, "max_return": 1_000}),
         "set_cap" => json!({"cap": 100_000}),
         "set_discount" => json!({"discount_bp": 0}),
         // Too short, so no session ends.

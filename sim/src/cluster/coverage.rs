@@ -228,7 +228,11 @@ fn sent(message: &Message) -> Option<Sent> {
         Message::Collect { .. } => Sent::Collection,
         Message::CancelAll { .. } | Message::CancelTakenIn { .. } => Sent::CancelAll,
         Message::Left { .. } => Sent::Left,
-        Message::Marker { .. } | Message::Policy(_) | Message::Standing { .. } | Message::Barred { .. } => return None,
+        Message::Marker { .. }
+        | Message::Policy(_)
+        | Message::Standing { .. }
+        | Message::Barred { .. }
+        | Message::Sportsbook(_) => return None,
     })
 }
 

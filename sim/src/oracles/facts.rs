@@ -162,6 +162,7 @@ impl<'a> Facts<'a> {
             | Command::PutEvent { .. }
             | Command::TrimJournal { .. }
             | Command::OpenLog { .. }
+            | Command::Sportsbook(_)
             | Command::Login(_)
             | Command::By(_)
             | Command::Admin(_)
@@ -181,7 +182,11 @@ impl<'a> Facts<'a> {
             Message::CancelAll { account, market } => self.stake(*market, *account),
             Message::Left { accounts, .. } => self.accounts.extend_from_slice(accounts),
             Message::CancelTakenIn { account } => self.accounts.push(*account),
-            Message::Marker { .. } | Message::Policy(_) | Message::Standing { .. } | Message::Barred { .. } => {}
+            Message::Marker { .. }
+            | Message::Policy(_)
+            | Message::Standing { .. }
+            | Message::Barred { .. }
+            | Message::Sportsbook(_) => {}
         }
     }
 
@@ -197,7 +202,9 @@ impl<'a> Facts<'a> {
             Effect::Posted(postings) => {
                 for side in postings.iter().flat_map(|posting| [posting.debit, posting.credit]) {
                     match side {
-                        Account::Wallet(account) | Account::Owed(account) => self.accounts.push(account),
+                        Account::Ticket(_, account) | Account::Wallet(account) | Account::Owed(account) => {
+                            self.accounts.push(account)
+                        }
                         Account::Margin(market, account) | Account::Held(market, account) => {
                             self.stake(market, account);
                         }
@@ -206,6 +213,7 @@ impl<'a> Facts<'a> {
                         | Account::Commission
                         | Account::Rounding
                         | Account::Cross
+                        | Account::Book
                         | Account::Transit { .. } => {}
                     }
                 }

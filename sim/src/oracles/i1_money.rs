@@ -74,7 +74,8 @@ fn value(message: &Message) -> i128 {
         | Message::Marker { .. }
         | Message::Policy(_)
         | Message::Standing { .. }
-        | Message::Barred { .. } => 0,
+        | Message::Barred { .. }
+        | Message::Sportsbook(_) => 0,
     }
 }
 

@@ -351,5 +351,7 @@ fn name(refusal: Refusal) -> &'static str {
         AccountBlocked AccountClosed WithdrawalHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
         TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending
         DepositLimit StakeLimit LossLimit Excluded CoolingOff NoPendingIncrease ExclusionRunning NotExcluded
-        UnknownCase TooManyCases)
+        UnknownCase TooManyCases
+        NotOffered PriceChanged EachWayNotOffered RelatedLegs LiabilityLimit ReturnLimit StakeTooSmall
+        TooManyTickets UnknownTicket NoOddsFeed InvalidPlaceMarket)
 }

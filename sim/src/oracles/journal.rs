@@ -82,6 +82,7 @@ impl Reader {
             | Record::Login { .. }
             | Record::Limit { .. }
             | Record::Case(_)
+            | Record::Ticket(_)
             | Record::Payment { .. } => {}
         }
     }

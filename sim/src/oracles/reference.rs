@@ -267,7 +267,11 @@ fn sent(must: &[(CellId, Sent)], messages: &[(CellId, Message)]) -> Result<(), V
                 lines.extend(accounts.iter().map(|account| (*to, 3, *market, *account, 0, 0, 0)));
             }
             Message::CancelTakenIn { account } => lines.push((*to, 4, MarketId(0), *account, 0, 0, 0)),
-            Message::Marker { .. } | Message::Policy(_) | Message::Standing { .. } | Message::Barred { .. } => {}
+            Message::Marker { .. }
+            | Message::Policy(_)
+            | Message::Standing { .. }
+            | Message::Barred { .. }
+            | Message::Sportsbook(_) => {}
         }
     }
     let (mut right_fundings, mut right): (Vec<Funding<'_>>, Vec<Line>) = (vec![], vec![]);

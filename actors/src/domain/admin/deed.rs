@@ -8,6 +8,7 @@ use crate::domain::{
     login::{Holder, LoginAction},
     protection::ProtectionChange,
     references::Key,
+    sportsbook::{BookCommand, HouseTerms, OddsSource},
     types::{AccountId, MarketId, MarketResult, Minor, Reference},
 };
 
@@ -71,6 +72,7 @@ impl Deed {
             Command::Finalise { market } => on("finalise", market),
             Command::Admin(command) => Self::of_admin(command),
             Command::Protect { account, change } => Self::of_protection(*change).about(Holder::Account(*account)),
+            Command::Sportsbook(command) => Self::of_sportsbook(command)?,
             Command::Fund(_)
             | Command::Heartbeat { .. }
             | Command::RenewHeartbeat { .. }
@@ -118,6 +120,25 @@ impl Deed {
             }
             AdminCommand::Note(deed) => deed.clone(),
         }
+    }
+
+    fn of_sportsbook(command: &BookCommand) -> Option<Self> {
+        let on = |action, market: &MarketId| Self { market: Some(*market), ..Self::new(action) };
+        Some(match command {
+            BookCommand::Place(_) => return None,
+            BookCommand::SetTerms(HouseTerms { bankroll, min_stake, max_return }) => Self::new("set_sportsbook")
+                .with(format!("bankroll {bankroll}, minimum stake {min_stake}, maximum return {max_return}")),
+            BookCommand::SetOffer { market, offer: None } => on("end_offer", market),
+            BookCommand::SetOffer { market, offer: Some(offer) } => {
+                let source = if offer.source == OddsSource::Feed { "a feed" } else { "the book" };
+                let (singles, multiples) = (offer.singles_limit, offer.multiples_limit);
+                on("set_offer", market).with(format!("odds from {source}, limits {singles} and {multiples}"))
+            }
+            BookCommand::SetOdds { market, odds } => {
+                let prices = odds.prices.iter().map(|(runner, price)| format!("{runner}: {}", Minor((*price).into())));
+                on("set_odds", market).with(prices.collect::<Vec<_>>().join(", "))
+            }
+        })
     }
 
     fn of_protection(change: ProtectionChange) -> Self {

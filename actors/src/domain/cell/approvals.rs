@@ -33,7 +33,8 @@ impl Cell {
         match command {
             // Removing a runner voids its bets, and cannot be undone.
             Command::Settle { market, .. } | Command::RemoveRunner { market, .. } => {
-                (self.market(*market)?.summary().matched > policy.market_threshold).then_some(Role::Trader)
+                let at_stake = self.market(*market)?.summary().matched + self.ticket_risk_peak(*market);
+                (at_stake > policy.market_threshold).then_some(Role::Trader)
             }
             Command::Resettle { market, .. } => self.market(*market).map(|_| Role::Trader),
             Command::Admin(command) => match **command {

@@ -14,6 +14,7 @@ use crate::domain::{
     command::{AuditPart, Effect, Message},
     ledger::{Checkpoint, Totals},
     records::Record,
+    sportsbook::HouseTotals,
 };
 
 /// Number of audits retained. Older ones are evicted, finished or not.
@@ -83,12 +84,17 @@ impl Cell {
         if self.cross.total != 0 {
             self.cross.at_cuts.insert(number, self.cross.total);
         }
+        let house = &mut self.sportsbook.house;
+        if house.totals != HouseTotals::default() {
+            house.at_cuts.insert(number, house.totals);
+        }
         let audits = &mut self.head.audits;
         audits.running.insert(number, Audit { totals, checkpoint, in_flight: 0, missing: others });
         while audits.running.len() > AUDITS_KEPT {
             let (oldest, _) = audits.running.pop_first().expect("there are more than are kept");
             audits.forgotten = oldest;
             self.cross.at_cuts.remove(&oldest);
+            house.at_cuts.remove(&oldest);
         }
         self.emit_audited(ctx, number);
     }

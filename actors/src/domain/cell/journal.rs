@@ -73,8 +73,9 @@ impl Cell {
         let house = [
             (Account::External, totals.external),
             (Account::Commission, totals.commission),
-            (Account::Rounding, totals.rounding - self.cross_income()),
+            (Account::Rounding, totals.rounding - self.cross_income() - self.house_totals().result),
             (Account::Cross, self.cross_income()),
+            (Account::Book, self.house_totals().result),
         ];
         let mut balances: BTreeMap<_, _> = house.into_iter().filter(|(_, balance)| *balance != 0).collect();
         let mut add = |account, amount: Minor| {
@@ -86,6 +87,7 @@ impl Cell {
             add(Account::Wallet(account), wallet.available());
             add(Account::Owed(account), -wallet.owed());
         }
+        self.sportsbook.at_risk().for_each(|ticket| add(ticket.stake_account(), ticket.stake));
         for slot in self.markets.iter() {
             let id = slot.market.id();
             add(Account::Clearing(id), slot.market.clearing());

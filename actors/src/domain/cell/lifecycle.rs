@@ -185,6 +185,7 @@ impl Cell {
             self.record_interruption(ctx, Interruption::MarketChanged(id));
         }
         self.refuse_stale_pending(ctx, id);
+        self.publish_outcome(ctx, id);
         Ok(Verdict::Done)
     }
 

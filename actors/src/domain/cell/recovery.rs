@@ -21,8 +21,8 @@ use crate::domain::{
     types::{AccountId, MarketId, MarketStatus, Minor, Reference},
 };
 
-/// The margins by which numbers jump beyond the newest that the backup has, for what was never shipped. Order numbers
-/// have 40 bits, which leaves room for about a thousand restores.
+/// The margins by which numbers jump beyond the newest that the backup has, for what was never shipped. Order and ticket
+/// numbers have 40 bits, which leaves room for about a thousand restores.
 const ORDERS_JUMP: u64 = 1_000_000_000;
 const MARKETS_JUMP: u64 = 10_000;
 const APPROVALS_JUMP: u64 = 10_000;
@@ -47,6 +47,8 @@ impl Cell {
         self.with_context(stamp, out, |cell, _| cell.raise(format::NEWEST, stamp));
         self.head.orders = latest.map_or(0, |cell| cell.head.orders).max(self.head.orders) + ORDERS_JUMP;
         self.head.markets = latest.map_or(0, |cell| cell.head.markets).max(self.head.markets) + MARKETS_JUMP;
+        let last_ticket = latest.map_or(0, |cell| cell.sportsbook.house.last_ticket);
+        self.sportsbook.house.last_ticket = last_ticket.max(self.sportsbook.house.last_ticket) + ORDERS_JUMP;
         let mut recovered = Recovered::default();
         for holder in self.logins.revoke_as_in(latest.map(|cell| &cell.logins)) {
             match holder {

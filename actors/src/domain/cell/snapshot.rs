@@ -25,6 +25,7 @@
 //! ledger log                                           if bit 2
 //! protection                                           if bit 3
 //! cases                                                if bit 4
+//! sportsbook                                           if bit 5
 //! ```
 //!
 //! The parts are concatenated postcard values, except for verdicts. Before format 3 those are buckets. Since then they
@@ -51,6 +52,7 @@ use crate::domain::{
     market::{Changes, Market},
     protection::Protections,
     references::References,
+    sportsbook::state::Sportsbook,
     types::MarketId,
     wallet::Wallets,
 };
@@ -64,6 +66,7 @@ const HAS_ADMIN: u8 = 2;
 const HAS_LOG: u8 = 4;
 const HAS_PROTECTION: u8 = 8;
 const HAS_CASES: u8 = 16;
+const HAS_SPORTSBOOK: u8 = 32;
 /// Maximum chunk size in bytes.
 const MAX_CHUNK: usize = 256 * 1024;
 
@@ -127,17 +130,20 @@ impl Cell {
         let log = (self.ledger_log != LedgerLog::default()).then(|| bytes(&self.ledger_log));
         let protections = (!self.protections.is_empty()).then(|| self.protections.chunks());
         let cases = (!self.cases.is_empty()).then_some(&*self.cases);
+        let sportsbook = (!self.sportsbook.is_empty()).then(|| self.sportsbook.chunks());
         let flags = logins.as_ref().map_or(0, |_| HAS_LOGINS)
             | admin.as_ref().map_or(0, |_| HAS_ADMIN)
             | log.as_ref().map_or(0, |_| HAS_LOG)
             | protections.as_ref().map_or(0, |_| HAS_PROTECTION)
-            | cases.map_or(0, |_| HAS_CASES);
+            | cases.map_or(0, |_| HAS_CASES)
+            | sportsbook.as_ref().map_or(0, |_| HAS_SPORTSBOOK);
         iter::once(vec![flags])
             .chain(logins.into_iter().flatten())
             .chain(admin.into_iter().flatten())
             .chain(log)
             .chain(protections.into_iter().flatten())
             .chain(cases.into_iter().map(bytes))
+            .chain(sportsbook.into_iter().flatten())
     }
 
     fn verdict_chunks(&self, by_market: bool) -> Chunks<'_> {
@@ -174,7 +180,7 @@ impl Cell {
                 self.head.cells.count()
             ));
         }
-        let wallets = Wallets::read(rest).map_err(|e| format!("the snapshot's wallets are unreadable: {e}"))?;
+        let mut wallets = Wallets::read(rest).map_err(|e| format!("the snapshot's wallets are unreadable: {e}"))?;
         let cancels = if format >= format::CANCELS_EVERYWHERE {
             Buckets::read(rest).map_err(|e| format!("the snapshot's cancels are unreadable: {e}"))?
         } else {
@@ -251,6 +257,9 @@ impl Cell {
         let protections = if flags & HAS_PROTECTION > 0 { Protections::read(rest) } else { Ok(Protections::default()) };
         let protections = protections.map_err(|e| format!("the snapshot's limits are unreadable: {e}"))?;
         let cases = if flags & HAS_CASES > 0 { Arc::new(take(rest, "cases")?) } else { Arc::default() };
+        let sportsbook = if flags & HAS_SPORTSBOOK > 0 { Sportsbook::read(rest) } else { Ok(Sportsbook::default()) };
+        let sportsbook = sportsbook.map_err(|e| format!("the snapshot's sportsbook is unreadable: {e}"))?;
+        sportsbook.count_stakes(&mut wallets);
         if !rest.is_empty() {
             return Err(format!("the snapshot has {} bytes too many", rest.len()));
         }
@@ -274,6 +283,7 @@ impl Cell {
             admin,
             protections,
             cases,
+            sportsbook,
             locator,
             expiries,
             cross,

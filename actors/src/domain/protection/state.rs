@@ -89,10 +89,7 @@ impl Protections {
     }
 
     fn entry(&mut self, account: AccountId) -> &mut Protection {
-        if self.accounts.get(&account).is_none() {
-            self.accounts.insert(account, Protection::default());
-        }
-        self.accounts.get_mut(&account).expect("inserted above")
+        self.accounts.get_or_default(account)
     }
 
     pub fn is_empty(&self) -> bool {

@@ -29,6 +29,7 @@ use crate::{
     domain::{
         cell::Cell,
         command::{AuditPart, Command},
+        sportsbook::HouseTotals,
     },
 };
 
@@ -116,19 +117,21 @@ impl Auditor {
 
     async fn collect(&self, audit: u64, begin: bool, good_until: u64) -> Result<Audited, ApiError> {
         let parts = self.router.cells.all().map(|cell| self.part(cell, audit, begin, good_until));
-        let (parts, cross): (Vec<_>, Vec<_>) = futures::future::try_join_all(parts).await?.into_iter().unzip();
-        Ok((Response::Audit(Box::new(add_up(&parts))), Details { cross: cross.iter().sum(), ..Details::default() }))
+        let (parts, cross, house): (Vec<_>, Vec<i128>, Vec<HouseTotals>) =
+            futures::future::try_join_all(parts).await?.into_iter().collect();
+        let details = Details { cross: cross.iter().sum(), sportsbook: house.into_iter().sum(), ..Details::default() };
+        Ok((Response::Audit(Box::new(add_up(&parts))), details))
     }
 
     /// Polls one cell for its part until all markers have arrived there. `begin` starts the audit in that cell.
-    /// Also returns its income from cross-matching.
+    /// Also returns its income from cross-matching and its sportsbook.
     async fn part(
         &self,
         cell: CellId,
         audit: u64,
         mut begin: bool,
         good_until: u64,
-    ) -> Result<(AuditPart, i128), ApiError> {
+    ) -> Result<(AuditPart, i128, HouseTotals), ApiError> {
         loop {
             let leader = self.router.host.leader_of(cell);
             let response = match leader {
@@ -139,8 +142,8 @@ impl Auditor {
                 _ => self.request_at(cell, leader, &PeerRequest::Audit { cell, audit, begin }, good_until).await,
             };
             match response {
-                Ok(PeerResponse::Audit(Some(part))) => return Ok((part, 0)),
-                Ok(PeerResponse::AuditWith(part, cross)) => return Ok((part, cross)),
+                Ok(PeerResponse::Audit(Some(part))) => return Ok((part, 0, HouseTotals::default())),
+                Ok(PeerResponse::AuditWith(part, cross, house)) => return Ok((part, cross, house)),
                 _ => {}
             }
             if self.is_overtaken(audit) {
@@ -206,9 +209,11 @@ impl Auditor {
         if begin {
             replica.propose(Command::Marker { audit }).await?;
         }
-        Ok(match replica.read(|cell| (cell.audit(audit), cell.cross_income_at(audit))) {
-            (Some(part), cross) if cross != 0 => PeerResponse::AuditWith(part, cross),
-            (part, _) => PeerResponse::Audit(part),
+        Ok(match replica.read(|cell| (cell.audit(audit), cell.cross_income_at(audit), cell.house_totals_at(audit))) {
+            (Some(part), cross, house) if cross != 0 || house != HouseTotals::default() => {
+                PeerResponse::AuditWith(part, cross, house)
+            }
+            (part, ..) => PeerResponse::Audit(part),
         })
     }
 }

@@ -1,7 +1,7 @@
 //! Authorisation. Front ends check it before they do any work for a call, and the exchange checks it again.
 
 use crate::{
-    api::{Access, ApiError, Kind, Principal, Request, RoutingKey},
+    api::{Access, ApiError, Kind, Principal, Request, RoutingKey, sportsbook::BookRequest},
     domain::{
         admin::{
             Role::{Auditor, Payments, Risk, Support, Trader},
@@ -32,6 +32,13 @@ pub fn permitted(principal: Principal, request: &Request) -> Result<(), ApiError
 /// The staff who may send the request. No role may act as a customer, or create an account, which yields its token.
 fn roles_for(request: &Request) -> Roles {
     let spec = request.spec();
+    if let Request::Sportsbook(request) = request {
+        match **request {
+            BookRequest::Offer { .. } | BookRequest::House => return Roles::of(&[Trader, Risk, Auditor]),
+            BookRequest::SetTerms(_) => return Roles::of(&[Risk]),
+            _ => {}
+        }
+    }
     match (request, spec.access, spec.kind, spec.key) {
         (Request::Status, ..) | (_, Access::AnyAccount, Kind::Read, _) => Roles::ALL,
         (Request::Audit, ..) => Roles::of(&[Payments, Risk, Auditor]),

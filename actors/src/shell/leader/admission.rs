@@ -25,6 +25,7 @@ use crate::{
     domain::{
         command::Command,
         login::{Asker, LoginAction},
+        sportsbook::BookCommand,
     },
     shell::{failure::BUSY, limits::Limits},
 };
@@ -67,6 +68,10 @@ impl Priority {
                 (Asker::Node | Asker::Token | Asker::Session(_), _) => Self::Login,
             },
             Command::By(attributed) => Self::of(&attributed.command),
+            Command::Sportsbook(command) => match **command {
+                BookCommand::Place(_) => Self::NewOrder,
+                BookCommand::SetTerms(_) | BookCommand::SetOffer { .. } | BookCommand::SetOdds { .. } => Self::Operator,
+            },
             Command::Withdraw { .. }
             | Command::Heartbeat { .. }
             | Command::RenewHeartbeat { .. }

@@ -17,6 +17,8 @@ use crate::shell::{
 
 pub trait Direct: Sync {
     type Outcome: Send;
+    /// Whether a full disk rejects the request, as it does an order.
+    const NEEDS_DISK_SPACE: bool = false;
 
     fn target(&self, cells: Cells) -> Result<CellId, Failure>;
 
@@ -49,6 +51,9 @@ pub async fn request<R: Direct>(leaders: &Leaders, request: &R) -> Result<R::Out
 /// The leader's side.
 pub async fn serve<R: Direct>(leaders: &Leaders, request: &R) -> Result<R::Outcome, Failure> {
     let leader = &leaders.local.live(request.target(leaders.router.cells)?)?;
+    if R::NEEDS_DISK_SPACE && leader.replica.group.is_leader() {
+        leaders.check_disk_space()?;
+    }
     leaders.router.with_deadline(leaders.router.default_deadline(), pin!(request.execute(leader))).await
 }
 

@@ -33,6 +33,7 @@ mod rejected_fundings;
 mod reply;
 pub mod requests;
 mod sequencer;
+mod sportsbook;
 mod supervisor;
 mod verdicts;
 mod wallet;

@@ -15,7 +15,7 @@ use super::{
     instructions,
     market::{AdmittedOrder, MarketMessage},
     order::CallContext,
-    reply, verdicts,
+    reply, sportsbook, verdicts,
 };
 use crate::{
     api::{Call, PlaceReport, Principal, Request, Response},
@@ -202,6 +202,7 @@ async fn serve_command(
         }
         R::Reconcile { market } => (Reconciled(market), Command::Reconcile { market }),
         R::Protect { account, change } => (Protection(account), Command::Protect { account, change }),
+        R::Sportsbook(request) => return sportsbook::serve(leaders, leader, *request, principal, reason).await,
         R::PlaceBatch(_)
         | R::ReplaceAll { .. }
         | R::Place { .. }

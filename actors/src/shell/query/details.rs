@@ -2,7 +2,7 @@
 
 use crate::{
     api::{Details, Kind, Request, Response},
-    domain::{cell::Cell, filed_answers::OrderExtras, order_details::OrderFacts, types::OrderView},
+    domain::{cell::Cell, filed_answers::OrderExtras, order_details::OrderFacts, types::OrderView, wallet::Wallet},
 };
 
 pub fn details(cell: &Cell, request: &Request, response: &Response) -> Details {
@@ -11,6 +11,10 @@ pub fn details(cell: &Cell, request: &Request, response: &Response) -> Details {
             let market = cell.market_state(view.summary.market).map(Box::new);
             let non_runners = market.as_ref().map(|state| state.non_runners).unwrap_or_default();
             Details { non_runners, market, ..Details::default() }
+        }
+        Response::Account(view) => {
+            let in_tickets = cell.wallet(view.account).map(Wallet::in_tickets).unwrap_or_default();
+            Details { in_tickets, ..Details::default() }
         }
         _ => of_orders(request, response, |order| cell.order_extras(order.market, order.order)),
     }

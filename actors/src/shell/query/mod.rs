@@ -7,6 +7,7 @@ pub mod funds;
 mod orders;
 mod pages;
 mod settlements;
+pub mod sportsbook;
 mod trades;
 
 use std::sync::Arc;
@@ -93,6 +94,7 @@ impl Queries {
                 self.price_history(replica, market, query).await.map(Response::PriceHistory)
             }
             Request::GetProtection { account } => Ok(Response::Protection(replica.protection(account)?)),
+            Request::Sportsbook(ref request) => self.sportsbook(replica, request).await.map(Response::from),
             _ => replica.read(|cell| read_in_memory(cell, request)),
         }
     }

@@ -14,6 +14,7 @@ use crate::{
         catalogue::MarketState,
         command::{AuditPart, Fund},
         login::{LoginOutcome, LoginRequest},
+        sportsbook::{HouseTotals, PricedTicket},
     },
     shell::{failure::Failure, trace::SpanContext},
 };
@@ -58,6 +59,8 @@ pub enum PeerRequest {
     Admin(AdminRequest),
     /// For the node's [`LogHandler`](crate::api::ledger_log::LogHandler).
     Log { cell: CellId, must_lead: bool, request: Vec<u8> },
+    /// For the leader of the account's cell.
+    Ticket(Box<PricedTicket>),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -76,8 +79,8 @@ pub enum PeerResponse {
     /// From format 11 on: a batch, and the definitions that its deltas introduce.
     FeedBatchWith(FeedBatch, Vec<MarketState>),
     Stats(Vec<(u64, Counts)>),
-    /// From format 11 on: a cell's part of an audit, and its income from cross-matching, which is not zero.
-    AuditWith(AuditPart, i128),
+    /// From format 11 on: a cell's part of an audit, its income from cross-matching and its sportsbook. Not all are zero.
+    AuditWith(AuditPart, i128, HouseTotals),
     Login(LoginOutcome),
     /// One result for each funding of a [`PeerRequest::FundAll`].
     Fundings(Vec<Result<(), Failure>>),

@@ -40,7 +40,10 @@ pub fn details(response: &Response, body: &[u8]) -> Result<Details, ClientError>
             details.orders.insert(order.order, order.facts());
             details.self_cancelled.insert(order.order, order.self_cancelled);
         }
-        Response::Audit(_) => details.cross = read::<cluster::Audit>(body)?.cross.unwrap_or(0),
+        Response::Audit(_) => {
+            let cluster::Audit { cross, sportsbook, .. } = read(body)?;
+            (details.cross, details.sportsbook) = (cross.unwrap_or(0), sportsbook.map(Into::into).unwrap_or_default());
+        }
         Response::Orders(_) | Response::Batch(Ok(_)) => {
             details.orders =
                 read::<orders::Orders>(body)?.orders.iter().map(|order| (order.order, order.facts())).collect();

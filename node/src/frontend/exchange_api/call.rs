@@ -21,7 +21,7 @@ use stakehold_actors::{
         order_details::OrderDetail,
         paging::{PAGE_MAX, Paged, ROWS_MAX},
         starting_price::RunnerSp,
-        types::{AccountId, EventId, MarketId, OrderId, Refusal},
+        types::{AccountId, EventId, MarketId, Minor, OrderId, Refusal},
     },
 };
 use tokio::time::Instant;
@@ -158,6 +158,13 @@ impl<'a> Call<'a> {
     pub async fn wallet(&self) -> Result<AccountView, Fault> {
         let request = Request::GetAccount { account: self.account };
         read!(self, request, Response::Account(view) => view)?.ok_or_else(Fault::unexpected)
+    }
+
+    /// The stakes of the account's undecided tickets.
+    pub async fn in_tickets(&self) -> Result<Minor, Fault> {
+        let (_, details) =
+            self.read(Request::GetAccount { account: self.account }).await?.ok_or_else(Fault::unexpected)?;
+        Ok(details.in_tickets)
     }
 
     /// The wallet, after the money that is on its way has arrived.

@@ -156,7 +156,7 @@ pub fn details(response: &Response) -> Details {
     let mut details = Details::default();
     match response {
         Response::Market(view) => details.market = Some(Box::new(MarketState { view: (**view).clone(), ..state() })),
-        Response::Audit(_) => details.cross = 8,
+        Response::Audit(_) => (details.cross, details.sportsbook) = (8, super::sportsbook::TOTALS),
         Response::Orders(orders) | Response::Batch(Ok(orders)) => {
             details.orders = orders.iter().map(|view| (view.order, order().facts)).collect()
         }

@@ -2,7 +2,7 @@
 
 use hyper::StatusCode;
 use stakehold_actors::{
-    api::{self, ApiError},
+    api::{self, ApiError, sportsbook::BookResponse},
     domain::{
         admin::ApprovalId,
         types::{MarketId, Reference, Refusal},
@@ -44,9 +44,9 @@ pub(super) async fn reply(
     if let (api::Response::Done, Some(read)) = (&response, follow_up) {
         (response, details) = context.call(read).await.map_err(fail)?;
     }
-    if let api::Response::Batch(Err(refused)) = response {
-        let problem = Problem::from(refused).with_price(price).with_reference(reference);
-        return match refused.index {
+    if let Some((problem, index)) = whole_refusal(&response) {
+        let problem = problem.with_price(price).with_reference(reference);
+        return match index {
             None => Err(problem),
             index => Ok(Reply::json(problem.status.as_u16(), &problem.body_at(index, request_id))),
         };
@@ -98,6 +98,18 @@ fn price_of(request: &api::Request) -> Option<u32> {
         api::Request::PlaceWith { orders, .. } if orders.len() == 1 => Some(orders[0].0.price),
         api::Request::PlaceBatch(batch) if batch.orders.len() == 1 => Some(batch.orders[0].order.price),
         api::Request::Replace { price, .. } | api::Request::ReplaceWith { price, .. } => Some(*price),
+        _ => None,
+    }
+}
+
+/// The refusal of a batch or a ticket, and the position of the order or leg that caused it.
+fn whole_refusal(response: &api::Response) -> Option<(Problem, Option<u16>)> {
+    match response {
+        api::Response::Batch(Err(refused)) => Some(((*refused).into(), refused.index)),
+        api::Response::Sportsbook(response) => match **response {
+            BookResponse::Refused(refused) => Some((Problem::of_ticket(refused), refused.index)),
+            _ => None,
+        },
         _ => None,
     }
 }

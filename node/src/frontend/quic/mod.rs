@@ -20,7 +20,7 @@ use futures::{
     stream::{BoxStream, FuturesUnordered, SelectAll},
 };
 use quinn::{Connection, RecvStream, SendStream, VarInt};
-use stakehold_actors::api::{ApiError, Principal, Request, Response};
+use stakehold_actors::api::{ApiError, Principal, Request, Response, sportsbook::BookResponse};
 use tokio::sync::mpsc;
 use tokio_util::{
     sync::{CancellationToken, DropGuard},
@@ -371,6 +371,9 @@ fn bytes_of_list(response: &Response) -> usize {
         | Response::StartingPrices(_)
         | Response::Protection(_)
         | Response::Trades(_) => postcard::experimental::serialized_size(response).unwrap_or(0),
+        Response::Sportsbook(list) if matches!(**list, BookResponse::Tickets(_) | BookResponse::AllOdds(_)) => {
+            postcard::experimental::serialized_size(response).unwrap_or(0)
+        }
         _ => 0,
     }
 }

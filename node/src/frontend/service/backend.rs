@@ -14,6 +14,7 @@ use stakehold_actors::{
         admin::{AdminOutcome, AdminRequest},
         catalogue::MarketState,
         login::{LoginOutcome, LoginRequest},
+        sportsbook::HouseTotals,
         types::MarketId,
     },
 };
@@ -124,6 +125,11 @@ pub trait Backend: Send + Sync + 'static {
 
     /// The numbers of open cases, of holds, and of accounts with a time-out or exclusion in each local cell.
     fn integrity_counts(&self) -> Vec<(CellId, [u64; 3])> {
+        Vec::new()
+    }
+
+    /// The sportsbook's position in each local cell.
+    fn house_totals(&self) -> Vec<(CellId, HouseTotals)> {
         Vec::new()
     }
 

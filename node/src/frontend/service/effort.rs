@@ -120,6 +120,7 @@ impl Efforts {
             | Request::StartingPrices { .. }
             | Request::GetProtection { .. }
             | Request::Protect { .. }
+            | Request::Sportsbook(_)
             | Request::Status
             | Request::Audit => None,
         }

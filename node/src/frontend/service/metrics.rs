@@ -9,6 +9,7 @@ mod ledger_log;
 mod logins;
 mod members;
 pub(crate) mod otlp;
+mod sportsbook;
 pub(super) mod streams;
 mod threads;
 
@@ -283,6 +284,7 @@ impl Collector for Counts {
             groups(&mut to, &topology)?;
             self.members.encode(&mut to, &topology)?;
         }
+        sportsbook::encode(&mut to, &self.backend.house_totals())?;
         let integrity = self.backend.integrity_counts();
         let nth = |n: usize| integrity.iter().map(|(cell, counts)| (*cell, counts[n])).collect();
         for (name, help, counts) in [

@@ -56,7 +56,7 @@ mirror! {
         /// Debt from non-runners or corrected results, in minor units. Credits repay it first.
         #[schema(value_type = i64)]
         owed: Minor,
-        /// Money transferred to markets and not yet returned, in minor units.
+        /// Money transferred to markets or tickets and not yet returned, in minor units.
         #[schema(value_type = i64)]
         in_markets: Minor,
         /// Maximum exposure over all markets, in minor units, if capped.

@@ -186,6 +186,8 @@ mirror! {
         /// The part of `rounding` that is the house's income from cross-matching.
         #[schema(value_type = Option<i64>)]
         cross: Option<i128>,
+        /// The sportsbook at the cut. Its `stakes` are part of `margin`, and its `result` is part of `rounding`.
+        sportsbook: Option<super::sportsbook::SportsbookTotals>,
     }
 }
 

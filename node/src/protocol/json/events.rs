@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 
 use super::{
     acts::ActRecord, cases::Case, catalogue::CatalogueEvent, markets::Market, mirror, named, orders::Order,
-    protection::LimitEvent,
+    protection::LimitEvent, tickets::Ticket,
 };
 use crate::protocol::events::Event;
 
@@ -75,6 +75,8 @@ pub enum EventContent {
         amount: i64,
         reference: String,
     },
+    /// A ticket when it is accepted, when its stake returns after a refusal, and when a leg's result changes.
+    Ticket(Box<Ticket>),
 }
 
 mirror! {
@@ -136,6 +138,8 @@ pub enum LedgerAccount {
     Rounding,
     Transit { from: u16, to: u16 },
     Cross,
+    Ticket { ticket: u64, account: u64 },
+    Book,
 }
 
 impl From<Event> for JournalEvent {
@@ -170,6 +174,7 @@ impl From<Record> for EventContent {
             Record::Login { account, kind, new_network } => Self::Login { account: account.0, kind, new_network },
             Record::Limit { account, event } => Self::Limit(LimitEvent::new(account, event)),
             Record::Case(case) => Self::Case(Box::new(Case::recorded(*case))),
+            Record::Ticket(ticket) => Self::Ticket(Box::new((*ticket).into())),
             Record::Payment { account, kind, amount, reference } => {
                 Self::Payment { account: account.0, kind, amount: amount.0, reference: reference.as_str().into() }
             }
@@ -202,6 +207,8 @@ impl From<ledger::Account> for LedgerAccount {
             A::Commission => Self::Commission,
             A::Rounding => Self::Rounding,
             A::Cross => Self::Cross,
+            A::Ticket(ticket, AccountId(account)) => Self::Ticket { ticket: ticket.0, account },
+            A::Book => Self::Book,
             A::Transit { from, to } => Self::Transit { from: from.0, to: to.0 },
         }
     }

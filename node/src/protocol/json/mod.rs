@@ -15,6 +15,7 @@
 //! - [`orders`], [`changes`]: placing, cancelling and changing orders.
 //! - [`batches`]: several orders under one reference.
 //! - [`starting_prices`]: projected and actual starting prices.
+//! - [`tickets`], [`sportsbook`]: fixed-odds bets; odds, offers and the house's terms.
 //! - [`order_state`]: an order's state and fills.
 //! - [`cluster`]: status and audit.
 //! - [`members`]: nodes, Raft groups, moves and join tokens.
@@ -62,10 +63,12 @@ mod order_state;
 pub mod orders;
 pub mod protection;
 pub(crate) mod sign_in;
+pub mod sportsbook;
 pub(crate) mod staff;
 pub mod starting_prices;
 pub mod stats;
 pub mod streams;
+pub mod tickets;
 pub(crate) mod time;
 
 /// Defines a JSON object with the fields of an API type, and conversions both ways. A `derived` field is computed from
@@ -126,7 +129,7 @@ pub struct ErrorDetail {
     /// Milliseconds to wait before retrying.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retry_after_ms: Option<u64>,
-    /// The position of the order for which an all-or-nothing batch was refused.
+    /// The position of the order for which an all-or-nothing batch was refused, or of a ticket's leg, from 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub index: Option<u16>,
     /// With `APPROVAL_REQUIRED`: the proposal that a second person must approve.
@@ -209,7 +212,11 @@ pub fn encode_detailed(response: Response, mut details: Details) -> Vec<u8> {
         }
         R::Done => bytes(&Empty {}),
         R::Status(view) => bytes(&cluster::Status::from(*view)),
-        R::Audit(view) => bytes(&cluster::Audit { cross: Some(details.cross), ..(*view).into() }),
+        R::Audit(view) => bytes(&cluster::Audit {
+            cross: Some(details.cross),
+            sportsbook: Some(details.sportsbook.into()),
+            ..(*view).into()
+        }),
         R::Accounts(list) => bytes(&accounts::Accounts { accounts: all(list) }),
         R::Event(event) => bytes(&catalogue::CatalogueEvent::from(*event)),
         R::Events(page) => bytes(&catalogue::CatalogueEvents { events: all(page.items), next: page.next }),
@@ -230,6 +237,7 @@ pub fn encode_detailed(response: Response, mut details: Details) -> Vec<u8> {
         R::Funds { account, complete } => bytes(&accounts::Funds { account: account.into(), complete }),
         R::StartingPrices(prices) => bytes(&starting_prices::StartingPrices::from(prices)),
         R::Protection(view) => bytes(&protection::Protection::from(view)),
+        R::Sportsbook(response) => sportsbook::encode(*response),
     }
 }
 

@@ -155,3 +155,9 @@ words!(
 words!(CaseStatus, "OPEN" "CONFIRMED" "DISMISSED", "An open case waits for review.");
 words!(LoginKind, "LOGIN" "CREDENTIALS", "A login, or a change of a password, factor, key or recovery codes.");
 words!(PaymentKind, "DEPOSIT" "WITHDRAWAL", "Whether money entered or left the exchange.");
+words!(PricePolicy, "EXACT" "BETTER" "ANY", "Whether a ticket accepts no other price, which is the default, a higher one, or any.");
+words!(
+    TicketStatus,
+    "WAITING" "OPEN" "SETTLED" "FINAL" "REFUSED",
+    "A `SETTLED` ticket can still be corrected, and may become `OPEN` again. A `FINAL` one cannot."
+);

@@ -121,6 +121,10 @@ impl fmt::Display for Fields<'_> {
             Record::Limit { .. } => f.write_str("limit"),
             Record::Case(_) => f.write_str("case"),
             Record::Payment { .. } => f.write_str("payment"),
+            Record::Ticket(ticket) => {
+                write!(f, "ticket {} {} {} {}", ticket.ticket, ticket.account, ticket.stake.0, ticket.paid.0)?;
+                ticket.legs.iter().try_for_each(|leg| write!(f, " {} {} {}", leg.market, leg.runner, leg.price))
+            }
         }
     }
 }
@@ -149,6 +153,8 @@ impl fmt::Display for AccountName {
             Account::Rounding => f.write_str("rounding"),
             Account::Transit { from, to } => write!(f, "transit:{}:{}", from.0, to.0),
             Account::Cross => f.write_str("cross"),
+            Account::Ticket(ticket, account) => write!(f, "ticket:{ticket}:{account}"),
+            Account::Book => f.write_str("book"),
         }
     }
 }

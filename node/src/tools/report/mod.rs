@@ -2,7 +2,7 @@
 //!
 //! A [`Report`] takes each cell's events in order, one cell after the other, so the same events give the same bytes.
 //!
-//! - [`trading`], [`money`], [`oversight`]: the rows of each [`Kind`].
+//! - [`trading`], [`tickets`], [`money`], [`oversight`]: the rows of each [`Kind`].
 //! - [`sheet`]: CSV and totals.
 //! - [`live`]: the events of a running cluster.
 
@@ -10,6 +10,7 @@ pub mod live;
 mod money;
 mod oversight;
 mod sheet;
+mod tickets;
 mod trading;
 
 use std::{
@@ -45,6 +46,8 @@ pub enum Kind {
     Acts,
     /// Cases of suspected fraud, and their reviews.
     Cases,
+    /// The sportsbook's tickets: acceptances, settlements and corrections.
+    Tickets,
 }
 
 /// Milliseconds since the Unix epoch. `from` is included, and `to` is not.
@@ -148,6 +151,7 @@ impl<'a> Report<'a> {
             Kind::Limits => Box::new(oversight::Limits),
             Kind::Acts => Box::new(oversight::Acts),
             Kind::Cases => Box::new(oversight::Cases),
+            Kind::Tickets => Box::new(tickets::Tickets::default()),
         };
         Self { kind, sheet: Sheet::new(output, table.columns(), period), table }
     }
@@ -164,7 +168,7 @@ impl<'a> Report<'a> {
     pub fn check_start(&self, cell: u16, sequence: u64, at: u64) -> Result<(), ReportError> {
         let advice = match self.kind {
             _ if sequence == 1 => return Ok(()),
-            Kind::Liability => "this report needs all of it",
+            Kind::Liability | Kind::Tickets => "this report needs all of it",
             _ if self.sheet.period.from > at => return Ok(()),
             _ => "give a later --from",
         };

@@ -51,13 +51,13 @@ impl Table for Payments {
     }
 }
 
-/// Commission, rounding and income from cross-matching, by day and market.
+/// Commission, rounding and income from cross-matching, by day and market. The sportsbook's result has no market.
 #[derive(Default)]
-pub(super) struct Revenue(BTreeMap<(u64, Option<u64>), [i128; 3]>);
+pub(super) struct Revenue(BTreeMap<(u64, Option<u64>), [i128; 4]>);
 
 impl Table for Revenue {
     fn columns(&self) -> &'static str {
-        "market commission rounding cross revenue"
+        "market commission rounding cross sportsbook revenue"
     }
 
     fn types(&self) -> &'static [&'static str] {
@@ -73,6 +73,7 @@ impl Table for Revenue {
                 LedgerAccount::Commission => 0,
                 LedgerAccount::Rounding => 1,
                 LedgerAccount::Cross => 2,
+                LedgerAccount::Book => 3,
                 _ => continue,
             };
             let market = match other {
@@ -104,12 +105,16 @@ impl Liability {
     fn add(&mut self, account: LedgerAccount, change: i128) {
         let (holder, column) = match account {
             LedgerAccount::Wallet { account } => (Some(account), 0),
-            LedgerAccount::Margin { account, .. } => (Some(account), 1),
+            LedgerAccount::Margin { account, .. } | LedgerAccount::Ticket { account, .. } => (Some(account), 1),
             LedgerAccount::Held { account, .. } => (Some(account), 2),
             LedgerAccount::Owed { account } => (Some(account), 3),
             LedgerAccount::Clearing { .. } => (None, 4),
             LedgerAccount::Transit { .. } => (None, Self::IN_FLIGHT),
-            LedgerAccount::External | LedgerAccount::Commission | LedgerAccount::Rounding | LedgerAccount::Cross => {
+            LedgerAccount::External
+            | LedgerAccount::Commission
+            | LedgerAccount::Rounding
+            | LedgerAccount::Cross
+            | LedgerAccount::Book => {
                 return;
             }
         };

@@ -157,6 +157,7 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         | Command::Raise { .. }
         | Command::TrimJournal { .. }
         | Command::OpenLog { .. }
+        | Command::Sportsbook(_)
         | Command::Login(_)
         | Command::By(_)
         | Command::Admin(_)
@@ -222,6 +223,7 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
             Command::RenewHeartbeat { account, timeout_ms, nonce }
         }
         Request::Place { .. }
+        | Request::Sportsbook(_)
         | Request::PlaceBatch(_)
         | Request::ReplaceAll { .. }
         | Request::PlaceWith { .. }

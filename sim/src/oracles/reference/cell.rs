@@ -321,6 +321,7 @@ impl Cell {
                 Ok(Verdict::Done)
             }
             Command::Login(_)
+            | Command::Sportsbook(_)
             | Command::By(_)
             | Command::Admin(_)
             | Command::Decide(_)

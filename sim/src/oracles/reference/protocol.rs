@@ -58,7 +58,11 @@ impl Cell {
                 }
             }
             Message::CancelTakenIn { account } => self.cancel_taken_in(*account),
-            Message::Marker { .. } | Message::Policy(_) | Message::Standing { .. } | Message::Barred { .. } => {}
+            Message::Marker { .. }
+            | Message::Policy(_)
+            | Message::Standing { .. }
+            | Message::Barred { .. }
+            | Message::Sportsbook(_) => {}
         }
     }
 

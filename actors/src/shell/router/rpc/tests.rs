@@ -10,6 +10,7 @@ use crate::{
         command::{Admission, Instruction, Replacement},
         ledger::{Checkpoint, Totals},
         login::{Holder, LoginQuery},
+        sportsbook::{PricePolicy, TicketRequest},
         types::{AccountId, MarketId, MarketStatus, Minor, OrderId, Reference, Refusal},
     },
     lines::{check, variants},
@@ -45,6 +46,19 @@ fn part() -> AuditPart {
         transit: 8,
     };
     AuditPart { audit: 300, cell: CELL, totals, checkpoint: Checkpoint { postings: 600, hash: [7; 32] }, in_flight: -9 }
+}
+
+fn ticket() -> PricedTicket {
+    let request = TicketRequest {
+        account: ACCOUNT,
+        reference: Reference::new("t-1").unwrap(),
+        legs: Vec::new(),
+        unit: Minor(30),
+        sizes: vec![1],
+        each_way: false,
+        price_changes: PricePolicy::Any,
+    };
+    PricedTicket { request, legs: Err(Refusal::NotOffered.into()), good_until: 1_700_000_000_000 }
 }
 
 fn report() -> NodeReport {
@@ -103,6 +117,7 @@ fn request_encoding_is_stable() {
             "login": PeerRequest::Login(_) => PeerRequest::Login(LoginRequest::Read(LoginQuery::View(Holder::Account(AccountId(7))))),
             "fund all": PeerRequest::FundAll { .. } => PeerRequest::FundAll { cell: CELL, funds: vec![fund()], request_id: 5 },
             "traced": PeerRequest::Traced { .. } => PeerRequest::Traced { parent: SpanContext { trace_id: 1, span_id: 2 }, request: vec![4] },
+            "ticket": PeerRequest::Ticket(_) => PeerRequest::Ticket(Box::new(ticket())),
             "key usage": PeerRequest::KeyUsage => PeerRequest::KeyUsage,
             "call because": PeerRequest::CallBecause { .. } => PeerRequest::CallBecause { cell: CELL, call: call.clone(), reason: "why".into() },
             "admin": PeerRequest::Admin(_) => PeerRequest::Admin(AdminRequest::Read(CELL, AdminQuery::Policy)),
@@ -135,7 +150,8 @@ fn response_encoding_is_stable() {
             "meta": PeerResponse::Meta(_) => PeerResponse::Meta(6),
             "audit": PeerResponse::Audit(_) => PeerResponse::Audit(Some(part())),
             "audit begun": PeerResponse::Audit(_) => PeerResponse::Audit(None),
-            "audit with": PeerResponse::AuditWith(..) => PeerResponse::AuditWith(part(), 8),
+            "audit with": PeerResponse::AuditWith(..) =>
+                PeerResponse::AuditWith(part(), 8, HouseTotals { open_tickets: 1, stakes: 2, risk: 3, result: -4 }),
             "status": PeerResponse::Status(_) => PeerResponse::Status(report()),
             "failed": PeerResponse::Failed(_) => PeerResponse::Failed(Failure::NotLeader(None)),
             "told": PeerResponse::FeedBatch(_) => PeerResponse::FeedBatch(feed_batch()),

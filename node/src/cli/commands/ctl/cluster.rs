@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 use comfy_table::{Cell, Color};
-use stakehold_actors::api::{ApiError, AuditView, LedgerView, Request, Response};
+use stakehold_actors::api::{ApiError, AuditView, Details, LedgerView, Request, Response};
 use stakehold_raft::topology::{NodeRole, NodeState};
 
 use super::{
@@ -122,10 +122,7 @@ pub async fn audit(session: &Session<'_>, LedgerCommand::Audit: LedgerCommand) -
     match session.call_detailed(Request::Audit).await? {
         (Response::Audit(audit), details) => {
             let failed = !audit.conserved || audit.sum != 0 || !audit.problems.is_empty();
-            Ok(Output {
-                failed,
-                ..Output::detailed(audit_text(&audit, details.cross), Response::Audit(audit), details)
-            })
+            Ok(Output { failed, ..Output::detailed(audit_text(&audit, &details), Response::Audit(audit), details) })
         }
         (other, _) => Err(unexpected(&other)),
     }
@@ -205,16 +202,18 @@ fn outbox(messages: &[Outbox]) -> Vec<String> {
     vec![format!("{all} to {} cells", waiting.len())]
 }
 
-fn audit_text(audit: &AuditView, cross: i128) -> String {
+fn audit_text(audit: &AuditView, &Details { cross, sportsbook, .. }: &Details) -> String {
     let lines = [
         ("Available in wallets", audit.available),
-        ("Margin in markets", audit.margin),
+        ("Margin in markets", audit.margin - sportsbook.stakes),
+        ("Stakes of open tickets", sportsbook.stakes),
         ("Held for pending orders", audit.held),
         ("In flight between cells", audit.in_flight),
         ("Owed by accounts", audit.owed),
         ("House: commission", audit.commission),
-        ("House: rounding", audit.rounding - cross),
+        ("House: rounding", audit.rounding - cross - sportsbook.result),
         ("House: cross-matching", cross),
+        ("House: sportsbook", sportsbook.result),
         ("Clearing", audit.clearing),
         ("External (deposits less withdrawals)", audit.external),
     ];
@@ -239,7 +238,7 @@ fn audit_text(audit: &AuditView, cross: i128) -> String {
 }
 
 /// Formats minor units as `12.34`.
-fn units(minor: i128) -> String {
+pub fn units(minor: i128) -> String {
     let (sign, minor) = (if minor < 0 { "-" } else { "" }, minor.unsigned_abs());
     format!("{sign}{}.{:02}", minor / 100, minor % 100)
 }

@@ -6,6 +6,7 @@
 //! - [`protection`], [`cases`]: limits and exclusion; suspected fraud.
 //! - [`catalogue`], [`market_catalogue`], [`market_data`], [`order_details`], [`cleared`], [`dev_nodes`], [`book`],
 //!   [`starting_price`]: further commands. [`hook`]: market operations for test harnesses.
+//! - [`tickets`], [`sportsbook`]: fixed-odds bets; odds, offers and the house's terms.
 //! - [`log`]: the ledger log.
 //! - [`parse`]: argument parsers. [`selection`]: shared filters. [`show`]: tables and JSON.
 //! - [`mod@failure`], [`invocation`]: errors, and the command that retries. [`local_status`]: status without a quorum.
@@ -47,10 +48,12 @@ mod selection;
 mod sessions;
 pub(super) mod show;
 mod sign_in;
+mod sportsbook;
 mod staff;
 mod standing;
 mod starting_price;
 mod stats;
+mod tickets;
 
 use std::{
     cell::{RefCell, RefMut},
@@ -212,6 +215,12 @@ pub enum CtlCommand {
     /// The signed ledger log: checkpoints, receipts and exports.
     #[command(subcommand)]
     Log(log::LogCommand),
+    /// Fixed-odds bets: singles, accumulators and systems.
+    #[command(subcommand, visible_alias = "ticket")]
+    Tickets(tickets::TicketsCommand),
+    /// The sportsbook: the house's terms, offers and odds.
+    #[command(subcommand)]
+    Sportsbook(sportsbook::SportsbookCommand),
 }
 
 /// Notices about earlier tokens, printed with a new one.
@@ -336,6 +345,8 @@ impl<'a> Session<'a> {
             CtlCommand::Acts(args) => acts::run(self, args).await,
             CtlCommand::Cases(command) => cases::run(self, command).await,
             CtlCommand::Log(command) => log::run(self, command).await,
+            CtlCommand::Tickets(command) => tickets::run(self, command).await,
+            CtlCommand::Sportsbook(command) => sportsbook::run(self, command).await,
         }
     }
 

@@ -2,6 +2,8 @@
 //!
 //! The published balance includes the money in markets, so the wallet's lines for margin are no items. This merges its
 //! other lines with the account's results, and works each balance out backwards from the present one.
+//!
+//! The sportsbook counts as another wallet: a ticket's stake and return are transfers.
 
 use std::cmp::Reverse;
 
@@ -87,7 +89,7 @@ struct Entry {
 }
 
 enum Cause {
-    /// A deposit or withdrawal, with the number of its line.
+    /// A line that concerns no market, with its number.
     Transfer(u64),
     Result(ClearedMarket),
     Commission(ClearedMarket),
@@ -114,18 +116,22 @@ pub async fn list(call: &Call<'_>, params: Params) -> Result<Report, Fault> {
 }
 
 async fn read_at_one_balance(call: &Call<'_>, params: &Params, window: Window) -> Result<(Minor, History), Fault> {
-    let total = |wallet: AccountView| wallet.available - wallet.owed + wallet.in_markets;
     for _ in 0..ATTEMPTS_MAX {
-        let (balance, mut history) = (total(call.funds().await?), History::default());
+        let (balance, mut history) = (read_balance(call).await?, History::default());
         history.read_lines(call).await?;
         history.read_results(call).await?;
         // Later pages are older, so they do not depend on what happens from here on.
-        if total(call.funds().await?) == balance {
+        if read_balance(call).await? == balance {
             history.fill(call, params, window).await?;
             return Ok((balance, history));
         }
     }
     Err(Fault::new(Code::ServiceBusy, "The balance keeps changing; try again shortly."))
+}
+
+async fn read_balance(call: &Call<'_>) -> Result<Minor, Fault> {
+    let AccountView { available, owed, in_markets, .. } = call.funds().await?;
+    Ok(available - owed + in_markets - call.in_tickets().await?)
 }
 
 impl Params {
@@ -182,11 +188,11 @@ impl History {
         let lines = read!(call, request, Response::Statement { lines } => lines)?.unwrap_or_default();
         self.lines = lines.get(STATEMENT_LINES_MAX as usize - 1).map(|last| (last.at, last.number));
         for line in lines {
-            let amount = match line.kind.as_str() {
-                "deposit" => line.amount,
-                "withdraw" => -line.amount,
-                _ => continue,
-            };
+            if line.market.is_some() || line.amount == Minor::ZERO {
+                continue;
+            }
+            let is_debit = matches!(line.kind.as_str(), "withdraw" | "fund" | "collect");
+            let amount = if is_debit { -line.amount } else { line.amount };
             self.entries.push(Entry { at: line.at, amount, cause: Cause::Transfer(line.number) });
         }
         Ok(())

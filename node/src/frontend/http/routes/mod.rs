@@ -23,6 +23,7 @@ mod node;
 mod orders;
 mod protection;
 mod sign_in;
+mod sportsbook;
 mod streams;
 mod tokens;
 
@@ -228,6 +229,17 @@ pub static ROUTES: &[Route] = &[
     market_data::PRICES,
     market_data::TRADES,
     market_data::STARTING_PRICES,
+    sportsbook::PLACE,
+    sportsbook::ODDS,
+    sportsbook::SET_ODDS,
+    sportsbook::ALL_ODDS,
+    sportsbook::TICKETS,
+    sportsbook::TICKET,
+    sportsbook::OFFER,
+    sportsbook::SET_OFFER,
+    sportsbook::END_OFFER,
+    sportsbook::HOUSE,
+    sportsbook::SET_TERMS,
     catalogue::EVENTS,
     catalogue::EVENT,
     catalogue::PUT_EVENT,

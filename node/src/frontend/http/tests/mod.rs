@@ -62,6 +62,7 @@ pub(super) fn sample_path(route: &Route) -> String {
         .replace("{session}", "1")
         .replace("{approval}", "1024")
         .replace("{case}", "1024")
+        .replace("{ticket}", "9")
         .replace("{cell}", "0")
         .replace("{level}", "0")
         .replace("{tile}", "000")

@@ -62,6 +62,7 @@ impl Filter {
             | Record::Event(_)
             | Record::Login { .. }
             | Record::Limit { .. }
+            | Record::Ticket(_)
             | Record::Payment { .. } => {
                 return Some(entry.clone());
             }
@@ -87,6 +88,7 @@ pub(super) fn owners(record: &Record) -> SmallVec<[AccountId; 2]> {
         | Record::Limit { account, .. }
         | Record::Payment { account, .. } => owners.push(*account),
         Record::Fill(fill) => owners.push(fill.account),
+        Record::Ticket(ticket) => owners.push(ticket.account),
         Record::Post(postings) => owners.extend(postings.iter().filter_map(party)),
         Record::Balances(balances) => owners.extend(balances.iter().filter_map(|(account, _)| holder(*account))),
         Record::Open { .. }
@@ -111,12 +113,17 @@ fn party(posting: &Posting) -> Option<AccountId> {
 
 fn holder(account: Account) -> Option<AccountId> {
     match account {
-        Account::Wallet(id) | Account::Owed(id) | Account::Margin(_, id) | Account::Held(_, id) => Some(id),
+        Account::Wallet(id)
+        | Account::Owed(id)
+        | Account::Margin(_, id)
+        | Account::Held(_, id)
+        | Account::Ticket(_, id) => Some(id),
         Account::External
         | Account::Clearing(_)
         | Account::Commission
         | Account::Rounding
         | Account::Cross
+        | Account::Book
         | Account::Transit { .. } => None,
     }
 }

@@ -94,6 +94,17 @@ impl From<Refusal> for Failure {
             | R::NotExcluded
             | R::UnknownCase
             | R::TooManyCases
+            | R::NotOffered
+            | R::PriceChanged
+            | R::EachWayNotOffered
+            | R::RelatedLegs
+            | R::LiabilityLimit
+            | R::ReturnLimit
+            | R::StakeTooSmall
+            | R::TooManyTickets
+            | R::UnknownTicket
+            | R::NoOddsFeed
+            | R::InvalidPlaceMarket
             | R::ApprovalRejected
             | R::UnknownApproval
             | R::ApprovalDecided

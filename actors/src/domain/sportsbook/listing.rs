@@ -1,0 +1,91 @@
+//! What a market's cell keeps for the sportsbook: the offer, the feed's odds, the reserved risk and who is told results.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use stakehold_raft::{CellId, machine::Stamp};
+
+use super::{Derivation, Exposure, FeedOdds, OddsSource, Offer, Outcome, PRICES, RunnerRisk};
+use crate::domain::{
+    market::Market,
+    types::{MarketStatus, Minor, Reference, Refusal, RunnerId, Side},
+};
+
+/// A place market has a listing without an offer, for its subscribers.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(in crate::domain) struct Listing {
+    pub offer: Option<Offer>,
+    pub feed: Option<FeedOdds>,
+    pub risks: BTreeMap<RunnerId, RunnerRisk>,
+    /// The highest risk that has depended on this market's result, for the four-eyes threshold.
+    pub risk_peak: Minor,
+    pub subscribers: BTreeSet<CellId>,
+    /// The market's outcome after its latest change.
+    pub outcome: Outcome,
+}
+
+impl Listing {
+    /// The feed's odds, unless the market's epoch has ended them.
+    pub fn current_feed(&self, market: &Market) -> Option<&FeedOdds> {
+        self.feed.as_ref().filter(|feed| feed.epoch == market.epoch())
+    }
+
+    pub fn quote(&self, now: Stamp, market: &Market, runner: RunnerId) -> Option<u32> {
+        let offer = self.offer.as_ref().filter(|_| market.status() == MarketStatus::Open)?;
+        match &offer.source {
+            OddsSource::Feed => {
+                price_of(&self.current_feed(market).filter(|feed| now < feed.valid_until)?.prices, runner)
+            }
+            OddsSource::Derived(derivation) => derive(derivation, market, runner),
+        }
+    }
+
+    pub fn related(&self, market: &Market) -> Vec<Reference> {
+        let named = self.offer.as_ref().map(|offer| offer.related.clone()).filter(|keys| !keys.is_empty());
+        named.unwrap_or_else(|| Vec::from_iter(Reference::new(&format!("event-{}", market.definition().event))))
+    }
+
+    pub fn reserve(&mut self, exposure: Exposure) -> Result<(), Refusal> {
+        let offer = self.offer.as_ref().ok_or(Refusal::NotOffered)?;
+        let limit = if exposure.is_single { offer.singles_limit } else { offer.multiples_limit };
+        let mut risks = self.risks.get(&exposure.runner).copied().unwrap_or_default();
+        let risk = share_of(&mut risks, exposure);
+        *risk += exposure.risk;
+        if *risk > limit {
+            return Err(Refusal::LiabilityLimit);
+        }
+        self.risks.insert(exposure.runner, risks);
+        self.risk_peak = self.risk_peak.max(self.risks.values().map(|risk| risk.singles + risk.multiples).sum());
+        Ok(())
+    }
+
+    /// Does nothing once a result has ended all risk.
+    pub fn release(&mut self, exposure: Exposure) {
+        let Some(risks) = self.risks.get_mut(&exposure.runner) else { return };
+        let risk = share_of(risks, exposure);
+        *risk -= exposure.risk;
+        assert!(!risk.is_negative(), "market {} releases more risk than it has reserved", exposure.market);
+        if *risks == RunnerRisk::default() {
+            self.risks.remove(&exposure.runner);
+        }
+    }
+}
+
+fn share_of(risks: &mut RunnerRisk, exposure: Exposure) -> &mut Minor {
+    if exposure.is_single { &mut risks.singles } else { &mut risks.multiples }
+}
+
+fn price_of(prices: &[(RunnerId, u32)], runner: RunnerId) -> Option<u32> {
+    prices.iter().find(|(id, _)| *id == runner).map(|(_, price)| *price)
+}
+
+fn derive(derivation: &Derivation, market: &Market, runner: RunnerId) -> Option<u32> {
+    let ceiling = price_of(&derivation.ceilings, runner)?;
+    let back = market.worst_tick(runner, Side::Back, derivation.depth)?;
+    let lay = market.worst_tick(runner, Side::Lay, derivation.depth)?;
+    if lay.index().abs_diff(back.index()) > usize::from(derivation.max_spread) {
+        return None;
+    }
+    let quote = 100 + (back.price() - 100) * (10_000 - derivation.margin_bp) / 10_000;
+    Some(quote.min(ceiling)).filter(|quote| PRICES.contains(quote))
+}

@@ -1,0 +1,33 @@
+//! The sportsbook: fixed-odds tickets against the house (`docs/sportsbook.md`).
+//!
+//! A [`Ticket`] lives in its account's cell, and its money never leaves that cell. Only [reservations and
+//! results](BookMessage) travel between cells.
+//!
+//! - `ticket`: the request, and the ticket with its legs.
+//! - `returns`: stakes, returns and Rule 4.
+//! - `offer`: what the operator sets for the house and for a market.
+//! - `protocol`: commands and messages.
+//! - `tickets`, `filed`: the state of an account's cell. `listing`: that of a market's cell.
+
+mod filed;
+pub(super) mod listing;
+mod offer;
+mod protocol;
+mod returns;
+pub(super) mod state;
+mod ticket;
+pub(super) mod tickets;
+
+pub use self::{
+    filed::{TicketSearch, TicketSheet},
+    offer::{
+        Derivation, EachWay, FeedOdds, HouseTerms, HouseTotals, OddsSource, OddsView, Offer, OfferView, RELATED_MAX,
+        RunnerRisk,
+    },
+    protocol::{BookCommand, BookMessage, Exposure, Outcome, PricedLeg, PricedTicket, Reservation},
+    returns::{deduction, line_count},
+    ticket::{
+        LEGS_MAX, Leg, LegRequest, LegResult, PRICES, PricePolicy, TICKETS_MAX, Ticket, TicketId, TicketRequest,
+        TicketStatus,
+    },
+};

@@ -1,0 +1,222 @@
+//! What the operator sets for the house and for each market, and the views of it.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use stakehold_raft::machine::Stamp;
+
+use super::{PRICES, PricePolicy, PricedLeg};
+use crate::domain::{
+    market::RUNNERS_MAX,
+    types::{MarketId, MarketStatus, Minor, Reference, Refusal, RunnerId},
+    validation::{self, InvalidField, entries, require, within},
+};
+
+/// Related keys of one market.
+pub const RELATED_MAX: usize = 8;
+
+/// The limits that every cell applies to its accounts' tickets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HouseTerms {
+    /// Each cell keeps its open risk within this plus its own result so far.
+    pub bankroll: Minor,
+    /// The least total stake of a ticket.
+    pub min_stake: Minor,
+    /// The most that a ticket may be able to return.
+    pub max_return: Minor,
+}
+
+impl Default for HouseTerms {
+    /// Without a bankroll, a new cluster accepts no ticket.
+    fn default() -> Self {
+        Self { bankroll: Minor::ZERO, min_stake: Minor(100), max_return: Minor(10_000_000) }
+    }
+}
+
+impl HouseTerms {
+    /// # Errors
+    /// The first field that breaks a limit.
+    pub fn validate(&self) -> Result<(), InvalidField> {
+        amount("bankroll", self.bankroll, 0)?;
+        amount("min_stake", self.min_stake, 1)?;
+        amount("max_return", self.max_return, self.min_stake.0)
+    }
+}
+
+/// The house's position in one cell, or in all.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HouseTotals {
+    /// Tickets that have never been decided, and their stakes and risk.
+    pub open_tickets: u64,
+    pub stakes: i128,
+    pub risk: i128,
+    /// The ledger's `book`: the stakes of decided tickets less their returns.
+    pub result: i128,
+}
+
+impl std::iter::Sum for HouseTotals {
+    fn sum<I: Iterator<Item = Self>>(cells: I) -> Self {
+        cells.fold(Self::default(), |a, b| Self {
+            open_tickets: a.open_tickets + b.open_tickets,
+            stakes: a.stakes + b.stakes,
+            risk: a.risk + b.risk,
+            result: a.result + b.result,
+        })
+    }
+}
+
+/// The terms on which the sportsbook takes legs in a market.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Offer {
+    pub source: OddsSource,
+    /// The most risk on one runner from tickets with one leg.
+    pub singles_limit: Minor,
+    /// The same for all other tickets. Each leg is charged its ticket's whole risk.
+    pub multiples_limit: Minor,
+    /// A ticket may not have two legs with a common key. If empty, the one key is `event-ID`.
+    pub related: Vec<Reference>,
+    pub each_way: Option<EachWay>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum OddsSource {
+    /// The latest [`FeedOdds`].
+    Feed,
+    Derived(Derivation),
+}
+
+/// How a price follows from the exchange's book.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Derivation {
+    /// The stake that each side of the book must offer. The price is the worst met in backing this much.
+    pub depth: Minor,
+    /// The share of the winnings that the house keeps, in basis points.
+    pub margin_bp: u32,
+    /// The most ticks between the two sides at that depth.
+    pub max_spread: u16,
+    /// Each runner's highest price, since a customer can stage a thin book. A runner without one has no price.
+    pub ceilings: Vec<(RunnerId, u32)>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EachWay {
+    /// The market of the same event that decides the place part.
+    pub place_market: MarketId,
+    /// The place part pays the winnings divided by this: 4 or 5.
+    pub divisor: u8,
+}
+
+impl Offer {
+    /// # Errors
+    /// The first field that breaks a limit.
+    pub fn validate(&self) -> Result<(), InvalidField> {
+        amount("singles_limit", self.singles_limit, 0)?;
+        amount("multiples_limit", self.multiples_limit, 0)?;
+        entries("related", self.related.len(), RELATED_MAX)?;
+        self.each_way.iter().try_for_each(|terms| within("each_way.divisor", terms.divisor, 4..=5))?;
+        let OddsSource::Derived(derivation) = &self.source else { return Ok(()) };
+        amount("derived.depth", derivation.depth, 1)?;
+        within("derived.margin_bp", derivation.margin_bp, 0..=9_999)?;
+        within("derived.max_spread", derivation.max_spread, 1..=350)?;
+        prices("derived.ceilings", &derivation.ceilings)
+    }
+}
+
+/// A market's prices from a feed. They replace all earlier ones.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FeedOdds {
+    /// The market's epoch, with which the prices end.
+    pub epoch: u64,
+    /// Odds whose sequence is not above the latest of their epoch are ignored.
+    pub sequence: u64,
+    pub prices: Vec<(RunnerId, u32)>,
+    pub valid_until: Stamp,
+}
+
+impl FeedOdds {
+    /// # Errors
+    /// The first field that breaks a limit.
+    pub fn validate(&self) -> Result<(), InvalidField> {
+        within("sequence", self.sequence, 1..=validation::ID_MAX)?;
+        validation::time("valid_until", Some(self.valid_until))?;
+        prices("prices", &self.prices)
+    }
+}
+
+/// A market's fixed odds as customers see them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OddsView {
+    pub market: MarketId,
+    pub status: MarketStatus,
+    pub epoch: u64,
+    /// That of the feed's latest odds in this epoch, or 0.
+    pub sequence: u64,
+    pub bet_delay_ms: u64,
+    pub each_way: Option<EachWay>,
+    /// The runners that have not been removed. A price of `None` is not on offer.
+    pub quotes: Vec<(RunnerId, Option<u32>)>,
+    pub removed: Vec<RunnerId>,
+}
+
+impl OddsView {
+    /// Fixes a leg's price and terms.
+    ///
+    /// # Errors
+    /// Why the house does not take this leg.
+    pub fn price(
+        &self,
+        runner: RunnerId,
+        asked: u32,
+        policy: PricePolicy,
+        each_way: bool,
+    ) -> Result<PricedLeg, Refusal> {
+        self.status.require_open()?;
+        let missing = if self.removed.contains(&runner) { Refusal::RunnerRemoved } else { Refusal::InvalidRunner };
+        let (_, quote) = self.quotes.iter().find(|(id, _)| *id == runner).ok_or(missing)?;
+        let price = quote.ok_or(Refusal::NotOffered)?;
+        if !policy.accepts(asked, price) {
+            return Err(Refusal::PriceChanged);
+        }
+        let each_way = if each_way { Some(self.each_way.ok_or(Refusal::EachWayNotOffered)?) } else { None };
+        Ok(PricedLeg { price, epoch: self.epoch, each_way })
+    }
+}
+
+impl MarketStatus {
+    pub(in crate::domain) fn require_open(self) -> Result<(), Refusal> {
+        match self {
+            Self::Open => Ok(()),
+            Self::Inactive => Err(Refusal::MarketNotOpen),
+            Self::Suspended => Err(Refusal::MarketSuspended),
+            Self::Closed => Err(Refusal::MarketClosed),
+        }
+    }
+}
+
+/// A market's offer and risk as the operator sees them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OfferView {
+    pub market: MarketId,
+    pub offer: Option<Offer>,
+    /// The runners with any risk. A result ends all risk.
+    pub risks: Vec<(RunnerId, RunnerRisk)>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RunnerRisk {
+    pub singles: Minor,
+    pub multiples: Minor,
+}
+
+fn amount(field: &str, value: Minor, min: i64) -> Result<(), InvalidField> {
+    within(field, value.0, min..=Minor::MAX_AMOUNT.0)
+}
+
+fn prices(field: &str, prices: &[(RunnerId, u32)]) -> Result<(), InvalidField> {
+    entries(field, prices.len(), RUNNERS_MAX)?;
+    let mut seen = BTreeSet::new();
+    prices.iter().enumerate().try_for_each(|(index, (runner, price))| {
+        require(seen.insert(runner), &format!("{field}[{index}].runner"), "is named twice")?;
+        within(&format!("{field}[{index}].price"), *price, PRICES)
+    })
+}

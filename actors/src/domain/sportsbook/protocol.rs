@@ -1,0 +1,101 @@
+//! The sportsbook's commands, and its messages between cells. No message carries money.
+
+use serde::{Deserialize, Serialize};
+use stakehold_raft::machine::Stamp;
+
+use super::{EachWay, FeedOdds, HouseTerms, LegResult, Offer, TicketId, TicketRequest};
+use crate::domain::{
+    batch::BatchRefusal,
+    types::{MarketId, MarketResult, Minor, Reference, Refusal, RunnerId},
+};
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BookCommand {
+    /// For the account's cell. The verdict names the ticket, which may still be waiting.
+    Place(PricedTicket),
+    /// For the [first cell](crate::domain::admin::HOME), which tells the others.
+    SetTerms(HouseTerms),
+    /// This and the next are for the market's cell. `None` stops new legs.
+    SetOffer {
+        market: MarketId,
+        offer: Option<Offer>,
+    },
+    SetOdds {
+        market: MarketId,
+        odds: FeedOdds,
+    },
+}
+
+/// A request after the gateway has served its bet delay and read its prices.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PricedTicket {
+    pub request: TicketRequest,
+    /// One for each leg. A refusal is committed too, so that the reference has one verdict.
+    pub legs: Result<Vec<PricedLeg>, BatchRefusal>,
+    /// The ticket is refused unless all legs are reserved by then.
+    pub good_until: Stamp,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PricedLeg {
+    pub price: u32,
+    pub epoch: u64,
+    pub each_way: Option<EachWay>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BookMessage {
+    /// Ticket to market.
+    Reserve(Reservation),
+    /// Market to ticket. The market keeps only sums, so the ticket's cell must release `exposure`, even if the ticket no
+    /// longer waits. `deducted` is [`Outcome::deducted`] at the reservation.
+    Reserved { ticket: TicketId, leg: u8, exposure: Exposure, related: Vec<Reference>, deducted: u32 },
+    /// Market to ticket.
+    Declined { ticket: TicketId, leg: u8, refusal: Refusal },
+    /// Tickets to markets.
+    Release(Vec<Exposure>),
+    /// Market to every cell that has reserved a leg in it.
+    Outcome(MarketId, Outcome),
+    /// The first cell to every other.
+    Terms(HouseTerms),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reservation {
+    pub ticket: TicketId,
+    pub leg: u8,
+    pub exposure: Exposure,
+    pub terms: PricedLeg,
+    pub good_until: Stamp,
+}
+
+/// Risk that counts against one of a runner's two limits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Exposure {
+    pub market: MarketId,
+    pub runner: RunnerId,
+    pub is_single: bool,
+    pub risk: Minor,
+}
+
+/// All that tickets need to know of a market. Each replaces the one before.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Outcome {
+    pub removed: Vec<RunnerId>,
+    /// The sum of the Rule 4 deductions of all removed runners, in percent and without the cap.
+    pub deducted: u32,
+    pub result: Option<MarketResult>,
+    pub is_final: bool,
+}
+
+impl Outcome {
+    /// `None` while it is unknown.
+    pub fn result_of(&self, runner: RunnerId) -> Option<LegResult> {
+        if self.removed.contains(&runner) {
+            return Some(LegResult::Void);
+        }
+        let MarketResult::Fractions(shares) = self.result.as_ref()? else { return Some(LegResult::Void) };
+        // A result names every runner that was not removed.
+        shares.iter().find(|(id, _)| *id == runner).map(|(_, share)| LegResult::Ran(*share))
+    }
+}
