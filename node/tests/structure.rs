@@ -106,7 +106,7 @@ const LAYERS: &[Layers] = &[
         rows: &[
             &["exchange"],
             &["attach", "recovery"],
-            &["auth", "query", "audit", "feed", "journal", "status"],
+            &["auth", "query", "audit", "feed", "journal", "status", "sportsbook"],
             &["leader"],
             &["router"],
             &["replica"],
