@@ -2,6 +2,7 @@
 
 pub mod hold;
 pub mod metrics;
+mod sportsbook;
 
 use std::{
     collections::BTreeMap,

@@ -14,7 +14,7 @@ use self::cells::{BALANCE, Cells, WAIT_MS};
 
 #[test]
 fn a_ticket_whose_leg_has_no_cell_is_refused_at_its_deadline() {
-    let mut cells = Cells::new(3);
+    let mut cells = Cells::new(4);
     let (account, markets) = (cells.account(0), [0, 1, 2].map(|cell| cells.market(cell)));
     cells.down = Some(2);
     let id = cells.place(account, &markets, 1_000);
@@ -48,7 +48,7 @@ fn a_reservation_that_is_confirmed_late_is_released() {
 
 #[test]
 fn an_outcome_that_arrives_while_a_ticket_waits_is_applied_when_it_opens() {
-    let mut cells = Cells::new(3);
+    let mut cells = Cells::new(4);
     let (account, markets) = (cells.account(0), [1, 2].map(|cell| cells.market(cell)));
     cells.down = Some(2);
     let id = cells.place(account, &markets, 1_000);
@@ -82,7 +82,7 @@ fn deductions_add_up_to_90_percent_and_skip_earlier_removals() {
 
 #[test]
 fn a_result_for_100_000_tickets_is_one_message_per_cell_and_is_paid_in_steps() {
-    let mut cells = Cells::new(3);
+    let mut cells = Cells::new(4);
     cells.checks_snapshots = false;
     let market = cells.market(0);
     for n in 0..20 {

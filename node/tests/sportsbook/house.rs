@@ -1,6 +1,6 @@
 //! A cluster with a sportsbook, and races that it offers.
 
-use std::cell::Cell;
+use std::{cell::Cell, collections::BTreeMap};
 
 use serde_json::{Value, json};
 
@@ -130,22 +130,28 @@ impl Race {
 
     /// Several winners share the win.
     pub async fn settle(&self, winners: &[u64]) {
-        self.post("settle", result(winners.iter().map(|runner| (*runner, winners.len())))).await;
+        self.settle_market(self.win, winners.iter().map(|runner| (*runner, winners.len())).collect()).await;
     }
 
     /// The first runner takes a whole place, and the others share the last.
     pub async fn settle_places(&self, first: u64, last: &[u64]) {
         let shares = last.iter().map(|runner| (*runner, last.len())).chain([(first, 1)]);
-        self.operator.post(&format!("/v1/markets/{}/settle", self.place), result(shares)).await;
+        self.settle_market(self.place, shares.collect()).await;
+    }
+
+    /// `ties` has the number of runners with which each winner shares its place.
+    async fn settle_market(&self, market: u64, ties: BTreeMap<u64, usize>) {
+        let odds = self.operator.get(&format!("/v1/markets/{market}/odds")).await;
+        let fraction = |quote: &Value| {
+            let tie = ties.get(&quote["runner"].as_u64().unwrap());
+            json!({"runner": quote["runner"], "numerator": tie.map_or(0, |_| 1), "denominator": tie.unwrap_or(&1)})
+        };
+        let fractions: Value = odds["runners"].as_array().unwrap().iter().map(fraction).collect();
+        self.operator.post(&format!("/v1/markets/{market}/settle"), json!({"fractions": fractions})).await;
     }
 
     /// Repeated while the previous settlement pays out.
     pub async fn when_paid(&self, route: &str, body: Value) {
         eventually(route, async || self.operator.code("POST", &self.path(route), body.clone()).await == "OK").await;
     }
-}
-
-fn result(shares: impl Iterator<Item = (u64, usize)>) -> Value {
-    let share = |(runner, of)| json!({"runner": runner, "numerator": 1, "denominator": of});
-    json!({"fractions": shares.map(share).collect::<Value>()})
 }

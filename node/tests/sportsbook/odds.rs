@@ -2,10 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::{
-    exchange::eventually,
-    house::{FAR_AHEAD, House, Race, ticket},
-};
+use crate::house::{FAR_AHEAD, House, Race, ticket};
 
 async fn quote(house: &House, race: &Race) -> Value {
     house.customer.get(&race.path("odds")).await["runners"][0]["price"].take()
@@ -85,14 +82,12 @@ async fn a_suspension_during_the_bet_delay_refuses_the_ticket() {
     races[1].feed(300).await;
     let interrupt = async {
         // The market reopens at the same price again and again, so only its epoch shows the change.
-        eventually("the refusal", async || {
+        loop {
             tokio::time::sleep(std::time::Duration::from_secs(1)).await;
             races[0].post("suspend", json!({})).await;
             races[0].post("open", json!({})).await;
             races[0].feed(200).await;
-            false
-        })
-        .await;
+        }
     };
     let (code, leg) = tokio::select! {
         refusal = house.refusal(ticket(&races, json!({"unit": 100}))) => refusal,

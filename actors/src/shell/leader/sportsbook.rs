@@ -24,7 +24,6 @@ use crate::{
     },
     shell::{
         failure::{BUSY, Failure},
-        query::sportsbook::read_in_memory,
         router::{
             POLL_PAUSE,
             rpc::{PeerRequest, PeerResponse},
@@ -109,5 +108,5 @@ pub async fn serve(
         verdicts::plain(leader.wallet_command(admin::COMMON_ACTOR, command).await?)?;
         join_all(leaders.router.cells.all().map(|cell| leader.replica.flush_outbox(cell, BROADCAST_WAIT))).await;
     }
-    Ok(read_in_memory(&leader.replica, &view)?.into())
+    Ok(leader.replica.book_view(&view)?.into())
 }

@@ -7,7 +7,7 @@ pub mod funds;
 mod orders;
 mod pages;
 mod settlements;
-pub mod sportsbook;
+mod sportsbook;
 mod trades;
 
 use std::sync::Arc;

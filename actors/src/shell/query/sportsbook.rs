@@ -38,7 +38,7 @@ impl Queries {
                     replica.read(|cell| cell.tickets(account, before, limit))
                 }))
             }
-            _ => read_in_memory(replica, request),
+            _ => replica.book_view(request),
         }
     }
 
@@ -51,16 +51,4 @@ impl Queries {
         self.gather(replica, &mut search).await?;
         Ok(search.finish())
     }
-}
-
-/// For [`BookRequest::House`], the totals are this cell's, and so are the markets of a list.
-pub fn read_in_memory(replica: &CellReplica, request: &BookRequest) -> Result<BookResponse, Failure> {
-    let now = replica.clock.now_ms();
-    replica.read(|cell| match *request {
-        BookRequest::Odds { market } => Ok(BookResponse::Odds(cell.odds(now, market).ok_or(Refusal::UnknownMarket)?)),
-        BookRequest::Offer { market } => Ok(BookResponse::Offer(cell.offer(market).ok_or(Refusal::UnknownMarket)?)),
-        BookRequest::AllOdds { after, limit } => Ok(BookResponse::AllOdds(cell.offered_odds(now, after, limit))),
-        BookRequest::House => Ok(BookResponse::House(cell.house_terms(), cell.house_totals())),
-        _ => Err(Failure::unsupported_request()),
-    })
 }
