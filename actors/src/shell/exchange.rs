@@ -4,7 +4,7 @@ use std::{
     collections::BTreeMap,
     fmt,
     pin::pin,
-    sync::{Arc, OnceLock},
+    sync::{Arc, OnceLock, Weak},
 };
 
 use futures::future::BoxFuture;
@@ -42,6 +42,7 @@ use crate::{
     api::{
         ApiError, BookView, Call, Details, Principal, Request, RequestId, Response,
         journal::{JournalError, JournalRead},
+        sportsbook::BookRequest,
         stats::ClusterStats,
     },
     domain::{
@@ -56,6 +57,7 @@ use crate::{
 
 /// The entry to the exchange on one node. Any node serves any call, by itself or through the cell's leader.
 pub struct Exchange {
+    this: Weak<Self>,
     router: Arc<Router>,
     replicas: LocalCells,
     leaders: Arc<Leaders>,
@@ -85,7 +87,8 @@ impl Exchange {
             tasks: BTreeMap::new(),
         };
         cells.all().filter_map(|cell| host.replica(cell)).for_each(|group| attachments.attach(group));
-        let exchange = Arc::new(Self {
+        let exchange = Arc::new_cyclic(|this| Self {
+            this: this.clone(),
             leaders,
             auth: Auth::start(router.clone()),
             queries: Queries::new(host.clone()),
@@ -165,10 +168,7 @@ impl Exchange {
             Request::Status => Response::Status(Box::new(Box::pin(self.status.cluster()).await)),
             Request::Audit => return Box::pin(self.auditor.audit(call.good_until)).await,
             Request::GetFunds { account } => Box::pin(fan_out.funds(account)).await?,
-            Request::Sportsbook(ref request) => {
-                let gateway = BookGateway { router: &self.router, leaders: &self.leaders, local: self, call };
-                Box::pin(gateway.serve(request, reason)).await?
-            }
+            Request::Sportsbook(ref request) => Box::pin(self.sportsbook(call, request, reason)).await?,
             ref request => {
                 let cell = self.router.cell_of(request.spec().key)?;
                 let reason = reason.filter(|_| request.is_administrative());
@@ -176,6 +176,20 @@ impl Exchange {
             }
         };
         Ok((response, Details::default()))
+    }
+
+    async fn sportsbook(&self, call: &Call, request: &BookRequest, reason: Option<&str>) -> Result<Response, ApiError> {
+        let (BookRequest::Place(_), Some(this)) = (request, self.this.upgrade()) else {
+            return self.book_gateway(call).serve(request, reason).await;
+        };
+        // In a task of its own, so that hanging up during the bet delay does not cancel the ticket.
+        let (call, request) = (call.clone(), request.clone());
+        let placed = tokio::spawn(Box::pin(async move { this.book_gateway(&call).serve(&request, None).await }));
+        placed.await.unwrap_or(Err(ApiError::Unknown))
+    }
+
+    fn book_gateway<'a>(&'a self, call: &'a Call) -> BookGateway<'a, Self> {
+        BookGateway { router: &self.router, leaders: &self.leaders, local: self, call }
     }
 
     /// The entry for front ends. As [`Exchange::call_detailed`], but it counts the call in the

@@ -12,6 +12,7 @@ use super::{
     router::{
         Router,
         call::{LocalHandler, route, route_because},
+        rpc::{TicketCommand, TicketStep},
     },
 };
 use crate::{
@@ -23,7 +24,7 @@ use crate::{
         admin::HOME,
         batch::BatchRefusal,
         paging::Paged,
-        sportsbook::{LegRequest, OddsView, PricedLeg, PricedTicket, TicketRequest},
+        sportsbook::{LegRequest, OddsView, PricedLeg, PricedTicket, TicketRequest, TicketStatus},
         types::{MarketId, Refusal},
     },
 };
@@ -60,24 +61,47 @@ impl<H: LocalHandler> BookGateway<'_, H> {
     }
 
     async fn place(&self, request: &TicketRequest) -> Result<Response, ApiError> {
-        let mut good_until = self.call.good_until;
-        let first = self.odds_of(&request.legs, good_until).await?;
-        let mut legs = price(request, &first);
+        let first = self.odds_of(&request.legs, self.call.good_until).await?;
         let delay_ms = first.iter().flatten().map(|odds| odds.bet_delay_ms).max().unwrap_or(0);
-        if legs.is_ok() && delay_ms > 0 {
-            timer::sleep(Duration::from_millis(delay_ms)).await;
-            good_until = good_until.saturating_add(delay_ms);
+        let good_until = self.call.good_until.saturating_add(delay_ms);
+        if delay_ms == 0 {
+            return self.commit(TicketStep::Place, request, &first, self.reservation_deadline(good_until)).await;
+        }
+        let held = self.commit(TicketStep::Hold, request, &first, good_until).await?;
+        let is_waiting = |answer: &BookResponse| matches!(answer, BookResponse::Ticket(ticket) if ticket.status == TicketStatus::Waiting);
+        if !matches!(&held, Response::Sportsbook(answer) if is_waiting(answer)) {
+            return Ok(held);
+        }
+        timer::sleep(Duration::from_millis(delay_ms)).await;
+        let confirm = async {
             let mut second = self.odds_of(&request.legs, good_until).await?;
-            for (now, before) in second.iter_mut().zip(first.iter().flatten()) {
-                if now.as_ref().is_ok_and(|now| now.epoch != before.epoch || now.bet_delay_ms > delay_ms) {
+            for (now, before) in second.iter_mut().zip(&first) {
+                let is_same = |now: &OddsView| {
+                    before.as_ref().is_ok_and(|before| before.epoch == now.epoch) && now.bet_delay_ms <= delay_ms
+                };
+                if now.as_ref().is_ok_and(|now| !is_same(now)) {
                     *now = Err(Refusal::MarketChanged);
                 }
             }
-            legs = price(request, &second);
-        }
-        let good_until = good_until.min(self.router.now_ms() + RESERVATION_MS_MAX);
-        let priced = PricedTicket { request: request.clone(), legs, good_until };
-        direct::request(self.leaders, &priced).await.map_err(Failure::into_api)
+            self.commit(TicketStep::Confirm, request, &second, self.reservation_deadline(good_until)).await
+        };
+        // The stake is taken, so no error may claim that nothing has happened.
+        confirm.await.map_err(|_| ApiError::Unknown)
+    }
+
+    fn reservation_deadline(&self, good_until: u64) -> u64 {
+        good_until.min(self.router.now_ms() + RESERVATION_MS_MAX)
+    }
+
+    async fn commit(
+        &self,
+        step: TicketStep,
+        request: &TicketRequest,
+        odds: &[Result<OddsView, Refusal>],
+        good_until: u64,
+    ) -> Result<Response, ApiError> {
+        let priced = PricedTicket { request: request.clone(), legs: price(request, odds), good_until };
+        direct::request(self.leaders, &TicketCommand(step, priced)).await.map_err(Failure::into_api)
     }
 
     /// Fails if a leg's cell does not answer. The inner error is the cell's refusal.

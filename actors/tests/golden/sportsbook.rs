@@ -89,13 +89,15 @@ fn odds() -> OddsView {
 #[test]
 fn sportsbook_encoding_is_stable() {
     let (account, market, ticket_id) = (ACCOUNT, MARKET, TICKET);
+    let priced = || PricedTicket { request: request(), legs: Ok(vec![PRICED]), good_until: AT };
     check("sportsbook.txt", include_str!("sportsbook.txt"), |lines| {
         variants!(lines, BookCommand {
-            "place": BookCommand::Place(_) =>
-                BookCommand::Place(PricedTicket { request: request(), legs: Ok(vec![PRICED]), good_until: AT }),
+            "place": BookCommand::Place(_) => BookCommand::Place(priced()),
             "set terms": BookCommand::SetTerms(_) => BookCommand::SetTerms(TERMS),
             "set offer": BookCommand::SetOffer { .. } => BookCommand::SetOffer { market, offer: Some(offer()) },
             "set odds": BookCommand::SetOdds { .. } => BookCommand::SetOdds { market, odds: feed() },
+            "hold": BookCommand::Hold(_) => BookCommand::Hold(priced()),
+            "confirm": BookCommand::Confirm(_) => BookCommand::Confirm(priced()),
         });
         let reservation = Reservation { ticket: TICKET, leg: 2, exposure: EXPOSURE, terms: PRICED, good_until: AT };
         let outcome = Outcome { removed: vec![RUNNER], deducted: 25, result: Some(MarketResult::Void), is_final: true };

@@ -135,6 +135,11 @@ impl Cells {
 
     /// One line of all the legs.
     pub fn place(&mut self, account: AccountId, markets: &[MarketId], unit: i64) -> TicketId {
+        let priced = self.priced(account, markets, unit);
+        self.commit(BookCommand::Place, priced)
+    }
+
+    pub fn priced(&mut self, account: AccountId, markets: &[MarketId], unit: i64) -> PricedTicket {
         let request = TicketRequest {
             account,
             reference: self.reference(),
@@ -142,12 +147,15 @@ impl Cells {
             unit: Minor(unit),
             sizes: vec![markets.len() as u8],
             each_way: false,
-            price_changes: PricePolicy::Exact,
+            price_changes: PricePolicy::Any,
         };
         let legs = markets.iter().map(|&market| PricedLeg { price: PRICE, epoch: self.epoch(market), each_way: None });
-        let priced = PricedTicket { request, legs: Ok(legs.collect()), good_until: self.now + WAIT_MS };
-        let cell = self.ring.cell_of(kind::ACCOUNT, account.0).0;
-        let Verdict::Ticket(id) = self.book(cell, BookCommand::Place(priced)) else { panic!("no ticket") };
+        PricedTicket { request, legs: Ok(legs.collect()), good_until: self.now + WAIT_MS }
+    }
+
+    pub fn commit(&mut self, step: fn(PricedTicket) -> BookCommand, priced: PricedTicket) -> TicketId {
+        let cell = self.ring.cell_of(kind::ACCOUNT, priced.request.account.0).0;
+        let Verdict::Ticket(id) = self.book(cell, step(priced)) else { panic!("no ticket") };
         id
     }
 

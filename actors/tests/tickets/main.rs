@@ -5,7 +5,7 @@ mod cells;
 use stakehold_actors::domain::{
     batch::BatchRefusal,
     command::Command,
-    sportsbook::{HouseTotals, TicketId, TicketStatus},
+    sportsbook::{BookCommand, HouseTotals, PricedTicket, TicketId, TicketStatus},
     types::{Minor, Refusal, RunnerId},
 };
 use stakehold_raft::Machine;
@@ -28,6 +28,33 @@ fn a_ticket_whose_leg_has_no_cell_is_refused_at_its_deadline() {
     cells.down = None;
     cells.pass(1);
     assert_eq!(markets.map(|market| cells.risk(market)), [0; 3]);
+}
+
+#[test]
+fn a_held_ticket_ends_only_by_its_confirmation_or_its_deadline() {
+    let mut cells = Cells::new(2);
+    let (account, market) = (cells.account(0), cells.market(1));
+    let [mut kept, dropped] = [1_000, 500].map(|unit| cells.priced(account, &[market], unit));
+    let [id, other] = [&kept, &dropped].map(|priced| cells.commit(BookCommand::Hold, priced.clone()));
+    cells.commit(BookCommand::Place, PricedTicket { legs: Err(Refusal::PriceChanged.into()), ..kept.clone() });
+    assert_eq!(cells.ticket(id).unwrap().status, TicketStatus::Waiting);
+    assert_eq!((cells.available(account), cells.risk(market)), (BALANCE - 1_500, 0));
+
+    kept.legs.as_mut().unwrap()[0].price = 150;
+    for _ in 0..2 {
+        cells.commit(BookCommand::Confirm, kept.clone());
+    }
+    cells.pass(WAIT_MS + 1);
+    cells.commit(BookCommand::Confirm, dropped);
+    assert_eq!(
+        cells.ticket(id).map(|ticket| (ticket.status, ticket.max_return)),
+        Ok((TicketStatus::Open, Minor(1_500)))
+    );
+    assert_eq!(cells.ticket(other), Err(Refusal::Expired.into()));
+    assert_eq!(
+        (cells.available(account), cells.risk(market), cells.all[0].house_totals().risk),
+        (BALANCE - 1_000, 500, 500)
+    );
 }
 
 #[test]

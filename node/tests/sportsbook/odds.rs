@@ -2,7 +2,10 @@
 
 use serde_json::{Value, json};
 
-use crate::house::{FAR_AHEAD, House, Race, ticket};
+use crate::{
+    exchange::eventually,
+    house::{FAR_AHEAD, House, Race, ticket},
+};
 
 async fn quote(house: &House, race: &Race) -> Value {
     house.customer.get(&race.path("odds")).await["runners"][0]["price"].take()
@@ -75,24 +78,37 @@ async fn derived_odds_need_depth_on_both_sides_and_keep_under_the_ceiling() {
 }
 
 #[tokio::test]
-async fn a_suspension_during_the_bet_delay_refuses_the_ticket() {
+async fn a_change_during_the_bet_delay_refuses_the_ticket_and_the_customer_cannot() {
     let house = House::start(1).await;
     let races = house.races(&[200, 300]).await;
-    races[1].post("in-play", json!({"bet_delay_s": 4})).await;
+    races[1].post("in-play", json!({"bet_delay_s": 8})).await;
     races[1].feed(300).await;
+    let is_held =
+        async |stakes: i64| eventually("the stake is taken", async || house.wallet("in_markets").await == stakes).await;
+
+    // The customer hangs up, and then tries to spoil the reference.
+    let single = ticket(&races[1..], json!({"unit": 500, "reference": "single", "price_changes": "ANY"}));
+    tokio::select! {
+        answer = house.customer.post("/v1/tickets", single.clone()) => panic!("no delay: {answer}"),
+        () = is_held(500) => {}
+    }
+    assert_eq!(
+        house.refusal(ticket(&races[..1], json!({"unit": 1, "reference": "single"}))).await.0,
+        "REFERENCE_REUSED"
+    );
+    races[1].feed(250).await;
+
+    // The market reopens at the same price, so only its epoch shows the change.
     let interrupt = async {
-        // The market reopens at the same price again and again, so only its epoch shows the change.
-        loop {
-            tokio::time::sleep(std::time::Duration::from_secs(1)).await;
-            races[0].post("suspend", json!({})).await;
-            races[0].post("open", json!({})).await;
-            races[0].feed(200).await;
-        }
+        is_held(600).await;
+        races[0].post("suspend", json!({})).await;
+        races[0].post("open", json!({})).await;
+        races[0].feed(200).await;
     };
-    let (code, leg) = tokio::select! {
-        refusal = house.refusal(ticket(&races, json!({"unit": 100}))) => refusal,
-        () = interrupt => unreachable!(),
-    };
-    assert_eq!(leg, Some(0), "{code}");
-    assert_eq!(house.place(&races[1..], json!({"unit": 100})).await["status"], "OPEN");
+    let (refusal, ()) =
+        tokio::join!(house.refusal(ticket(&races, json!({"unit": 100, "price_changes": "ANY"}))), interrupt);
+    assert_eq!(refusal, ("MARKET_CHANGED".into(), Some(0)));
+    let listed = async || house.customer.get("/v1/accounts/me/tickets").await["tickets"].take();
+    eventually("the single is open", async || listed().await[0]["max_return"] == 1_250).await;
+    assert_eq!(json!([house.customer.post("/v1/tickets", single).await]), listed().await);
 }

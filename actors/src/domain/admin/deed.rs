@@ -125,7 +125,7 @@ impl Deed {
     fn of_sportsbook(command: &BookCommand) -> Option<Self> {
         let on = |action, market: &MarketId| Self { market: Some(*market), ..Self::new(action) };
         Some(match command {
-            BookCommand::Place(_) => return None,
+            BookCommand::Place(_) | BookCommand::Hold(_) | BookCommand::Confirm(_) => return None,
             BookCommand::SetTerms(HouseTerms { bankroll, min_stake, max_return }) => Self::new("set_sportsbook")
                 .with(format!("bankroll {bankroll}, minimum stake {min_stake}, maximum return {max_return}")),
             BookCommand::SetOffer { market, offer: None } => on("end_offer", market),

@@ -1,6 +1,7 @@
 //! Runs the [sportsbook](crate::domain::sportsbook) in a cell.
 //!
-//! - `placing`: a ticket from its command to its acceptance or refusal.
+//! - `placing`: a new ticket's checks and its bet delay.
+//! - `reserving`: from there to its acceptance or refusal.
 //! - `settling`: outcomes, returns and corrections.
 //! - `money`: stakes and payouts.
 //! - `offers`: the market's side.
@@ -9,6 +10,7 @@
 mod money;
 mod offers;
 mod placing;
+mod reserving;
 mod settling;
 mod views;
 
@@ -33,7 +35,9 @@ impl Cell {
             return Err(Refusal::WrongState);
         }
         match command {
-            BookCommand::Place(priced) => return self.place_ticket(ctx, priced).map(Verdict::Ticket),
+            BookCommand::Place(priced) => return self.place_ticket(ctx, priced, false).map(Verdict::Ticket),
+            BookCommand::Hold(priced) => return self.place_ticket(ctx, priced, true).map(Verdict::Ticket),
+            BookCommand::Confirm(priced) => return self.confirm_ticket(ctx, priced).map(Verdict::Ticket),
             BookCommand::SetTerms(_) if self.head.id != HOME => return Err(Refusal::WrongState),
             BookCommand::SetTerms(terms) => {
                 terms.validate().map_err(|_| Refusal::InvalidAmount)?;

@@ -24,9 +24,14 @@ pub enum BookCommand {
         market: MarketId,
         odds: FeedOdds,
     },
+    /// As `Place`, before a bet delay: takes the stake and reserves nothing yet. The customer is then bound, and cannot
+    /// let only those tickets through whose legs have improved during the delay.
+    Hold(PricedTicket),
+    /// Continues a held ticket with the prices after the delay. A ticket that is not held stays as it is.
+    Confirm(PricedTicket),
 }
 
-/// A request after the gateway has served its bet delay and read its prices.
+/// A request with the prices that the gateway has read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PricedTicket {
     pub request: TicketRequest,

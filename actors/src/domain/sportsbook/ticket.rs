@@ -125,7 +125,7 @@ pub struct Ticket {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum TicketStatus {
-    /// The stake is taken, and the legs are being reserved.
+    /// The stake is taken, and the bet delay runs or the legs are being reserved.
     Waiting,
     /// Accepted and undecided, also after a correction has reopened it.
     Open,

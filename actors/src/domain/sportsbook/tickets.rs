@@ -32,6 +32,8 @@ pub(in crate::domain) struct LiveTicket {
     /// The hash of the request.
     pub content: u64,
     pub good_until: Stamp,
+    /// Whether the ticket waits for its bet delay.
+    pub is_held: bool,
     /// By leg, the market's [`Outcome::deducted`] at the reservation. `None` until the leg is reserved.
     pub reserved: Vec<Option<u32>>,
     /// While the ticket waits: the related keys of the reserved legs.

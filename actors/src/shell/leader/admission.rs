@@ -69,7 +69,8 @@ impl Priority {
             },
             Command::By(attributed) => Self::of(&attributed.command),
             Command::Sportsbook(command) => match **command {
-                BookCommand::Place(_) => Self::NewOrder,
+                BookCommand::Place(_) | BookCommand::Hold(_) => Self::NewOrder,
+                BookCommand::Confirm(_) => Self::Other,
                 BookCommand::SetTerms(_) | BookCommand::SetOffer { .. } | BookCommand::SetOdds { .. } => Self::Operator,
             },
             Command::Withdraw { .. }

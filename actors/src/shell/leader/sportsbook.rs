@@ -19,14 +19,14 @@ use crate::{
     domain::{
         command::{Command, Verdict},
         format::SPORTSBOOK,
-        sportsbook::{BookCommand, PricedTicket, TicketStatus},
+        sportsbook::{BookCommand, TicketStatus},
         types::Refusal,
     },
     shell::{
         failure::{BUSY, Failure},
         router::{
             POLL_PAUSE,
-            rpc::{PeerRequest, PeerResponse},
+            rpc::{PeerRequest, PeerResponse, TicketCommand, TicketStep},
         },
     },
 };
@@ -34,12 +34,12 @@ use crate::{
 /// How long a change of the terms waits for the other cells to have it.
 const BROADCAST_WAIT: Duration = Duration::from_secs(2);
 
-impl Direct for PricedTicket {
+impl Direct for TicketCommand {
     type Outcome = Response;
     const NEEDS_DISK_SPACE: bool = true;
 
     fn target(&self, cells: Cells) -> Result<CellId, Failure> {
-        Ok(cells.cell_of(kind::ACCOUNT, self.request.account.0))
+        Ok(cells.cell_of(kind::ACCOUNT, self.1.request.account.0))
     }
 
     fn repeat(&self) -> Repeat {
@@ -56,8 +56,13 @@ impl Direct for PricedTicket {
 
     async fn execute(&self, leader: &CellLeader) -> Result<Response, Failure> {
         formats::require(&leader.replica, SPORTSBOOK, "A ticket").await?;
-        let command = Command::Sportsbook(Box::new(BookCommand::Place(self.clone())));
-        let id = match leader.wallet_command(self.request.account, command).await? {
+        let Self(step, priced) = self;
+        let command = match step {
+            TicketStep::Place => BookCommand::Place(priced.clone()),
+            TicketStep::Hold => BookCommand::Hold(priced.clone()),
+            TicketStep::Confirm => BookCommand::Confirm(priced.clone()),
+        };
+        let id = match leader.wallet_command(priced.request.account, Command::Sportsbook(Box::new(command))).await? {
             Verdict::Ticket(id) => id,
             Verdict::Refused(Refusal::Busy) => return Err(BUSY.into()),
             verdict => return verdicts::plain(verdict),
@@ -65,7 +70,9 @@ impl Direct for PricedTicket {
         // The ticket's deadline ends the wait, or the request's if this replica falls behind.
         loop {
             match leader.replica.read(|cell| cell.ticket(id).map(|state| state.cloned())).ok_or(Failure::UNKNOWN)? {
-                Ok(ticket) if ticket.status == TicketStatus::Waiting => timer::sleep(POLL_PAUSE).await,
+                Ok(ticket) if ticket.status == TicketStatus::Waiting && *step != TicketStep::Hold => {
+                    timer::sleep(POLL_PAUSE).await
+                }
                 Ok(ticket) => return Ok(BookResponse::Ticket(ticket).into()),
                 Err(refusal) => return Ok(BookResponse::Refused(refusal).into()),
             }

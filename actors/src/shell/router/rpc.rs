@@ -60,7 +60,7 @@ pub enum PeerRequest {
     /// For the node's [`LogHandler`](crate::api::ledger_log::LogHandler).
     Log { cell: CellId, must_lead: bool, request: Vec<u8> },
     /// For the leader of the account's cell.
-    Ticket(Box<PricedTicket>),
+    Ticket(Box<TicketCommand>),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -87,6 +87,17 @@ pub enum PeerResponse {
     KeyUsage(KeyUsage),
     Admin(AdminOutcome),
     Log(Vec<u8>),
+}
+
+/// The [`BookCommand`](crate::domain::sportsbook::BookCommand) that a gateway sends for a ticket.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct TicketCommand(pub TicketStep, pub PricedTicket);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum TicketStep {
+    Place,
+    Hold,
+    Confirm,
 }
 
 impl From<(Response, Details)> for PeerResponse {

@@ -117,7 +117,7 @@ fn request_encoding_is_stable() {
             "login": PeerRequest::Login(_) => PeerRequest::Login(LoginRequest::Read(LoginQuery::View(Holder::Account(AccountId(7))))),
             "fund all": PeerRequest::FundAll { .. } => PeerRequest::FundAll { cell: CELL, funds: vec![fund()], request_id: 5 },
             "traced": PeerRequest::Traced { .. } => PeerRequest::Traced { parent: SpanContext { trace_id: 1, span_id: 2 }, request: vec![4] },
-            "ticket": PeerRequest::Ticket(_) => PeerRequest::Ticket(Box::new(ticket())),
+            "ticket": PeerRequest::Ticket(_) => PeerRequest::Ticket(Box::new(TicketCommand(TicketStep::Hold, ticket()))),
             "key usage": PeerRequest::KeyUsage => PeerRequest::KeyUsage,
             "call because": PeerRequest::CallBecause { .. } => PeerRequest::CallBecause { cell: CELL, call: call.clone(), reason: "why".into() },
             "admin": PeerRequest::Admin(_) => PeerRequest::Admin(AdminRequest::Read(CELL, AdminQuery::Policy)),

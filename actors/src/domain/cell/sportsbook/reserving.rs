@@ -1,0 +1,122 @@
+//! Reserving a ticket's legs. Its cell asks each leg's cell, and opens the ticket once all have agreed. A decline, a
+//! related leg or the deadline returns the stake.
+
+use std::collections::BTreeMap;
+
+use stakehold_raft::{CellId, machine::Stamp};
+
+use crate::domain::{
+    batch::BatchRefusal,
+    cell::{Cell, apply_context::ApplyContext},
+    deadlines::Deadline,
+    sportsbook::{BookMessage, Exposure, PricedLeg, Reservation, TicketId, TicketStatus, tickets::LiveTicket},
+    statement::LineKind,
+    types::{Reference, Refusal},
+};
+
+/// How long a refused ticket answers retries of its reference.
+const REFUSAL_KEPT_MS: u64 = 60_000;
+
+impl Cell {
+    pub(super) fn reserve_legs(&mut self, ctx: &mut ApplyContext<'_>, id: TicketId, prices: &[PricedLeg]) {
+        for (&terms, leg) in prices.iter().zip(0..) {
+            // A leg in this cell answers at once, and may have refused the ticket.
+            let Some(live) = self.waiting_ticket(id) else { return };
+            let (exposure, good_until) = (live.exposure(leg.into()), live.good_until);
+            let to = self.market_cell(exposure.market).expect("the legs were checked");
+            self.send_to_book(
+                ctx,
+                to,
+                BookMessage::Reserve(Reservation { ticket: id, leg, exposure, terms, good_until }),
+            );
+        }
+    }
+
+    fn waiting_ticket(&self, id: TicketId) -> Option<&LiveTicket> {
+        self.sportsbook.tickets.live.get(&id).filter(|live| live.ticket.status == TicketStatus::Waiting)
+    }
+
+    pub(super) fn leg_reserved(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        id: TicketId,
+        leg: u8,
+        exposure: Exposure,
+        keys: Vec<Reference>,
+        deducted: u32,
+    ) {
+        let live = self.sportsbook.tickets.live.get_mut(&id);
+        let Some(live) = live.filter(|live| live.ticket.status == TicketStatus::Waiting) else {
+            return self.release_legs(ctx, vec![exposure]);
+        };
+        live.reserved[usize::from(leg)] = Some(deducted);
+        if let Some(&(_, other)) = live.related.iter().find(|(key, _)| keys.contains(key)) {
+            return self.refuse_ticket(ctx, id, Refusal::RelatedLegs, Some(leg.max(other)));
+        }
+        live.related.extend(keys.into_iter().map(|key| (key, leg)));
+        if live.reserved.contains(&None) {
+            return;
+        }
+        (live.ticket.status, live.related) = (TicketStatus::Open, Vec::new());
+        self.head.deadlines.clear(live.good_until.saturating_add(1), Deadline::Ticket(id));
+        let ticket = live.ticket.clone();
+        self.record_ticket(ctx.stamp, ticket);
+        // An outcome may have come while the ticket waited.
+        self.review_tickets(ctx, &[id]);
+    }
+
+    /// Does nothing unless the ticket is waiting.
+    pub(super) fn refuse_ticket(
+        &mut self,
+        ctx: &mut ApplyContext<'_>,
+        id: TicketId,
+        refusal: Refusal,
+        leg: Option<u8>,
+    ) {
+        let Some(mut live) = self.waiting_ticket(id).cloned() else { return };
+        self.head.deadlines.clear(live.good_until.saturating_add(1), Deadline::Ticket(id));
+        let reserved = (0..live.reserved.len()).filter(|leg| live.reserved[*leg].is_some());
+        let exposures = reserved.map(|leg| live.exposure(leg)).collect();
+        self.end_risk(&mut live);
+        self.pay_ticket(ctx, &live.ticket, live.ticket.stake_account(), LineKind::Return, live.ticket.stake);
+        live.ticket.status = TicketStatus::Refused;
+        self.record_ticket(ctx.stamp, live.ticket.clone());
+        self.sportsbook.tickets.remove(id);
+        self.keep_refused(ctx.stamp, live, BatchRefusal { refusal, index: leg.map(u16::from) });
+        self.release_legs(ctx, exposures);
+    }
+
+    pub(super) fn keep_refused(&mut self, now: Stamp, mut live: LiveTicket, refusal: BatchRefusal) {
+        // Whole seconds, so that a flood of refusals adds few ticks to the log.
+        let due = now.saturating_add(REFUSAL_KEPT_MS) / 1_000 * 1_000;
+        self.head.deadlines.set(due, Deadline::Ticket(live.ticket.ticket));
+        (live.ticket.status, live.refusal, live.is_held) = (TicketStatus::Refused, Some(refusal), false);
+        (live.ticket.legs, live.reserved, live.related) = Default::default();
+        self.sportsbook.tickets.insert(live);
+    }
+
+    /// Refuses a ticket that still waits, or forgets a refused one.
+    pub(in crate::domain::cell) fn ticket_due(&mut self, ctx: &mut ApplyContext<'_>, id: TicketId) {
+        let Some(live) = self.sportsbook.tickets.live.get(&id) else { return };
+        if live.refusal.is_some() {
+            self.sportsbook.tickets.remove(id);
+        } else {
+            let silent = live.reserved.iter().position(Option::is_none).filter(|_| !live.is_held).map(|leg| leg as u8);
+            self.refuse_ticket(ctx, id, Refusal::Expired, silent);
+        }
+    }
+
+    /// Sends one message to each cell, with one sum for each limit.
+    pub(super) fn release_legs(&mut self, ctx: &mut ApplyContext<'_>, mut exposures: Vec<Exposure>) {
+        let limit = |exposure: &Exposure| (exposure.market, exposure.runner, exposure.is_single);
+        exposures.sort_by_key(limit);
+        let mut by_cell: BTreeMap<CellId, Vec<Exposure>> = BTreeMap::new();
+        for same in exposures.chunk_by(|a, b| limit(a) == limit(b)) {
+            let cell = self.market_cell(same[0].market).expect("the leg was reserved there");
+            by_cell.entry(cell).or_default().push(Exposure { risk: same.iter().map(|one| one.risk).sum(), ..same[0] });
+        }
+        for (cell, exposures) in by_cell {
+            self.send_to_book(ctx, cell, BookMessage::Release(exposures));
+        }
+    }
+}
