@@ -25,6 +25,7 @@ pub use self::{
 use crate::domain::{
     admin::{Actor, ApprovalId, Roles, StaffId},
     batch::{Amendments, Batch, BatchOutcome},
+    cash_out::{CashOut, CashedOut, Quote},
     catalogue::{MarketRow, MarketState, MarketUpdate},
     cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
     command::OrderKey,
@@ -390,6 +391,14 @@ pub enum Request {
         account: AccountId,
         change: ProtectionChange,
     },
+    /// Returns [`Response::CashedOut`].
+    CashOut(Box<CashOut>),
+    /// Returns [`Response::CashOutQuote`], or the refusal that the cash-out would get.
+    QuoteCashOut {
+        account: AccountId,
+        market: MarketId,
+        share_bp: u32,
+    },
 }
 
 impl Request {
@@ -483,6 +492,8 @@ pub enum Response {
     Funds { account: AccountView, complete: bool },
     StartingPrices(StartingPrices),
     Protection(ProtectionView),
+    CashedOut(CashedOut),
+    CashOutQuote(Quote),
 }
 
 /// Facts about a [`Response`] for which its types, whose encoding is fixed, have no field.

@@ -139,10 +139,10 @@ impl Oracles {
     pub fn entry(&mut self, books: &Books, entry: &Entry<'_>) -> Result<(), Violation> {
         let traffic = self.streams.entry(books, entry)?;
         let mut facts = Facts::new(entry, traffic);
+        self.journals.entry(entry.cell).or_default().entry(books.cell(entry.cell), &mut facts)?;
         self.answers.entry(books, &mut facts, &mut self.counts)?;
         self.money.entry(books, &facts)?;
         self.times.entry(books, &facts)?;
-        self.journals.entry(entry.cell).or_default().entry(books.cell(entry.cell), &mut facts)?;
         self.pitches.entry(books, &facts)?;
         i2_cover::entry(books, &facts, &self.pitches)?;
         self.purses.entry(books, &facts, &self.pitches)?;

@@ -11,6 +11,8 @@ use crate::domain::{
 
 /// Cost of a request that goes to every cell, or that a cell remembers permanently.
 const HEAVY_COST: usize = 10;
+/// Cost of a cash-out or its quote, which copy the market.
+const CASH_OUT_COST: usize = 5;
 /// Statement lines that cost as much as one request. They are archived in groups of about this size.
 const STATEMENT_LINES_PER_REQUEST: usize = 25;
 
@@ -185,6 +187,12 @@ impl Request {
             Self::StartingPrices { market } => (Market(market), AnyAccount, Read, Idempotent, None, 1),
             Self::GetProtection { account } => (Account(account), Owner(account), Read, Idempotent, None, 1),
             Self::Protect { account, .. } => (Account(account), Owner(account), Write, Overwrites, None, HEAVY_COST),
+            Self::CashOut(ref call) => {
+                (Market(call.market), Owner(call.account), Bet, Idempotent, Some(&call.reference), CASH_OUT_COST)
+            }
+            Self::QuoteCashOut { account, market, .. } => {
+                (Market(market), Owner(account), Read, Idempotent, None, CASH_OUT_COST)
+            }
         };
         Spec { key, access, kind, retry, reference, cost: u32::try_from(cost.max(1)).unwrap_or(u32::MAX) }
     }
@@ -209,6 +217,7 @@ impl Request {
             | Self::ReplaceAll { reference, .. }
             | Self::Replace { reference, .. } => Some(reference),
             Self::PlaceBatch(batch) => Some(&mut batch.reference),
+            Self::CashOut(call) => Some(&mut call.reference),
             Self::Amend(call) => call.reference.as_mut(),
             Self::Cancel { .. }
             | Self::CancelAll { .. }
@@ -243,6 +252,7 @@ impl Request {
             | Self::AwaitCredits { .. }
             | Self::Reconcile { .. }
             | Self::StartingPrices { .. }
+            | Self::QuoteCashOut { .. }
             | Self::GetProtection { .. }
             | Self::Protect { .. }
             | Self::ListMarkets

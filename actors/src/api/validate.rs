@@ -3,6 +3,7 @@
 use super::{ApiError, Request};
 use crate::domain::{
     batch::{CHANGES_MAX, check_count},
+    cash_out::check_share,
     market_data::{BUCKET_MS_MAX, BUCKET_MS_MIN},
     paging::{PAGE_MAX, ROWS_MAX},
     validation::{InvalidField, require, within},
@@ -17,6 +18,8 @@ impl Request {
         match self {
             Self::CreateMarketWith { definition, options, .. } => options.validate(definition),
             Self::PlaceBatch(batch) => batch.validate(),
+            Self::CashOut(call) => check_share(call.share_bp),
+            Self::QuoteCashOut { share_bp, .. } => check_share(*share_bp),
             Self::ReplaceAll { orders, .. } => check_count(orders.len(), CHANGES_MAX),
             Self::Amend(call) => check_count(call.changes.len(), CHANGES_MAX),
             Self::PutEvent { event, .. } => event.validate(),

@@ -1,7 +1,7 @@
 //! The state machine that one Raft group replicates. [`Cell`] describes how to drive it.
 //!
 //! - Wallet commands: `accounts`, `fund`, `heartbeat`, `logins`, `protection`.
-//! - Market commands: `orders`, `batch`, `cancel`, `lifecycle`, `settle`.
+//! - Market commands: `orders`, `batch`, `cash_out`, `cancel`, `lifecycle`, `settle`.
 //! - Administration: `acts`, `approvals`, `admin`, `cases`.
 //! - Moving markets to the history: `filing`, `filed_reads`, `archive`.
 //! - Events, searches and reports: `catalogue`, `order_details`, `cleared`.
@@ -22,6 +22,7 @@ mod audit;
 mod batch;
 mod cancel;
 mod cases;
+mod cash_out;
 mod catalogue;
 mod cleared;
 mod dedup;

@@ -11,6 +11,7 @@ use super::{
     admin::{Actor, AdminCommand, Approval, ApprovalId, Attributed, Decision, Policy, Standing},
     batch::{Amendments, Batch},
     cases::{Case, Finding},
+    cash_out::CashOut,
     catalogue::{MarketState, MarketUpdate},
     content::content,
     events::Event,
@@ -54,6 +55,8 @@ pub enum Instruction {
     /// Its verdict shows the first order; [`Cell::batch_outcome`](super::cell::Cell::batch_outcome) has all.
     Batch(Box<Batch>),
     ReplaceAt(Box<IndexedReplacement>),
+    /// Its verdict shows the first hedge; [`Cell::cashed_out`](super::cell::Cell::cashed_out) has the whole answer.
+    CashOut(Box<CashOut>),
 }
 
 /// One of several replacements under one reference.
@@ -81,6 +84,7 @@ pub enum Action<'a> {
     Place(&'a OrderRequest),
     Replace(&'a Replacement),
     Batch(&'a Batch),
+    CashOut(&'a CashOut),
 }
 
 /// Atomically moves an order's unmatched part to another price, under a new order id.
@@ -129,6 +133,7 @@ impl Instruction {
             Self::Replace(replacement) | Self::ReplaceWith { replacement, .. } => Action::Replace(replacement),
             Self::ReplaceAt(indexed) => Action::Replace(&indexed.replacement),
             Self::Batch(batch) => Action::Batch(batch),
+            Self::CashOut(call) => Action::CashOut(call),
         }
     }
 
@@ -139,6 +144,7 @@ impl Instruction {
             Self::ReplaceWith { market_version, .. } => Some(*market_version),
             Self::ReplaceAt(indexed) => indexed.market_version,
             Self::Batch(batch) => batch.market_version,
+            Self::CashOut(call) => call.market_version,
         }
     }
 
@@ -146,7 +152,12 @@ impl Instruction {
     pub fn refs(&self) -> Option<&OrderRefs> {
         match self {
             Self::PlaceWith(placement) => Some(&placement.refs),
-            Self::Place(_) | Self::Replace(_) | Self::ReplaceWith { .. } | Self::ReplaceAt(_) | Self::Batch(_) => None,
+            Self::Place(_)
+            | Self::Replace(_)
+            | Self::ReplaceWith { .. }
+            | Self::ReplaceAt(_)
+            | Self::Batch(_)
+            | Self::CashOut(_) => None,
         }
     }
 
@@ -155,6 +166,7 @@ impl Instruction {
             Action::Place(order) => order.account,
             Action::Replace(replacement) => replacement.account,
             Action::Batch(batch) => batch.account,
+            Action::CashOut(call) => call.account,
         }
     }
 
@@ -163,6 +175,7 @@ impl Instruction {
             Action::Place(order) => order.market,
             Action::Replace(replacement) => replacement.market,
             Action::Batch(batch) => batch.market,
+            Action::CashOut(call) => call.market,
         }
     }
 
@@ -174,6 +187,7 @@ impl Instruction {
                 (&replacement.reference, if let Self::ReplaceAt(indexed) = self { indexed.index } else { 0 })
             }
             Action::Batch(batch) => (&batch.reference, 0),
+            Action::CashOut(call) => (&call.reference, 0),
         }
     }
 
@@ -182,7 +196,8 @@ impl Instruction {
         OrderKey { account: self.account(), market: self.market(), reference: reference.clone(), index }
     }
 
-    /// The number of orders that it creates. They have consecutive indexes, from that of its key.
+    /// The number of orders that it creates. They have consecutive indexes, from that of its key. A cash-out counts
+    /// as one, because the number of its hedges is known only when it executes.
     pub fn order_count(&self) -> usize {
         if let Self::Batch(batch) = self { batch.orders.len() } else { 1 }
     }

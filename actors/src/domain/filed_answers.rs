@@ -10,6 +10,7 @@ use stakehold_raft::history::{Gather, Place};
 
 use super::{
     batch::{Amendments, Batch, BatchOutcome, BatchRefusal},
+    cash_out::CashedOut,
     command::{Instruction, Verdict},
     content::content,
     filed_tree::{Child, Direction, Node, Walk},
@@ -93,6 +94,16 @@ impl Answers {
             |order: OrderRequest| self.get(Key::of_request(&order))?.record.verdict.outcome_of(Some(&order)).ok();
         // Each order of an accepted batch has a verdict, unless other content has the same hash.
         batch.requests().map(view).collect::<Option<_>>().ok_or(Refusal::ReferenceReused.into())
+    }
+
+    /// The whole answer to a cash-out.
+    pub fn cashed_out(&self, instruction: &Instruction) -> Result<CashedOut, Refusal> {
+        self.outcome(instruction)?;
+        match self.get(Key::order(instruction)).map(|answer| &answer.record.verdict) {
+            Some(Stored::CashedOut(result)) => Ok((**result).clone()),
+            // Other content has the same hash.
+            _ => Err(Refusal::ReferenceReused),
+        }
     }
 
     /// Why a cancel by reference fails.

@@ -77,7 +77,7 @@ pub const JOURNAL: u16 = 11;
 pub const CATALOGUE: u16 = 11;
 
 /// A cell accepts [batches and amendments](super::batch), remembers expired heartbeats, and offers
-/// [cross-matching](super::cross) and the [starting price](super::starting_price).
+/// [cross-matching](super::cross), the [starting price](super::starting_price) and [cash-out](super::cash_out).
 pub const BETTING_PRODUCTS: u16 = 11;
 
 /// A cell keeps [logins](super::login).

@@ -3,6 +3,7 @@
 mod accounts;
 mod batch;
 mod cancel;
+mod cash_out;
 mod changes;
 mod check;
 mod chunks;
@@ -38,6 +39,7 @@ mod tests;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
+pub(crate) use self::cash_out::Trial;
 use self::{
     accounts::Accounts,
     chunks::Chunks,

@@ -5,7 +5,7 @@
 //!   `bet_result`, `tape`, [`filters`], [`paging`] and [`validation`].
 //! - Entities: a [`cell`] holds each [`wallet`], [`login`] and [`market`], and a [`ledger`].
 //! - Trading: [`ladder`], [`book`], [`position`], `reserve`, [`settlement`], [`batch`], [`cross`],
-//!   [`starting_price`] with its `auction`.
+//!   [`starting_price`] with its `auction`, [`cash_out`].
 //! - Staff, approvals and the record of acts: [`admin`].
 //! - Suspected fraud and holds: [`cases`]. Limits and exclusion: [`protection`].
 //! - What a cell stores for the signed Merkle tree over its records: [`ledger_log`].
@@ -26,6 +26,7 @@ mod bet_result;
 pub mod book;
 pub mod buckets;
 pub mod cases;
+pub mod cash_out;
 pub mod catalogue;
 pub mod cell;
 pub mod cleared;

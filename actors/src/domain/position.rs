@@ -135,8 +135,13 @@ pub struct Outcomes {
 impl Outcomes {
     /// The largest possible loss of these positions, which must be on distinct live runners.
     pub fn exposure(self, positions: impl Iterator<Item = Position>) -> Minor {
+        (-self.worst_case(positions)).or_zero()
+    }
+
+    /// Their profit in the worst result, which is negative for a loss.
+    pub(super) fn worst_case(self, positions: impl Iterator<Item = Position>) -> Minor {
         let winners = self.winners.min(self.live);
-        let worst = match winners {
+        match winners {
             0 => positions.map(Position::worst_lose).sum(),
             1 => {
                 let (mut touched, mut lose, mut least) = (0, Minor::ZERO, None);
@@ -165,8 +170,7 @@ impl Outcomes {
                 }
                 lose + swings[..winners].iter().copied().sum()
             }
-        };
-        (-worst).or_zero()
+        }
     }
 }
 

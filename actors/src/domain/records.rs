@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     admin::Act,
     cases::Case,
+    cash_out::CashOutRecord,
     catalogue::MarketState,
     events::Event,
     ledger::{Account, Checkpoint, Posting},
@@ -82,6 +83,7 @@ pub enum Record {
         amount: Minor,
         reference: Reference,
     },
+    CashOut(Box<CashOutRecord>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

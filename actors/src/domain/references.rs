@@ -24,6 +24,7 @@ pub(crate) use self::{
 };
 use super::{
     buckets::{Buckets, Keyed},
+    cash_out::CashedOut,
     command::{Action, Instruction},
     content::ANY_CONTENT,
     index::{Hashed, Index},
@@ -131,6 +132,7 @@ pub enum Stored {
         outcomes: Vec<Result<Minor, Refusal>>,
         released: Minor,
     },
+    CashedOut(Box<CashedOut>),
 }
 
 impl Stored {
@@ -155,7 +157,7 @@ impl Stored {
         match instruction.action() {
             Action::Place(request) => self.outcome_of(Some(request)),
             Action::Batch(batch) => self.outcome_of(batch.request(0).as_ref()),
-            Action::Replace(_) => self.outcome_of(None),
+            Action::Replace(_) | Action::CashOut(_) => self.outcome_of(None),
         }
     }
 
@@ -163,6 +165,7 @@ impl Stored {
         match (self, request) {
             (Stored::Rested { order, placed }, Some(request)) => Ok(rested(request, *order, *placed)),
             (Stored::Accepted(view), _) => Ok(view.clone()),
+            (Stored::CashedOut(result), _) => Ok(result.orders[0].clone()),
             (Stored::Refused(refusal), _) => Err(*refusal),
             _ => Err(Refusal::ReferenceReused),
         }
@@ -173,6 +176,7 @@ impl Stored {
         match self {
             Stored::Rested { order, .. } => Some(*order),
             Stored::Accepted(view) => Some(view.order),
+            Stored::CashedOut(result) => Some(result.orders[0].order),
             _ => None,
         }
     }

@@ -337,6 +337,13 @@ pub enum Refusal {
     NotExcluded,
     UnknownCase,
     TooManyCases,
+    /// The account has no matched bets in the market, or they already give the same profit in every result.
+    NothingToCashOut,
+    /// A cash-out's value is below its `min_value`.
+    ValueTooLow,
+    ExposureWouldRise,
+    /// See the limits in [`cash_out`](super::cash_out).
+    CashOutTooLarge,
 }
 
 impl Refusal {
@@ -405,6 +412,12 @@ impl Refusal {
             }
             Refusal::StartingPriceBinding => "An order at the starting price cannot be cancelled or changed.",
             Refusal::Reconciling => "The market is working out its starting prices; try again in a moment.",
+            Refusal::NothingToCashOut => "There is nothing to cash out: no matched bets, or none that need a hedge.",
+            Refusal::ValueTooLow => "The cash-out is now worth less than the minimum that you named; get a new quote.",
+            Refusal::ExposureWouldRise => "At the prices on offer, cashing out would raise your largest possible loss.",
+            Refusal::CashOutTooLarge => {
+                "A cash-out cancels at most 1,000 orders, hedges 200 runners and takes 2,000 offers; cancel orders first, or choose a smaller share."
+            }
             Refusal::NotReconciled => "Orders wait for the starting price; reconcile the market first, or void it.",
             Refusal::AccountBlocked => "The account is blocked; contact support.",
             Refusal::AccountClosed => "The account is closed.",

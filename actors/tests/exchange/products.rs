@@ -6,6 +6,7 @@ use stakehold_actors::{
     api::{ApiError, Call, CancelOrder, NewOrder, Principal, Request, Response, WhichOrder},
     domain::{
         batch::{Batch, BatchOrder, BatchRefusal},
+        cash_out::CashOut,
         options::MarketOptions,
         order_details::OrderRefs,
         types::{
@@ -136,4 +137,40 @@ async fn funds_include_a_payout_at_once_and_every_node_audits_the_house() {
         let Ok((Response::Audit(audit), details)) = exchange.call_detailed(call).await else { panic!("no audit") };
         assert_eq!((audit.available + audit.commission + audit.rounding, details.cross), (audit.external, 8));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cash_out_serves_the_bet_delay_and_keeps_its_answer_under_a_new_leader_and_after_filing() {
+    let (mut cluster, market, own) = in_play().await;
+    let other = account(&cluster, 2, 10_000).await;
+    place(&cluster, 1, other, market, "lay", order(1, Side::Lay, 300, 1_000)).await.outcome.unwrap();
+    place(&cluster, 1, own, market, "back", order(1, Side::Back, 300, 1_000)).await.outcome.unwrap();
+    let cash_out = |name| {
+        let (reference, share_bp) = (reference(name), 5_000);
+        Request::CashOut(
+            CashOut { account: own, market, reference, share_bp, min_value: None, market_version: None }.into(),
+        )
+    };
+
+    // The offer rests a second after the cash-out has arrived.
+    let offer = place(&cluster, 1, other, market, "offer", order(1, Side::Back, 250, 5_000));
+    let (_, first) = tokio::join!(offer, in_a_second(&cluster, cash_out("first")));
+    assert!(matches!(&first, Ok(Response::CashedOut(done)) if done.value == Minor(-400)), "{first:?}");
+    let suspend = in_a_second(&cluster, Request::SuspendMarket { market });
+    let (second, _) = tokio::join!(cluster.call(1, cash_out("second")), suspend);
+    assert_eq!(second, Err(ApiError::Refused(Refusal::MarketChanged)));
+
+    let leader = cluster.leader(CellId(market.cell().unwrap())).unwrap();
+    cluster.crash(leader).await;
+    let node = leader % 3 + 1;
+    assert_eq!(cluster.call(node, cash_out("first")).await, first);
+    assert_eq!(funds(&cluster, node, own).await, 9_600);
+
+    let void = Request::Settle { market, result: MarketResult::Void, reference: reference("void") };
+    cluster.call(node, void).await.unwrap();
+    sleep(Duration::from_secs(30)).await;
+    assert!(cluster.exchange(node).orders_in_memory().iter().all(|(_, count)| *count == 0), "the market is filed");
+    assert_eq!(cluster.call(node, cash_out("first")).await, first);
+    assert_eq!(cluster.call(node, cash_out("second")).await, second);
+    assert_eq!(cluster.call(node, cash_out("late")).await, Err(ApiError::Refused(Refusal::MarketClosed)));
 }

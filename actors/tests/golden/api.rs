@@ -185,6 +185,9 @@ pub(crate) fn requests() -> Vec<(&'static str, Request)> {
         "starting prices": Request::StartingPrices { .. } => Request::StartingPrices { market: MARKET },
         "get protection": Request::GetProtection { .. } => Request::GetProtection { account: ACCOUNT },
         "protect": Request::Protect { .. } => Request::Protect { account: ACCOUNT, change: samples::SET_LIMIT },
+        "cash out": Request::CashOut(_) => Request::CashOut(samples::cash_out()),
+        "quote cash out": Request::QuoteCashOut { .. } =>
+            Request::QuoteCashOut { account: ACCOUNT, market: MARKET, share_bp: 5_000 },
     });
     samples.0
 }
@@ -396,6 +399,8 @@ fn response_encoding_is_stable() {
             "funds": Response::Funds { .. } => Response::Funds { account: account(), complete: true },
             "starting prices": Response::StartingPrices(_) => Response::StartingPrices(samples::starting_prices()),
             "protection": Response::Protection(_) => Response::Protection(samples::protection()),
+            "cashed out": Response::CashedOut(_) => Response::CashedOut(samples::cashed_out()),
+            "cash-out quote": Response::CashOutQuote(_) => Response::CashOutQuote(samples::cash_out_quote()),
         });
         lines.value(
             "change",

@@ -54,6 +54,7 @@ fn enum_encoding_is_stable() {
             TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending
             DepositLimit StakeLimit LossLimit Excluded CoolingOff NoPendingIncrease ExclusionRunning NotExcluded
             UnknownCase TooManyCases
+            NothingToCashOut ValueTooLow ExposureWouldRise CashOutTooLarge
         });
         unit_variants!(lines, LapseReason { TurnedInPlay RunnerRemoved MarketClosed Reconciled });
         unit_variants!(lines, FillKind { Direct Cross StartingPrice });
@@ -72,6 +73,7 @@ fn enum_encoding_is_stable() {
                 Instruction::ReplaceWith { replacement, market_version: 5 },
             "batch": Instruction::Batch(_) => Instruction::Batch(samples::batch()),
             "replace at": Instruction::ReplaceAt(_) => Instruction::ReplaceAt(Box::new(indexed)),
+            "cash out": Instruction::CashOut(_) => Instruction::CashOut(samples::cash_out()),
         });
         variants!(lines, WhichOrder {
             "order by id": WhichOrder::Id(_) => WhichOrder::Id(ORDER),
@@ -128,6 +130,7 @@ fn stored_state_encoding_is_stable() {
             "done": Stored::Done => Stored::Done,
             "amended": Stored::Amended { .. } =>
                 Stored::Amended { outcomes: vec![Ok(Minor(4)), Err(Refusal::OrderDone)], released: Minor(9) },
+            "cashed out": Stored::CashedOut(_) => Stored::CashedOut(samples::cashed_out().into()),
         });
         variants!(lines, Deadline {
             "start": Deadline::Start(_) => Deadline::Start(MARKET),

@@ -81,6 +81,7 @@ fn record_encoding_is_stable() {
                 amount: Minor(900),
                 reference: crate::reference("withdraw-1"),
             },
+            "cash out": Record::CashOut(_) => Record::CashOut(samples::cash_out_record()),
         });
         lines.value("details", &Sheet::Details(vec![UnsettledBet { detail: samples::detail(), rounded_off: 7 }]));
     });

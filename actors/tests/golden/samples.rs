@@ -4,6 +4,7 @@ use stakehold_actors::domain::{
     admin::Actor,
     batch::{Amendment, Amendments, Batch, BatchOrder},
     cases::{Case, CaseId, Figure, Finding, Review, Rule, Subject},
+    cash_out::{CashOut, CashOutRecord, CashedOut, Hedge, Quote},
     catalogue::{
         BettingType, Catalogue, LadderType, MarketFlags, MarketRow, MarketState, MarketUpdate, RunnerCatalogue,
     },
@@ -198,6 +199,32 @@ pub fn amendments() -> Box<Amendments> {
         (ORDER, Amendment::SetPersistence(Persistence::MarketOnClose)),
     ];
     Box::new(Amendments { account: ACCOUNT, market: MARKET, reference: Some(reference("amend-1")), nonce: 9, changes })
+}
+
+pub fn cash_out() -> Box<CashOut> {
+    let (reference, min_value) = (reference("cash-1"), Some(Minor(-150)));
+    Box::new(CashOut {
+        account: ACCOUNT,
+        market: MARKET,
+        reference,
+        share_bp: 5_000,
+        min_value,
+        market_version: Some(5),
+    })
+}
+
+pub fn cashed_out() -> CashedOut {
+    CashedOut { value: Minor(-140), exposure: Minor(300), cancelled: 2, orders: vec![view()] }
+}
+
+pub fn cash_out_quote() -> Quote {
+    let hedges = vec![Hedge { runner: RUNNER, side: Side::Lay, price: 250, size: Minor(600) }];
+    Quote { value: Minor(-140), exposure: Minor(300), funds_needed: Minor(20), cancelled: 2, hedges }
+}
+
+pub fn cash_out_record() -> Box<CashOutRecord> {
+    let (reference, value) = (reference("cash-1"), Minor(-140));
+    Box::new(CashOutRecord { account: ACCOUNT, market: MARKET, reference, share_bp: 5_000, value, orders: vec![ORDER] })
 }
 
 pub fn starting_prices() -> StartingPrices {

@@ -80,6 +80,8 @@ fn every_request_has_the_expected_spec() {
             "amend without a reference" => (market, owner, Write, Accumulates, 2, None),
             "cleared markets" | "get funds" => (Cluster, owner, Read, Idempotent, 10, None),
             "get cleared" | "position" | "await credits" => (market, owner, Read, Idempotent, 1, None),
+            "cash out" => (market, owner, Bet, Idempotent, 5, Some("cash-1")),
+            "quote cash out" => (market, owner, Read, Idempotent, 5, None),
             "price history" => (market, AnyAccount, Read, Idempotent, 10, None),
             "trades" => (market, AnyAccount, Read, Idempotent, 3, None),
             "cancel without a reduction" => (market, owner, ReducesRisk, Idempotent, 3, None),
@@ -96,8 +98,11 @@ fn every_request_has_the_expected_spec() {
         assert_eq!((spec.key, spec.access, spec.kind, spec.retry, spec.cost, reference), expected, "{name}");
         assert_eq!(
             spec.delayed_in(),
-            matches!(name, "place" | "replace" | "place with" | "replace with" | "place batch" | "replace all")
-                .then_some(MARKET),
+            matches!(
+                name,
+                "place" | "replace" | "place with" | "replace with" | "place batch" | "replace all" | "cash out"
+            )
+            .then_some(MARKET),
             "{name}"
         );
     }

@@ -10,6 +10,7 @@ use stakehold_actors::{
     api::{ApiError, Request, Response},
     domain::{
         batch::{Amendments, Batch},
+        cash_out::CashOut,
         protection::{LimitKey, ProtectionChange},
         types::{AccountId, MarketId, OrderId, Reference},
     },
@@ -23,8 +24,8 @@ use self::{
 use super::ClientError;
 use crate::protocol::{
     json::{
-        Empty, ErrorBody, accounts, all, batches, books, catalogue, changes, cluster, market_data, markets, orders,
-        protection, word,
+        Empty, ErrorBody, accounts, all, batches, books, cash_out, catalogue, changes, cluster, market_data, markets,
+        orders, protection, word,
     },
     problem::Problem,
 };
@@ -263,6 +264,15 @@ pub fn outgoing(request: Request) -> Outgoing {
         R::AwaitCredits { account, .. } => get(format!("/v1/accounts/{account}/funds"), decode::credited),
         R::Reconcile { market: id } => post(format!("/v1/markets/{id}/reconcile"), &Empty {}, market),
         R::StartingPrices { market } => get(format!("/v1/markets/{market}/starting-prices"), decode::starting_prices),
+        R::CashOut(call) => {
+            let CashOut { account, market, reference, share_bp, min_value, market_version } = *call;
+            let (account, reference) = (Some(account), Some(reference));
+            let body = cash_out::CashOut { account, reference, share_bp, min_value, market_version };
+            post(format!("/v1/markets/{market}/cash-out"), &body, decode::cashed_out)
+        }
+        R::QuoteCashOut { account, market, share_bp } => {
+            get(format!("/v1/markets/{market}/cash-out?account={account}&share_bp={share_bp}"), decode::cash_out_quote)
+        }
         R::GetProtection { account } => get(format!("/v1/accounts/{account}/limits"), decode::protection),
         R::Protect { account, change } => protect(account, change),
     }

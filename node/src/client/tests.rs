@@ -4,6 +4,7 @@ use stakehold_actors::{
     api::{ApiError, CancelOrder, MarketDelta, NewOrder, OrdersPage, Principal, Request, Response, WhichOrder},
     domain::{
         batch::{Amendment, Amendments, Batch, BatchOrder, BatchRefusal},
+        cash_out::CashOut,
         catalogue::MarketUpdate,
         filters::{EventFilter, MarketFilter, TimeRange},
         market_data::{HistoryQuery, TradesQuery},
@@ -191,6 +192,15 @@ fn batch_requests() -> Vec<Request> {
         Request::GetFunds { account },
         Request::Reconcile { market },
         Request::StartingPrices { market },
+        Request::CashOut(Box::new(CashOut {
+            account,
+            market,
+            reference: r(),
+            share_bp: 5_000,
+            min_value: Some(Minor(-150)),
+            market_version,
+        })),
+        Request::QuoteCashOut { account, market, share_bp: 5_000 },
         Request::GetProtection { account },
         Request::Protect {
             account,

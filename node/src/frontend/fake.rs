@@ -229,6 +229,8 @@ impl Fake {
             Request::PriceHistory { .. } => Ok(Response::PriceHistory(vec![samples::history()])),
             Request::Trades { .. } => Ok(Response::Trades(samples::trades())),
             Request::PlaceBatch(_) => Ok(Response::Batch(Ok(vec![order_view()]))),
+            Request::CashOut(_) => Ok(Response::CashedOut(samples::cashed_out())),
+            Request::QuoteCashOut { .. } => Ok(Response::CashOutQuote(samples::cash_out_quote())),
             Request::ReplaceAll { market, reference, .. } => Ok(Response::Placed {
                 market,
                 reference,

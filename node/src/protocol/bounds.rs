@@ -85,6 +85,8 @@ pub fn check(request: &Request) -> Result<(), String> {
         | Request::PriceHistory { .. }
         | Request::Trades { .. }
         | Request::PlaceBatch(_)
+        | Request::CashOut(_)
+        | Request::QuoteCashOut { .. }
         | Request::ReplaceAll { .. }
         | Request::Amend(_)
         | Request::GetFunds { .. }

@@ -40,10 +40,11 @@ pub enum EventType {
     Limit,
     Case,
     Payment,
+    CashOut,
 }
 
 impl EventType {
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Open,
         Self::Post,
         Self::Order,
@@ -57,6 +58,7 @@ impl EventType {
         Self::Limit,
         Self::Case,
         Self::Payment,
+        Self::CashOut,
     ];
 
     pub fn of(record: &Record) -> Self {
@@ -74,6 +76,7 @@ impl EventType {
             Record::Limit { .. } => Self::Limit,
             Record::Case(_) => Self::Case,
             Record::Payment { .. } => Self::Payment,
+            Record::CashOut(_) => Self::CashOut,
         }
     }
 
@@ -92,6 +95,7 @@ impl EventType {
             Self::Limit => "limit",
             Self::Case => "case",
             Self::Payment => "payment",
+            Self::CashOut => "cash_out",
         }
     }
 

@@ -84,6 +84,7 @@ impl Problem {
             | Refusal::StartingPriceBinding
             | Refusal::Reconciling
             | Refusal::NotReconciled
+            | Refusal::NothingToCashOut
             | Refusal::AccountBlocked
             | Refusal::AccountClosed
             | Refusal::WithdrawalHeld
@@ -112,6 +113,9 @@ impl Problem {
             | Refusal::InvalidProfitRatio
             | Refusal::WouldMatch
             | Refusal::NotFilled
+            | Refusal::ValueTooLow
+            | Refusal::ExposureWouldRise
+            | Refusal::CashOutTooLarge
             | Refusal::Conflict
             | Refusal::AccountCap
             | Refusal::MarketCap

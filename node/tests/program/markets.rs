@@ -19,7 +19,7 @@ async fn start(nodes: usize, settings: &[(&str, &str)]) -> Cluster {
 }
 
 /// Both protocols at every node, so that some calls are forwarded to the leader.
-fn clients(cluster: &Cluster) -> Vec<Client> {
+pub fn clients(cluster: &Cluster) -> Vec<Client> {
     let known = cluster.target();
     let targets = known.nodes.iter().map(|node| Target {
         http: node.http.clone(),

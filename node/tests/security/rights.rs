@@ -30,6 +30,8 @@ const ALLOWED: &[(&str, &str)] = &[
         "operator owner trade",
         "place cancel cancel_order replace persistence cancel_all heartbeat place_batch replace_orders amend_orders",
     ),
+    ("operator owner trade", "cash_out"),
+    ("operator owner read payments support risk auditor", "cash_out_quote"),
     (
         "operator owner read payments support risk auditor",
         "list_orders position account funds statement cleared_markets cleared_market limits",

@@ -581,6 +581,7 @@ fn awaits_format(request: &Request, books: &Books) -> bool {
             | R::UpdateMarket { .. }
             | R::CreateMarketWith { .. }
             | R::PlaceBatch(_)
+            | R::CashOut(_)
             | R::ReplaceAll { .. }
             | R::Amend(_)
             | R::RenewHeartbeat { .. }

@@ -75,6 +75,10 @@ impl Run {
                 indexed.market_version = Some(market_version);
                 Instruction::ReplaceAt(indexed)
             }
+            Instruction::CashOut(mut call) => {
+                call.market_version = Some(market_version);
+                Instruction::CashOut(call)
+            }
             Instruction::PlaceWith(_) | Instruction::ReplaceWith { .. } => instruction,
         }
     }

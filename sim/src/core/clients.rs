@@ -423,5 +423,6 @@ fn in_other_words(instruction: &mut Instruction) {
         Instruction::ReplaceWith { market_version, .. } => *market_version += 1,
         Instruction::Batch(batch) => batch.nonce += 1,
         Instruction::ReplaceAt(indexed) => indexed.nonce += 1,
+        Instruction::CashOut(call) => call.share_bp += 1,
     }
 }

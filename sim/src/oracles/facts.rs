@@ -3,6 +3,7 @@
 
 use stakehold_actors::domain::{
     batch::Batch,
+    cash_out::CashOutRecord,
     command::{Admission, Command, Effect, Instruction, Message, OrderKey, Verdict},
     ledger::Account,
     records::Fill,
@@ -49,6 +50,8 @@ pub struct Facts<'a> {
     pub fills: Vec<Fill>,
     /// The orders at the starting price that it wrote there.
     pub sp_orders: Vec<OrderId>,
+    /// The cash-outs that it wrote there.
+    pub cash_outs: Vec<CashOutRecord>,
 }
 
 impl<'a> Facts<'a> {
@@ -64,6 +67,7 @@ impl<'a> Facts<'a> {
             markets: vec![],
             fills: vec![],
             sp_orders: vec![],
+            cash_outs: vec![],
         };
         for item in entry.items {
             if let Item::Command(command) = item {

@@ -7,7 +7,8 @@
 use std::collections::BTreeSet;
 
 use stakehold_actors::domain::{
-    command::{Command, Effect, OrderKey, Verdict},
+    cash_out::HEDGES_MAX,
+    command::{Command, Effect, Instruction, OrderKey, Verdict},
     format::FUNDED_UNTIL_IT_FITS,
     types::{AccountId, MarketId, OrderId, OrderView, Reference, Refusal},
 };
@@ -62,6 +63,22 @@ fn reference(command: &Command) -> Option<(Option<AccountId>, &Reference)> {
     }
 }
 
+/// The orders of the batch or cash-out with this content. A refused cash-out may have wanted any number.
+fn order_count(facts: &Facts<'_>, content: u64, outcome: &Result<OrderView, Refusal>) -> usize {
+    let mut all = (0..facts.entry.items.len()).flat_map(|item| facts.instructions(item));
+    let has_several =
+        |instruction: &Instruction| matches!(instruction, Instruction::Batch(_) | Instruction::CashOut(_));
+    match (all.find(|(instruction, _)| has_several(instruction) && instruction.content() == content), outcome) {
+        (Some((Instruction::Batch(batch), _)), _) => batch.orders.len(),
+        (Some(_), Ok(first)) => {
+            let record = facts.cash_outs.iter().find(|record| record.orders[0] == first.order);
+            record.map_or(0, |record| record.orders.len())
+        }
+        (Some(_), Err(_)) => HEDGES_MAX,
+        (None, _) => 0,
+    }
+}
+
 impl Answers {
     pub fn new(cells: Cells) -> Self {
         Self {
@@ -90,12 +107,14 @@ impl Answers {
                 *counts.entry("sealed").or_default() += 1;
             }
         }
+        if !facts.cash_outs.is_empty() {
+            *counts.entry("cashed out").or_default() += facts.cash_outs.len() as u64;
+        }
         let new = self.undecided(facts);
         for effect in entry.effects {
             match effect {
                 Effect::OrderDecided { key, content, outcome } => {
-                    let batch = facts.batches().find(|(_, hash)| hash == content);
-                    let further = (1..batch.map_or(0, |(batch, _)| batch.orders.len() as u16))
+                    let further = (1..order_count(facts, *content, outcome) as u16)
                         .map(|index| OrderKey { index, ..key.clone() });
                     let is_used = |key| self.verdicts.contains_key(&key) || self.held.contains(&key);
                     if *outcome == Err(Refusal::ReferenceReused) && further.clone().any(is_used) {
@@ -351,5 +370,6 @@ fn name(refusal: Refusal) -> &'static str {
         AccountBlocked AccountClosed WithdrawalHeld ApprovalRejected UnknownApproval ApprovalDecided OwnProposal
         TooManyApprovals UnknownStaff StaffExists TooManyStaff TooFewAdmins ApprovalPending
         DepositLimit StakeLimit LossLimit Excluded CoolingOff NoPendingIncrease ExclusionRunning NotExcluded
+        NothingToCashOut ValueTooLow ExposureWouldRise CashOutTooLarge
         UnknownCase TooManyCases)
 }

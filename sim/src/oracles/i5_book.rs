@@ -3,7 +3,7 @@
 //!
 //! Each effect is checked against the model's queue and then applied to it: a new order must match exactly the next
 //! orders, at their prices. Feed updates (levels, trades, sequence numbers) and order updates to accounts must agree
-//! with the orders. For batches, cross-matching and auctions, [`i5_fills`] takes the place of that prediction.
+//! with the orders. For batches, cash-outs, cross-matching and auctions, [`i5_fills`] replaces that prediction.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -226,8 +226,10 @@ impl Pitches {
             ensure!(last < Some(order.order), "I5", "order {} comes after {last:?}", order.order);
             pitch.enter(*account, order, facts.sp_orders.contains(&order.order));
         }
-        let is_batch =
-            facts.batches().any(|(batch, _)| new.iter().any(|(_, order)| order.reference == batch.reference));
+        let is_batch = facts
+            .batches()
+            .any(|(batch, _)| new.iter().any(|(_, order)| order.reference == batch.reference))
+            || facts.cash_outs.iter().any(|record| new.iter().any(|(_, order)| record.orders.contains(&order.order)));
         ensure!(is_batch || new.len() < 2, "I5", "two new orders at once in {market}");
         let mut given = Given::new();
         if is_batch || fills.iter().any(|fill| fill.kind != FillKind::Direct) {

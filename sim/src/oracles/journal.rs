@@ -74,6 +74,7 @@ impl Reader {
                 *size += fill.size;
                 *value += i128::from(fill.size.0) * i128::from(fill.price);
             }
+            Record::CashOut(record) => facts.cash_outs.push(*record),
             Record::Market(_)
             | Record::Account { .. }
             | Record::Cut { .. }

@@ -8,6 +8,7 @@
 
 mod auction;
 mod batch;
+mod cash_out;
 mod catalogue;
 mod cell;
 mod cross;
@@ -27,7 +28,8 @@ use smallvec::SmallVec;
 use stakehold_actors::{
     api::StatementLine,
     domain::{
-        command::{Command, Effect, Funded, Message, OrderKey},
+        cell::views::Needed,
+        command::{Command, Effect, Funded, Instruction, Message, OrderKey},
         types::{AccountId, MarketId, Minor, OrderId},
     },
 };
@@ -100,6 +102,14 @@ impl Exchange {
             let (is, must) = (books.cell(cell).needed(instruction), naive.needed(instruction));
             ensure!(is == must, "Reference", "{instruction:?} is said to need {is:?}, and needs {must:?}");
             filing::instruction(naive, books.cell(cell), instruction)?;
+            if matches!(instruction, Instruction::CashOut(_)) {
+                let is_accepted = matches!(must, Needed::Verdict(Ok(_)));
+                let (is, must) = (
+                    books.cell(cell).cashed_out(instruction),
+                    is_accepted.then(|| &naive.cash_outs[&instruction.key()]),
+                );
+                ensure!(is.as_ref() == must, "Reference", "{instruction:?} gave {is:?} and must give {must:?}");
+            }
             if let Some(must) = naive.batch_outcome(instruction) {
                 // Where a refusal is not stored with a market, the leader answers with the verdict alone.
                 let bare = || Some(Err(must.as_ref().err()?.refusal.into()));

@@ -9,7 +9,7 @@ use crate::domain::{
     command::{Action, Instruction, Verdict},
     content::content,
     references::{Key, Known, Stored},
-    types::{Minor, OrderId, OrderRequest, OrderView, Refusal},
+    types::{AccountId, MarketId, Minor, OrderId, OrderRequest, OrderView, Reference, Refusal},
 };
 
 impl Cell {
@@ -28,11 +28,17 @@ impl Cell {
     }
 
     /// Checks that neither a cancel nor another call has taken the key of one of the later orders.
-    pub(super) fn check_batch_keys(&self, batch: &Batch) -> Result<(), Refusal> {
-        for index in 1..batch.orders.len() as u16 {
-            let key = Key::of_order(batch.account, batch.market, &batch.reference, index);
-            match self.stored_verdict(batch.market, key)? {
-                None if self.pending(batch.market, key).is_none() => {}
+    pub(super) fn check_later_keys(
+        &self,
+        account: AccountId,
+        market: MarketId,
+        reference: &Reference,
+        orders: usize,
+    ) -> Result<(), Refusal> {
+        for index in 1..orders as u16 {
+            let key = Key::of_order(account, market, reference, index);
+            match self.stored_verdict(market, key)? {
+                None if self.pending(market, key).is_none() => {}
                 Some(Stored::Refused(Refusal::Cancelled)) => return Err(Refusal::Cancelled),
                 _ => return Err(Refusal::ReferenceReused),
             }

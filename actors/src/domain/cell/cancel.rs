@@ -51,6 +51,8 @@ impl Cell {
                         Action::Batch(batch) => batch.request(0).map_or(Minor::ZERO, |first| first.size),
                         // The order that was to be replaced stays as it is.
                         Action::Replace(_) => Minor::ZERO,
+                        // It has no orders yet.
+                        Action::CashOut(_) => Minor::ZERO,
                     };
                     return Ok(Verdict::Cancelled { order: None, cancelled, released: pending.held });
                 }

@@ -209,9 +209,11 @@ impl Cell {
             Stored::Done => Ok(Verdict::Done),
             Stored::MarketCreated(market) => Ok(Verdict::MarketCreated(market)),
             Stored::Refused(refusal) => Err(refusal),
-            Stored::Rested { .. } | Stored::Accepted(_) | Stored::Wallet { .. } | Stored::Amended { .. } => {
-                Err(Refusal::ReferenceReused)
-            }
+            Stored::Rested { .. }
+            | Stored::Accepted(_)
+            | Stored::Wallet { .. }
+            | Stored::Amended { .. }
+            | Stored::CashedOut(_) => Err(Refusal::ReferenceReused),
         }
     }
 }

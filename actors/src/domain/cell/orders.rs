@@ -202,6 +202,9 @@ impl Cell {
         }
         self.check_terms(&slot.market, instruction)?;
         self.check_rounding(&slot.market, instruction)?;
+        if let Action::CashOut(call) = instruction.action() {
+            return self.cash_out(ctx, call, instruction.content(), money);
+        }
         let stamp = ctx.stamp;
         let (order, others) = (self.next_order(), self.event_exposure_others(id, account));
         let stays_post_only = self.format >= format::STAYS_POST_ONLY;
@@ -219,6 +222,7 @@ impl Cell {
                         placed
                     }
                     Action::Batch(batch) => return market.place_batch(order, batch, money, others, changes),
+                    Action::CashOut(_) => unreachable!("a cash-out has returned above"),
                     Action::Replace(replacement) => {
                         let request = ReplaceRequest { index: instruction.reference().1, ..replacement.into() };
                         market.replace(stamp, order, &request, money, others, changes)?
@@ -256,6 +260,7 @@ impl Cell {
                 batch.validate().map_err(|_| Refusal::InvalidDefinition)?;
             }
             Instruction::ReplaceAt(_) => self.require_catalogue()?,
+            Instruction::CashOut(call) => self.check_cash_out_terms(call)?,
             _ => {}
         }
         if let Some(version) = instruction.market_version() {
@@ -265,7 +270,7 @@ impl Cell {
             }
         }
         if let Instruction::Batch(batch) = instruction {
-            self.check_batch_keys(batch)?;
+            self.check_later_keys(batch.account, batch.market, &batch.reference, batch.orders.len())?;
         }
         Ok(())
     }
@@ -275,13 +280,13 @@ impl Cell {
         match instruction.action() {
             Action::Place(order) => market.check_rounding(order, self.format),
             Action::Replace(replacement) => market.check_rounding_of_move(&replacement.into(), self.format),
-            // The market checks each order of a batch in its turn.
-            Action::Batch(_) => Ok(()),
+            // The market checks each order of these in its turn.
+            Action::Batch(_) | Action::CashOut(_) => Ok(()),
         }
     }
 
     /// The account's exposure in the other markets of the event; counted only where a cap needs it.
-    fn event_exposure_others(&self, id: MarketId, account: AccountId) -> Minor {
+    pub(super) fn event_exposure_others(&self, id: MarketId, account: AccountId) -> Minor {
         let Some(slot) = self.markets.get(&id) else { return Minor::ZERO };
         if slot.market.definition().event_cap.is_none() {
             return Minor::ZERO;
@@ -289,7 +294,7 @@ impl Cell {
         self.event_exposure(slot.market.definition().event, account) - slot.market.exposure(account)
     }
 
-    /// Stores an instruction's verdict and emits it.
+    /// Stores an instruction's verdict and emits it. An accepted cash-out has already stored its own.
     fn decide(
         &mut self,
         ctx: &mut ApplyContext<'_>,
@@ -307,7 +312,7 @@ impl Cell {
             self.remember_culprit(instruction, key, refusal);
         } else if let (Instruction::Batch(batch), Ok(first)) = (instruction, &outcome) {
             self.remember_batch(batch, content, first);
-        } else {
+        } else if !matches!(instruction, Instruction::CashOut(_)) {
             self.remember(market, key, content, &Stored::order(instruction, &outcome));
             if instruction.reference().1 > 0
                 && let Some(verdicts) = self.bounded_verdicts(Some(market))

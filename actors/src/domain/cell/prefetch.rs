@@ -82,7 +82,7 @@ impl Cell {
         let order = match instruction.action() {
             Action::Place(order) => Cow::Borrowed(order),
             Action::Batch(batch) => Cow::Owned(batch.request(0)?),
-            Action::Replace(_) => return None,
+            Action::Replace(_) | Action::CashOut(_) => return None,
         };
         let is_here = self.market_cell(order.market) == Some(self.head.id);
         let slot = self.markets.slot_at(order.market).filter(|_| is_here)?;

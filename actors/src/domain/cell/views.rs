@@ -182,6 +182,7 @@ impl Cell {
             Action::Place(order) => slot.market.exposure_with(order),
             Action::Batch(batch) => slot.market.exposure_with_batch(batch).map_err(|refused| refused.refusal),
             Action::Replace(replacement) => slot.market.exposure_with_replacement(&replacement.into()),
+            Action::CashOut(call) => self.exposure_with_cash_out(call),
         };
         let exposure = exposure.and_then(|exposure| self.check_rounding(&slot.market, instruction).map(|()| exposure));
         let margin = slot.market.margin(instruction.account());

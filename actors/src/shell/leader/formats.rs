@@ -20,6 +20,7 @@ pub fn newer_feature(request: &Request) -> Option<&'static str> {
         Request::PlaceBatch(_) | Request::ReplaceAll { .. } | Request::Amend(_) | Request::RenewHeartbeat { .. } => {
             Some("This call")
         }
+        Request::CashOut(_) => Some("A cash-out"),
         Request::Protect { .. } => Some("A limit, time-out or exclusion"),
         _ => None,
     }

@@ -31,6 +31,7 @@ pub fn of(request: &Request) -> MostlyOne<Instruction> {
             [Instruction::ReplaceWith { replacement, market_version }].into()
         }
         Request::PlaceBatch(ref batch) => [Instruction::Batch(batch.clone())].into(),
+        Request::CashOut(ref call) => [Instruction::CashOut(call.clone())].into(),
         Request::ReplaceAll { account, market, ref reference, nonce, ref orders, market_version } => {
             let instructions = orders.iter().zip(0..).map(|(&(order, price), index)| {
                 let replacement = Replacement { account, market, order, price, reference: reference.clone() };

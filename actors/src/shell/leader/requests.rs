@@ -72,6 +72,12 @@ pub async fn serve(
                 submit(leaders, leader, batch.market, instructions::of(&call.request), context)?;
             verdicts::of_batch(replies.remove(0).await?, &leader.replica, batch)
         }
+        Request::CashOut(ref cash_out) => {
+            let (mut replies, _backlog) =
+                submit(leaders, leader, cash_out.market, instructions::of(&call.request), context)?;
+            replies.remove(0).await??;
+            verdicts::of_cash_out(&leader.replica, cash_out)
+        }
         // Boxed: this rare branch would enlarge the future of every order.
         ref request => Box::pin(serve_command(leaders, leader, request.clone(), call.principal, reason)).await,
     }
@@ -203,6 +209,8 @@ async fn serve_command(
         R::Reconcile { market } => (Reconciled(market), Command::Reconcile { market }),
         R::Protect { account, change } => (Protection(account), Command::Protect { account, change }),
         R::PlaceBatch(_)
+        | R::CashOut(_)
+        | R::QuoteCashOut { .. }
         | R::ReplaceAll { .. }
         | R::Place { .. }
         | R::GetFunds { .. }

@@ -5,6 +5,7 @@ use crate::{
     api::{ApiError, Response},
     domain::{
         batch::Batch,
+        cash_out::CashOut,
         command::{Instruction, Verdict},
         types::{AccountId, EventId, MarketId, Refusal},
     },
@@ -35,6 +36,12 @@ pub fn of_batch(first: OrderVerdict, replica: &CellReplica, batch: &Batch) -> Re
         Err(Refusal::ReferenceReused) => return Err(Refusal::ReferenceReused.into()),
         Err(refusal) => stored().unwrap_or(Err(refusal.into())),
     }))
+}
+
+/// The stored answer to an accepted cash-out. It is gone only if the market has been sealed or become final since.
+pub fn of_cash_out(replica: &CellReplica, call: &CashOut) -> Result<Response, Failure> {
+    let instruction = Instruction::CashOut(Box::new(call.clone()));
+    replica.read(|cell| cell.cashed_out(&instruction)).map(Response::CashedOut).ok_or(Failure::UNKNOWN)
 }
 
 /// Shows the market after a successful change.

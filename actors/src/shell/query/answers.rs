@@ -99,6 +99,7 @@ fn respond(request: &Request, mut served: Served, answers: &Answers) -> Served {
             Err(BatchRefusal { refusal: refusal @ Refusal::ReferenceReused, .. }) => Err(refusal.into()),
             outcome => Ok(Response::Batch(outcome)),
         },
+        Request::CashOut(_) => Ok(Response::CashedOut(answers.cashed_out(&instructions::of(request)[0])?)),
         Request::Cancel { account, market, ref orders } => {
             let Ok(Response::Cancelled { reports, .. }) = &mut served else { return served };
             for (report, order) in reports.iter_mut().zip(orders) {

@@ -93,6 +93,10 @@ impl Queries {
                 self.price_history(replica, market, query).await.map(Response::PriceHistory)
             }
             Request::GetProtection { account } => Ok(Response::Protection(replica.protection(account)?)),
+            Request::QuoteCashOut { account, market, share_bp } => {
+                let now = replica.clock.now_ms();
+                Ok(Response::CashOutQuote(replica.read(|cell| cell.cash_out_quote(now, account, market, share_bp))?))
+            }
             _ => replica.read(|cell| read_in_memory(cell, request)),
         }
     }

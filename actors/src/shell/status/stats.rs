@@ -64,6 +64,7 @@ impl Stats {
             }
             Ok(Response::Order(order)) => count(Some(order)),
             Ok(Response::Batch(Ok(orders))) => orders.iter().map(Some).for_each(count),
+            Ok(Response::CashedOut(result)) => result.orders.iter().map(Some).for_each(count),
             Ok(Response::Batch(Err(_))) | Err(ApiError::Refused(_)) => count(None),
             _ => {}
         }

@@ -1,6 +1,7 @@
-//! Batches, cross-matching and the starting price. [`Table`] is one market with four funded accounts.
+//! Batches, cross-matching, the starting price and cash-out. [`Table`] is one market with four funded accounts.
 
 mod batches;
+mod cash_out;
 mod cross;
 mod model;
 mod random;

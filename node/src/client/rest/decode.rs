@@ -14,7 +14,7 @@ use stakehold_actors::{
 
 use super::{ClientError, failure, read};
 use crate::protocol::json::{
-    Empty, ErrorBody, accounts, all, catalogue, changes, cleared, cluster, market_data, markets, orders,
+    Empty, ErrorBody, accounts, all, cash_out, catalogue, changes, cleared, cluster, market_data, markets, orders,
     protection::Protection, starting_prices::StartingPrices,
 };
 
@@ -187,6 +187,14 @@ pub fn funds(bytes: &[u8]) -> Result<Response, ClientError> {
 
 pub fn credited(bytes: &[u8]) -> Result<Response, ClientError> {
     if read::<accounts::Funds>(bytes)?.complete { Ok(Response::Done) } else { Err(ApiError::Unavailable.into()) }
+}
+
+pub fn cashed_out(bytes: &[u8]) -> Result<Response, ClientError> {
+    Ok(Response::CashedOut(read::<cash_out::CashedOut>(bytes)?.into()))
+}
+
+pub fn cash_out_quote(bytes: &[u8]) -> Result<Response, ClientError> {
+    Ok(Response::CashOutQuote(read::<cash_out::CashOutQuote>(bytes)?.into()))
 }
 
 pub fn starting_prices(bytes: &[u8]) -> Result<Response, ClientError> {

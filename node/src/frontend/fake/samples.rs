@@ -3,6 +3,7 @@
 use stakehold_actors::{
     api::{Details, Response},
     domain::{
+        cash_out::{CashedOut, Hedge, Quote},
         catalogue::{Catalogue, MarketFlags, MarketRow, MarketState, RunnerCatalogue},
         cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
         events::{Category, Event},
@@ -14,7 +15,7 @@ use stakehold_actors::{
         paging::Paged,
         protection::{Exclusion, LimitKey, LimitKind, LimitView, PendingIncrease, Period, ProtectionView},
         starting_price::{Reconciliation, RunnerSp, SpTerms, StartingPrices},
-        types::{AccountId, EventId, Minor, Reference, RunnerId},
+        types::{AccountId, EventId, Minor, Reference, RunnerId, Side},
     },
 };
 
@@ -137,6 +138,15 @@ pub fn history() -> RunnerHistory {
 pub fn trades() -> TradesPage {
     let trade = PublicTrade { runner: RUNNER, price: 355, size: Minor(300), at: AT, position: 2, sequence: 9 };
     TradesPage { trades: vec![trade], next: Some(TradeKey { sequence: 9, position: 2 }), complete: true }
+}
+
+pub fn cashed_out() -> CashedOut {
+    CashedOut { value: Minor(-140), exposure: Minor(300), cancelled: 2, orders: vec![order_view()] }
+}
+
+pub fn cash_out_quote() -> Quote {
+    let hedges = vec![Hedge { runner: RUNNER, side: Side::Lay, price: 250, size: Minor(600) }];
+    Quote { value: Minor(-140), exposure: Minor(300), funds_needed: Minor(20), cancelled: 2, hedges }
 }
 
 pub fn starting_prices() -> StartingPrices {

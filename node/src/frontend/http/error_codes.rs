@@ -60,6 +60,18 @@ const EXECUTION: &[Refusal] = &[
     Excluded,
 ];
 const NEW_ORDER: &[Refusal] = &[InvalidRunner, RunnerRemoved, InvalidSize, InvalidMinFill, Conflict];
+const HEDGING: &[Refusal] = &[
+    NothingToCashOut,
+    NotFilled,
+    InvalidSize,
+    InvalidProfitRatio,
+    ExposureWouldRise,
+    CashOutTooLarge,
+    MarketCap,
+    EventCap,
+];
+const QUOTING: &[Refusal] =
+    &[UnknownMarket, MarketNotOpen, MarketSuspended, MarketClosed, WrongState, AccountBlocked, AccountClosed, Excluded];
 const PERSISTENCE: &[Refusal] = &[PersistenceNotAllowed, StartingPriceNotAvailable, MarketCap];
 const RESTING_ORDER: &[Refusal] = &[UnknownMarket, UnknownOrder, MarketClosed, OrderDone, StartingPriceBinding];
 const MARKET: &[Refusal] = &[UnknownMarket];
@@ -78,6 +90,8 @@ type Row = (&'static str, &'static [&'static [Refusal]], &'static [Code]);
 const ROWS: &[Row] = &[
     ("place", &[EXECUTION, NEW_ORDER, PERSISTENCE, &[NotFilled]], &[DISK_FULL]),
     ("place_batch", &[EXECUTION, NEW_ORDER, PERSISTENCE], &[DISK_FULL]),
+    ("cash_out", &[EXECUTION, HEDGING, &[ValueTooLow]], &[DISK_FULL]),
+    ("cash_out_quote", &[QUOTING, HEDGING], &[]),
     ("replace_orders", &[MARKET, &[MarketFinal, ReferenceReused]], &[DISK_FULL]),
     ("amend_orders", &[MARKET, &[MarketFinal, ReferenceReused]], &[]),
     ("replace", &[EXECUTION, RESTING_ORDER], &[DISK_FULL]),

@@ -285,6 +285,7 @@ impl Api {
             Box::pin(self.require_admin_format()).await?;
         }
         self.metrics.count_commands(&request);
+        let is_cash_out = matches!(request, api::Request::CashOut(_));
         let good_until = self.clock.now_ms() + u64::try_from(self.limits.deadline.as_millis()).unwrap_or(10_000);
         let call_of = move |request| Call { principal: who, request_id, good_until, request };
         let call: BoxFuture<'_, _> = match self.efforts.of(who, &request) {
@@ -295,7 +296,11 @@ impl Api {
             None if reason.is_empty() => self.backend.call_detailed(call_of(request)),
             None => self.backend.call_because(call_of(request), reason),
         };
-        tokio::time::timeout(self.limits.answer_time_max, call).await.unwrap_or(Err(ApiError::Unknown))
+        let outcome = tokio::time::timeout(self.limits.answer_time_max, call).await.unwrap_or(Err(ApiError::Unknown));
+        if is_cash_out {
+            self.metrics.cash_outs().count(&outcome);
+        }
+        outcome
     }
 
     /// Charges `cost` requests to the account's rate limit. The operator has no limit.

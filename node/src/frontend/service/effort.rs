@@ -111,6 +111,8 @@ impl Efforts {
             | Request::Position { .. }
             | Request::Depth { traded: false, .. }
             | Request::PlaceBatch(_)
+            | Request::CashOut(_)
+            | Request::QuoteCashOut { .. }
             | Request::ReplaceAll { .. }
             | Request::Amend(_)
             | Request::GetFunds { .. }

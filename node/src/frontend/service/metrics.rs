@@ -1,6 +1,7 @@
 //! Collects and encodes the metrics of the front ends and the backend.
 
 mod backup;
+mod cash_outs;
 mod encryption;
 mod exchange_api;
 mod forecast;
@@ -71,6 +72,7 @@ struct Counts {
     in_flight: AtomicU64,
     feeds: AtomicU64,
     logins: logins::LoginMetrics,
+    cash_outs: cash_outs::CashOutMetrics,
     streams: Arc<StreamMetrics>,
     exchange_api: ExchangeApiMetrics,
     forecast: forecast::ForecastMetrics,
@@ -112,6 +114,7 @@ impl Metrics {
             in_flight: AtomicU64::new(0),
             feeds: AtomicU64::new(0),
             logins: logins::LoginMetrics::default(),
+            cash_outs: cash_outs::CashOutMetrics::default(),
             streams: Arc::default(),
             exchange_api: ExchangeApiMetrics::default(),
             forecast: forecast::ForecastMetrics::default(),
@@ -156,6 +159,10 @@ impl Metrics {
 
     pub(super) fn logins(&self) -> &logins::LoginMetrics {
         &self.counts.logins
+    }
+
+    pub(super) fn cash_outs(&self) -> &cash_outs::CashOutMetrics {
+        &self.counts.cash_outs
     }
 
     pub(super) fn streams(&self) -> Arc<StreamMetrics> {
@@ -267,6 +274,7 @@ impl Collector for Counts {
         let mut to = Encoder(encoder);
         self.front(&mut to)?;
         self.logins.encode(&mut to)?;
+        self.cash_outs.encode(&mut to)?;
         self.streams.encode(&mut to)?;
         self.exchange_api.encode(&mut to)?;
         self.forecast.encode(&mut to)?;

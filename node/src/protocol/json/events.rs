@@ -9,8 +9,8 @@ use stakehold_actors::domain::{
 use utoipa::ToSchema;
 
 use super::{
-    acts::ActRecord, cases::Case, catalogue::CatalogueEvent, markets::Market, mirror, named, orders::Order,
-    protection::LimitEvent,
+    acts::ActRecord, cases::Case, cash_out::CashOutEvent, catalogue::CatalogueEvent, markets::Market, mirror, named,
+    orders::Order, protection::LimitEvent,
 };
 use crate::protocol::events::Event;
 
@@ -75,6 +75,9 @@ pub enum EventContent {
         amount: i64,
         reference: String,
     },
+    /// An accepted cash-out, after its fills and orders.
+    #[serde(rename = "cash_out")]
+    CashOut(CashOutEvent),
 }
 
 mirror! {
@@ -170,6 +173,7 @@ impl From<Record> for EventContent {
             Record::Login { account, kind, new_network } => Self::Login { account: account.0, kind, new_network },
             Record::Limit { account, event } => Self::Limit(LimitEvent::new(account, event)),
             Record::Case(case) => Self::Case(Box::new(Case::recorded(*case))),
+            Record::CashOut(record) => Self::CashOut((*record).into()),
             Record::Payment { account, kind, amount, reference } => {
                 Self::Payment { account: account.0, kind, amount: amount.0, reference: reference.as_str().into() }
             }

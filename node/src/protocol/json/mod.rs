@@ -15,6 +15,7 @@
 //! - [`orders`], [`changes`]: placing, cancelling and changing orders.
 //! - [`batches`]: several orders under one reference.
 //! - [`starting_prices`]: projected and actual starting prices.
+//! - [`cash_out`]: cash-out and its quote.
 //! - [`order_state`]: an order's state and fills.
 //! - [`cluster`]: status and audit.
 //! - [`members`]: nodes, Raft groups, moves and join tokens.
@@ -39,6 +40,7 @@ pub mod backup;
 pub mod batches;
 pub mod books;
 pub mod cases;
+pub mod cash_out;
 pub mod catalogue;
 pub mod changes;
 pub mod cleared;
@@ -230,6 +232,8 @@ pub fn encode_detailed(response: Response, mut details: Details) -> Vec<u8> {
         R::Funds { account, complete } => bytes(&accounts::Funds { account: account.into(), complete }),
         R::StartingPrices(prices) => bytes(&starting_prices::StartingPrices::from(prices)),
         R::Protection(view) => bytes(&protection::Protection::from(view)),
+        R::CashedOut(done) => bytes(&cash_out::CashedOut::from(done)),
+        R::CashOutQuote(quote) => bytes(&cash_out::CashOutQuote::from(quote)),
     }
 }
 

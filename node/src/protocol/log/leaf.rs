@@ -121,6 +121,7 @@ impl fmt::Display for Fields<'_> {
             Record::Limit { .. } => f.write_str("limit"),
             Record::Case(_) => f.write_str("case"),
             Record::Payment { .. } => f.write_str("payment"),
+            Record::CashOut(_) => f.write_str("cash_out"),
         }
     }
 }

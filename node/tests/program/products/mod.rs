@@ -1,6 +1,7 @@
 //! The betting products through the HTTP API of three nodes, with the worked examples of `docs/betting-products.md`.
 
 mod batches;
+mod cash_out;
 mod cross_matching;
 mod starting_price;
 

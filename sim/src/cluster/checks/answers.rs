@@ -377,6 +377,9 @@ fn is_of(view: &OrderView, instruction: &Instruction) -> bool {
                 )
         }
         Action::Batch(batch) => batch.request(view.index).is_some_and(|order| is_of(view, &Instruction::Place(order))),
+        Action::CashOut(call) => {
+            (view.market, &view.reference, view.remaining) == (call.market, &call.reference, Minor::ZERO)
+        }
         Action::Replace(replacement) => {
             (view.market, view.price, &view.reference)
                 == (replacement.market, replacement.price, &replacement.reference)
@@ -391,6 +394,7 @@ pub fn reports(answer: &Result<Response, ApiError>) -> Vec<(u16, Result<&OrderVi
             reports.iter().map(|report| (report.index, report.outcome.as_ref().map_err(|refusal| *refusal))).collect()
         }
         Ok(Response::Batch(Ok(views))) => views.iter().map(|view| (view.index, Ok(view))).collect(),
+        Ok(Response::CashedOut(done)) => done.orders.iter().map(|view| (view.index, Ok(view))).collect(),
         Ok(Response::Batch(Err(refused))) => vec![(0, Err(refused.refusal))],
         _ => vec![],
     }
@@ -422,6 +426,10 @@ pub fn of_orders(request: &Request, answer: &Result<Response, ApiError>) -> Resu
                 && views.iter().all(|view| is_of(view, &asked[0]))
         }
         (Request::PlaceBatch(_), Ok(Response::Batch(Err(_)))) => true,
+        (Request::CashOut(call), Ok(Response::CashedOut(done))) => {
+            Some(done.value) >= call.min_value
+                && done.orders.iter().zip(0..).all(|(view, index)| view.index == index && is_of(view, &asked[0]))
+        }
         (_, Ok(_)) => !is_order(request),
         _ => true,
     };

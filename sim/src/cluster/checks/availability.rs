@@ -262,7 +262,9 @@ impl Service {
         let turns = match asked.request {
             Request::Place { orders, .. } => 3 * TURNS * orders.len().max(1) as u64,
             Request::PlaceWith { orders, .. } => 3 * TURNS * orders.len().max(1) as u64,
-            Request::Replace { .. } | Request::ReplaceWith { .. } | Request::PlaceBatch(_) => 3 * TURNS,
+            Request::Replace { .. } | Request::ReplaceWith { .. } | Request::PlaceBatch(_) | Request::CashOut(_) => {
+                3 * TURNS
+            }
             Request::ReplaceAll { orders, .. } => 3 * TURNS * orders.len() as u64,
             Request::Audit if self.may_be_behind_another_audit(asked.at) => 2 * TURNS,
             Request::Audit => AUDIT_TURNS,

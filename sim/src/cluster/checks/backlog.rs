@@ -37,6 +37,7 @@ fn orders_of(request: &Request) -> Option<(u16, u64)> {
         Request::PlaceWith { market, orders, .. } => Some((market.cell()?, orders.len() as u64)),
         Request::Replace { market, .. } | Request::ReplaceWith { market, .. } => Some((market.cell()?, 1)),
         Request::PlaceBatch(batch) => Some((batch.market.cell()?, batch.orders.len() as u64)),
+        Request::CashOut(call) => Some((call.market.cell()?, 1)),
         Request::ReplaceAll { market, orders, .. } => Some((market.cell()?, orders.len() as u64)),
         _ => None,
     }

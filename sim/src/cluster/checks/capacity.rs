@@ -33,6 +33,7 @@ pub fn is_order(request: &Request) -> bool {
             | Request::Replace { .. }
             | Request::ReplaceWith { .. }
             | Request::PlaceBatch(_)
+            | Request::CashOut(_)
             | Request::ReplaceAll { .. }
     )
 }

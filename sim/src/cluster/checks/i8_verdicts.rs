@@ -145,10 +145,10 @@ impl Verdicts {
             return Err(Violation::new("I8", format!("{request:?} was acknowledged and is not committed")));
         }
         match (request, answer) {
-            (_, Ok(response @ (Response::Placed { .. } | Response::Batch(_)))) => {
+            (_, Ok(response @ (Response::Placed { .. } | Response::Batch(_) | Response::CashedOut(_)))) => {
                 let Some(first) = request.first_order() else { return Ok(()) };
-                // The verdict of a batch shows its first order.
-                let verdicts = if matches!(response, Response::Batch(_)) { 1 } else { usize::MAX };
+                // The verdict of a batch or a cash-out shows its first order.
+                let verdicts = if matches!(response, Response::Placed { .. }) { usize::MAX } else { 1 };
                 let mut told = reports(answer).into_iter().take(verdicts);
                 told.try_for_each(|(index, outcome)| {
                     self.order(&OrderKey { index, ..first.clone() }, &outcome.cloned())
@@ -169,6 +169,9 @@ impl Verdicts {
             ) => {
                 let key = OrderKey { account: *account, market: *market, reference: reference.clone(), index: 0 };
                 self.order(&key, &Err(*refusal))
+            }
+            (Request::CashOut(_), Err(ApiError::Refused(refusal))) => {
+                request.first_order().map_or(Ok(()), |key| self.order(&key, &Err(*refusal)))
             }
             (_, Ok(Response::Wallet(receipt))) => match self.wallets.get(&(receipt.account, receipt.reference.clone()))
             {

@@ -74,6 +74,7 @@ impl Outages {
             | R::ReplaceAll { account, market, .. }
             | R::ReplaceWith { account, market, .. } => of(market).chain([self.wallet(account)]).collect(),
             R::PlaceBatch(ref batch) => of(batch.market).chain([self.wallet(batch.account)]).collect(),
+            R::CashOut(ref call) => of(call.market).chain([self.wallet(call.account)]).collect(),
             R::Amend(ref call) => of(call.market).collect(),
             R::Cancel { market, .. }
             | R::CancelAll { market: Some(market), .. }

@@ -223,6 +223,8 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         }
         Request::Place { .. }
         | Request::PlaceBatch(_)
+        | Request::CashOut(_)
+        | Request::QuoteCashOut { .. }
         | Request::ReplaceAll { .. }
         | Request::PlaceWith { .. }
         | Request::Replace { .. }
@@ -297,6 +299,7 @@ pub fn instructions_of(request: &Request) -> Vec<Instruction> {
             vec![Instruction::ReplaceWith { replacement, market_version }]
         }
         Request::PlaceBatch(batch) => vec![Instruction::Batch(batch)],
+        Request::CashOut(call) => vec![Instruction::CashOut(call)],
         Request::ReplaceAll { account, market, reference, nonce, orders, market_version } => {
             let replace = |(index, (order, price))| {
                 let replacement = Replacement { account, market, order, price, reference: reference.clone() };
@@ -368,6 +371,7 @@ pub fn owner(request: &Request) -> Option<AccountId> {
         | Request::RenewHeartbeat { account, .. }
         | Request::PageOrders { account, .. } => Some(*account),
         Request::PlaceBatch(batch) => Some(batch.account),
+        Request::CashOut(call) => Some(call.account),
         Request::Amend(call) => Some(call.account),
         _ => None,
     }

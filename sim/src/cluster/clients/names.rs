@@ -95,6 +95,7 @@ fn market_of(request: &mut Request) -> Option<&mut MarketId> {
         | Request::ListOrders { market: Some(market), .. }
         | Request::PageOrders { market: Some(market), .. } => Some(market),
         Request::PlaceBatch(batch) => Some(&mut batch.market),
+        Request::CashOut(call) => Some(&mut call.market),
         Request::Amend(call) => Some(&mut call.market),
         _ => None,
     }

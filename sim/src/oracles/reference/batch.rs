@@ -74,9 +74,9 @@ impl Market {
 }
 
 impl Cell {
-    /// Why a batch cannot have the keys of its further orders, if it cannot.
-    pub(super) fn taken_key(&self, market: &Market, batch: &Instruction) -> Option<Refusal> {
-        further_keys(batch).find_map(|key| match self.verdicts.get(&key) {
+    /// Why an instruction cannot have the keys of its further orders, if it cannot.
+    pub(super) fn taken_key(&self, market: &Market, mut keys: impl Iterator<Item = OrderKey>) -> Option<Refusal> {
+        keys.find_map(|key| match self.verdicts.get(&key) {
             Some((_, Err(Refusal::Cancelled))) => Some(Refusal::Cancelled),
             known => (known.is_some() || market.held.contains_key(&key)).then_some(Refusal::ReferenceReused),
         })

@@ -10,7 +10,7 @@ use stakehold_actors::domain::{
 use stakehold_raft::ids::kind;
 
 use super::{
-    batch::ORDERS_MAX,
+    batch::{ORDERS_MAX, further_keys},
     cell::{CATALOGUE, Cell, Due, Told},
     market::Market,
 };
@@ -78,10 +78,14 @@ impl Cell {
             }
             Instruction::Batch(batch) => batch.market_version,
             Instruction::ReplaceAt(indexed) => indexed.market_version,
+            Instruction::CashOut(call) if !(1..=10_000).contains(&call.share_bp) => {
+                return Some(Refusal::InvalidAmount);
+            }
+            Instruction::CashOut(call) => call.market_version,
         };
         if version.is_some_and(|version| version != market.market_version) {
             return Some(Refusal::MarketChanged);
         }
-        self.taken_key(market, instruction)
+        self.taken_key(market, further_keys(instruction))
     }
 }

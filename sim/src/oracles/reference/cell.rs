@@ -8,6 +8,7 @@ use stakehold_actors::{
     api::{Trade, WalletReceipt},
     domain::{
         batch::Amendments,
+        cash_out::CashedOut,
         catalogue::Catalogue,
         command::{CollectKind, Command, CreditKind, Funded, Instruction, OrderKey, Verdict},
         events::Event,
@@ -125,6 +126,8 @@ pub struct Cell {
     pub(super) sealed: BTreeMap<MarketId, Verdicts>,
     /// The order for which a batch was refused.
     pub(super) culprits: Table<OrderKey, u16>,
+    /// The answers to accepted cash-outs.
+    pub(super) cash_outs: Table<OrderKey, CashedOut>,
     pub(super) amendments: Table<(AccountId, MarketId, Reference), (Amendments, Verdict)>,
     /// When a heartbeat last expired, and the nonce of the renewal that reported it.
     expiries: BTreeMap<AccountId, (Stamp, Option<u64>)>,
@@ -163,6 +166,7 @@ impl Cell {
             forgettable: BTreeSet::new(),
             sealed: BTreeMap::new(),
             culprits: Table::default(),
+            cash_outs: Table::default(),
             amendments: Table::default(),
             expiries: BTreeMap::new(),
             due: BTreeSet::new(),

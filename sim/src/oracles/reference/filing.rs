@@ -91,6 +91,10 @@ fn compare(naive: &Cell, answers: &Answers, instruction: &Instruction) -> Result
     let key = instruction.key();
     let (is, must) = (answers.outcome(instruction), naive.filed_outcome(&key, instruction));
     ensure!(is == must, "Reference", "the filed answer to {instruction:?} is {is:?} and must be {must:?}");
+    if matches!(instruction, Instruction::CashOut(_)) && must.is_ok() {
+        let (is, must) = (answers.cashed_out(instruction), &naive.cash_outs[&key]);
+        ensure!(is.as_ref() == Ok(must), "Reference", "the filed answer to {key:?} is {is:?} and must be {must:?}");
+    }
     if let Instruction::Batch(batch) = instruction
         && must != Err(Refusal::ReferenceReused)
     {

@@ -14,7 +14,6 @@ use stakehold_actors::{
 use stakehold_raft::CellId;
 
 use super::{
-    batch::further_keys,
     cell::{
         ASKS_FOR_LESS, CANCELS_EVERYWHERE, Cell, Due, FUNDED_UNTIL_IT_FITS, FUNDING_OF_NOTHING, Outcome,
         STAYS_POST_ONLY, Sent, Told, WALLET_TELLS_ITS_MEANS,
@@ -147,6 +146,12 @@ impl Cell {
             Action::Place(order) => market.after_placing(order, self.format),
             Action::Replace(replacement) => market.after_replacing(replacement, self.format).map(|(.., after)| after),
             Action::Batch(batch) => market.after_batch(batch, self.format).map_err(|refused| refused.refusal),
+            Action::CashOut(call) => {
+                let Err(No::Short(short)) = self.try_cash_out(call, self.with(market, key.account, 0)) else {
+                    return Needed::Funds(Minor::ZERO);
+                };
+                Ok(market.margin(key.account) + short)
+            }
         };
         let least = market.entrance(key.account);
         Needed::Funds(Minor(after.map_or(0, |after| (after.max(least) - market.margin(key.account)).max(0))))
@@ -276,32 +281,46 @@ impl Cell {
         if let Some(refusal) = refusal {
             return Err(No::Refused(refusal));
         }
+        self.carry_out(instruction, self.with(market, account, money))
+    }
+
+    fn with(&self, market: &Market, account: AccountId, money: i64) -> With {
         let others = match market.definition.event_cap {
             None => vec![],
             Some(_) => self.events.get(&market.definition.event).cloned().unwrap_or_default(),
         };
-        let others = others.into_iter().filter(|other| *other != id).filter_map(|other| self.markets.get(&other));
+        let others =
+            others.into_iter().filter(|other| *other != market.id).filter_map(|other| self.markets.get(&other));
         let elsewhere = others.map(|other| other.exposure(account)).sum();
-        let with = With {
-            stamp,
+        With {
+            stamp: self.stamp,
             id: OrderId::new(self.id.0, self.placed + 1),
             money,
             elsewhere,
             stays_post_only: self.format >= STAYS_POST_ONLY,
             format: self.format,
-        };
-        self.carry_out(instruction, with)
+        }
     }
 
     /// Returns the instruction's first order, and stores the verdicts of any others.
     fn carry_out(&mut self, instruction: &Instruction, with: With) -> Result<OrderView, No> {
         let (key, mut culprit) = (instruction.key(), None);
+        let mut hedged = None;
+        if let Action::CashOut(call) = instruction.action() {
+            let (after, answer) = self.try_cash_out(call, with)?;
+            self.cash_outs.insert(key.clone(), answer);
+            hedged = Some(after);
+        }
         let market = self.market(key.market).map_err(No::Refused)?;
         let (fills, orders) = (market.fills.len(), market.orders.len());
         let done = match instruction.action() {
             Action::Place(order) => market.place(order, with),
             Action::Replace(replacement) => market.replace(replacement, key.index, with),
             Action::Batch(batch) => market.place_batch(batch, with, &mut culprit),
+            Action::CashOut(_) => {
+                *market = hedged.expect("it was tried above");
+                Ok(())
+            }
         };
         if let Err(no) = done {
             self.culprits.extend(culprit.map(|index| (key, index)));
@@ -318,7 +337,8 @@ impl Cell {
             self.told.push(Told::Trade(key.market, Trade { runner, price, size: Minor(stake) }));
         }
         self.moved(key.market, &moves, CreditKind::Release, CollectKind::NonRunner);
-        for (key, view) in further_keys(instruction).zip(views.drain(1..)) {
+        for view in views.drain(1..) {
+            let key = OrderKey { index: view.index, ..key.clone() };
             self.note(&key);
             self.verdicts.insert(key, (Some(instruction.clone()), Ok(view)));
         }
@@ -414,7 +434,7 @@ impl Cell {
         if let Some(held) = self.end_held(key, Refusal::Cancelled) {
             let cancelled = match held.instruction.action() {
                 Action::Place(order) => order.size,
-                Action::Replace(_) => Minor::ZERO,
+                Action::Replace(_) | Action::CashOut(_) => Minor::ZERO,
                 Action::Batch(batch) => batch.orders[0].order.size,
             };
             return Ok(Verdict::Cancelled { order: None, cancelled, released: Minor(held.held) });

@@ -19,7 +19,8 @@ use crate::{
 };
 
 /// Fields in minor units, and in hundredths of odds.
-const AMOUNTS: [&str; 8] = ["amount", "balance", "size", "matched", "remaining", "cancelled", "lapsed", "voided"];
+const AMOUNTS: [&str; 9] =
+    ["amount", "value", "balance", "size", "matched", "remaining", "cancelled", "lapsed", "voided"];
 const PRICES: [&str; 2] = ["price", "average_price"];
 
 #[derive(Debug, Args)]
@@ -28,7 +29,7 @@ pub struct EventsArgs {
     #[arg(long, allow_hyphen_values = true)]
     cursor: Option<String>,
     /// Only these types, separated by commas: open, post, order, fill, market, event, account, cut, act, login,
-    /// limit, case, payment.
+    /// limit, case, payment, cash_out.
     #[arg(long, value_name = "LIST", value_delimiter = ',')]
     types: Vec<String>,
     /// Only these cells, such as 0,3.

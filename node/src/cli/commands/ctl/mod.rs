@@ -19,6 +19,7 @@ mod approvals;
 mod backup;
 mod book;
 mod cases;
+mod cash_out;
 mod catalogue;
 mod cleared;
 mod cluster;

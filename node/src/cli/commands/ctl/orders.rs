@@ -12,7 +12,7 @@ use stakehold_actors::{
     },
 };
 
-use super::{Output, Session, order_details, parse, show, starting_price, unexpected};
+use super::{Output, Session, cash_out, order_details, parse, show, starting_price, unexpected};
 use crate::{
     client::ClientError,
     protocol::{
@@ -34,6 +34,8 @@ pub enum OrdersCommand {
     Place(PlaceArgs),
     /// Bet at the starting price. Such an order cannot be cancelled.
     Sp(starting_price::SpArgs),
+    /// Cancel an account's unmatched orders in a market and hedge its matched bets, or get a quote for that.
+    CashOut(cash_out::CashOutArgs),
     /// Cancel orders, wholly or in part.
     #[command(
         after_help = "Examples:\n  stakehold ctl orders cancel --market 100000001 1099511627777 --account 1000000001\n  \
@@ -159,6 +161,7 @@ pub async fn run(session: &Session<'_>, command: OrdersCommand) -> Result<Output
     match command {
         OrdersCommand::Place(args) => place(session, args).await,
         OrdersCommand::Sp(args) => starting_price::place(session, args).await,
+        OrdersCommand::CashOut(args) => cash_out::run(session, args).await,
         OrdersCommand::Cancel(args) => cancel(session, args).await,
         OrdersCommand::Replace(args) => replace(session, args).await,
         OrdersCommand::Details(command) => order_details::run(session, command).await,

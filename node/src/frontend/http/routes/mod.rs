@@ -8,6 +8,7 @@ mod admin;
 mod backup;
 mod batches;
 mod cases;
+mod cash_out;
 mod catalogue;
 mod cleared;
 mod cluster;
@@ -228,6 +229,8 @@ pub static ROUTES: &[Route] = &[
     market_data::PRICES,
     market_data::TRADES,
     market_data::STARTING_PRICES,
+    cash_out::QUOTE,
+    cash_out::CASH_OUT,
     catalogue::EVENTS,
     catalogue::EVENT,
     catalogue::PUT_EVENT,

@@ -109,6 +109,7 @@ pub(super) fn body(name: &str) -> Value {
         "place_batch" => json!({"account": 7, "orders": [
             {"runner": 1, "side": "LAY", "type": "LIMIT_ON_CLOSE", "price": 350, "liability": 1000},
         ]}),
+        "cash_out" => json!({"account": 7, "share_bp": 5000, "min_value": -150}),
         "replace_orders" => json!({"account": 7, "orders": [{"order": 1, "price": 360}]}),
         "amend_orders" => json!({"account": 7, "orders": [{"order": 1, "persistence": "MARKET_ON_CLOSE"}]}),
         "replace" => json!({"account": 7, "price": 360}),

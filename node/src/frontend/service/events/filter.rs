@@ -57,6 +57,7 @@ impl Filter {
         let record = match record {
             Record::Order { .. }
             | Record::Fill(_)
+            | Record::CashOut(_)
             | Record::Account { .. }
             | Record::Market(_)
             | Record::Event(_)
@@ -87,6 +88,7 @@ pub(super) fn owners(record: &Record) -> SmallVec<[AccountId; 2]> {
         | Record::Limit { account, .. }
         | Record::Payment { account, .. } => owners.push(*account),
         Record::Fill(fill) => owners.push(fill.account),
+        Record::CashOut(record) => owners.push(record.account),
         Record::Post(postings) => owners.extend(postings.iter().filter_map(party)),
         Record::Balances(balances) => owners.extend(balances.iter().filter_map(|(account, _)| holder(*account))),
         Record::Open { .. }

@@ -78,6 +78,10 @@ impl From<Refusal> for Failure {
             R::StartingPriceNotAvailable => Flaw::MarketNotOpenForBspBetting.into(),
             R::StartingPriceBinding => Flaw::InvalidBidType.into(),
             R::AccountBlocked | R::AccountClosed | R::Excluded => Cause::InvalidAccountState.into(),
+            // This API has no cash-out.
+            R::NothingToCashOut | R::ValueTooLow | R::ExposureWouldRise | R::CashOutTooLarge => {
+                Cause::ErrorInMatcher.into()
+            }
             // Only payments and the operator's requests get these.
             R::InvalidResult
             | R::InvalidDefinition
