@@ -117,6 +117,14 @@ interface MarketPosition {
   runners: { runner: number; if_win: number; if_lose: number; market_if_win: number | null }[];
 }
 
+interface CashOutQuote {
+  value: number;
+  exposure: number;
+  funds_needed: number;
+  cancelled_orders: number;
+  hedges: Pick<Order, "runner" | "side" | "price" | "size">[];
+}
+
 interface RunnerTotals {
   runner: number;
   last_price: number | null;

@@ -2,7 +2,7 @@
 
 import { RETRY_WINDOW_MS, ApiError, isUndecided, newReference, write } from "../core/api.js";
 import { h } from "../core/dom.js";
-import { messageOf, money, odds, plural, word } from "../core/format.js";
+import { messageOf, money, odds, percent, plural, word } from "../core/format.js";
 import { restore, save } from "../core/saved.js";
 import { canBet, changed, store } from "../core/store.js";
 import { withFigures } from "../protection/words.js";
@@ -19,7 +19,8 @@ const IN_FLIGHT_MAX = 4;
  * @typedef {object} Bet
  * @property {string} label
  * @property {string} path
- * @property {{ reference: string, price?: number, orders?: object[], market_version?: number }} body
+ * @property {{ reference: string, price?: number, orders?: object[], share_bp?: number, min_value?: number,
+ *   market_version?: number }} body
  * @property {number} sentAt
  * @property {number} delayMs
  * @property {"sending" | "checking" | "unknown"} state
@@ -73,6 +74,14 @@ export function move(book, orders, price) {
   const label = `Move ${order.side.toLowerCase()} on ${book.runnerName(order.runner)} to ${odds(price)}`;
   const body = { orders: orders.map(({ order }) => ({ order, price })), reference: newReference() };
   return submit(book.market, label, "orders/replace", body);
+}
+
+/**
+ * Hedges a share of the position, unless its value has fallen below the quoted one.
+ * @param {Market} market @param {number} share_bp @param {number} min_value @param {string} reference
+ */
+export function cashOut(market, share_bp, min_value, reference) {
+  return submit(market, `Cash out ${percent(share_bp)}`, "cash-out", { share_bp, min_value, reference });
 }
 
 /** @param {Market} market @param {string} label @param {string} route @param {Bet["body"]} body */

@@ -2,9 +2,10 @@
 
 import { get, getPages } from "../core/api.js";
 import { h } from "../core/dom.js";
-import { on, store } from "../core/store.js";
-import { keepLoaded } from "../core/tasks.js";
+import { changed, on, store } from "../core/store.js";
+import { coalesce, every, keepLoaded } from "../core/tasks.js";
 import { profit } from "../ui/parts.js";
+import { QUOTE_POLL_MS, loadOffer } from "./cash-out.js";
 import { takesSp } from "./starting-price.js";
 
 const ORDER_PAGES_MAX = 5;
@@ -21,6 +22,12 @@ export class MarketState {
     this.streamed = new Set();
     /** @type {MarketPosition | null} */
     this.position = null;
+    /** @type {import("./cash-out.js").Offer | null} */
+    this.cashOut = null;
+    this.refreshCashOut = coalesce(async () => {
+      this.cashOut = await loadOffer(this.book.market, this.position);
+      changed();
+    });
     /** @type {ClearedMarket | null} */
     this.cleared = null;
     /** @type {RunnerSp[]} */
@@ -38,6 +45,7 @@ export class MarketState {
       keepLoaded(signal, ["image", "definition", "cancelled"], () => this.loadOrders()),
       keepLoaded(signal, ["image", "definition", "cancelled", "order"], () => this.loadPosition()),
     );
+    every(signal, QUOTE_POLL_MS, () => this.cashOut && this.refreshCashOut());
   }
 
   get loaded() {
@@ -65,6 +73,7 @@ export class MarketState {
   async loadPosition() {
     const { market, result } = this.book.market;
     this.position = result ? null : await get(`${this.path}/position`);
+    this.refreshCashOut();
     if (result) this.cleared = (await get(`/accounts/me/cleared/${market}`)).cleared;
   }
 }

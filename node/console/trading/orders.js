@@ -8,6 +8,7 @@ import { parsePrice } from "../core/ticks.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
 import { badge, button, card, empty, link, loading, notice, toast, toastError } from "../ui/parts.js";
 import { move } from "./bets.js";
+import { cashOutButton } from "./cash-out.js";
 import { nearSp, spBet } from "./starting-price.js";
 
 const ROWS_MAX = 50;
@@ -83,6 +84,7 @@ export function ordersCard(state) {
     state.problem && notice(state.problem, "bad"),
     groups.some(Boolean) ? groups : state.loaded ? empty("No bets in this market yet.") : loading(),
     exposure > 0 && h("p", "row spread total", "Exposure", h("b", { id: "exposure" }, money(exposure))),
+    state.cashOut && h("p", "row end total", cashOutButton(book.market, state.cashOut)),
   ], orders.length > 0 && link("Receipts", `#/markets/${book.market.market}/receipts`),
   unmatched.length > 0 && button("Cancel all", () => cancelAll(book.market.market)));
 }

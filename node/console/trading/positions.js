@@ -9,16 +9,17 @@ import { button, empty, heading, link, statusBadge } from "../ui/parts.js";
 import { pagedResource } from "../ui/resource.js";
 import { table } from "../ui/table.js";
 import { pendingBets } from "./bets.js";
+import { cashOutButton, loadOffer } from "./cash-out.js";
 import { runnerProfit } from "./market-state.js";
 import { cancel, cancelAll, sideBadge } from "./orders.js";
 import { nearSp, spAmount, spPrice } from "./starting-price.js";
 
 const PAGE_MARKETS = 10;
 const ROWS_MAX = 100;
-const NEAR_SP_POLL_MS = 3000;
+const PRICES_POLL_MS = 3000;
 
 /** @typedef {{ market: Market, position: MarketPosition, orders: Order[], unmatched: Order[],
- *   prices: RunnerSp[] }} Holding */
+ *   prices: RunnerSp[], offer: import("./cash-out.js").Offer | null }} Holding */
 
 /** @type {ConsoleScreen} */
 export function positionsScreen(root, signal) {
@@ -26,7 +27,7 @@ export function positionsScreen(root, signal) {
   const list = pagedResource(signal, load, (rows) => rows.length ? rows.map(holdingCard) :
     h("div", "card", empty("No open bets. ", link("Find a market", "#/markets"), ".")));
   on(signal, ["connected", "order", "post", "cancelled"], list.refresh);
-  every(signal, NEAR_SP_POLL_MS, () => list.element.querySelector(".sp") && list.refresh());
+  every(signal, PRICES_POLL_MS, () => list.element.querySelector(".sp, .cash-out") && list.refresh());
   watch(signal, () => patch(pending, pendingBets()));
   root.append(
     heading("Positions", "Your bets in unsettled markets.", button("Cancel all unmatched", () => cancelAll())),
@@ -56,14 +57,14 @@ async function load(before) {
     const unmatched = next ? (await get(`${path}/orders`, { open: true })).orders : orders.filter((o) => o.remaining);
     if (next || orders.some((order) => order.remaining || order.matched)) {
       const prices = unmatched.some(({ sp }) => sp) ? (await get(`${path}/starting-prices`)).runners : [];
-      rows.push({ market, position, orders, unmatched, prices });
+      rows.push({ market, position, orders, unmatched, prices, offer: await loadOffer(market, position) });
     }
   }
   return { rows, next: null };
 }
 
 /** @param {Holding} holding */
-function holdingCard({ market, position, orders, unmatched, prices }) {
+function holdingCard({ market, position, orders, unmatched, prices, offer }) {
   const names = new Map(market.runners.map(({ runner, name }) => [runner, name]));
   const fills = orders.flatMap((order) => (order.matched && order.fills || []).map((fill, index) =>
     ({ ...fill, order, key: `${order.order}-${index}`, open: false })));
@@ -80,7 +81,9 @@ function holdingCard({ market, position, orders, unmatched, prices }) {
       h("div", "row",
         h("h2", "", link(market.event_name, `#/markets/${market.market}`)), market.name, statusBadge(market),
         link("Receipts", `#/markets/${market.market}/receipts`)),
-      h("p", "", h("span", "muted", "Exposure "), h("b", "", money(position.exposure)))),
+      h("div", "row",
+        h("p", "", h("span", "muted", "Exposure "), h("b", "", money(position.exposure))),
+        cashOutButton(market, offer))),
     h("div", "holding",
       table({
         label: "Bets", rows: rows.slice(0, ROWS_MAX), key: (row) => row.key, none: "No bets.",

@@ -79,6 +79,7 @@ pub(in crate::frontend::http) static FILES: &[(&str, &[u8])] = embed![
     "staff/policy.js",
     "trading/account.js",
     "trading/bets.js",
+    "trading/cash-out.js",
     "trading/grid.js",
     "trading/history.js",
     "trading/ladder.js",
