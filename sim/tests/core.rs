@@ -13,7 +13,7 @@ const STEPS: u64 = 200_000;
 const EPISODE: u64 = 5_000;
 
 /// All of these must happen in a run of some length.
-const EXPECTED: [&str; 32] = [
+const EXPECTED: [&str; 33] = [
     "message",
     "restart",
     "forged",
@@ -35,6 +35,7 @@ const EXPECTED: [&str; 32] = [
     "amended",
     "cross-matched",
     "auctioned",
+    "cashed out",
     "UnknownMarket",
     "MarketSuspended",
     "MarketClosed",

@@ -1,14 +1,16 @@
-//! The workload of batches, amendments, cross-matching and the starting price. It adds to the usual steps, and keeps
-//! most bets in one market so that every runner has orders.
+//! The workload of batches, amendments, cross-matching, the starting price and cash-out. It adds to the usual steps,
+//! and keeps most bets in one market so that every runner has orders.
 
 use stakehold_actors::{
     api::{MarketView, NewOrder},
     domain::{
         batch::{Amendment, Amendments, Batch, BatchOrder},
+        cash_out::CashOut,
         catalogue::MarketState,
         command::{Command, IndexedReplacement, Instruction, Replacement, Verdict},
         format,
         ladder::Tick,
+        market::Market,
         options::MarketOptions,
         order_details::OrderRefs,
         starting_price::{OrderType, Reconciliation},
@@ -45,8 +47,9 @@ impl Run {
         let Some(state) = self.world.books.cell(cell).market_state(market) else { return };
         match self.rng.below(100) {
             0..55 => self.batch(account, &state),
-            55..65 => self.replace_all(account, &state.view),
-            65..83 => self.amend(cell, account, market),
+            55..63 => self.cash_out(account, market),
+            63..70 => self.replace_all(account, &state.view),
+            70..83 => self.amend(cell, account, market),
             83..96 => {
                 let (amount, reference) = (Minor(self.rng.between(1, 20_000)), self.reference());
                 self.call(wallet, Command::Deposit { account, amount, reference });
@@ -117,6 +120,21 @@ impl Run {
         let fair = prices.partition_point(|price| (*price as usize) < 100 * view.runners.len());
         let spread = if self.rng.percent(5) { 150 } else { 4 };
         *self.rng.pick(&prices[fair.saturating_sub(spread)..prices.len().min(fair + spread + 1)])
+    }
+
+    /// Mostly for an account that has a quote, and then at its value or just above.
+    fn cash_out(&mut self, account: AccountId, market: MarketId) {
+        let share_bp = *self.rng.pick(&[0, 1, 300, 2_500, 5_000, 10_000, 10_000, 10_000]);
+        let cell = self.world.books.cell(CellId(market.cell().unwrap()));
+        let quote = |account| Some((account, cell.cash_out_quote(self.now, account, market, share_bp).ok()?.value));
+        let quoted = [account]
+            .into_iter()
+            .chain(cell.market(market).into_iter().flat_map(Market::accounts).take(8))
+            .find_map(quote);
+        let (account, value) = quoted.filter(|_| self.rng.percent(80)).unwrap_or((account, Minor::ZERO));
+        let min_value = *self.rng.pick(&[None, None, None, Some(value), Some(value + Minor(1))]);
+        let call = CashOut { account, market, reference: self.reference(), share_bp, min_value, market_version: None };
+        self.remember(Instruction::CashOut(Box::new(call)));
     }
 
     fn replace_all(&mut self, account: AccountId, view: &MarketView) {

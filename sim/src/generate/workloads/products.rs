@@ -1,4 +1,5 @@
-//! Rewrites a plan to use cross-matching, starting prices, batches, amendments and heartbeats that report an expiry.
+//! Rewrites a plan to use cross-matching, starting prices, batches, amendments, cash-outs and heartbeats that report an
+//! expiry.
 
 use std::collections::BTreeMap;
 
@@ -6,6 +7,7 @@ use stakehold_actors::{
     api::{CancelOrder, NewOrder, Request, WhichOrder},
     domain::{
         batch::{Amendment, Amendments, Batch, BatchOrder},
+        cash_out::CashOut,
         options::{MarketOptions, NonRunners},
         order_details::OrderRefs,
         starting_price::OrderType,
@@ -23,6 +25,9 @@ use crate::{
 /// A market is reconciled at most this long before its settlement.
 const RECONCILED_BEFORE_MS: u64 = 1_500;
 
+/// A cash-out comes at most this long after one of the account's bets.
+const CASHED_OUT_WITHIN_US: u64 = 2_000_000;
+
 /// The first order of each account in each market, by the call that places it.
 type FirstOrders = BTreeMap<(AccountId, MarketId), OrderId>;
 
@@ -33,6 +38,18 @@ pub fn add_to(steps: &mut Vec<Step>, profile: &Profile, rng: &mut Rng) {
         match call.request {
             Request::Place { account, market, .. } => {
                 first.entry((account, market)).or_insert(OrderId(call.id));
+                if rng.percent(25) {
+                    id += 1;
+                    let (reference, share_bp) = (
+                        Reference::new(&format!("cash{id}")).expect("visible ASCII"),
+                        *rng.pick(&[500, 2_500, 10_000]),
+                    );
+                    let cash_out =
+                        CashOut { account, market, reference, share_bp, min_value: None, market_version: None };
+                    let mut later = call.clone();
+                    (later.id, later.request) = (id, Request::CashOut(Box::new(cash_out)));
+                    added.push(Step { at: step.at + rng.below(CASHED_OUT_WITHIN_US), what: What::Call(later) });
+                }
             }
             Request::Settle { market, .. } => {
                 id += 1;
