@@ -26,6 +26,7 @@ pub use self::{
 use crate::domain::{
     admin::{Actor, ApprovalId, Roles, StaffId},
     batch::{Amendments, Batch, BatchOutcome},
+    cash_out::{CashOut, CashedOut, Quote},
     catalogue::{MarketRow, MarketState, MarketUpdate},
     cleared::{ClearedAmounts, ClearedKey, ClearedMarket},
     command::OrderKey,
@@ -392,6 +393,14 @@ pub enum Request {
         account: AccountId,
         change: ProtectionChange,
     },
+    /// Returns [`Response::CashedOut`].
+    CashOut(Box<CashOut>),
+    /// Returns [`Response::CashOutQuote`], or the refusal that the cash-out would get.
+    QuoteCashOut {
+        account: AccountId,
+        market: MarketId,
+        share_bp: u32,
+    },
     /// Returns [`Response::Sportsbook`].
     Sportsbook(Box<sportsbook::BookRequest>),
 }
@@ -487,6 +496,8 @@ pub enum Response {
     Funds { account: AccountView, complete: bool },
     StartingPrices(StartingPrices),
     Protection(ProtectionView),
+    CashedOut(CashedOut),
+    CashOutQuote(Quote),
     Sportsbook(Box<sportsbook::BookResponse>),
 }
 

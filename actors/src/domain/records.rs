@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     admin::Act,
     cases::Case,
+    cash_out::CashOutRecord,
     catalogue::MarketState,
     events::Event,
     ledger::{Account, Checkpoint, Posting},
@@ -83,6 +84,7 @@ pub enum Record {
         amount: Minor,
         reference: Reference,
     },
+    CashOut(Box<CashOutRecord>),
     /// A ticket when it is accepted, when its stake returns after a refusal, and when a leg's result changes.
     Ticket(Box<Ticket>),
 }

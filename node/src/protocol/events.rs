@@ -40,11 +40,12 @@ pub enum EventType {
     Limit,
     Case,
     Payment,
+    CashOut,
     Ticket,
 }
 
 impl EventType {
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::Open,
         Self::Post,
         Self::Order,
@@ -58,6 +59,7 @@ impl EventType {
         Self::Limit,
         Self::Case,
         Self::Payment,
+        Self::CashOut,
         Self::Ticket,
     ];
 
@@ -76,6 +78,7 @@ impl EventType {
             Record::Limit { .. } => Self::Limit,
             Record::Case(_) => Self::Case,
             Record::Payment { .. } => Self::Payment,
+            Record::CashOut(_) => Self::CashOut,
             Record::Ticket(_) => Self::Ticket,
         }
     }
@@ -95,6 +98,7 @@ impl EventType {
             Self::Limit => "limit",
             Self::Case => "case",
             Self::Payment => "payment",
+            Self::CashOut => "cash_out",
             Self::Ticket => "ticket",
         }
     }

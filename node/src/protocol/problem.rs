@@ -85,6 +85,7 @@ impl Problem {
             | Refusal::StartingPriceBinding
             | Refusal::Reconciling
             | Refusal::NotReconciled
+            | Refusal::NothingToCashOut
             | Refusal::AccountBlocked
             | Refusal::AccountClosed
             | Refusal::WithdrawalHeld
@@ -118,6 +119,9 @@ impl Problem {
             | Refusal::InvalidProfitRatio
             | Refusal::WouldMatch
             | Refusal::NotFilled
+            | Refusal::ValueTooLow
+            | Refusal::ExposureWouldRise
+            | Refusal::CashOutTooLarge
             | Refusal::Conflict
             | Refusal::AccountCap
             | Refusal::MarketCap

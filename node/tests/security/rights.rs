@@ -30,6 +30,8 @@ const ALLOWED: &[(&str, &str)] = &[
         "operator owner trade",
         "place cancel cancel_order replace persistence cancel_all heartbeat place_batch replace_orders amend_orders",
     ),
+    ("operator owner trade", "cash_out"),
+    ("operator owner read payments support risk auditor", "cash_out_quote"),
     ("operator owner trade", "place_ticket"),
     ("operator owner read payments support risk auditor", "tickets ticket"),
     ("operator trader", "set_odds set_offer end_offer"),

@@ -94,6 +94,10 @@ impl Queries {
                 self.price_history(replica, market, query).await.map(Response::PriceHistory)
             }
             Request::GetProtection { account } => Ok(Response::Protection(replica.protection(account)?)),
+            Request::QuoteCashOut { account, market, share_bp } => {
+                let now = replica.clock.now_ms();
+                Ok(Response::CashOutQuote(replica.read(|cell| cell.cash_out_quote(now, account, market, share_bp))?))
+            }
             Request::Sportsbook(ref request) => self.sportsbook(replica, request).await.map(Response::from),
             _ => replica.read(|cell| read_in_memory(cell, request)),
         }

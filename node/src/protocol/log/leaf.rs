@@ -121,6 +121,7 @@ impl fmt::Display for Fields<'_> {
             Record::Limit { .. } => f.write_str("limit"),
             Record::Case(_) => f.write_str("case"),
             Record::Payment { .. } => f.write_str("payment"),
+            Record::CashOut(_) => f.write_str("cash_out"),
             Record::Ticket(ticket) => {
                 write!(f, "ticket {} {} {} {}", ticket.ticket, ticket.account, ticket.stake.0, ticket.paid.0)?;
                 ticket.legs.iter().try_for_each(|leg| write!(f, " {} {} {}", leg.market, leg.runner, leg.price))

@@ -8,6 +8,7 @@ mod admin;
 mod backup;
 mod batches;
 mod cases;
+mod cash_out;
 mod catalogue;
 mod cleared;
 mod cluster;
@@ -229,6 +230,8 @@ pub static ROUTES: &[Route] = &[
     market_data::PRICES,
     market_data::TRADES,
     market_data::STARTING_PRICES,
+    cash_out::QUOTE,
+    cash_out::CASH_OUT,
     sportsbook::PLACE,
     sportsbook::ODDS,
     sportsbook::SET_ODDS,
