@@ -451,7 +451,9 @@ impl Refusal {
             Refusal::PriceChanged => "The price has changed; read the odds again, or accept price changes.",
             Refusal::EachWayNotOffered => "The sportsbook does not offer this runner each-way on these terms.",
             Refusal::RelatedLegs => "Two legs are in one market or depend on each other; place them as singles.",
-            Refusal::LiabilityLimit => "The house takes no more risk on this; try a smaller stake.",
+            Refusal::LiabilityLimit => {
+                "The risk exceeds the runner's limit or the house's bankroll; try a smaller stake."
+            }
             Refusal::ReturnLimit => "The ticket could return more than the sportsbook's maximum; lower the stake.",
             Refusal::StakeTooSmall => "The ticket's total stake is below the sportsbook's minimum.",
             Refusal::TooManyTickets => "The account has 10,000 tickets that are not final; try again later.",

@@ -73,7 +73,15 @@ async fn derived_odds_need_depth_on_both_sides_and_keep_under_the_ceiling() {
     rest("BACK", 420, 100).await;
     // 3.90 less 5 % of its winnings. 4.20 is four ticks away.
     assert_eq!([offer(3, 900).await, offer(4, 350).await, offer(4, 900).await], [Value::Null, 350.into(), 375.into()]);
-    let placed = house.customer.ctl_json(&["tickets", "place", &format!("{}:1@3.75", race.win), "--unit", "2"]);
+    let placed = house.customer.ctl_json(&[
+        "tickets",
+        "place",
+        &format!("{}:1@3.75", race.win),
+        "--unit",
+        "2",
+        "--system",
+        "Single",
+    ]);
     assert_eq!(placed["max_return"], 750);
 }
 

@@ -19,8 +19,21 @@ use crate::{
 };
 
 /// Fields in minor units, and in hundredths of odds.
-const AMOUNTS: [&str; 9] =
-    ["amount", "value", "balance", "size", "matched", "remaining", "cancelled", "lapsed", "voided"];
+const AMOUNTS: [&str; 13] = [
+    "amount",
+    "value",
+    "balance",
+    "size",
+    "matched",
+    "remaining",
+    "cancelled",
+    "lapsed",
+    "voided",
+    "unit",
+    "stake",
+    "max_return",
+    "paid",
+];
 const PRICES: [&str; 2] = ["price", "average_price"];
 
 #[derive(Debug, Args)]
@@ -29,7 +42,7 @@ pub struct EventsArgs {
     #[arg(long, allow_hyphen_values = true)]
     cursor: Option<String>,
     /// Only these types, separated by commas: open, post, order, fill, market, event, account, cut, act, login,
-    /// limit, case, payment, cash_out.
+    /// limit, case, payment, cash_out, ticket.
     #[arg(long, value_name = "LIST", value_delimiter = ',')]
     types: Vec<String>,
     /// Only these cells, such as 0,3.

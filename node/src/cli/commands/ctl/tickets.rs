@@ -92,7 +92,7 @@ fn leg(text: &str) -> Result<LegRequest, String> {
 }
 
 fn system(text: &str) -> Result<System, &'static str> {
-    lenient::word(text).map_err(|_| "there is no such system; --help lists them")
+    lenient::word(&text.trim().replace(['-', ' '], "_")).map_err(|_| "there is no such system; --help lists them")
 }
 
 fn policy(text: &str) -> Result<PricePolicy, &'static str> {
