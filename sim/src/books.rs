@@ -6,9 +6,12 @@ use std::{collections::BTreeMap, ops::Range};
 use stakehold_actors::domain::{
     cell::Cell,
     command::{Command, Effect, Message},
+    paging::Paged,
+    sportsbook::Ticket,
+    types::AccountId,
 };
 use stakehold_raft::{
-    CellId, Cells,
+    CellId, Cells, Machine as _,
     journal::{Journal, Page, Position, Read, Volume},
     machine::Stamp,
     replica::{Ack, Applied, Batch, Item, Outcome, Replica},
@@ -83,6 +86,15 @@ impl Books {
         let bodies = (delivery.first..=numbers.end).zip(&delivery.messages);
         bodies.map(|(_, body)| postcard::from_bytes(body).expect("messages are plain data")).collect()
     }
+}
+
+/// A page of an account's final tickets.
+pub fn final_tickets(cell: &Cell, account: AccountId, before: Option<u64>, limit: u32) -> Paged<Ticket, u64> {
+    let Some((mut search, history)) = cell.final_tickets(account, before, limit).zip(cell.history()) else {
+        return Paged { items: Vec::new(), next: None };
+    };
+    history.give(&mut search);
+    search.finish()
 }
 
 /// The records after a position, to the end of their volume, if there are any. The books keep all volumes in memory.

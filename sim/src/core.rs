@@ -13,6 +13,7 @@ mod operator;
 mod products;
 mod protection;
 mod records;
+mod sportsbook;
 mod world;
 
 use std::{any::Any, collections::VecDeque, ops::Range, panic::AssertUnwindSafe};
@@ -135,7 +136,7 @@ fn watched(seed: u64, steps: u64, watch: Watch) -> Result<Episode, Failure> {
             .and_then(|()| protection::episode(seed))
             .map_err(|violation| Failure { seed, step: 0, violation })?;
     }
-    run.run(seed, steps)
+    sportsbook::episode(seed, steps, watch, run.run(seed, steps)?)
 }
 
 #[derive(Debug)]
@@ -148,6 +149,7 @@ struct Run {
     /// Whether the episode has the workload of [`catalogue`].
     has_catalogue: bool,
     has_products: bool,
+    has_tickets: bool,
     world: World,
     watch: Watch,
     oracles: Oracles,
@@ -225,6 +227,7 @@ impl Run {
             exacting: rng::of(seed, &[EXACTING]).is_multiple_of(3),
             has_catalogue: seed > PLAIN_EPISODES && seed.is_multiple_of(CATALOGUE_EPISODES),
             has_products: seed > PLAIN_EPISODES && seed.is_multiple_of(PRODUCT_EPISODES),
+            has_tickets: false,
             rng,
             watch,
             oracles: match watch {
@@ -272,6 +275,9 @@ impl Run {
         }
         if self.has_products {
             self.trade_products();
+        }
+        if self.has_tickets {
+            self.trade_tickets();
         }
         self.now += self.rng.below(8);
         match self.rng.below(1000) {

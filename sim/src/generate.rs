@@ -24,7 +24,8 @@ use stakehold_actors::{
 use self::{
     faults::{absences, crash_loops, decay, fixed, operations, slow_reads},
     workloads::{
-        base, bookmakers, catalogue, delay_changes, duplicates, herds, ladders, pollers, products, rushes, stale_reads,
+        base, bookmakers, catalogue, delay_changes, duplicates, herds, ladders, pollers, products, rushes, sportsbook,
+        stale_reads,
     },
 };
 use crate::{
@@ -160,6 +161,9 @@ pub fn plan_of(scenario: &Scenario, seed: u64, wish: &Wish, change: impl FnOnce(
     }
     if profile.products {
         products::add_to(&mut steps, &profile, &mut Rng::new(rng::of(seed, &[0x920D])));
+    }
+    if profile.tickets {
+        steps.extend(sportsbook::steps(&profile, &steps, &mut Rng::new(rng::of(seed, &[0x71C7]))));
     }
     if decays {
         profile.tuning.scrub_ms = Some(*rot.pick(&decay::SCRUB_MS));

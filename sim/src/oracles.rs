@@ -17,6 +17,7 @@ mod i6_suspension;
 mod i9_ledger;
 mod journal;
 mod reference;
+mod tickets;
 
 use std::{any::Any, collections::BTreeMap};
 
@@ -104,6 +105,7 @@ pub struct Oracles {
     ledgers: Ledgers,
     journals: BTreeMap<CellId, journal::Reader>,
     exchange: Option<Exchange>,
+    tickets: tickets::Census,
     /// Entries of each cell until all of it is looked at.
     until_deep: BTreeMap<CellId, u64>,
     counts: Tally,
@@ -121,6 +123,7 @@ impl Oracles {
             ledgers: Ledgers::new(cells),
             journals: BTreeMap::new(),
             exchange: Some(Exchange::new(cells)),
+            tickets: tickets::Census::default(),
             until_deep: BTreeMap::new(),
             counts: Tally::default(),
         }
@@ -223,6 +226,7 @@ impl Oracles {
                 FillKind::StartingPrice => count("auctioned", 1),
             }
         }
+        self.tickets.count(books, facts, &mut count);
         count("audit", self.money.take_audits());
         let cell = books.cell(facts.entry.cell);
         for account in &facts.accounts {

@@ -13,7 +13,7 @@ const STEPS: u64 = 200_000;
 const EPISODE: u64 = 5_000;
 
 /// All of these must happen in a run of some length.
-const EXPECTED: [&str; 33] = [
+const EXPECTED: [&str; 41] = [
     "message",
     "restart",
     "forged",
@@ -36,6 +36,14 @@ const EXPECTED: [&str; 33] = [
     "cross-matched",
     "auctioned",
     "cashed out",
+    "ticket accepted",
+    "ticket refused after its stake",
+    "ticket paid",
+    "ticket paid on a system",
+    "ticket paid each-way",
+    "ticket paid under Rule 4",
+    "ticket corrected",
+    "ticket final",
     "UnknownMarket",
     "MarketSuspended",
     "MarketClosed",

@@ -1,6 +1,6 @@
 //! Oracles that apply only to whole clusters.
 //!
-//! - Committed commands: [`requests`], [`bet_delays`], [`overdue`], [`cancels`], [`i6_calls`].
+//! - Committed commands: [`requests`], [`bet_delays`], [`overdue`], [`cancels`], [`i6_calls`], [`sportsbook`].
 //! - Responses and feeds: [`answers`], [`i8_verdicts`], [`i8_reads`], [`history`], [`feeds`].
 //! - Service: [`availability`], [`capacity`], [`backlog`], [`outages`].
 //! - Raft's persistent state: [`durability`].
@@ -25,3 +25,4 @@ pub mod overdue;
 pub mod replicas;
 pub mod requests;
 mod sealed;
+pub mod sportsbook;

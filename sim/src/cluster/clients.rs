@@ -20,7 +20,7 @@ use stakehold_raft::NodeId;
 use tokio::task::AbortHandle;
 use xxhash_rust::xxh3::xxh3_64;
 
-use self::names::{WAIT_US, resolve};
+use self::names::{WAIT_US, resolve, with_epoch};
 use super::{
     checks::{
         answers,
@@ -29,6 +29,7 @@ use super::{
         capacity::{Room, is_order},
         history::{Asked, History},
         requests,
+        sportsbook::ticket_of,
     },
     node::Answer,
     watch::Watch,
@@ -314,7 +315,7 @@ impl Clients {
                 return self.later(now + WAIT_US, Todo::Try(id));
             }
             match resolve(&call.planned.request, &self.markets, &self.orders) {
-                Ok(request) => call.request = Some(request),
+                Ok(request) => call.request = Some(watch.books(|books| with_epoch(request, books))),
                 Err(maker) => return self.wait_for_name(now, id, maker),
             }
         }
@@ -479,6 +480,8 @@ impl Clients {
         let served = self.service.answered(tried, &answer, now, no_room);
         // By whose clock a call has no time left, nobody can say when clocks are wrong.
         let early = match &answer {
+            // A gateway does not retry a ticket in doubt once its cell counts as down, or after its bet delay.
+            Err(ApiError::Unknown) if ticket_of(request).is_some() => Ok(()),
             Err(ApiError::Unknown) if !self.clocks_wrong => availability::is_open(tried, now, no_room),
             Err(ApiError::Unavailable) if !self.clocks_wrong => self.service.refused(tried, led, now),
             _ => Ok(()),
@@ -496,7 +499,7 @@ impl Clients {
             watch.violated(violation);
         }
         // What is left of a full disk is for everything else.
-        if !is_order(request) && matches!(answer, Err(ApiError::DiskFull { .. })) {
+        if !is_order(request) && ticket_of(request).is_none() && matches!(answer, Err(ApiError::DiskFull { .. })) {
             watch.violated(Violation::new("Gateway", format!("{request:?} was answered with {answer:?}")));
         }
         if let Some(wait) = again {
@@ -586,6 +589,7 @@ fn awaits_format(request: &Request, books: &Books) -> bool {
             | R::Amend(_)
             | R::RenewHeartbeat { .. }
             | R::Reconcile { .. }
+            | R::Sportsbook(_)
     ) && books.cells.all().any(|cell| books.cell(cell).format() < format::CATALOGUE)
 }
 

@@ -99,6 +99,8 @@ pub struct Profile {
     pub waverers: u64,
     /// Whether there are batches, amendments, cross-matching and starting prices.
     pub products: bool,
+    /// Whether the sportsbook offers the markets, and takes about as many calls again.
+    pub tickets: bool,
     /// Calls with something in them that makes no sense; of a hundred calls, one more.
     pub extremes: usize,
 }

@@ -23,7 +23,7 @@ pub struct Scenario {
     pub make: fn(&mut Rng) -> Profile,
 }
 
-pub const SCENARIOS: [Scenario; 46] = [
+pub const SCENARIOS: [Scenario; 47] = [
     Scenario { name: "swarm", what: "a random subset of all workloads and faults, chosen by the seed", make: swarm },
     Scenario { name: "quiet-day", what: "a few bets and no faults", make: quiet_day },
     Scenario { name: "busy-day", what: "thousands of bets per second and no faults", make: busy_day },
@@ -174,6 +174,7 @@ pub const SCENARIOS: [Scenario; 46] = [
         make: journal,
     },
     Scenario { name: "products", what: "a swarm with batches, cross-matching and starting prices", make: products },
+    Scenario { name: "sportsbook", what: "a swarm with tickets, offers and feeds of odds", make: sportsbook },
     Scenario {
         name: "catching-up",
         what: "a node returns far behind or empty to peers with slow disks; service must continue",
@@ -283,6 +284,7 @@ fn quiet_day(rng: &mut Rng) -> Profile {
         bookmakers: 0,
         waverers: 0,
         products: false,
+        tickets: false,
         extremes: 10,
     }
 }
@@ -375,6 +377,7 @@ fn swarm(rng: &mut Rng) -> Profile {
         bookmakers: 0,
         waverers: 0,
         products: false,
+        tickets: false,
         extremes: 10,
         tuning: tuning(rng),
     }
@@ -588,6 +591,10 @@ fn products(rng: &mut Rng) -> Profile {
     (profile.upgrade, profile.short_handed) = (Some(Upgrade::Over), 0);
     (profile.market_ms, profile.until_ms) = (12_000, 30_000);
     Profile { cells: profile.cells.min(4), deposits: &[20_000, 200_000, 2_000_000], ..profile }
+}
+
+fn sportsbook(rng: &mut Rng) -> Profile {
+    Profile { products: false, tickets: true, markets: 5, rate: 25, market_ms: 8_000, ..products(rng) }
 }
 
 fn catching_up(rng: &mut Rng) -> Profile {

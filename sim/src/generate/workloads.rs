@@ -11,4 +11,5 @@ pub mod ladders;
 pub mod pollers;
 pub mod products;
 pub mod rushes;
+pub mod sportsbook;
 pub mod stale_reads;

@@ -7,6 +7,7 @@ use stakehold_actors::domain::{
     command::{Admission, Command, Effect, Instruction, Message, OrderKey, Verdict},
     ledger::Account,
     records::Fill,
+    sportsbook::TicketId,
     types::{AccountId, MarketId, OrderId},
 };
 use stakehold_raft::{
@@ -46,6 +47,8 @@ pub struct Facts<'a> {
     pub stakes: Vec<(MarketId, AccountId)>,
     /// Which markets of this cell; also of markets that do not exist.
     pub markets: Vec<MarketId>,
+    /// The tickets whose stake has moved.
+    pub tickets: Vec<(TicketId, AccountId)>,
     /// The fills that the entry wrote to the journal, in order.
     pub fills: Vec<Fill>,
     /// The orders at the starting price that it wrote there.
@@ -65,6 +68,7 @@ impl<'a> Facts<'a> {
             accounts: vec![],
             stakes: vec![],
             markets: vec![],
+            tickets: vec![],
             fills: vec![],
             sp_orders: vec![],
             cash_outs: vec![],
@@ -206,8 +210,10 @@ impl<'a> Facts<'a> {
             Effect::Posted(postings) => {
                 for side in postings.iter().flat_map(|posting| [posting.debit, posting.credit]) {
                     match side {
-                        Account::Ticket(_, account) | Account::Wallet(account) | Account::Owed(account) => {
-                            self.accounts.push(account)
+                        Account::Wallet(account) | Account::Owed(account) => self.accounts.push(account),
+                        Account::Ticket(ticket, account) => {
+                            self.tickets.push((ticket, account));
+                            self.accounts.push(account);
                         }
                         Account::Margin(market, account) | Account::Held(market, account) => {
                             self.stake(market, account);

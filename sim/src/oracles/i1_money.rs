@@ -1,5 +1,5 @@
 //! I1: Σ available + Σ margin + Σ held + house + in transit − Σ owed = deposits − withdrawals (architecture, section 3;
-//! exchange rules, section 5). A collection in transit counts as negative.
+//! exchange rules, section 5). A collection in transit counts as negative, and a ticket's stake as margin.
 //!
 //! The sums come from individual wallets, margins and messages. After each entry, the oracle recounts what the entry
 //! names, and the cell's totals reveal any other change. Deposits and withdrawals are taken from their verdicts. Only
@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use stakehold_actors::domain::{
     command::{AuditPart, Command, Effect, Message, Verdict},
+    sportsbook::{TicketId, TicketStatus},
     types::{AccountId, MarketId},
 };
 use stakehold_raft::{
@@ -30,7 +31,7 @@ struct Sums {
     margin: i128,
     held: i128,
     clearing: i128,
-    /// The house accounts, commission and rounding.
+    /// The house accounts, commission, rounding and the sportsbook's result.
     house: i128,
     /// −(deposits − withdrawals), as answered.
     external: i128,
@@ -50,6 +51,8 @@ pub struct Money {
     wallets: Table<AccountId, (i64, i64)>,
     /// (margin, held)
     stakes: BTreeMap<(MarketId, AccountId), (i64, i64)>,
+    /// The stake that each ticket holds.
+    tickets: BTreeMap<(TicketId, AccountId), i64>,
     clearing: BTreeMap<MarketId, i64>,
     /// Of every account's margin, by market.
     margins: BTreeMap<MarketId, i128>,
@@ -86,6 +89,7 @@ impl Money {
             sums: BTreeMap::new(),
             wallets: Table::default(),
             stakes: BTreeMap::new(),
+            tickets: BTreeMap::new(),
             clearing: BTreeMap::new(),
             margins: BTreeMap::new(),
             total: 0,
@@ -105,6 +109,13 @@ impl Money {
         }
         for (market, account) in &facts.stakes {
             self.count_stake(books, cell, *market, *account, &mut sums);
+        }
+        for ticket in &facts.tickets {
+            // A stake moves when it is taken, and at the refusal or first decision. So no reopened ticket is named here.
+            let holds = books.cell(cell).ticket(ticket.0).and_then(Result::ok);
+            let holds = holds.filter(|ticket| matches!(ticket.status, TicketStatus::Waiting | TicketStatus::Open));
+            let now = holds.map_or(0, |ticket| ticket.stake.0);
+            sums.margin += i128::from(now - self.tickets.insert(*ticket, now).unwrap_or_default());
         }
         for market in &facts.markets {
             self.count_clearing(books, cell, *market, &mut sums);
@@ -235,6 +246,9 @@ impl Money {
         let mut in_markets: BTreeMap<AccountId, i64> = BTreeMap::new();
         for ((_, account), (margin, held)) in &self.stakes {
             *in_markets.entry(*account).or_default() += margin + held;
+        }
+        for ((_, account), stake) in &self.tickets {
+            *in_markets.entry(*account).or_default() += stake;
         }
         for cell in books.cells.all().map(|id| books.cell(id)) {
             for account in cell.accounts() {

@@ -1,9 +1,9 @@
 //! The converse of I2: an affordable order is not refused for insufficient funds (exchange rules, sections 4 and 5).
 //!
-//! The check covers accounts that bet in one market and have withdrawn nothing. All that they deposited before their
-//! first bet is available to that market, wherever it currently is. Fills and cancels never raise exposure, so they
-//! need no more than if all their orders were unmatched. Of the funding protocol, the oracle knows only when it gives
-//! up.
+//! The check covers accounts that bet in one market, have no ticket and have withdrawn nothing. All that they deposited
+//! before their first bet is available to that market, wherever it currently is. Fills and cancels never raise
+//! exposure, so they need no more than if all their orders were unmatched. Of the funding protocol, the oracle knows
+//! only when it gives up.
 
 use std::collections::BTreeMap;
 
@@ -57,6 +57,9 @@ impl Purses {
     pub fn entry(&mut self, books: &Books, facts: &Facts<'_>, pitches: &Pitches) -> Result<(), Violation> {
         let entry = facts.entry;
         let mut is_raised = false;
+        for (_, account) in &facts.tickets {
+            self.purses.entry(*account).or_default().is_excused = true;
+        }
         for (number, (item, outcome)) in entry.items.iter().zip(entry.outcomes).enumerate() {
             if let (Item::Command(command), Outcome::Verdict(verdict)) = (item, outcome) {
                 self.note(command, facts.first[number] && matches!(verdict, Verdict::Wallet(_)));

@@ -1,5 +1,6 @@
 //! A reader of a cell's journal must arrive at the cell's state: the opening balances and the postings give every
-//! balance, and the order and fill records give every order. Only a trim may drop records, and only old ones.
+//! balance, and the order, fill and ticket records give every order and ticket. Only a trim may drop records, and only
+//! old ones.
 
 use std::collections::BTreeMap;
 
@@ -9,12 +10,16 @@ use stakehold_actors::domain::{
     ledger::Account,
     market::Market,
     records::Record,
+    sportsbook::{Ticket, TicketId, TicketStatus},
     types::{AccountId, Minor, OrderId, OrderView, RunnerId, Side},
 };
 use stakehold_raft::{Machine, journal::Position, machine::Stamp, replica::Item};
 
 use super::{Violation, ensure, facts::Facts};
-use crate::{books::journal_page, table::Table};
+use crate::{
+    books::{final_tickets, journal_page},
+    table::Table,
+};
 
 #[derive(Debug, Default)]
 pub struct Reader {
@@ -25,6 +30,7 @@ pub struct Reader {
     orders: Table<(AccountId, OrderId), OrderView>,
     /// Σ size and Σ size × price.
     fills: Table<(AccountId, OrderId, RunnerId, Side), (Minor, i128)>,
+    tickets: Table<TicketId, Ticket>,
 }
 
 impl Reader {
@@ -75,6 +81,7 @@ impl Reader {
                 *value += i128::from(fill.size.0) * i128::from(fill.price);
             }
             Record::CashOut(record) => facts.cash_outs.push(*record),
+            Record::Ticket(ticket) => drop(self.tickets.insert(ticket.ticket, *ticket)),
             Record::Market(_)
             | Record::Account { .. }
             | Record::Cut { .. }
@@ -83,7 +90,6 @@ impl Reader {
             | Record::Login { .. }
             | Record::Limit { .. }
             | Record::Case(_)
-            | Record::Ticket(_)
             | Record::Payment { .. } => {}
         }
     }
@@ -96,6 +102,15 @@ impl Reader {
         self.balances.retain(|account, balance| *balance != 0 && !matches!(account, Account::Transit { .. }));
         let (read, balances) = (&self.balances, cell.balances());
         ensure!(*read == balances, "Journal", "{} has {balances:?}, and its journal gives {read:?}", cell.id());
+        for account in cell.accounts() {
+            let (live, filed) = (cell.tickets(account, None, u32::MAX), final_tickets(cell, account, None, u32::MAX));
+            // That a ticket becomes final is not recorded.
+            let filed = filed.items.into_iter().map(|ticket| Ticket { status: TicketStatus::Settled, ..ticket });
+            for ticket in live.items.into_iter().chain(filed) {
+                let read = self.tickets.get(&ticket.ticket);
+                ensure!(read == Some(&ticket), "Journal", "{ticket:?} is recorded as {read:?}");
+            }
+        }
         // A settlement records its orders step by step.
         let mut markets = cell.market_ids().filter_map(|id| cell.market(id)).filter(|market| !market.settling());
         markets.try_for_each(|market| self.market(market))

@@ -19,6 +19,7 @@ mod matching;
 mod protocol;
 mod reserve;
 mod rules;
+mod sportsbook;
 mod views;
 mod wallet;
 
@@ -30,6 +31,7 @@ use stakehold_actors::{
     domain::{
         cell::views::Needed,
         command::{Command, Effect, Funded, Instruction, Message, OrderKey},
+        sportsbook::BookCommand,
         types::{AccountId, MarketId, Minor, OrderId},
     },
 };
@@ -47,10 +49,18 @@ use crate::books::{Books, CONGESTED_AT};
 
 type Real = stakehold_actors::domain::cell::Cell;
 
-/// Whether the entry found the stream to the cell that a funding goes to at its bound.
+/// Whether the entry found the stream to the cell that a funding or a ticket's leg goes to at its bound.
 fn is_congested(command: &Command, books: &Books, facts: &Facts<'_>) -> bool {
-    let Command::Fund(fund) = command else { return false };
-    let Some(to) = fund.instruction.market().cell().map(CellId) else { return false };
+    match command {
+        Command::Fund(fund) => is_full(fund.instruction.market(), books, facts),
+        Command::Sportsbook(command) => matches!(&**command, BookCommand::Place(priced) | BookCommand::Hold(priced)
+            if priced.request.legs.iter().any(|leg| is_full(leg.market, books, facts))),
+        _ => false,
+    }
+}
+
+fn is_full(market: MarketId, books: &Books, facts: &Facts<'_>) -> bool {
+    let Some(to) = market.cell().map(CellId) else { return false };
     let mut streams = books.replica(facts.entry.cell).outbox_depths();
     let waiting = streams.find(|(cell, ..)| *cell == to).map_or(0, |(_, waiting, _)| waiting);
     waiting - facts.sent.iter().filter(|(cell, _)| *cell == to).count() >= CONGESTED_AT
@@ -60,11 +70,12 @@ fn is_congested(command: &Command, books: &Books, facts: &Facts<'_>) -> bool {
 pub struct Exchange {
     cells: Cells,
     naive: BTreeMap<CellId, Cell>,
+    notes: sportsbook::compare::InFlight,
 }
 
 impl Exchange {
     pub fn new(cells: Cells) -> Self {
-        Self { cells, naive: BTreeMap::new() }
+        Self { cells, naive: BTreeMap::new(), notes: BTreeMap::new() }
     }
 
     pub fn entry(&mut self, books: &Books, facts: &Facts<'_>) -> Result<(), Violation> {
@@ -83,11 +94,16 @@ impl Exchange {
             }
             for taken in facts.taken_by(number) {
                 naive.message(&taken.message);
+                if let (Item::Deliver(delivery), Message::Sportsbook(_)) = (item, &taken.message) {
+                    let note = self.notes.entry((delivery.from, entry.cell)).or_default().pop_front();
+                    naive.take_note(delivery.from, note.expect("it was compared when it was sent"));
+                }
             }
         }
         naive.is_trimmed = real.journal().is_some_and(|journal| journal.start().sequence > 0);
         told(&mut naive.told, entry.effects)?;
         sent(&naive.sent, &facts.sent)?;
+        sportsbook::compare::entry(naive, real, facts, &mut self.notes)?;
         touched(naive, real, facts)?;
         house(naive, real)?;
         self.needed(books, facts)
@@ -173,11 +189,13 @@ impl Exchange {
             ensure!(is.as_ref() == Some(must), "Reference", "an event is {is:?} and must be {must:?}");
         }
         views::orders(naive, real)?;
+        sportsbook::compare::cell(naive, real)?;
         house(naive, real)
     }
 
     /// What costs too much to look at before everything is at rest.
     pub fn at_rest(&self, books: &Books) -> Result<(), Violation> {
+        sportsbook::compare::at_rest(&self.naive, books)?;
         self.naive.iter().try_for_each(|(id, naive)| views::pages(naive, books.cell(*id)))
     }
 }
@@ -407,7 +425,8 @@ fn order(naive: &Cell, real: &Real, market: MarketId, id: OrderId) -> Result<(),
 
 fn house(naive: &Cell, real: &Real) -> Result<(), Violation> {
     let totals = real.totals();
-    let must = (i128::from(naive.commission), i128::from(naive.rounding + naive.cross), i128::from(naive.cross));
+    let rounding = naive.rounding + naive.cross + naive.book.result;
+    let must = (i128::from(naive.commission), i128::from(rounding), i128::from(naive.cross));
     let is = (totals.commission, totals.rounding, real.cross_income());
     ensure!(
         is == must,

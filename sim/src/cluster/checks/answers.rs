@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use stakehold_actors::{
-    api::{ApiError, CancelReport, Request, Response},
+    api::{ApiError, CancelReport, Request, Response, sportsbook::BookResponse},
     domain::{
         command::{Action, Command, Instruction, Verdict},
         types::{AccountId, MarketId, Minor, OrderView, Refusal},
@@ -23,6 +23,7 @@ use super::{
     capacity::is_order,
     requests::{commands_of, instructions_of, owner, there, words},
     sealed::{FiledVerdicts, is_final_too_soon},
+    sportsbook,
 };
 use crate::{
     books::{Books, Entry},
@@ -155,6 +156,7 @@ impl Wanted {
                 let cell = books.cells.cell_of(kind::EVENT, event.event.0);
                 books.cell(cell).event(event.event).map(|event| Response::Event(Box::new(event)))
             }
+            Request::Sportsbook(request) => sportsbook::shows(request, &self.verdicts[0].last()?.verdict, books),
             _ => {
                 let market = self.market()?;
                 let view = books.cell(there(books.cells, market)?).market_view(market)?;
@@ -286,6 +288,15 @@ impl Wanted {
             }
             (Request::SetPersistence { .. }, Response::Order(view)) => {
                 self.has(|verdict| matches!(verdict, Verdict::Order(committed) if committed == view))
+            }
+            (Request::Sportsbook(_), Response::Sportsbook(told)) => {
+                self.has(|verdict| matches!(verdict, Verdict::Done | Verdict::Ticket(_)))?;
+                // Odds depend on the node's clock, and the house's totals are not of one moment.
+                if matches!(**told, BookResponse::Odds(_) | BookResponse::House(..)) {
+                    Ok(())
+                } else {
+                    self.shown(response)
+                }
             }
             _ => Err("that is not an answer to it"),
         }

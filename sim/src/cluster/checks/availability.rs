@@ -266,6 +266,8 @@ impl Service {
                 3 * TURNS
             }
             Request::ReplaceAll { orders, .. } => 3 * TURNS * orders.len() as u64,
+            // A ticket reads its odds twice and has three commits in a row. New terms wait for every cell.
+            Request::Sportsbook(_) => 3 * TURNS,
             Request::Audit if self.may_be_behind_another_audit(asked.at) => 2 * TURNS,
             Request::Audit => AUDIT_TURNS,
             _ => TURNS,

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use stakehold_actors::{
-    api::{ApiError, Request, Response},
+    api::{ApiError, Request, Response, sportsbook::BookRequest},
     domain::command::{Instruction, OrderKey},
 };
 use stakehold_raft::NodeId;
 
-use super::requests::instructions_of;
+use super::{requests::instructions_of, sportsbook::ticket_of};
 use crate::{oracles::Violation, plan::Setup};
 
 /// Fewer calls than this may all be of those whose clients have gone.
@@ -22,6 +22,7 @@ pub const MISSING_MS: u64 = 1_000;
 /// Whether what is asked for may be in a volume of a history.
 pub fn looks_back(request: &Request) -> bool {
     matches!(request, Request::Statement { .. } | Request::ListOrders { .. } | Request::PageOrders { .. })
+        || matches!(request, Request::Sportsbook(read) if matches!(**read, BookRequest::Tickets { finalised: true, .. }))
 }
 
 /// What is shed first when there is no room.
@@ -63,7 +64,8 @@ impl Share {
             _ => 1,
         };
         let orders = instructions_of(request).iter().map(Instruction::key).collect();
-        Self { order: is_order(request), looks_back: looks_back(request), calls, orders, others_done }
+        let order = is_order(request) || ticket_of(request).is_some();
+        Self { order, looks_back: looks_back(request), calls, orders, others_done }
     }
 }
 

@@ -18,7 +18,10 @@ use stakehold_actors::{
 };
 use stakehold_raft::{CellId, Cells, ids::kind};
 
-use super::requests::{only_looks, there};
+use super::{
+    requests::{only_looks, there},
+    sportsbook,
+};
 use crate::{books::Books, oracles::Violation};
 
 #[derive(Debug, Default)]
@@ -69,6 +72,7 @@ fn cell_of(cells: Cells, request: &Request) -> Option<CellId> {
         Request::ListOrders { market: Some(market), .. } | Request::PageOrders { market: Some(market), .. } => {
             there(cells, *market)
         }
+        Request::Sportsbook(request) => sportsbook::read_in(cells, request),
         _ => None,
     }
 }
@@ -95,6 +99,7 @@ fn value(cell: &Cell, request: &Request) -> Option<Response> {
             orders.truncate(page.limit as usize);
             Some(Response::Orders(orders))
         }
+        Request::Sportsbook(request) => sportsbook::read(cell, request),
         request => everywhere(request).and_then(|account| cell.account_view(account)).map(Response::Account),
     }
 }

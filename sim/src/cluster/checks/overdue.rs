@@ -1,7 +1,8 @@
 //! Checks that a request takes effect promptly or never.
 //!
 //! After an unknown outcome, a client may have sent a contrary request: a stuck "open" must not undo a later "suspend".
-//! Orders carry their deadline into the log. For other commands, only the leader's admission check prevents this.
+//! Orders and tickets carry their deadline into the log. For other commands, only the leader's admission check
+//! prevents this.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -14,7 +15,10 @@ use stakehold_raft::{
     replica::{Item, Outcome},
 };
 
-use super::requests::{GRAIN_MS, commands_of, words};
+use super::{
+    requests::{GRAIN_MS, commands_of, words},
+    sportsbook,
+};
 use crate::{books::Entry, oracles::Violation, table::Table};
 
 /// So long after a deadline a leader may still take in what it has brought about, in virtual microseconds.
@@ -59,7 +63,7 @@ impl Overdue {
             let (Item::Command(command), Outcome::Verdict(verdict)) = (item, outcome) else { continue };
             // That a result is final, nodes say themselves, too.
             let without = matches!(command, Command::Execute { .. } | Command::Fund(_) | Command::Finalise { .. });
-            if *verdict == Verdict::Busy || without {
+            if *verdict == Verdict::Busy || without || sportsbook::priced(command).is_some() {
                 continue;
             }
             if let Some(until) = self.until.get(&words(command)).filter(|until| after > **until + GRACE_US) {

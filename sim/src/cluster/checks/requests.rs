@@ -32,6 +32,7 @@ use super::{
     cancels::{self, Funding},
     capacity::is_order,
     i6_calls::Calls,
+    sportsbook,
 };
 use crate::{
     books::{Books, Entry},
@@ -74,6 +75,7 @@ pub struct Asked {
     pub delays: Delays,
     pub calls: Calls,
     cancels: cancels::ByLogs,
+    tickets: sportsbook::FirstAsked,
 }
 
 #[derive(Debug, Default)]
@@ -153,11 +155,11 @@ pub fn cell_of(cells: Cells, command: &Command) -> Option<CellId> {
         Command::Amend(call) => there(cells, call.market),
         Command::Execute { instruction, .. } => there(cells, instruction.market()),
         Command::PutEvent { event, .. } => Some(cells.cell_of(kind::EVENT, event.event.0)),
+        Command::Sportsbook(command) => sportsbook::cell_of(cells, command),
         Command::Marker { .. }
         | Command::Raise { .. }
         | Command::TrimJournal { .. }
         | Command::OpenLog { .. }
-        | Command::Sportsbook(_)
         | Command::Login(_)
         | Command::By(_)
         | Command::Admin(_)
@@ -222,8 +224,8 @@ pub fn commands_of(request: &Request) -> Vec<Command> {
         Request::RenewHeartbeat { account, timeout_ms, nonce } => {
             Command::RenewHeartbeat { account, timeout_ms, nonce }
         }
+        Request::Sportsbook(request) => return Vec::from_iter(sportsbook::command_of(*request)),
         Request::Place { .. }
-        | Request::Sportsbook(_)
         | Request::PlaceBatch(_)
         | Request::CashOut(_)
         | Request::QuoteCashOut { .. }
@@ -315,7 +317,8 @@ pub fn instructions_of(request: &Request) -> Vec<Instruction> {
 
 /// What a command says, without what the node that proposes it adds to it.
 pub fn words(command: &Command) -> Words {
-    let mut command = command.clone();
+    let mut command =
+        sportsbook::priced(command).map_or_else(|| command.clone(), |it| sportsbook::unpriced(&it.request));
     match &mut command {
         Command::Cancel { in_funding, .. } => *in_funding = false,
         Command::CreateMarketWith { default_non_runners, .. } => *default_non_runners = Default::default(),
@@ -326,6 +329,9 @@ pub fn words(command: &Command) -> Words {
 
 /// Whether to say it twice is more than to say it once.
 fn counts(command: &Command) -> bool {
+    if sportsbook::overwrites(command) {
+        return true;
+    }
     if let Command::Amend(call) = command {
         return call.reference.is_none()
             && call.changes.iter().any(|(_, change)| *change != Amendment::Cancel { reduction: None });
@@ -375,6 +381,7 @@ pub fn owner(request: &Request) -> Option<AccountId> {
         Request::PlaceBatch(batch) => Some(batch.account),
         Request::CashOut(call) => Some(call.account),
         Request::Amend(call) => Some(call.account),
+        Request::Sportsbook(request) => sportsbook::owner(request),
         _ => None,
     }
 }
@@ -383,6 +390,7 @@ impl Asked {
     /// A call has reached a node at `now_us`, which may carry it out until `good_until`.
     pub fn hear(&mut self, call: u64, request: &Request, good_until: u64, now_us: u64) {
         self.calls.hear(call, request, now_us);
+        self.tickets.hear(request, now_us);
         for instruction in instructions_of(request) {
             self.delays.hear(&instruction);
             let first = || Order { first_us: now_us, ..Order::default() };
@@ -405,6 +413,14 @@ impl Asked {
 
     /// The longest bet delay that a call may have to wait for, if it is made at `at_us`.
     pub fn delay_ms(&self, request: &Request, at_us: u64) -> u64 {
+        if let Some(ticket) = sportsbook::ticket_of(request) {
+            return ticket
+                .legs
+                .iter()
+                .map(|leg| self.delays.longest_delay(leg.market, at_us, at_us))
+                .max()
+                .unwrap_or(0);
+        }
         let Some(key) = request.first_order() else { return 0 };
         let first_us = self.orders.get(&key).map_or(at_us, |order| order.first_us.min(at_us));
         self.delays.longest_delay(key.market, first_us, at_us)
@@ -561,6 +577,9 @@ impl Asked {
         if cell_of(cells, command) != Some(cell) {
             return wrong("it belongs in another cell");
         }
+        if self.tickets.is_early(command, &self.delays, now_us) {
+            return wrong("the bet delay of a leg is not over");
+        }
         let (Command::Execute { instruction, admission } | Command::Fund(Fund { instruction, admission, .. })) =
             command
         else {
@@ -596,7 +615,7 @@ impl Asked {
         if counts(command) && said.committed > said.asked {
             return Err("it was done more often than it was asked for");
         }
-        if *verdict != Verdict::Busy {
+        if !matches!(verdict, Verdict::Busy | Verdict::Refused(Refusal::Busy)) {
             said.done = true;
             if said.asked == 0 {
                 return Err("whoever asked for it was told that it was not done");

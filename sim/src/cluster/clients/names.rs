@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use stakehold_actors::{
-    api::{CancelOrder, OrdersPage, Request, WhichOrder},
+    api::{CancelOrder, OrdersPage, Request, WhichOrder, sportsbook::BookRequest},
     domain::types::{MarketId, OrderId},
 };
 
 use super::{Clients, SYMBOLS, Todo};
-use crate::table::Table;
+use crate::{books::Books, cluster::checks::requests::there, table::Table};
 
 /// Until a call whose market is not there yet looks again.
 pub(super) const WAIT_US: u64 = 100_000;
@@ -35,9 +35,7 @@ pub(super) fn resolve(
     orders: &Table<u64, OrderId>,
 ) -> Result<Request, u64> {
     let mut request = request.clone();
-    if let Some(market) = market_of(&mut request)
-        && market.0 < SYMBOLS
-    {
+    for market in markets_of(&mut request).into_iter().filter(|market| market.0 < SYMBOLS) {
         *market = *markets.get(&market.0).ok_or(market.0)?;
     }
     match &mut request {
@@ -67,8 +65,32 @@ pub(super) fn resolve(
     Ok(request)
 }
 
+/// A plan cannot know a market's epoch, so a feed looks it up when it first sends its odds.
+pub(super) fn with_epoch(mut request: Request, books: &Books) -> Request {
+    if let Request::Sportsbook(request) = &mut request
+        && let BookRequest::SetOdds { market, odds } = &mut **request
+        && let Some(market) = there(books.cells, *market).and_then(|cell| books.cell(cell).market(*market))
+    {
+        odds.epoch = market.epoch();
+    }
+    request
+}
+
 fn known(order: OrderId, orders: &Table<u64, OrderId>) -> Result<OrderId, u64> {
     if order.0 < SYMBOLS { orders.get(&order.0).copied().ok_or(order.0) } else { Ok(order) }
+}
+
+fn markets_of(request: &mut Request) -> Vec<&mut MarketId> {
+    let Request::Sportsbook(request) = request else { return Vec::from_iter(market_of(request)) };
+    match &mut **request {
+        BookRequest::Place(ticket) => ticket.legs.iter_mut().map(|leg| &mut leg.market).collect(),
+        BookRequest::SetOffer { market, offer } => {
+            let each_way = offer.as_mut().and_then(|offer| offer.each_way.as_mut());
+            [market].into_iter().chain(each_way.map(|terms| &mut terms.place_market)).collect()
+        }
+        BookRequest::SetOdds { market, .. } | BookRequest::Offer { market } => vec![market],
+        _ => Vec::new(),
+    }
 }
 
 fn market_of(request: &mut Request) -> Option<&mut MarketId> {

@@ -13,6 +13,7 @@ use stakehold_actors::{
         command::{CollectKind, Command, CreditKind, Funded, Instruction, OrderKey, Verdict},
         events::Event,
         options::NonRunners,
+        sportsbook::TicketId,
         types::{AccountId, EventId, MarketDefinition, MarketId, MarketStatus, Minor, OrderView, Reference, Refusal},
     },
 };
@@ -22,6 +23,7 @@ use super::{
     filing::SEALS,
     lifecycle::Moves,
     market::Market,
+    sportsbook::Book,
     wallet::{MAX_BALANCE, Wallet},
 };
 use crate::table::Table;
@@ -100,6 +102,9 @@ pub(super) enum Due {
     Settlement(MarketId),
     Auction(MarketId),
     Seal(MarketId),
+    Ticket(TicketId),
+    /// The next step of reviewing tickets.
+    Review,
 }
 
 #[derive(Debug)]
@@ -140,6 +145,7 @@ pub struct Cell {
     pub commission: i64,
     pub rounding: i64,
     pub cross: i64,
+    pub book: Book,
     pub told: Vec<Told>,
     pub sent: Vec<(CellId, Sent)>,
     /// Wallets and markets that the entry has to do with.
@@ -176,6 +182,7 @@ impl Cell {
             commission: 0,
             rounding: 0,
             cross: 0,
+            book: Book::default(),
             told: vec![],
             sent: vec![],
             wallets_touched: vec![],
@@ -237,6 +244,8 @@ impl Cell {
                 }
                 Due::Settlement(market) => self.pay(market),
                 Due::Seal(market) => self.seal(market),
+                Due::Ticket(ticket) => self.ticket_due(ticket),
+                Due::Review => self.review_step(self.step),
                 Due::Auction(market) => drop(self.live(market, Market::next_auction)),
             }
         }
@@ -324,8 +333,8 @@ impl Cell {
                 self.has_log = true;
                 Ok(Verdict::Done)
             }
+            Command::Sportsbook(command) => self.book_command(command, busy),
             Command::Login(_)
-            | Command::Sportsbook(_)
             | Command::By(_)
             | Command::Admin(_)
             | Command::Decide(_)
@@ -525,7 +534,9 @@ impl Cell {
     ) -> Result<Verdict, Refusal> {
         let state = |m: &Market| (m.epoch, m.definition.bet_delay_s, m.version, m.finalised, m.auctions.stage);
         let before = state(self.market(id)?);
+        let standing = self.standing(id);
         let moves = act(self.market(id)?)?;
+        self.publish(id, standing);
         if state(self.market(id)?) != before {
             self.redefine(id);
         }

@@ -25,6 +25,8 @@ pub struct Wallet {
     pub heartbeat: Option<(u64, Stamp)>,
     /// Markets that were entered and not left, and how much of the account's money is there.
     pub markets: BTreeMap<MarketId, i64>,
+    /// The stakes of tickets that were never decided.
+    pub in_tickets: i64,
     /// The lines of the statement that are left, oldest first, with all that were not compared yet, and how many there
     /// ever were.
     pub lines: VecDeque<StatementLine>,
@@ -131,7 +133,7 @@ impl Wallet {
     }
 
     pub fn in_markets(&self) -> i64 {
-        self.markets.values().sum()
+        self.markets.values().sum::<i64>() + self.in_tickets
     }
 
     pub fn take_for(&mut self, market: MarketId, amount: i64) -> Result<(), Refusal> {
@@ -143,14 +145,17 @@ impl Wallet {
         Ok(())
     }
 
-    /// All that the account owns, or may have at stake, less what is in other markets.
+    /// All that the account owns, or may have at stake, less what is in other markets and in tickets.
     pub fn means(&self, market: MarketId, refusal: Refusal) -> Option<i64> {
         let all = match refusal {
             Refusal::InsufficientFunds => self.available + self.in_markets() - self.owed,
             Refusal::AccountCap => self.cap?,
             _ => return None,
         };
-        Some(all - self.markets.iter().filter(|(id, _)| **id != market).map(|(_, money)| money).sum::<i64>())
+        Some(
+            all - self.in_tickets
+                - self.markets.iter().filter(|(id, _)| **id != market).map(|(_, money)| money).sum::<i64>(),
+        )
     }
 
     pub fn left(&mut self, market: MarketId) {

@@ -1,0 +1,230 @@
+//! The sportsbook's workload: terms, offers, odds and tickets. It adds to the usual steps, and has more removals, results
+//! and corrections than those.
+
+use stakehold_actors::domain::{
+    batch::BatchRefusal,
+    command::{Command, Verdict},
+    format,
+    sportsbook::{
+        BookCommand, Derivation, EachWay, FeedOdds, HouseTerms, LegRequest, OddsSource, OddsView, Offer, PricePolicy,
+        PricedTicket, TicketRequest,
+    },
+    types::{MarketDefinition, MarketId, Minor, Reference, Refusal, RunnerDefinition, RunnerId},
+};
+use stakehold_raft::{CellId, ids::kind};
+
+use super::{Episode, Failure, Intent, Run, START, Watch};
+
+/// One seed in this many has a second episode, with tickets. Its first is the same as without.
+const TICKET_EPISODES: u64 = 7;
+/// By then every cell has the newest format.
+const RAISED: u64 = START + 1_500;
+/// Races are added while fewer markets are unsettled.
+const UNSETTLED_MARKETS: usize = 7;
+
+/// Runs the seed's episode with tickets, if it has one, and adds it to `first`.
+pub(super) fn episode(seed: u64, steps: u64, watch: Watch, mut first: Episode) -> Result<Episode, Failure> {
+    if !seed.is_multiple_of(TICKET_EPISODES) {
+        return Ok(first);
+    }
+    let mut run = Run { has_tickets: true, ..Run::new(seed, watch) };
+    run.raises.retain(|(at, ..)| *at < RAISED);
+    run.raises.extend(run.world.books.cells.all().map(|cell| (RAISED, cell, format::NEWEST)));
+    let second = run.run(seed, steps)?;
+    first.entries += second.entries;
+    first.commands += second.commands;
+    for (what, times) in second.counts {
+        *first.counts.entry(what).or_default() += times;
+    }
+    Ok(first)
+}
+
+fn cell_of(market: MarketId) -> CellId {
+    CellId(market.cell().expect("the markets of an episode have a cell"))
+}
+
+fn book(command: BookCommand) -> Command {
+    Command::Sportsbook(Box::new(command))
+}
+
+impl Run {
+    pub(super) fn trade_tickets(&mut self) {
+        match self.rng.below(200) {
+            0..70 => self.carry(),
+            70..100 if !self.intents.is_empty() => self.act(),
+            100..130 => self.ticket(),
+            130..156 => self.feed(),
+            156..160 => {
+                let market = self.open_market();
+                self.offer(market);
+            }
+            160..162 => self.terms(),
+            162..168 => {
+                let (account, reference) = (self.account(), self.reference());
+                let amount = Minor(self.rng.between(1, 3_000));
+                self.call(self.world.wallet_cell(account), Command::Deposit { account, amount, reference });
+            }
+            168..176 => self.settle(),
+            176 => self.remove(),
+            177..181 => self.race(),
+            _ => {}
+        }
+    }
+
+    fn odds(&self, market: MarketId) -> Option<OddsView> {
+        self.world.books.cell(cell_of(market)).odds(self.now, market)
+    }
+
+    /// Adds a win market and its place market.
+    fn race(&mut self) {
+        let is_unsettled = |id: &&MarketId| {
+            self.world.books.cell(cell_of(**id)).market(**id).is_some_and(|market| market.settlement() == 0)
+        };
+        if self.markets.iter().filter(is_unsettled).count() >= UNSETTLED_MARKETS {
+            return;
+        }
+        let event = *self.rng.pick(&self.events);
+        let cell = self.world.books.cells.cell_of(kind::EVENT, event.0);
+        for winners in [2, 1] {
+            let definition = Box::new(MarketDefinition {
+                event,
+                event_name: "meeting".into(),
+                name: "race".into(),
+                market_type: "WIN".into(),
+                runners: (1..=4).map(|n| RunnerDefinition { id: self.runner_id(n), name: n.to_string() }).collect(),
+                winners,
+                complete: true,
+                bet_delay_s: 0,
+                min_stake: Minor(1),
+                max_stake: Minor(10_000),
+                commission_bp: 500,
+                start: None,
+                market_cap: None,
+                event_cap: None,
+            });
+            let reference = self.reference();
+            if let Verdict::MarketCreated(market) = self.call(cell, Command::CreateMarket { definition, reference }) {
+                self.markets.push(market);
+                self.propose(cell, Command::Open { market });
+                self.offer(market);
+            }
+        }
+    }
+
+    fn terms(&mut self) {
+        let terms = HouseTerms {
+            bankroll: Minor(*self.rng.pick(&[0, 3_000, 100_000, 100_000, 1_000_000, 1_000_000, 1_000_000])),
+            min_stake: Minor(*self.rng.pick(&[1, 1, 10])),
+            max_return: Minor(*self.rng.pick(&[2_000, 100_000, 100_000])),
+        };
+        let cell = if self.rng.percent(90) { CellId(0) } else { self.pair().0 };
+        self.propose(cell, book(BookCommand::SetTerms(terms)));
+    }
+
+    fn prices(&mut self, odds: &OddsView, choice: &[u32]) -> Vec<(RunnerId, u32)> {
+        let runners = odds.quotes.iter().map(|(runner, _)| runner).chain(&odds.removed);
+        let mut prices: Vec<_> = runners.map(|runner| (*runner, *self.rng.pick(choice))).collect();
+        prices.retain(|_| self.rng.percent(95));
+        prices
+    }
+
+    fn offer(&mut self, market: MarketId) {
+        let Some(odds) = self.odds(market) else { return };
+        let source = match self.rng.percent(75) {
+            true => OddsSource::Feed,
+            false => OddsSource::Derived(Derivation {
+                depth: Minor(*self.rng.pick(&[1, 20, 150])),
+                margin_bp: *self.rng.pick(&[0, 500, 9_990]),
+                max_spread: *self.rng.pick(&[20, 100, 350, 350]),
+                ceilings: self.prices(&odds, &[180, 100_000]),
+            }),
+        };
+        // Mostly the market before, which is the place market of a race.
+        let before = self.markets.iter().copied().rfind(|other| cell_of(*other) == cell_of(market) && *other < market);
+        let cell = self.world.books.cell(cell_of(market));
+        let winners = |id| cell.market(id).map(|market| market.definition().winners);
+        let place_market = before.filter(|place| winners(*place) > winners(market) || self.rng.percent(5));
+        let each_way = place_market.map(|place_market| EachWay { place_market, divisor: *self.rng.pick(&[4, 5]) });
+        let keys = [(85, format!("market-{market}")), (15, "team".into())];
+        let related = keys.iter().filter(|(chance, _)| self.rng.percent(*chance));
+        let related = related.filter_map(|(_, key)| Reference::new(key).ok()).collect();
+        let [singles_limit, multiples_limit] = [(); 2].map(|()| Minor(*self.rng.pick(&[500, 50_000, 500_000])));
+        let offer = Offer { source, singles_limit, multiples_limit, related, each_way };
+        let offer = self.rng.percent(95).then_some(offer);
+        self.propose(cell_of(market), book(BookCommand::SetOffer { market, offer }));
+    }
+
+    fn feed(&mut self) {
+        let market = self.open_market();
+        let Some(view) = self.odds(market) else { return };
+        let odds = FeedOdds {
+            epoch: view.epoch,
+            sequence: view.sequence + self.rng.below(4),
+            prices: self.prices(&view, &[101, 150, 150, 275, 275, 333, 1_100]),
+            valid_until: self.now + *self.rng.pick(&[300, 20_000, 20_000]),
+        };
+        self.call(cell_of(market), book(BookCommand::SetOdds { market, odds }));
+    }
+
+    /// A gateway prices a ticket. It reaches its cell now or later, and may be retried.
+    fn ticket(&mut self) {
+        let each_way = self.rng.percent(30);
+        let mut choice: Vec<OddsView> = self.markets.iter().filter_map(|market| self.odds(*market)).collect();
+        if self.rng.percent(95) {
+            choice.retain(|odds| odds.quotes.iter().any(|q| q.1.is_some()) && (odds.each_way.is_some() || !each_way));
+        }
+        let (mut views, mut legs) = (Vec::new(), Vec::new());
+        for _ in 0..*self.rng.pick(&[1, 1, 2, 2, 3, 4, 5]) {
+            let at = self.rng.below(choice.len() as u64) as usize;
+            let Some(odds) = choice.get(at).filter(|odds| !odds.quotes.is_empty()).cloned() else { continue };
+            if self.rng.percent(97) {
+                choice.remove(at);
+            }
+            let (runner, quote) = *self.rng.pick(&odds.quotes);
+            let price = quote.filter(|_| self.rng.percent(95)).unwrap_or(200);
+            legs.push(LegRequest { market: odds.market, runner, price });
+            views.push(odds);
+        }
+        if legs.is_empty() {
+            return;
+        }
+        let mut sizes: Vec<u8> = (1..=legs.len() as u8).filter(|_| self.rng.percent(40)).collect();
+        if sizes.is_empty() {
+            sizes.push(legs.len() as u8);
+        }
+        let reference = match self.rng.percent(5) {
+            true => Reference::new("again").expect("short and visible"),
+            false => self.reference(),
+        };
+        let (account, unit) = (self.account(), Minor(*self.rng.pick(&[1, 7, 20, 33, 150])));
+        let price_changes = *self.rng.pick(&[PricePolicy::Exact, PricePolicy::Better, PricePolicy::Any]);
+        let priced = legs.iter().zip(&views).zip(0..).map(|((leg, odds), index)| {
+            let priced = odds.price(leg.runner, leg.price, price_changes, each_way);
+            priced.map_err(|refusal| BatchRefusal { refusal, index: Some(index) })
+        });
+        let (priced, good_until) = (priced.collect(), self.now + *self.rng.pick(&[400, 5_000, 5_000, 5_000]));
+        let request = TicketRequest { account, reference, legs, unit, sizes, each_way, price_changes };
+        let (cell, ticket) = (self.world.wallet_cell(account), PricedTicket { request, legs: priced, good_until });
+        match self.rng.below(10) {
+            0..2 => self.intents.push_back(Intent::Propose(cell, book(BookCommand::Place(ticket)))),
+            2..5 => self.delay(cell, ticket),
+            _ => drop(self.call(cell, book(BookCommand::Place(ticket)))),
+        }
+    }
+
+    /// A ticket with a bet delay, during which its price or its market may change, or its gateway may fail.
+    fn delay(&mut self, cell: CellId, mut ticket: PricedTicket) {
+        let mut held = ticket.clone();
+        if let (Ok(legs), PricePolicy::Any) = (&mut held.legs, held.request.price_changes) {
+            legs[0].price = *self.rng.pick(&[101, 500]);
+        }
+        self.call(cell, book(BookCommand::Hold(held)));
+        match self.rng.below(10) {
+            0 => return,
+            1 => ticket.legs = Err(BatchRefusal { refusal: Refusal::MarketChanged, index: Some(0) }),
+            2 => ticket.good_until = self.now + 1_000,
+            _ => {}
+        }
+        self.intents.push_front(Intent::Propose(cell, book(BookCommand::Confirm(ticket))));
+    }
+}

@@ -1,0 +1,152 @@
+//! The reference sportsbook (`docs/sportsbook.md`).
+//!
+//! Its cells exchange their own [`Note`]s, which name single tickets and removed runners where the real messages carry
+//! only sums. Each real message must be the summary of its note.
+//!
+//! - `offers`: the market's side.
+//! - `tickets`: the account's side.
+//! - `returns`: a ticket's return, line by line.
+//! - `compare`: the comparison with the real cells.
+
+pub(super) mod compare;
+mod offers;
+mod returns;
+mod tickets;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use stakehold_actors::domain::{
+    command::Verdict,
+    sportsbook::{BookCommand, BookMessage, Exposure, HouseTerms, Outcome, Reservation, Ticket, TicketId},
+    types::{MarketId, MarketResult, Minor, Reference, Refusal, RunnerId},
+};
+use stakehold_raft::CellId;
+
+use self::{offers::Listing, tickets::Slip};
+use super::{cell::Cell, market::Market};
+
+/// The first format with a sportsbook.
+const SPORTSBOOK: u16 = 11;
+const FIRST_CELL: CellId = CellId(0);
+
+/// One cell's part of the sportsbook.
+#[derive(Debug, Default)]
+pub struct Book {
+    terms: HouseTerms,
+    listings: BTreeMap<MarketId, Listing>,
+    /// The tickets that are not final, with those that were refused lately.
+    slips: BTreeMap<TicketId, Slip>,
+    /// The final tickets, oldest first.
+    filed: Vec<Ticket>,
+    count: u64,
+    /// The latest that this cell was told of each market.
+    known: BTreeMap<MarketId, Standing>,
+    /// The markets with news, and the last ticket that was reviewed since.
+    to_review: BTreeMap<MarketId, Option<TicketId>>,
+    /// The ledger's `book`.
+    pub result: i64,
+    /// What the current entry has sent and changed.
+    sent: Vec<(CellId, Note)>,
+    tickets_touched: BTreeSet<TicketId>,
+    listings_touched: BTreeSet<MarketId>,
+}
+
+/// A market's removed runners with their reduction factors, and its result.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Standing {
+    /// In the order of the market's definition.
+    removed: Vec<(RunnerId, u32)>,
+    result: Option<MarketResult>,
+    is_final: bool,
+}
+
+impl Standing {
+    fn of(market: &Market) -> Self {
+        let removed = market.definition.runners.iter().filter_map(|r| Some((r.id, *market.factors.get(&r.id)?)));
+        Self { removed: removed.collect(), result: market.result.clone(), is_final: market.finalised }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub enum Note {
+    Reserve(Reservation),
+    Reserved { reservation: Reservation, related: Vec<Reference>, removed: Vec<(RunnerId, u32)> },
+    Declined(Reservation, Refusal),
+    Release(Vec<(TicketId, Exposure)>),
+    Outcome(MarketId, Standing),
+    Terms(HouseTerms),
+}
+
+impl Note {
+    /// What a real cell must send for it.
+    fn message(&self) -> BookMessage {
+        let deducted = |removed: &[(RunnerId, u32)]| removed.iter().map(|(_, factor)| returns::rule_4(*factor)).sum();
+        match self.clone() {
+            Self::Reserve(reservation) => BookMessage::Reserve(reservation),
+            Self::Reserved { reservation: Reservation { ticket, leg, exposure, .. }, related, removed } => {
+                BookMessage::Reserved { ticket, leg, exposure, related, deducted: deducted(&removed) }
+            }
+            Self::Declined(Reservation { ticket, leg, .. }, refusal) => BookMessage::Declined { ticket, leg, refusal },
+            Self::Release(legs) => {
+                let mut sums: BTreeMap<_, Minor> = BTreeMap::new();
+                for (_, leg) in legs {
+                    *sums.entry((leg.market, leg.runner, leg.is_single)).or_default() += leg.risk;
+                }
+                let exposure = |((market, runner, is_single), risk)| Exposure { market, runner, is_single, risk };
+                BookMessage::Release(sums.into_iter().map(exposure).collect())
+            }
+            Self::Outcome(market, Standing { removed, result, is_final }) => {
+                let (deducted, removed) = (deducted(&removed), removed.iter().map(|(runner, _)| *runner).collect());
+                BookMessage::Outcome(market, Outcome { removed, deducted, result, is_final })
+            }
+            Self::Terms(terms) => BookMessage::Terms(terms),
+        }
+    }
+}
+
+impl Cell {
+    /// `busy`: the stream to a leg's cell is at its bound.
+    pub(super) fn book_command(&mut self, command: &BookCommand, busy: bool) -> Result<Verdict, Refusal> {
+        if self.format < SPORTSBOOK {
+            return Err(Refusal::WrongState);
+        }
+        match command {
+            BookCommand::Place(priced) => return self.place_ticket(priced, false, busy).map(Verdict::Ticket),
+            BookCommand::Hold(priced) => return self.place_ticket(priced, true, busy).map(Verdict::Ticket),
+            BookCommand::Confirm(priced) => return self.confirm_ticket(priced).map(Verdict::Ticket),
+            BookCommand::SetTerms(_) if self.id != FIRST_CELL => return Err(Refusal::WrongState),
+            BookCommand::SetTerms(terms) => {
+                terms.validate().map_err(|_| Refusal::InvalidAmount)?;
+                for cell in self.cells.all() {
+                    self.send_note(cell, Note::Terms(*terms));
+                }
+            }
+            BookCommand::SetOffer { market, offer } => self.set_offer(*market, offer.as_ref())?,
+            BookCommand::SetOdds { market, odds } => self.set_odds(*market, odds)?,
+        }
+        Ok(Verdict::Done)
+    }
+
+    pub(super) fn take_note(&mut self, from: CellId, note: Note) {
+        match note {
+            Note::Reserve(reservation) => {
+                let answer = self.reserve_leg(from, reservation);
+                self.send_note(from, answer.unwrap_or_else(|refusal| Note::Declined(reservation, refusal)));
+            }
+            Note::Reserved { reservation, related, removed } => self.leg_reserved(reservation, related, removed),
+            Note::Declined(leg, refusal) => self.refuse_ticket(leg.ticket, refusal, Some(leg.leg.into())),
+            Note::Release(legs) => self.release_risk(&legs),
+            Note::Outcome(market, standing) => self.learn(market, standing),
+            Note::Terms(terms) if self.format >= SPORTSBOOK => self.book.terms = terms,
+            Note::Terms(_) => {}
+        }
+    }
+
+    fn send_note(&mut self, to: CellId, note: Note) {
+        if to == self.id { self.take_note(to, note) } else { self.book.sent.push((to, note)) }
+    }
+
+    fn market_cell(&self, market: MarketId) -> Option<CellId> {
+        market.cell().filter(|cell| *cell < self.cells.count()).map(CellId)
+    }
+}
