@@ -36,6 +36,9 @@ const personScreen = lazy(() => import("./staff/person.js"), "personScreen");
 const casesScreen = lazy(() => import("./cases/queue.js"), "casesScreen");
 const caseScreen = lazy(() => import("./cases/case.js"), "caseScreen");
 const limitsScreen = lazy(() => import("./protection/screen.js"), "limitsScreen");
+const sportsbookScreen = lazy(() => import("./sportsbook/screen.js"), "sportsbookScreen");
+const ticketsScreen = lazy(() => import("./sportsbook/tickets.js"), "ticketsScreen");
+const houseScreen = lazy(() => import("./sportsbook/house.js"), "houseScreen");
 const receiptsScreen = lazy(() => import("./trading/receipt.js"), "receiptsScreen");
 const receiptScreen = lazy(() => import("./trading/receipt.js"), "receiptScreen");
 const securityScreen = lazy(() => import("./security/screen.js"), "securityScreen");
@@ -52,6 +55,7 @@ export const ROUTES = [
   { path: "/operator/money", screen: moneyScreen, right: "audit", tab: "Money" },
   { path: "/operator/markets", screen: manageMarketsScreen, right: "oversee", tab: "Markets" },
   { path: "/operator/markets/(\\d+)", screen: manageMarketScreen, right: "oversee" },
+  { path: "/operator/sportsbook", screen: houseScreen, right: "readSportsbook", tab: "Sportsbook" },
   { path: "/operator/accounts", screen: accountsScreen, right: "readAccounts", tab: "Accounts" },
   { path: "/operator/accounts/(\\d+)", screen: accountDetailScreen, right: "readAccounts" },
   { path: "/operator/cases", screen: casesScreen, right: "readCases", tab: "Cases" },
@@ -66,6 +70,8 @@ export const ROUTES = [
   { path: "/markets/(\\d+)(?:/(ladder|chart))?", screen: marketScreen, right: "readMarkets" },
   { path: "/markets/(\\d+)/receipts", screen: receiptsScreen, right: "ownAccount" },
   { path: "/markets/(\\d+)/receipts/(\\d+)", screen: receiptScreen, right: "ownAccount" },
+  { path: "/sportsbook", screen: sportsbookScreen, right: "ownAccount", tab: "Sportsbook" },
+  { path: "/sportsbook/tickets(/final)?", screen: ticketsScreen, right: "ownAccount" },
   { path: "/positions", screen: positionsScreen, right: "ownAccount", tab: "Positions" },
   { path: "/account", screen: accountScreen, right: "ownAccount", tab: "Account" },
   { path: "/limits", screen: limitsScreen, right: "ownAccount", tab: "Limits" },

@@ -39,6 +39,7 @@ interface StatementLine {
   amount: number;
   available: number;
   market: number | null;
+  reference?: string | null;
 }
 
 interface ClearedMarket {

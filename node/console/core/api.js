@@ -23,6 +23,8 @@ export class ApiError extends Error {
     this.status = status;
     this.code = code;
     this.approval = approval;
+    /** @type {number | null} The position of the part of the request that was refused. */
+    this.index = null;
   }
 }
 
@@ -78,7 +80,8 @@ export async function request(path, init, options = {}) {
   const { error } = await response.json().catch(() => ({}));
   if (status === 401 && bearer && bearer === token()) dispatchEvent(new Event("unauthorized"));
   const message = error?.message ?? `The server answered with status ${status}.`;
-  throw new ApiError(status, error?.code ?? "", message, error?.approval ?? undefined);
+  const refusal = new ApiError(status, error?.code ?? "", message, error?.approval ?? undefined);
+  throw Object.assign(refusal, { index: error?.index ?? null });
 }
 
 /**

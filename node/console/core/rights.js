@@ -4,10 +4,10 @@ import { store } from "./store.js";
 
 /** @type {Record<Role, string>} */
 export const ROLES = {
-  trader: "Creates, runs and settles markets",
+  trader: "Creates, runs and settles markets; sets fixed odds",
   payments: "Deposits, withdrawals and discounts",
   support: "Resets logins, ends sessions, revokes keys, lowers limits",
-  risk: "Caps, limits, blocks, holds and cases",
+  risk: "Caps, limits, blocks, holds, cases and the bankroll",
   auditor: "Reads everything",
   admin: "Staff and the four-eyes policy",
 };
@@ -22,6 +22,8 @@ const RIGHTS = {
   oversee: ["operator", ...ANY_ROLE],
   operate: ["operator"],
   runMarkets: ["operator", "trader"],
+  readSportsbook: ["operator", "trader", "risk", "auditor"],
+  setSportsbook: ["operator", "risk"],
   readAccounts: ["operator", "payments", "support", "risk", "auditor"],
   audit: ["operator", "payments", "risk", "auditor"],
   pay: ["operator", "payments"],

@@ -5,6 +5,7 @@ import { h } from "../core/dom.js";
 import { dateTime, money, odds, percent, word } from "../core/format.js";
 import { parseDecimal } from "../core/parse.js";
 import { may } from "../core/rights.js";
+import { offerCards } from "../sportsbook/offer.js";
 import { parsePercent } from "../ui/controls.js";
 import { decimalInput, field, openForm } from "../ui/dialog.js";
 import { badge, button, card, heading, notice, toastError } from "../ui/parts.js";
@@ -158,4 +159,5 @@ export function manageMarketScreen(root, signal, [id]) {
   }
   const view = resource(signal, () => get(`/markets/${id}`), (market) => page(market, done), POLL_MS);
   root.append(view.element);
+  if (may("readSportsbook")) root.append(offerCards(signal, id));
 }

@@ -18,17 +18,20 @@ const total = (minor) => `${Number.isSafeInteger(minor) ? "" : "≈ "}${money(mi
 
 /** @param {Audit} audit */
 function classes(audit) {
+  const { stakes = 0, result = 0 } = audit.sportsbook ?? {};
   /** @type {[name: string, meaning: string, amount: number][]} */
   const rows = [
     ["Wallets", "Available to bet or withdraw", audit.available],
-    ["Margin", "Covers the largest possible losses in markets", audit.margin],
+    ["Margin", "Covers the largest possible losses in markets", audit.margin - stakes],
+    ["Ticket stakes", "Of the sportsbook's open tickets", stakes],
     ["Held", "For orders that await further funding", audit.held],
     ["In transit", "Sent by one cell and not yet received by another", audit.in_flight],
     ["Clearing", "Results that are being paid out", audit.clearing],
     ["Owed", "Debts from non-runners and corrected results", audit.owed],
     ["House: commission", "Charged on net winnings", audit.commission],
-    ["House: rounding", "Remainders of settlements", audit.rounding - audit.cross],
+    ["House: rounding", "Remainders of settlements", audit.rounding - audit.cross - result],
     ["House: cross-matching", "Surplus of matches across runners", audit.cross],
+    ["House: sportsbook", "Stakes less returns of decided tickets", result],
     ["External", "Withdrawals minus deposits", -audit.external],
     ["Sum", "Zero unless money was created or lost", audit.sum],
   ];
@@ -52,7 +55,7 @@ function report(audit) {
     tiles([
       ["Audit sum", total(audit.sum), `Over ${plural(audit.cells, "cell")}`],
       ["Net deposits", total(audit.external), "Deposits minus withdrawals"],
-      ["House income", total(audit.commission + audit.rounding), "Commission, rounding, cross-matching"],
+      ["House income", total(audit.commission + audit.rounding), "The sum of the house's classes"],
       ["Debts", total(-audit.owed), audit.owed ? link("Find the accounts", "#/operator/accounts") : "No account owes"],
     ]),
     h("div", "main-and-side",

@@ -64,6 +64,8 @@ interface Audit extends Record<LedgerClass, number> {
   external: number;
   /** Part of `rounding`. */
   cross: number;
+  /** Its `stakes` are part of `margin`, and its `result` is part of `rounding`. */
+  sportsbook?: SportsbookTotals | null;
   conserved: boolean;
   cells: number;
   ledgers: { cell: string; postings: number; hash: string }[];

@@ -12,6 +12,8 @@ const TONES = { DONE: "good", REFUSED: "bad", PROPOSED: "warn", REJECTED: "", EX
 const ACTIONS = {
   confirm_limits: "Confirm higher limits", time_out: "Start time-out", exclude: "Start self-exclusion",
   request_return: "Request return from self-exclusion", reopen_log: "Reopen ledger log",
+  set_sportsbook: "Set the sportsbook's terms", set_offer: "Offer at fixed odds", end_offer: "End fixed-odds offer",
+  set_odds: "Feed fixed odds",
 };
 
 /**

@@ -16,6 +16,8 @@ const KINDS = {
   fund: "To market", release: "From market", return: "Returned unused", settle: "Settlement", withdraw: "Withdrawal",
   correct: "Correction", collect: "Collection",
 };
+/** @type {Record<string, string>} */
+const TICKET_KINDS = { fund: "Ticket stake", return: "Ticket refused", settle: "Ticket return" };
 /** A line's amount has no sign. */
 const DEBITS = ["withdraw", "fund", "collect"];
 
@@ -41,7 +43,8 @@ export function statement(signal, account) {
     label: "Statement", rows, key: (line) => line.number, none: "No money has moved yet.",
     columns: [
       ["Time", (line) => dateTime(line.at)],
-      ["Entry", (line) => KINDS[line.kind] ?? word(line.kind)],
+      ["Entry", ({ kind, market, reference }) =>
+        (!market && reference?.startsWith("ticket-") && TICKET_KINDS[kind]) || (KINDS[kind] ?? word(kind))],
       ["Market", ({ market }) => market && link(market, `#/markets/${market}`), "wide"],
       ["Amount", ({ kind, amount }) => profit(DEBITS.includes(kind) ? -amount : amount), "num"],
       ["Available", (line) => money(line.available), "num"],

@@ -72,6 +72,11 @@ def ladder_cell(page, price, classes, runner=1):
     return page.locator(f"#tick-{runner}-{price} {classes}")
 
 
+def pick(page, market, runner=1):
+    """A price of the sportsbook."""
+    return page.locator(f'.offers > [data-key="{market}"] .pick[data-key="{runner}"]')
+
+
 def own_bets(page, group):
     return page.locator(f'.orders[data-key="{group}"] li')
 

@@ -140,7 +140,8 @@ def test_money_equals_the_audit_and_leads_to_debtors(cluster, visit):
     audit = cluster.get("/audit")
     classes = ["available", "margin", "held", "in_flight", "clearing", "owed", "commission", "rounding", "cross"]
     amounts = [*(audit[name] for name in classes), -audit["external"], 0]
-    expect(page.get_by_label("Ledger classes").locator("td.num")).to_have_text(list(map(money, amounts)))
+    others = rows(page, "Ledger classes").filter(has_not_text="sportsbook")
+    expect(others.locator("td.num")).to_have_text(list(map(money, amounts)))
     for text in "the ledgers balance", audit["warnings"][0], audit["ledgers"][0]["hash"]:
         expect(page.locator("main")).to_contain_text(text)
     page.get_by_role("link", name="Find the accounts").click()

@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from exchange import wait_for
-from screens import button, fill_slip
+from screens import button, expect_toast, fill_slip, go, pick
 
 SCREENS = {
     "markets": "/markets",
@@ -23,6 +23,7 @@ SCREENS = {
     "money": "/operator/money",
     "operator-markets": "/operator/markets",
     "operator-market": "/operator/markets/{market}",
+    "operator-sportsbook": "/operator/sportsbook",
     "settle": "/operator/markets/{market}",
     "accounts": "/operator/accounts",
     "operator-account": "/operator/accounts/1001",
@@ -80,6 +81,35 @@ def test_a_screen_is_accessible(dev, market, case, visit, inspect, name, screen)
     elif name == "settle":
         button(page, "Settle").click()
     inspect(page, name)
+
+
+def test_the_demo_takes_a_yankee_on_accessible_screens(dev, visit, inspect):
+    offers = dev.get("/sportsbook/odds")["markets"]
+    page = visit(dev, "/sportsbook", dev.accounts[0])
+    # Standing markets and the last to start are not suspended during the test.
+    markets = dev.get("/markets", statuses="open", in_play=False)["markets"]
+    markets = [row for row in markets if row["market"] in {odds["market"] for odds in offers}]
+    for row in sorted(markets, key=lambda row: row["market_time"])[-4:]:
+        pick(page, row["market"]).click()
+    page.keyboard.press("s")
+    page.keyboard.type("1")
+    page.get_by_label("System").select_option("Yankee")
+    page.get_by_label("Price changes").select_option("ANY")
+    inspect(page, "sportsbook")
+
+    def place():
+        """A price can still fall in the moment between its reading and its reservation."""
+        with page.expect_response("**/v1/tickets") as answer:
+            button(page, "Place ticket").click()
+        assert answer.value.ok or answer.value.json()["error"]["code"] == "PRICE_CHANGED"
+        return answer.value.ok
+
+    wait_for(place)
+    expect_toast(page, "Yankee: placed for 11.00.")
+    go(page, "/sportsbook/tickets")
+    expect(page.locator(".ticket .legs li")).to_have_count(4)
+    inspect(page, "tickets")
+    assert any(odds["each_way"] for odds in offers)
 
 
 @pytest.mark.parametrize("view", ["", "/ladder"])

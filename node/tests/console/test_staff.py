@@ -8,7 +8,7 @@ from playwright.sync_api import expect
 from exchange import PASSWORD
 from screens import act, button, enrol_app, fact, go, sign_in, submit, tabs, take_secret
 
-COMMON_TABS = ["Overview", "Nodes", "Members", "Forecast", "Markets", "Approvals", "Staff", "Exchange", "Security"]
+TRADER_TABS = ["Overview", "Nodes", "Members", "Forecast", "Markets", "Sportsbook", "Approvals", "Staff", "Exchange"]
 
 
 def test_an_invited_person_sets_a_password_and_a_factor_and_signs_in(cluster, visit):
@@ -28,7 +28,7 @@ def test_an_invited_person_sets_a_password_and_a_factor_and_signs_in(cluster, vi
     expect(tabs(page)).to_have_text(["Security", "API"])
     app = enrol_app(page)
     take_secret(page)
-    expect(tabs(page)).to_have_text([*COMMON_TABS, "API"])
+    expect(tabs(page)).to_have_text([*TRADER_TABS, "Security", "API"])
 
     button(page, "Sign out").click()
     sign_in(page, "newcomer", PASSWORD)
@@ -46,7 +46,9 @@ def test_a_trader_is_offered_nothing_that_the_node_refuses(cluster, visit):
         "/operator/nodes": [],
         "/operator/members": [],
         "/operator/forecast": ["1 hour", "6 hours", "1 day", "1 week", "New entry"],
-        f"/operator/markets/{market}": ["Add market", "Suspend", "Turn in play", "Settle", "Void", "Remove", "Remove"],
+        f"/operator/markets/{market}": ["Add market", "Suspend", "Turn in play", "Settle", "Void", "Remove", "Remove"]
+        + ["Offer"],
+        "/operator/sportsbook": [],
         "/operator/approvals": [],
         "/operator/staff": [],
     }.items():

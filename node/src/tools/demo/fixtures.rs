@@ -158,21 +158,23 @@ impl Scheduled {
     fn fixture(&self, round: u64) -> Fixture {
         let (sport, id) = (self.sport, EventId(EVENTS.start + round * STRIDE + self.number));
         let seed = Seed(!id.0);
-        let contest =
-            |runners: usize| Odds::Contest((0..runners as u64).map(|n| 0.15_f64.powf(seed.with(n).unit())).collect());
+        let strengths =
+            |runners: usize| Vec::from_iter((0..runners as u64).map(|n| 0.15_f64.powf(seed.with(n).unit())));
         if let Format::Race { titles, has_traps } = sport.format {
             let venue = cycle(sport.venues, self.number);
             let event = sport.event(id, &format!("{venue}, race {}", round % RACES_PER_CARD + 1), venue);
             let label = |(name, trap): (&str, u32)| if has_traps { format!("{trap}. {name}") } else { name.into() };
             let names: Vec<String> = self.entrants(round, RACE_RUNNERS).into_iter().zip(1..).map(label).collect();
-            let market = listing(&event, (cycle(titles, round + self.number), "WIN"), &names, contest(RACE_RUNNERS));
-            return Fixture { event, markets: vec![market] };
+            let title = cycle(titles, round + self.number);
+            let win = listing(&event, (title, "WIN"), &names, Odds::Contest(strengths(RACE_RUNNERS)));
+            let place = listing(&event, ("To be placed", "PLACE"), &names, Odds::FirstTwo(strengths(RACE_RUNNERS)));
+            return Fixture { event, markets: vec![win, place] };
         }
         let sides = self.entrants(round, 2);
         let event = sport.event(id, &sides.join(" v "), cycle(sport.venues, round));
         let markets = match sport.format {
             Format::Football => football_markets(&event, sides[0], sides[1]),
-            _ => vec![listing(&event, MATCH_ODDS, &sides, contest(2))],
+            _ => vec![listing(&event, MATCH_ODDS, &sides, Odds::Contest(strengths(2)))],
         };
         Fixture { event, markets }
     }
@@ -204,6 +206,7 @@ fn listing(event: &Event, (name, market_type): (&str, &str), runners: &[impl ToS
     let definition = MarketDefinition {
         name: name.into(),
         market_type: market_type.into(),
+        winners: odds.winners().into(),
         bet_delay_s: BET_DELAY_S,
         max_stake: Minor(1_000_000),
         ..MarketDefinition::win(event.event, &event.name, (1..).zip(runners.iter().map(ToString::to_string)))

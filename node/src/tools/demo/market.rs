@@ -24,6 +24,8 @@ use crate::{
 
 /// The first move quotes, the second trades at several prices, and the third quotes those again.
 const OPENING_MOVES: usize = 3;
+/// Before the off, a place market makes one move in this many, which keeps the demo's load low.
+const PLACE_PACE: u64 = 4;
 
 pub struct LiveMarket<'a> {
     demo: &'a Demo,
@@ -72,6 +74,10 @@ impl<'a> LiveMarket<'a> {
         }
     }
 
+    fn rests(&self, view: &MarketView) -> bool {
+        self.odds.winners() > 1 && !view.summary.in_play && !self.demo.entropy.next_u64().is_multiple_of(PLACE_PACE)
+    }
+
     async fn step(&mut self) -> Result<Step, ClientError> {
         let (demo, market) = (self.demo, self.market);
         let (state, now_ms) = (demo.state(market).await?, demo.clock.now_ms());
@@ -82,6 +88,7 @@ impl<'a> LiveMarket<'a> {
         let step = times.step(&state.view, now_ms);
         let request = match step {
             Step::Wait | Step::Done => return Ok(step),
+            Step::Trade if self.rests(&state.view) => return Ok(step),
             Step::Trade => {
                 let chances = self.odds.chances(&state.view, times.progress(now_ms), now_ms);
                 return self.bot.trade(&chances).await.map(|()| step);
@@ -91,7 +98,8 @@ impl<'a> LiveMarket<'a> {
             Step::Suspend => Request::SuspendMarket { market },
             Step::TurnInPlay => Request::TurnInPlay { market, bet_delay_s: BET_DELAY_S },
             Step::Settle => {
-                let result = self.odds.winner(&state.view).and_then(|winner| outright(&state.view, &[winner]).ok());
+                let winners = self.odds.result(&state.view);
+                let result = outright(&state.view, &winners).ok().filter(|_| !winners.is_empty());
                 Request::Settle { market, result: result.unwrap_or(MarketResult::Void), reference: demo.reference() }
             }
         };

@@ -5,6 +5,7 @@
 //! - [`odds`]: chances and results.
 //! - [`schedule`]: a market's next step.
 //! - [`series`], [`market`]: send the requests.
+//! - [`sportsbook`]: the bankroll, and the offers at fixed odds.
 //! - [`collusion`]: two bots that give the fraud watcher a case.
 
 mod collusion;
@@ -14,6 +15,7 @@ mod odds;
 mod schedule;
 mod series;
 mod sports;
+mod sportsbook;
 #[cfg(test)]
 mod tests;
 
@@ -78,8 +80,14 @@ impl Demo {
             all.push(LiveSeries::new(self, Series::Scheduled(series), round.unwrap_or(0)));
         }
         join_all(all.iter_mut().map(async |series| tolerate(series.list().await))).await;
+        let is_funded = tolerate(sportsbook::fund(self).await).is_some();
+        let fund = async move {
+            if !is_funded {
+                sportsbook::fund_eventually(self).await;
+            }
+        };
         let run = async move {
-            tokio::join!(join_all(all.into_iter().map(LiveSeries::run)), self.upkeep(), collusion::run(self));
+            tokio::join!(join_all(all.into_iter().map(LiveSeries::run)), self.upkeep(), collusion::run(self), fund);
         };
         Ok((first_bet, run))
     }

@@ -17,7 +17,7 @@ use super::{
     fixtures::{BET_DELAY_S, Listing, Series},
     market::LiveMarket,
     odds::Odds,
-    tolerate,
+    sportsbook, tolerate,
 };
 use crate::client::{ClientError, unexpected};
 
@@ -77,17 +77,18 @@ impl<'a> LiveSeries<'a> {
         }
     }
 
-    /// Opens the current event's markets and sets their time. It is safe to repeat after an error.
+    /// Opens the current event's markets, offers them and sets their time. It is safe to repeat after an error.
     pub async fn list(&mut self) -> Result<(), ClientError> {
         let (event, unsettled) = self.current().await?;
         let (mut states, mut markets) = (Vec::new(), Vec::new());
         // Books come first: a data directory of an older format has no catalogue until it is upgraded.
-        for (view, odds) in unsettled {
-            let mut market = LiveMarket::new(self.demo, self.series, view.summary.market, odds);
-            market.open(&view).await?;
+        for (view, odds) in &unsettled {
+            let mut market = LiveMarket::new(self.demo, self.series, view.summary.market, odds.clone());
+            market.open(view).await?;
             markets.push(market);
             states.push(self.demo.state(view.summary.market).await?);
         }
+        sportsbook::offer_event(self.demo, &unsettled).await?;
         let has_begun = |state: &MarketState| state.view.summary.in_play || state.view.definition.start.is_some();
         if !states.iter().any(has_begun) || states.iter().any(|state| state.catalogue.market_time.is_none()) {
             self.announce(event, &states).await?;

@@ -58,7 +58,8 @@ fn fixtures_are_valid_and_share_no_runner() {
             let fixture = Series::Scheduled(series).fixture(round);
             fixture.event.validate().unwrap();
             assert_eq!(Vec::from_iter(SCHEDULED.iter().filter_map(|any| any.round_of(fixture.event.event))), [round]);
-            let mut runners = fixture.markets.iter().flat_map(|listing| view(listing).runners);
+            let to_win = fixture.markets.iter().filter(|listing| listing.odds.winners() == 1);
+            let mut runners = to_win.flat_map(|listing| view(listing).runners);
             assert!(runners.all(|runner| names.insert(runner.name)), "{fixture:?}");
         }
     }
@@ -70,12 +71,24 @@ fn prices_converge_on_the_winner_and_a_removed_runner_never_wins() {
         (0..30).flat_map(|round| SCHEDULED.iter().map(move |series| Series::Scheduled(series).fixture(round)));
     for listing in fixtures.flat_map(|fixture| fixture.markets) {
         let (mut market, odds) = (view(&listing), &listing.odds);
-        let winner = odds.winner(&market).unwrap();
+        let winner = odds.result(&market)[0];
         let at = winner.0 as usize - 1;
         let [before, after] = [0.0, 1.0].map(|progress| odds.chances(&market, progress, 7_000)[at].1);
         assert!(before < 0.9 && after > 0.9, "{before} {after}");
         market.runners[at].removed = Some(10_000);
-        assert_ne!(odds.winner(&market).unwrap(), winner);
+        assert!(!odds.result(&market).contains(&winner));
+    }
+}
+
+#[test]
+fn the_winner_of_a_race_is_placed_and_its_offer_is_valid() {
+    for (round, series) in (0..30).flat_map(|round| SCHEDULED[..4].iter().map(move |series| (round, series))) {
+        let markets = Series::Scheduled(series).fixture(round).markets;
+        let [win, place] = [&markets[0], &markets[1]].map(|listing| listing.odds.result(&view(listing)));
+        assert!(win.len() == 1 && place.len() == 2 && place.contains(&win[0]), "{win:?} {place:?}");
+        let chances = markets[1].odds.chances(&view(&markets[1]), 0.0, 0);
+        assert!((chances.iter().map(|(_, chance)| chance).sum::<f64>() - 2.0).abs() < 1e-9, "{chances:?}");
+        sportsbook::offer(&view(&markets[0]), &markets[0].odds, Some(MarketId::new(0, 2)), 0).validate().unwrap();
     }
 }
 

@@ -1,0 +1,71 @@
+// The account's tickets, with each leg's result.
+
+import { get } from "../core/api.js";
+import { h } from "../core/dom.js";
+import { dateTime, money, odds, plural, word } from "../core/format.js";
+import { on, watch } from "../core/store.js";
+import { every } from "../core/tasks.js";
+import { badge, empty, heading, link } from "../ui/parts.js";
+import { pagedResource } from "../ui/resource.js";
+import { eachWayText, legName } from "./names.js";
+import { systemName } from "./systems.js";
+
+/** A leg's result moves no money, so no event announces it. */
+const POLL_MS = 3000;
+const PAGE_TICKETS = 10;
+const VIEWS = [["Prices", ""], ["Tickets", "/tickets"], ["Final tickets", "/tickets/final"]];
+/** @type {Record<LegOutcome["outcome"], import("../ui/parts.js").Tone>} */
+const TONES = { WON: "good", DEAD_HEAT: "good", LOST: "bad", VOID: "" };
+
+/** @param {string} [current] The view's path below `/sportsbook`. */
+export function sportsbookHeading(current = "") {
+  return heading("Sportsbook", "Fixed odds against the house, without commission.",
+    h("nav", { class: "tabs", "aria-label": "Sportsbook" },
+      VIEWS.map(([name, path]) => link(name, `#/sportsbook${path}`, path === current))));
+}
+
+/** @type {ConsoleScreen} */
+export function ticketsScreen(root, signal, [final]) {
+  const none = final ? "No ticket is final yet. A ticket moves here when its results can no longer be corrected."
+    : "You have no open or recently settled tickets.";
+  const list = pagedResource(signal, async (before) => {
+    const { tickets, next } = await get("/accounts/me/tickets", { final: Boolean(final), before, limit: PAGE_TICKETS });
+    return { rows: tickets, next };
+  }, (rows) => (rows.length ? h("div", "columns top", rows.map(ticketCard)) : h("div", "card", empty(none))));
+  root.append(sportsbookHeading(`/tickets${final ?? ""}`), list.element);
+  on(signal, ["connected", "post"], list.refresh);
+  every(signal, POLL_MS, list.refresh);
+  watch(signal, list.redraw);
+}
+
+/** @param {Ticket} ticket */
+function ticketCard(ticket) {
+  const { status, paid } = ticket;
+  return h("section", { class: "card ticket", "data-key": ticket.ticket },
+    h("header", "", h("h2", "", systemName(ticket)),
+      h("div", "row", h("small", "muted", `Ticket ${ticket.ticket} · ${dateTime(ticket.placed)}`),
+        badge(word(status), status === "OPEN" ? "warn" : ""))),
+    h("ol", "legs", ticket.legs.map(legRow)),
+    h("p", "row spread total",
+      h("span", "", "Stake ", h("b", "", money(ticket.stake)),
+        h("small", "muted", ` ${plural(ticket.lines, "line")} of ${money(ticket.unit)}`)),
+      status === "OPEN" ? h("span", "", "Greatest return ", h("b", "", money(ticket.max_return)))
+        : h("span", "", "Returned ", h("b", paid > 0 ? "gain" : "", money(paid)))));
+}
+
+/** @param {TicketLeg} leg */
+function legRow(leg) {
+  const { each_way, deduction, win, place } = leg;
+  return h("li", "", legName(leg),
+    h("div", "num", h("b", "", odds(leg.price)),
+      each_way && h("small", "muted", eachWayText(each_way)),
+      deduction > 0 && h("small", "ink-warn", `Rule 4: ${deduction}% off`)),
+    h("div", "results", result(win, ""), each_way && result(place, "Place: ")));
+}
+
+/** @param {LegOutcome | null} known @param {string} part */
+function result(known, part) {
+  if (!known) return badge(`${part}Pending`);
+  const { outcome, numerator, denominator } = known;
+  return badge([part, word(outcome), outcome === "DEAD_HEAT" && ` ${numerator}/${denominator}`], TONES[outcome]);
+}
